@@ -23,6 +23,7 @@ sys.path[:0] = [str(Path(__file__).parents[1]), str(Path(__file__).parent)]
 from helpers import ROOT, S, scenario_from  # noqa: E402
 from random_scenarios import Step  # noqa: E402
 
+from netsim.controlplane.coupling.passes import simulate as with_swarm  # noqa: E402
 from netsim.dataplane.border import NEVER_PS, Change, Holder, LinkState, Message, What  # noqa: E402
 from netsim.dataplane.plane import DataPlane, run_out  # noqa: E402
 from netsim.dataplane.record import FATES, RunRecord, WorkloadRecord  # noqa: E402
@@ -32,7 +33,6 @@ from netsim.model.entities import Model  # noqa: E402
 from netsim.scenario import Scenario, load  # noqa: E402
 from netsim.scenario.load_factor import with_load  # noqa: E402
 from netsim.scenario.units import parse_duration  # noqa: E402
-from netsim.swarm.passes import simulate as with_swarm  # noqa: E402
 
 DATA = ROOT / "tests/data/dataplane"
 RESULTS = DATA / "results.json"

@@ -9,13 +9,13 @@ import pytest
 from helpers import scenario_from
 
 import netsim
+from netsim.controlplane.faults.targets import nodes_of
+from netsim.controlplane.swarm import Swarm
 from netsim.dataplane.border import Change, What
 from netsim.dataplane.plane import DataPlane, run_out
 from netsim.dataplane.record import RunRecord
 from netsim.dataplane.setup.world import World
 from netsim.model.build import build_model
-from netsim.swarm.targets import nodes_of
-from netsim.swarm.world import Swarm
 
 #: Constants, so that what follows is arithmetic: a hundred requests a second of 8 ms each on each of two nodes.
 TWO = """netsim: 1

@@ -14,12 +14,12 @@ import numpy as np
 import pytest
 from helpers import S, scenario_from
 
+from netsim.controlplane.coupling.passes import simulate
 from netsim.dataplane.border import Change, What
 from netsim.dataplane.plane import DataPlane, run_out
 from netsim.dataplane.record import FATES, RequestLog
 from netsim.dataplane.setup.world import World
 from netsim.model.build import build_model
-from netsim.swarm.passes import simulate
 
 TEXT = """
 netsim: 1

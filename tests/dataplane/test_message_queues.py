@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from helpers import run, scenario_from
 
+from netsim.controlplane.coupling.passes import simulate
 from netsim.dataplane.plane import DataPlane
 from netsim.dataplane.plane import simulate as plain_run
 from netsim.dataplane.record import RunRecord
@@ -15,7 +16,6 @@ from netsim.model.build import build_model
 from netsim.scenario import Scenario
 from netsim.scenario.load import loads
 from netsim.scenario.problems import ScenarioError
-from netsim.swarm.passes import simulate
 
 TEXT = """
 netsim: 1

@@ -14,11 +14,11 @@ from tempfile import TemporaryDirectory
 import numpy as np
 from helpers import S, scenario_from
 
+from netsim.controlplane.coupling.passes import simulate
 from netsim.dataplane.plane import DataPlane
 from netsim.dataplane.record import FATES, RequestLog, RunRecord
 from netsim.model.build import build_model
 from netsim.path.choices import choices
-from netsim.swarm.passes import simulate
 
 MOVING = """netsim: 1
 duration: 3s

@@ -11,11 +11,11 @@ import yaml
 from helpers import ROOT, scenario_from
 
 from netsim.audit import audit
+from netsim.controlplane.coupling.passes import simulate
 from netsim.dataplane.plane import DataPlane
 from netsim.dataplane.record import FATES, RunRecord
 from netsim.model.build import build_model
 from netsim.scenario import Scenario
-from netsim.swarm.passes import simulate
 
 REPORTS: dict[str, dict[str, Any]] = yaml.safe_load((ROOT / "tests/data/dataplane/reports.yaml").read_text())
 CASES = [

@@ -10,11 +10,11 @@ import pytest
 
 import netsim
 from netsim.audit import audit
+from netsim.controlplane.underlay import HOSTS_PS, Underlay
 from netsim.model.build import build_model
 from netsim.path.stage import lane
 from netsim.path.trace import trace
 from netsim.scenario.load import loads
-from netsim.swarm.ways import HOSTS_PS, Ways
 
 RACKS = """netsim: 1
 name: racks
@@ -118,7 +118,7 @@ def test_distances_add_up() -> None:
         for dst, way in ways.items()
     }
     assert wires == {"m-3": 1_000, "m-2": 4 * 1_000 + 3_000_000}
-    control = Ways(whole)
+    control = Underlay(whole)
     assert control.delay(0, 2) == HOSTS_PS + 10**6
     assert control.delay(0, 1) == HOSTS_PS + 10**6 + 3 * 10**6 + 3 * 10**9
 
@@ -166,9 +166,9 @@ def test_zones_are_as_far_apart_as_each_pair_says() -> None:
     """From zone a: nothing, 3 ms and 7 ms one way; between b and c 1 ms, which no pair says. The same on the control plane."""
     scenario = loads(ZONES)
     model = build_model(scenario)
-    ways = Ways(model)
-    assert [ways.delay(0, k) - HOSTS_PS for k in (1, 2)] == [2 * 10**6 + 3 * 10**9, 2 * 10**6 + 7 * 10**9]
-    assert ways.delay(1, 2) - HOSTS_PS == 2 * 10**6 + 10**9
+    underlay = Underlay(model)
+    assert [underlay.delay(0, k) - HOSTS_PS for k in (1, 2)] == [2 * 10**6 + 3 * 10**9, 2 * 10**6 + 7 * 10**9]
+    assert underlay.delay(1, 2) - HOSTS_PS == 2 * 10**6 + 10**9
     latency = netsim.run(scenario).data["workloads"]["users"]["latency_s"]
     near = latency["mean"]["value"]
     # A third of the requests each: by the entry on a itself, to b and back, to c and back.

@@ -33,7 +33,7 @@ def test_the_way_to_a_result_needs_no_heavy_library() -> None:
 
 
 @pytest.mark.parametrize(
-    "first", ["netsim.faults", "netsim.scenario.schema_faults", "netsim.swarm", "netsim.path"]
+    "first", ["netsim.faults", "netsim.scenario.schema_faults", "netsim.controlplane", "netsim.path"]
 )
 def test_any_package_may_be_imported_first(first: str) -> None:
     assert first in loaded(f"import {first}")
@@ -62,7 +62,7 @@ ROOMS = (
     ("live", "logs"),
     ("model", "drivers", "path", "kernel", "workload"),
     ("dataplane",),
-    ("flow", "swarm"),
+    ("flow", "controlplane"),
     ("stats",),
     ("audit",),
     ("results",),

@@ -147,7 +147,7 @@ def answer(
         if level != "none" and run.failovers and not bench.spent:
             _with_faults(run, told, bench, MOST_REMEDIES[level])
         elif level != "none" and told.capacity is not None and not bench.spent:
-            from netsim.swarm.loaded import SameSwarm
+            from netsim.controlplane.coupling.control_events import SameSwarm
 
             engine, same = f"{run.engine.removesuffix('-swarm')}-swarm", SameSwarm()
             told.node_loss = lose_a_node(

@@ -16,9 +16,9 @@ from netsim.results.errors import EngineError
 if TYPE_CHECKING:
     from concurrent.futures import ProcessPoolExecutor
 
+    from netsim.controlplane.coupling.control_events import SameSwarm
     from netsim.dataplane.record import RunRecord
     from netsim.scenario.schema import Scenario
-    from netsim.swarm.loaded import SameSwarm
 
 LOOK_EVERY_S = 0.2
 FIRST = 5
@@ -102,7 +102,7 @@ class Bench:
     def replay(
         self, scenario: Scenario, engine: str, number: int = 0, same: SameSwarm | None = None
     ) -> RunRecord | None:
-        """A replication with all that happens in it; None if it was stopped. ``same``: see `netsim.swarm.passes.simulate`. Raises
+        """A replication with all that happens in it; None if it was stopped. ``same``: see `netsim.controlplane.coupling.passes.simulate`. Raises
         `ScenarioError`."""
         from netsim.model.build import build_model
         from netsim.results.run import simulator

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.audit.limit import Limit, cause, rule
+from netsim.controlplane.constants import swarm_table
 from netsim.model.entities import Model, NetworkPlan, Task
 from netsim.model.fabric import aimed_at
 from netsim.model.ipam import room
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema_service import Service
-from netsim.swarm.constants import swarm_table
 
 
 @rule

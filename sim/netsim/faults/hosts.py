@@ -10,8 +10,8 @@ from netsim.faults.kind import Kind
 from netsim.scenario.schema_types import Text
 
 if TYPE_CHECKING:
+    from netsim.controlplane.faults.injection import Faults
     from netsim.faults.kind import Steps
-    from netsim.swarm.faults import Faults
 
 
 class Crash(Kind):

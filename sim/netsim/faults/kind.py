@@ -16,8 +16,8 @@ if TYPE_CHECKING:
 
     import simpy
 
+    from netsim.controlplane.faults.injection import Faults
     from netsim.scenario.check import Finder
-    from netsim.swarm.faults import Faults
 
     Steps = Generator[simpy.Event, object, None]
 

@@ -11,9 +11,9 @@ from netsim.scenario.problems import PathTuple, suggest
 from netsim.scenario.schema_types import Duration, Flag, PositiveDuration, Rate, Share, Text, whole
 
 if TYPE_CHECKING:
+    from netsim.controlplane.faults.injection import Faults
     from netsim.faults.kind import Steps
     from netsim.scenario.check import Finder
-    from netsim.swarm.faults import Faults
 
 FLAP_TIMES, FLAP_PERIOD_PS = 5, 2 * 10**12
 
@@ -98,19 +98,19 @@ class Link(Kind):
     one_way: Flag = Field(default=False, description="Only packets that the node sends (link, cut).")
 
     def strike(self, faults: Faults) -> Steps:
-        nodes, ways = faults.nodes(self), faults.ways
+        nodes, underlay = faults.nodes(self), faults.underlay
         if not nodes:
             return
         faults.mark(self.told, nodes)
-        at = ways.directions(nodes, self.one_way)
-        before = [found[at].copy() for found in (ways.loss, ways.delay_ps, ways.rate_bps)]
-        ways.loss[at] = self.loss or 0.0
-        ways.delay_ps[at] += self.delay or 0
+        at = underlay.directions(nodes, self.one_way)
+        before = [found[at].copy() for found in (underlay.loss, underlay.delay_ps, underlay.rate_bps)]
+        underlay.loss[at] = self.loss or 0.0
+        underlay.delay_ps[at] += self.delay or 0
         if self.rate is not None:
-            ways.rate_bps[at] = self.rate
+            underlay.rate_bps[at] = self.rate
         faults.swarm.rewired()
         yield from faults.lasts(self)
-        ways.loss[at], ways.delay_ps[at], ways.rate_bps[at] = before
+        underlay.loss[at], underlay.delay_ps[at], underlay.rate_bps[at] = before
         faults.swarm.rewired()
 
 
@@ -134,10 +134,10 @@ class Partition(Kind):
 
     def strike(self, faults: Faults) -> Steps:
         """Those struck are the nodes that the majority of managers does not reach."""
-        ways, raft = faults.ways, faults.swarm.raft
-        before = ways.group.copy()
-        ways.partition([ways.index[name] for name in group] for group in self.partition or ())
-        sides = ways.group.tolist()
+        underlay, raft = faults.underlay, faults.swarm.raft
+        before = underlay.group.copy()
+        underlay.partition([underlay.index[name] for name in group] for group in self.partition or ())
+        sides = underlay.group.tolist()
         if raft.acting is not None:
             most = sides[raft.acting]
         else:
@@ -148,7 +148,7 @@ class Partition(Kind):
         faults.mark(self.told, [k for k, side in enumerate(sides) if most not in (None, side)])
         faults.swarm.rewired()
         yield from faults.lasts(self)
-        ways.group[:] = before
+        underlay.group[:] = before
         faults.swarm.rewired()
 
 
@@ -177,9 +177,9 @@ class SwitchDown(Kind):
         if rack:
             yield from faults.unplugged(self, rack)
             return
-        faults.mark(self.verb, range(len(faults.ways.names)))
-        faults.ways.switch = False
+        faults.mark(self.verb, range(len(faults.underlay.names)))
+        faults.underlay.switch = False
         faults.swarm.rewired()
         yield from faults.lasts(self)
-        faults.ways.switch = True
+        faults.underlay.switch = True
         faults.swarm.rewired()

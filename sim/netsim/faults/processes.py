@@ -12,10 +12,10 @@ from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema_types import Duration, Text
 
 if TYPE_CHECKING:
+    from netsim.controlplane.faults.injection import Faults
     from netsim.faults.kind import Steps
     from netsim.scenario.check import Finder
     from netsim.scenario.schema_service import Service
-    from netsim.swarm.faults import Faults
 
 
 class KillTask(Kind):

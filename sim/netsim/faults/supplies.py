@@ -11,9 +11,9 @@ from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema_types import Duration, Flag, Share, Text, number
 
 if TYPE_CHECKING:
+    from netsim.controlplane.faults.injection import Faults
     from netsim.faults.kind import Steps
     from netsim.scenario.check import Finder
-    from netsim.swarm.faults import Faults
 
 
 class Steal(Kind):

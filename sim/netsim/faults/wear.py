@@ -12,9 +12,9 @@ from netsim.scenario.problems import PathTuple, suggest
 from netsim.scenario.schema_types import PositiveDuration, Text
 
 if TYPE_CHECKING:
+    from netsim.controlplane.faults.injection import Faults
     from netsim.faults.kind import Steps
     from netsim.scenario.check import Finder
-    from netsim.swarm.faults import Faults
 
 
 class Random(Kind):
@@ -63,10 +63,10 @@ class Random(Kind):
             yield event
 
     def _fails(self, faults: Faults, node: int) -> Steps:
-        name, chance = faults.ways.names[node], faults.swarm.chance
+        name, chance = faults.underlay.names[node], faults.swarm.chance
         while True:
             yield faults.env.timeout(max(1, round(chance.exponential(name, "mtbf", self.mtbf or 0))))
-            if not faults.ways.on[node]:
+            if not faults.underlay.on[node]:
                 continue
             faults.mark(f"crash {name}", [node])
             faults.power.off(node)

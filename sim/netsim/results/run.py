@@ -16,13 +16,13 @@ from netsim.results.errors import EngineError, Interrupted
 
 if TYPE_CHECKING:
     from netsim.advice.answer import Level, Simulated
+    from netsim.controlplane.coupling.control_events import SameSwarm
     from netsim.dataplane.record import RunRecord
     from netsim.model.entities import Model
     from netsim.results.choosing import Choice
     from netsim.results.result import Result
     from netsim.results.stopping import Rounds
     from netsim.scenario.schema import Scenario
-    from netsim.swarm.loaded import SameSwarm
 
 #: Called with the share of the whole run that is done (0 to 1).
 Progress = Callable[[float], None]
@@ -65,13 +65,13 @@ def resolve_advice(name: str | None) -> Level:
 
 def simulator(engine: str, same: SameSwarm | None = None) -> Simulator:
     """What simulates one replication with a resolved engine; ``swarm``: the control plane alone,
-    ``fast-swarm``, ``reference-swarm`` and ``flow-swarm``: with it; ``same``: see `netsim.swarm.passes.simulate`."""
+    ``fast-swarm``, ``reference-swarm`` and ``flow-swarm``: with it; ``same``: see `netsim.controlplane.coupling.passes.simulate`."""
     if engine == "swarm":
-        from netsim.swarm.simulate import simulate as alone
+        from netsim.controlplane.simulate import simulate as alone
 
         return alone
     if engine == "flow-swarm":
-        from netsim.swarm.loaded import simulate_flow
+        from netsim.controlplane.coupling.control_events import simulate_flow
 
         return simulate_flow
     if engine == "flow":
@@ -82,7 +82,7 @@ def simulator(engine: str, same: SameSwarm | None = None) -> Simulator:
 
     kind = plain_plane if engine.startswith("reference") else DataPlane
     if engine.endswith("-swarm"):
-        from netsim.swarm.passes import simulate as in_passes
+        from netsim.controlplane.coupling.passes import simulate as in_passes
 
         return partial(in_passes, kind, same=same)
     return partial(simulate, kind=kind)

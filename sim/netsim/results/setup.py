@@ -129,7 +129,7 @@ def _computing(scenario: Scenario) -> Iterator[str]:
 
 def _standstill(scenario: Scenario) -> Iterator[str]:
     """Where a machine is not slow any more, but stands still."""
-    from netsim.swarm.constants import swarm_table
+    from netsim.controlplane.constants import swarm_table
 
     table = swarm_table()
     if any(fault.steal and table.stands_still(fault.share or 0) for fault in scenario.faults):
@@ -154,7 +154,7 @@ def _control_traffic(scenario: Scenario, model: Model, engine: str) -> Iterator[
             yield "Beside bulk transfers the flow engine starts and stops containers as on idle cores; the fast engine does not."
         return
     if scenario.services:
-        from netsim.swarm.constants import swarm_table
+        from netsim.controlplane.constants import swarm_table
 
         nodes = {node.group: node for node in model.nodes.values()}
         takes = " or ".join(
@@ -177,8 +177,8 @@ def _control_traffic(scenario: Scenario, model: Model, engine: str) -> Iterator[
 
 def _gossip(model: Model) -> Iterator[str]:
     """What gossip takes of the links."""
-    from netsim.swarm.constants import swarm_table
-    from netsim.swarm.traffic import steady_bps
+    from netsim.controlplane.constants import swarm_table
+    from netsim.controlplane.gossip.traffic import steady_bps
 
     steady = steady_bps(model, swarm_table())
     if not steady.any():

@@ -39,9 +39,9 @@ def warm_up(
 
 def _lose_a_node() -> None:
     """The control plane's loops are small, and their arguments are its own tables: they are compiled by using them."""
+    from netsim.controlplane.simulate import simulate
     from netsim.model.build import build_model
     from netsim.scenario.load import loads
-    from netsim.swarm.simulate import simulate
 
     scenario = loads(LOSS)
     simulate(scenario, build_model(scenario), 1, 0)
