@@ -12,6 +12,7 @@ import pytest
 from netsim.runtime.compiled import entry, pointer
 from netsim.runtime.kinds import Mistake
 from netsim.runtime.plain import Plain
+from netsim.runtime.rows import Row
 
 NUMBERS = (-(1 << 40), -7, -3, -1, 0, 1, 2, 3, 8, 41, 1 << 40)
 
@@ -176,3 +177,44 @@ def test_each_call_is_made_for_what_it_is_given() -> None:
         first_and_count(np.arange(8)[::2], 3)
     with pytest.raises(Mistake, match="takes 2 values, and is given 1"):
         first_and_count(numbers[0])
+
+
+class Span(Row, line=False):
+    first: int
+    last: int
+
+
+class Cell(Row, line=False):
+    count: int
+    span: Span
+
+
+class Inner(NamedTuple):
+    total: Span
+    cells: Any
+
+
+class Outer(NamedTuple):
+    weights: Any
+    inner: Inner
+
+
+@entry
+def add_up(outer):  # type: ignore[no-untyped-def]
+    cells = outer.inner.cells
+    for a in range(len(cells)):
+        for b in range(cells.shape[1]):
+            cells[a, b].span.last += outer.weights[b] * cells[a, b].count
+            outer.inner.total.last += cells[a, b].span.last
+    return cells[-1, -1].span.last
+
+
+@pytest.mark.parametrize("function", [add_up, Plain()(add_up)], ids=["compiled", "plain"])
+def test_named_tuples_hold_rows_arrays_of_rows_and_other_tuples(function: Any) -> None:
+    outer = Outer(np.array([1, 10, 100]), Inner(Span.one(last=5), Cell.array(2, 3)))
+    outer.inner.cells["count"] = [[1, 2, 3], [4, 5, 6]]
+    assert function(outer) == 600
+    assert outer.inner.cells["span"]["last"].tolist() == [[1, 20, 300], [4, 50, 600]]
+    assert (outer.inner.total.first, outer.inner.total.last) == (0, 980) and not outer.inner.cells["span"][
+        "first"
+    ].any()

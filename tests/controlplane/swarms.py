@@ -8,6 +8,8 @@ from functools import cache, lru_cache
 from typing import TypeVar
 from unittest.mock import patch
 
+import numpy as np
+
 from netsim.controlplane.constants import Engine, SwarmTable, engine, swarm_table
 from netsim.controlplane.simulate import build, simulate
 from netsim.controlplane.swarm import Swarm
@@ -82,6 +84,11 @@ def _worlds(scenario: str, count: int, lab: Lab, gossip: bool) -> list[Swarm]:
     ):
         found = [build(model, 1, lab.first + k) for k in range(count)]
     return found if gossip else [silent(world) for world in found]
+
+
+def view(world: Swarm) -> np.ndarray:
+    """What each node (row) thinks of each other one."""
+    return world.members.beliefs(np.arange(len(world.nodes)))["state"].T
 
 
 def silent(world: Swarm) -> Swarm:

@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
 from unittest.mock import patch
 
 import numpy as np
 import pytest
-from swarms import records, samples, swarm, text, worlds
+from swarms import records, samples, swarm, text, view, worlds
 
 from netsim.controlplane.constants import swarm_table
-from netsim.controlplane.gossip.broadcasts import Broadcasts, retransmits, some
-from netsim.controlplane.gossip.draws import Luck, luck_of
+from netsim.controlplane.gossip.broadcasts import retransmits
 from netsim.controlplane.gossip.suspicion import suspicion_left, suspicion_ps
 from netsim.controlplane.gossip.traffic import push_pull_ps
-from netsim.controlplane.gossip.views import Peers
 
 S = 10**12
 SERVICE = "services: {web: {replicas: 6}}\n"
@@ -88,9 +85,9 @@ def test_gossip_rests_while_a_node_is_dead_and_takes_it_back() -> None:
     world.env.run(until=5 * S)
     assert members.awake
     world.env.run(until=120 * S)
-    assert not members.awake and (np.delete(members.view[:, dead], dead) != 0).all()
+    assert not members.awake and (np.delete(view(world)[:, dead], dead) != 0).all()
     world.env.run(until=660 * S)
-    assert not members.awake and (members.view == 0).all()
+    assert not members.awake and (view(world) == 0).all()
 
 
 def test_gossip_takes_longer_in_a_large_swarm() -> None:
@@ -114,35 +111,6 @@ def test_a_longer_heartbeat_notices_later_and_cries_wolf_less() -> None:
     assert alarms[0] == 15 > alarms[1] > alarms[2] == 0
     for period, mean, sd in zip((1, 5, 8), noticed, (0.9, 0.3, 0.3), strict=True):
         assert abs(mean / period - 2.5 * (1 + 1 / (12 * period**2))) < 4 * sd / 15**0.5
-
-
-@pytest.mark.parametrize("members", [10, 100, 1000])
-def test_news_reach_a_member_after_about_log4_of_all_ticks(members: int) -> None:
-    """Each who knows tells three others per tick, so those who know become four times as many."""
-    ticks = []
-    for seed in range(30):
-        generator, spread = np.random.default_rng(seed), Broadcasts(members, 7)
-        luck = luck_of(generator)
-        spread.put((1, 1), 0, retransmits(4, members))
-        heard = np.zeros(members)
-        for tick in range(1, 40):
-            message, node = spread.tick(
-                luck,
-                np.arange(members),
-                lambda a, luck=luck: others(luck, a, members),  # type: ignore[misc]
-                lambda a, b: np.ones(len(a), bool),
-                live=np.ones(members, bool),
-            )
-            spread.renew(message, node, retransmits(4, members))
-            heard[node] = tick
-        assert spread.queues.known[:, spread.at[1, 1]].all()
-        ticks.append(np.median(heard))
-    assert np.mean(ticks) == pytest.approx(np.log(members) / np.log(4), abs=0.7)
-
-
-def others(luck: Luck, senders: np.ndarray, members: int) -> np.ndarray:
-    nobody = np.zeros((members, members), np.int64)  # is held for dead
-    return some(luck, senders, 3, Peers(nobody.astype(np.int8), nobody == 0, nobody))
 
 
 @pytest.mark.slow
@@ -224,33 +192,14 @@ def test_the_shortest_suspicion_alone_spares_fewer() -> None:
 def test_a_late_answer_counts_for_those_who_wait() -> None:
     """A healthy asker gives its probe a second, an ill one up to eight (memberlist awareness.go ScaleTimeout)."""
     world = swarm(text("faults: [{at: 1s, link: worker-1, delay: 750ms, for: 60s}]\n"))
-    members, slow = world.members, world.underlay.index["worker-1"]
+    members, score, slow = world.members, world.members.nodes["score"], world.underlay.index["worker-1"]
     world.env.run(until=40 * S)
     # A round trip to it takes 1.5 s both ways: nobody else gets an answer in time, and it learns that it is ill itself.
-    assert members.score[slow] >= 1 and members.incarnation[slow] >= 1
-    assert members.score.max() == members.score[slow]
+    assert score[slow] >= 1 and members.beliefs(slow)["incarnation"][slow] >= 1
+    assert score.max() == score[slow]
     world.env.run(until=100 * S)
     members.wake()
-    assert (members.view == 0).all() and (members.score == 0).all()
-
-
-def test_memberlist_counts_every_datagram_and_networkdb_every_tick() -> None:
-    """state.go gossip asks the queue once for each member; networkdb/cluster.go gossip once for all of them."""
-    for each, copies in ((True, 1), (False, 3)):
-        spread = Broadcasts(50, 100)
-        spread.put((1, 1), 0, retransmits(4, 50))
-        sent = []
-
-        def arrive(a: np.ndarray, b: np.ndarray, sent: list[int] = sent) -> np.ndarray:
-            sent.append(len(a))
-            return np.zeros(len(a), np.bool_)
-
-        generator = np.random.default_rng(1)
-        luck = luck_of(generator)
-        targets = partial(others, luck, members=50)
-        for _ in range(12):
-            spread.tick(luck, np.arange(50), targets, arrive, live=np.ones(50, np.bool_), each=each)
-        assert sent == 8 * [copies]  # as often as it is sent, whoever counts
+    assert (view(world) == 0).all() and (score == 0).all()
 
 
 @pytest.mark.parametrize(

@@ -29,11 +29,11 @@ def false_deaths(count: int, stands_s: float, runs_s: float, **constants: int) -
     with patch("netsim.controlplane.swarm.swarm_table", lambda: table):
         world = swarm(text("", workers=37, duration="90s"))
     members, underlay, ill = world.members, world.underlay, np.arange(3, 3 + count)
-    found = 0
+    found, probes = 0, members.nodes["probe"]
 
-    def buried(observer: int, node: int) -> None:
+    def buried(observers: np.ndarray, node: int) -> None:
         nonlocal found
-        found += node not in ill
+        found += len(observers) * (node not in ill)
 
     def stand() -> Generator[simpy.Event, object, None]:
         yield world.env.timeout(20 * S)
@@ -41,12 +41,14 @@ def false_deaths(count: int, stands_s: float, runs_s: float, **constants: int) -
             begin, end = world.env.now, world.env.now + round(stands_s * S)
             while world.env.now < end:
                 underlay.delay_ps[:, ill] = end - world.env.now
+                underlay.look()
                 # A probe on its way is judged at the end, and there is no other before.
-                asks = ill[(members.probes.asked[ill] >= 0) & (members.probes.decided_at[ill] > begin)]
-                members.probes.decided_at[asks] = np.maximum(members.probes.decided_at[asks], end + 1)
+                asks = ill[(probes["asked"][ill] >= 0) & (probes["decided_ps"][ill] > begin)]
+                probes["decided_ps"][asks] = np.maximum(probes["decided_ps"][asks], end + 1)
                 members.wake()
                 yield world.env.timeout(min(end - world.env.now, table.gossip_step_ps))
             underlay.delay_ps[:, ill] = 0
+            underlay.look()
             yield world.env.timeout(round(runs_s * S))
 
     world.env.process(stand())

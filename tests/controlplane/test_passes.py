@@ -12,7 +12,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from helpers import S, scenario_from
-from swarms import swarm, text
+from swarms import swarm, text, view
 
 from netsim.controlplane.coupling.control_links import ControlLinks, Load, Recorder
 from netsim.controlplane.coupling.passes import Passes, first_difference, simulate
@@ -116,7 +116,7 @@ def test_gossip_takes_a_node_for_dead_whose_answers_are_late() -> None:
         seen = 0
         for until in range(-19, 31):
             world.env.run(until=until * S)
-            seen = max(seen, int(world.members.view[:4, 4].max()))
+            seen = max(seen, int(view(world)[:4, 4].max()))
         assert seen == worst
 
 

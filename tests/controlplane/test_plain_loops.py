@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 
 import pytest
-from swarms import S, swarm, text
+from swarms import S, swarm, text, view
 
 from netsim.controlplane.simulate import failovers
 from netsim.runtime.compiled import Compiled
@@ -21,8 +21,8 @@ faults: [{at: 1s, crash: worker-2}, {at: 2s, link: worker-1, loss: 20%, delay: 3
 def found() -> tuple[object, ...]:
     world = swarm(text(FAULTS, workers=4, warmup="1s"))
     world.env.run(until=16 * S)
-    states = [str(one.luck.bit_generator.state) for one in (world.members, world.rows)]
-    return failovers(world), world.timeline, world.members.view.tolist(), states
+    states = [one.queues.draws.drawn for one in (world.members.gossip, world.rows.table)]
+    return failovers(world), world.timeline, view(world).tolist(), states
 
 
 def test_loops_give_what_plain_python_gives(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from swarms import swarm, text
+from swarms import swarm, text, view
 
 from netsim.controlplane.managers.store import State
 from netsim.controlplane.swarm import Swarm
@@ -98,7 +98,7 @@ def test_a_partition_makes_duplicates_and_heals() -> None:
     world.env.run(until=55 * 10**12)
     alive = sum(c.alive for found in world.agents.containers for c in found.values())
     assert alive > 8 + 4  # both sides run tasks of the same slots
-    assert (world.members.view[0, 3:5] == 2).all() and (world.members.view[3, 4] == 0)
+    assert (view(world)[0, 3:5] == 2).all() and (view(world)[3, 4] == 0)
     world.env.run(until=199 * 10**12)
     converged(world)
 
@@ -109,7 +109,7 @@ def test_without_quorum_nothing_is_repaired_and_gossip_goes_on() -> None:
     world.env.run(until=119 * 10**12)
     assert world.raft.acting is None
     assert not [row for row in world.timeline if row["what"] in ("node down", "running")]
-    assert (world.members.view[3, [0, 1, 5]] == 2).all()
+    assert (view(world)[3, [0, 1, 5]] == 2).all()
 
 
 def test_the_same_seed_gives_the_same_run_and_another_one_another() -> None:

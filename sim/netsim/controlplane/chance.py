@@ -24,11 +24,15 @@ class Chance:
         self._keys: dict[tuple[str, str], int] = {}
         self._drawn: Counter[tuple[str, str]] = Counter()
 
+    def key(self, name: str, purpose: str) -> int:
+        """That of a stream."""
+        return stream_key(self.seed, self.replication, name, f"swarm {purpose}")
+
     def uniform(self, name: str, purpose: str, low: float = 0.0, high: float = 1.0) -> float:
         """A number between ``low`` and ``high``."""
         at = (name, purpose)
         if at not in self._keys:
-            self._keys[at] = stream_key(self.seed, self.replication, name, f"swarm {purpose}")
+            self._keys[at] = self.key(name, purpose)
         self._drawn[at] += 1
         return low + (high - low) * uniform(self._keys[at], self._drawn[at])
 
@@ -63,6 +67,4 @@ class Chance:
 
     def arrays(self, name: str) -> np.random.Generator:
         """Many numbers at once, for what is simulated over all nodes together (a counter-based generator)."""
-        return np.random.Generator(
-            np.random.Philox(key=stream_key(self.seed, self.replication, name, "swarm arrays"))
-        )
+        return np.random.Generator(np.random.Philox(key=self.key(name, "arrays")))

@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from netsim.cause import Cause
-from netsim.controlplane.gossip.queues import Ints
-from netsim.controlplane.gossip.views import DEAD
 from netsim.controlplane.managers.store import TaskRow
+from netsim.controlplane.reach import Ints
 from netsim.picoseconds import PS_PER_S
 
 if TYPE_CHECKING:
@@ -122,20 +121,17 @@ class FailoverClock:
 
     def buried(self, observers: Ints) -> None:
         """Some have dropped the rows of a dead node: was the last one among them who reaches the managers?"""
-        view, live = self.swarm.members.view, self.swarm.underlay.live
         for mark in self.marks:
             if not self._with_rows(mark) or mark.removed:
                 continue
-            struck = np.array(sorted(self._with_rows(mark)))
-            know = (view[observers[:, None], struck] == DEAD).all(axis=1)
-            for observer in observers[know].tolist():
+            struck = np.array(list(self._with_rows(mark)))
+            know = self.swarm.members.dead(struck)
+            for observer in observers[know[observers]].tolist():
                 if observer not in mark.struck:
                     mark.views.setdefault(observer, self.swarm.env.now)
-            if not know.any() and mark.struck.isdisjoint(observers.tolist()):
-                continue
-            others = live.copy()
+            others = self.swarm.underlay.live.copy()
             others[struck] = False
-            if others.any() and bool((view[np.ix_(np.flatnonzero(others), struck)] == DEAD).all()):
+            if 0 < np.count_nonzero(others) == np.count_nonzero(know & others):
                 mark.removed = True
                 mark.note("gossip_removed_s", self.swarm.env.now)
 

@@ -19,7 +19,6 @@ from netsim.controlplane.faults.vrrp import Vrrp
 from netsim.controlplane.gossip.attachments import Attachments
 from netsim.controlplane.gossip.memberlist import Memberlist
 from netsim.controlplane.gossip.networkdb import NetworkDB
-from netsim.controlplane.gossip.queues import Ints
 from netsim.controlplane.gossip.ticks import Ticks
 from netsim.controlplane.gossip.traffic import Traffic
 from netsim.controlplane.managers.allocator import Allocator
@@ -31,6 +30,7 @@ from netsim.controlplane.managers.scheduler import Scheduler
 from netsim.controlplane.managers.store import NodeRow, ServiceRow, State, TaskRow
 from netsim.controlplane.managers.updates import Updater
 from netsim.controlplane.obstacles import Obstacles
+from netsim.controlplane.reach import Ints
 from netsim.controlplane.streams import Streams
 from netsim.controlplane.underlay import Underlay
 from netsim.dataplane.border import What
@@ -66,8 +66,8 @@ class Swarm:
         self.dispatcher = self._sessions()
         self.traffic = Traffic(self)
         self.ticks = Ticks(self.env, self.chance.arrays("ticks"), len(self.underlay.names), self.table)
-        self.attachments = Attachments(self)
         self.members = Memberlist(self)
+        self.attachments = Attachments(self)
         self.rows = NetworkDB(self)
         self.allocator = Allocator(self)
         self.obstacles = Obstacles(self)
@@ -322,14 +322,14 @@ class Swarm:
         """The task's node writes its rows."""
         assert task.node is not None
         self.journal.row(What.BACKEND_ADD, task)
-        self.rows.put(task, True)
+        self.rows.put(task)
 
     def rows_removed(self, task: TaskRow, stopping: bool = False) -> None:
         """The task's node deletes them; ``stopping``: before its end, so that nothing new goes there."""
         assert task.node is not None
         drains = stopping and not self.engines[task.node].cuts_at_stop
         self.journal.row(What.BACKEND_WEIGHT if drains else What.BACKEND_REMOVE, task)
-        self.rows.put(task, False)
+        self.rows.put(task)
 
     def attach(self, container: str, network: str, present: bool) -> Generator[simpy.Event, object, None]:
         """`docker network connect` and `disconnect`: the daemon of the container's node does it, at once."""
@@ -348,7 +348,7 @@ class Swarm:
         number = self._number(container, network)
         self.journal.endpoint(container, network, node, number, present)
         if self.model.addresses[network].driver.scope == "swarm":
-            self.rows.write(number, node, present)
+            self.rows.write(number, node)
 
     def buried(self, observers: Ints, node: int) -> None:
         """Observers' memberlists hold a node for dead, and drop its rows."""

@@ -125,9 +125,7 @@ def _fits(body: Expressions, array: str, kind: kinds.Array) -> list[str]:
 
 def _value(body: Expressions, one: str, kind: Kind) -> Value:
     """What a function gets for an object."""
-    if isinstance(kind, kinds.Array):
-        return body.array_in(one, kind)
     if kind not in _TAKEN:
-        return Value(kind, one)
+        return body.value_in(one, kind)
     body.declare(_TAKEN[kind], kind.llvm, "ptr")
     return Value(kind, body.do(f"call {kind.llvm} @{_TAKEN[kind]}(ptr {one})"))

@@ -53,10 +53,17 @@ def _kind(value: Any) -> Kind:
             raise TypeError(f"an array of {value.dtype} is not compiled, nor one with gaps")
         return found
     if isinstance(value, tuple) and hasattr(value, "_fields"):
-        fields = tuple((name, _kind(one)) for name, one in zip(value._fields, value, strict=True))
-        _KINDS[type(value)] = kinds.Fields(type(value).__name__, "ptr", fields)  # type: ignore[arg-type]
+        fields = tuple((name, _field_kind(one)) for name, one in zip(value._fields, value, strict=True))
+        _KINDS[type(value)] = kinds.Fields(type(value).__name__, "ptr", fields)
         return _KINDS[type(value)]
     raise TypeError(f"compiled functions know no {type(value).__name__}")
+
+
+def _field_kind(value: Any) -> Kind:
+    """The kind of what stands in a named tuple, which may be a row or an array of rows, too."""
+    if isinstance(value, np.ndarray) and value.dtype.metadata and value.flags.c_contiguous:
+        return kinds.records(value.dtype.metadata["row"], value.ndim)
+    return kinds.record(value.ROW) if hasattr(value, "ROW") else _kind(value)
 
 
 class Compiled:

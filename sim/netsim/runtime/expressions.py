@@ -211,9 +211,9 @@ class Expressions:
             place = self.field(value, node.attr)
             return place if isinstance(place.kind, kinds.Record) else self.load(place)
         if isinstance(kind, kinds.Fields):
-            for number, (name, array) in enumerate(kind.fields):
+            for number, (name, inside) in enumerate(kind.fields):
                 if name == node.attr:
-                    return self.array_in(self.behind(value.text, tuple.__basicsize__ + 8 * number), array)
+                    return self.value_in(self.behind(value.text, tuple.__basicsize__ + 8 * number), inside)
         if isinstance(kind, kinds.Array) and node.attr == "shape":
             return self.tuple_of([Value(INT, self.item(value, 1 + k)) for k in range(kind.dimensions)])
         raise Mistake(f"{kind.name} has no {node.attr}")
@@ -235,8 +235,13 @@ class Expressions:
         at = self.do(f"getelementptr inbounds i8, ptr {place}, i64 {size}")
         return self.do(f"load ptr, ptr {at}, !invariant.load !0")
 
-    def array_in(self, place: str, kind: kinds.Array) -> Value:
-        """NumPy's array (``PyArrayObject``: its data, number of dimensions, and these)."""
+    def value_in(self, place: str, kind: Kind) -> Value:
+        """What an object of Python stands for: a named tuple, a row (``CDataObject``: its data), or NumPy's array (``PyArrayObject``: its data, number
+        of dimensions, and these)."""
+        if not isinstance(kind, kinds.Array):
+            return Value(
+                kind, self.behind(place, object.__basicsize__) if isinstance(kind, kinds.Record) else place
+            )
         text = self.do(f"insertvalue {kind.llvm} poison, ptr {self.behind(place, object.__basicsize__)}, 0")
         sizes = self.behind(place, object.__basicsize__ + 16)
         for k in range(kind.dimensions):
@@ -276,7 +281,10 @@ class Expressions:
             return self.parts(value)[number]
         if isinstance(node.slice, ast.Slice):
             return self.slice(value, node.slice)
-        return self.load(self.element(value, node.slice))
+        place = self.element(value, node.slice)
+        if isinstance(value.kind, kinds.Records):
+            return Value(kinds.record(value.kind.row), place.text)
+        return self.load(place)
 
     def table(self, node: ast.expr) -> tuple[Value, int, Any] | None:
         """Of ``run.skbs[number]``: the memory's first record, the place in it that says where the table begins, and what the table has."""

@@ -47,10 +47,17 @@ class Array(Kind):
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Fields(Kind):
-    """A named tuple of arrays, as Python holds it."""
+class Records(Array):
+    """An array of rows with named fields (`netsim.runtime.rows.Row.array`)."""
 
-    fields: tuple[tuple[str, Array], ...]
+    row: Any
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Fields(Kind):
+    """A named tuple of arrays, rows and other such tuples, as Python holds it."""
+
+    fields: tuple[tuple[str, Kind], ...]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -76,6 +83,13 @@ def record(row: Any) -> Record:
 def array(item: str, dimensions: int) -> Array:
     """The kind of an array."""
     return Array(f"{item}[{dimensions}]", f"{{ptr{', i64' * dimensions}}}", item, dimensions)
+
+
+@cache
+def records(row: Any, dimensions: int) -> Records:
+    """The kind of an array of rows."""
+    item = f"[{row.WIDTH} x i64]"
+    return Records(f"{row.__qualname__}[{dimensions}]", array(item, dimensions).llvm, item, dimensions, row)
 
 
 @cache

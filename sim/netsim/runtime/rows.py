@@ -13,7 +13,7 @@ import sys
 from collections.abc import Callable
 from functools import cache
 from operator import itemgetter
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Self, cast
 
 import numpy as np
 
@@ -73,8 +73,24 @@ class Row:
         cls.VIEW = type(
             cls.__name__, (ctypes.Structure,), {"_fields_": [*fields, ("_rest", ctypes.c_int64 * rest)]}
         )
+        cls.VIEW.ROW = cls
         for name, (place, table) in tables_of(cls).items():
             setattr(cls.VIEW, name, _TableIn(name, place, table))
+
+    @classmethod
+    def one(cls, **fields: int) -> Self:
+        """A row by itself, outside any memory; fields that are not given are 0. Compiled code gets it in a named tuple."""
+        return cast(Self, cls.VIEW(**fields))
+
+    @classmethod
+    def array(cls, *shape: int) -> Any:
+        """Rows of zeros by themselves, likewise: ``rows[k].field`` is a number, in Python ``rows["field"]`` all of them."""
+        return np.zeros(shape, _record_type(cls))
+
+
+@cache
+def _record_type(kind: type[Row]) -> Any:
+    return np.dtype((np.record, kind.DTYPE), metadata={"row": kind})
 
 
 def tables_of(kind: type[Row]) -> dict[str, tuple[int, Any]]:

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 import simpy
 
-from netsim.controlplane.gossip.queues import Ints
 from netsim.controlplane.managers.store import TaskRow
+from netsim.controlplane.reach import Ints
 
 if TYPE_CHECKING:
     from netsim.controlplane.swarm import Swarm

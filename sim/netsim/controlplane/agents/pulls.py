@@ -10,7 +10,7 @@ import simpy
 
 from netsim.controlplane.agents.sharing import Job, Shared, level
 from netsim.controlplane.coupling.control_links import Load
-from netsim.controlplane.underlay import RECEIVES
+from netsim.controlplane.reach import RECEIVES
 from netsim.picoseconds import PS_PER_S
 
 if TYPE_CHECKING:

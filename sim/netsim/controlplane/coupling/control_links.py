@@ -80,20 +80,6 @@ class ControlLinks:
             rows.append(np.array([first + numbers[place] for place in places], np.int64))
         self.layers.append((np.array([numbers[place] for place in places], np.int64), rows[0], rows[1]))
 
-    def queued(self, queue_ps: Ints, a: Ints, b: Ints) -> Ints:
-        """What messages from ``a[k]`` to ``b[k]`` wait (ps), by what waits in each row."""
-        found = np.zeros(np.shape(a), np.int64)
-        for place, out, into in self.layers:
-            found = found + np.where(place[a] != place[b], queue_ps[out[a]] + queue_ps[into[b]], 0)
-        return found
-
-    def kept(self, full: npt.NDArray[np.float64], a: Ints, b: Ints) -> npt.NDArray[np.float64]:
-        """The share of packets from ``a[k]`` to ``b[k]`` that find room in each row."""
-        found = np.ones(np.shape(a))
-        for place, out, into in self.layers:
-            found = found * np.where(place[a] != place[b], (1 - full[out[a]]) * (1 - full[into[b]]), 1.0)
-        return found
-
 
 @dataclass(slots=True)
 class Load:

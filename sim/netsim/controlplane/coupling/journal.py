@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from netsim.controlplane.coupling.task_rows import forget, learn, task_rows
-from netsim.controlplane.gossip.queues import Ints
 from netsim.controlplane.gossip.traffic import taken
-from netsim.controlplane.gossip.views import DEAD
+from netsim.controlplane.gossip.views import attached
 from netsim.controlplane.managers.store import State, TaskRow
+from netsim.controlplane.reach import Bools, Ints
 from netsim.dataplane.border import NEVER_PS, Change, LinkState, Times, What
 from netsim.model.build import Later
 from netsim.scenario.calls import discovers
@@ -211,8 +211,8 @@ class Journal:
 
     def spread(self, numbers: Ints, nodes: Ints) -> None:
         """Nodes learn the latest rows of tasks from others: pairs, those of one task together."""
-        peers, k = self.swarm.rows.peers, 0
-        while (k := learn(self.rows, peers, numbers, nodes, k, self.swarm.env.now)) < len(nodes):
+        gossip, k = self.swarm.members.gossip, 0
+        while (k := learn(self.rows, gossip, numbers, nodes, k, self.swarm.env.now)) < len(nodes):
             end = k + int((numbers[k:] == numbers[k]).sum())
             if not self.knows(int(numbers[k]), nodes[k:end].tolist()):
                 self.heard(int(numbers[k]), nodes[k:end])
@@ -222,13 +222,14 @@ class Journal:
         """Nodes learn the latest row of a task. Of a node that they hold for dead, or do not know on the networks, they take none.
         ``asked``: by an answer, which no quiet time holds back."""
         what, times = self._spreading[number]
-        task, view = self._rows.get(number), self.swarm.members.view
+        task, gossip = self._rows.get(number), self.swarm.members.gossip
         to = np.asarray(nodes, np.int64)
         if task is not None and what == What.BACKEND_ADD:
             assert task.node is not None
-            takes = (view[to, task.node] != DEAD) & self.swarm.attachments.known[to, task.node]
-            self.swarm.attachments.refused(to[~takes], task.node)
-            to = to[takes]
+            takes = np.array([attached(gossip, node, task.node) for node in to.tolist()], np.bool_)
+            if np.count_nonzero(takes) < len(to):
+                self.swarm.attachments.refused(to[~takes], task.node)
+                to = to[takes]
             to = self.swarm.bindings.ready(task, to)
             if len(to) < len(nodes):
                 self.rows.odd[number] = True
@@ -249,9 +250,10 @@ class Journal:
         has, there = self.rows.has[number], what == What.BACKEND_ADD
         return all(times[node] <= now and has[node] == there for node in nodes)
 
-    def odd(self, number: int) -> bool:
-        """Whether some node may not have a task's latest row though it has heard of it."""
-        return 0 <= number < len(self.rows.odd) and bool(self.rows.odd[number])
+    def odd(self, numbers: Ints) -> Bools:
+        """Of which rows some node may not have the latest though it has heard of it; only those of tasks can be."""
+        odd: Bools = self.rows.odd[numbers.clip(0)]  # no task has the number 0
+        return odd
 
     def has(self, task: TaskRow, node: int) -> bool:
         """Whether a node's view has the task's row."""

@@ -1,4 +1,4 @@
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-untyped-def,no-untyped-call"
 """Which nodes have the rows of which tasks, and the loop in which they hear of new ones, compiled."""
 
 from __future__ import annotations
@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from netsim.controlplane.gossip.queues import Bools, Ints
-from netsim.controlplane.gossip.views import DEAD
+from netsim.controlplane.gossip.views import attached
+from netsim.controlplane.reach import Bools, Ints
 from netsim.dataplane.border import NEVER_PS
 from netsim.runtime.compiled import entry
 from netsim.runtime.rows import list_at
@@ -39,15 +39,14 @@ def task_rows(tasks: int, nodes: int, old: TaskRows | None = None) -> TaskRows:
 
 
 @entry
-def learn(rows, peers, numbers, nodes, first, now):
+def learn(rows, gossip, numbers, nodes, first, now):
     """Nodes hear of rows: pairs from the ``first`` one on, up to one that is not simply a back end more for a node that has others of the service, and
     takes rows of their owner. Returns the place of that one."""
     for k in range(first, len(nodes)):
         number, node = numbers[k], nodes[k]
         if not 0 <= number < len(rows.odd) or not rows.added[number]:
             return k
-        owner = rows.node[number]
-        if peers.view[node, owner] == DEAD or not peers.known[node, owner]:
+        if not attached(gossip, node, rows.node[number]):
             return k
         backends = list_at(rows.backends[number], 0)
         if backends[node] == 0:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 import simpy
 
 from netsim.controlplane.managers.raft import LEADER
-from netsim.controlplane.underlay import SENDS
+from netsim.controlplane.reach import SENDS
 from netsim.scenario.schema_entry import OWNER, TrackScript
 from netsim.scenario.schema_entry import Vrrp as Words
 from netsim.tables import table, values

@@ -1,30 +1,22 @@
-"""What memberlist and NetworkDB have in common: queues of messages that spread by random fan-out with a limit of
-retransmissions, over all nodes at once."""
+# mypy: disable-error-code="no-untyped-def,no-untyped-call"
+"""What memberlist and NetworkDB have in common: each node's queue of messages, of which the least transmitted go into its next packet, each up to a limit of
+transmissions (ML queue.go TransmitLimitedQueue). A message has a number; a newer one of that number takes the place of the older."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
 from functools import cache
+from typing import Any, NamedTuple
 
 import numpy as np
+import numpy.typing as npt
 
-from netsim.controlplane.gossip.draws import Luck
-from netsim.controlplane.gossip.queues import (
-    ACTIVE,
-    FOUND,
-    Bools,
-    Ints,
-    begin,
-    post,
-    put,
-    queues,
-    renew,
-    take,
-)
-from netsim.controlplane.gossip.views import FAR, Peers, draw
+from netsim.controlplane.gossip.draws import Draws, below
+from netsim.controlplane.reach import Floats, Ints
+from netsim.runtime.compiled import entry
+from netsim.runtime.rows import Row
 
-NONE: Ints = np.zeros(0, np.int64)
+BITS = 8
 
 
 @cache
@@ -33,181 +25,145 @@ def retransmits(multiplier: int, members: int) -> int:
     return multiplier * math.ceil(math.log10(members + 1))
 
 
-def some(luck: Luck, of: Ints, most: int, peers: Peers, since: int = FAR) -> Ints:
-    """For each node in ``of`` so many random others to which it sends (`netsim.controlplane.gossip.views.fits`), none twice: a row each; -1 where there
-    are no more (ML util.go kRandomNodes, MB networkdb/cluster.go mRandomNodes)."""
-    to = np.empty((len(of), most), np.int64)
-    draw(luck, peers, since, of, to, np.empty(to.shape))
-    return to
+class Delayed(Row, line=False):
+    """A message that takes longer than a step: when it gets to which node, and what it said when it was sent."""
+
+    due_ps: int
+    node: int
+    message: int
+    version: int  # of a member its incarnation, of a row which write it was
+    state: int  # of a member alone, as is who accuses it
+    accuser: int
 
 
-class Broadcasts:
-    """Messages at nodes: who knows what, and how often each will still send it (``queues``). ``what``: the messages, by their number."""
+class Counts(Row, line=False):
+    """Of the queues of one protocol."""
 
-    def __init__(self, nodes: int, per_packet: int) -> None:
-        self.nodes = nodes
-        self.per_packet = per_packet
-        self.queues = queues(nodes, 16, per_packet)
-        self.what: list[tuple[int, ...]] = []
-        self.under_way: list[
-            tuple[int, tuple[int, ...], int]
-        ] = []  # those that arrive later: when, what, where
-        self.at: dict[tuple[int, ...], int] = {}
+    messages: int  # numbers in use are below it
+    delayed: int  # messages under way
+    message_bytes: int
 
-    @property
-    def busy(self) -> bool:
-        """Whether anybody has something to send."""
-        return bool(np.count_nonzero(self.queues.waiting))
 
-    def idle(self, nodes: Ints) -> bool:
-        """Whether none of these has anything to send, and nothing is under way."""
-        return not self.under_way and not np.count_nonzero(self.queues.waiting[nodes])
+class Broadcasts(NamedTuple):
+    """The queues of all nodes (rows)."""
 
-    def put(self, what: tuple[int, ...], nodes: int | Ints, times: int | Ints) -> None:
-        """Nodes begin to spread a message, each so many times; not those that know it already."""
-        message = self.number(what)  # which may make new queues
-        put(self.queues, message, np.atleast_1d(nodes), np.atleast_1d(times))
+    counts: Counts
+    draws: Draws
+    left: npt.NDArray[np.int8]  # how often the node will still send each message
+    alike: Ints  # of how many messages that is 1, 2, ...
+    waiting: Ints  # of how many it is more than 0
+    packet: Ints  # the messages of the packet that was filled last
+    chosen: Ints  # of those that a node has sent as often, which go into it
+    delayed: Any  # rows of `Delayed`
+    sent_bits: Floats  # by each node and, at the end, by all, until `traffic` takes it
 
-    def number(self, what: tuple[int, ...]) -> int:
-        """That of a message, which may be new."""
-        if what not in self.at:
-            self.at[what] = len(self.what)
-            self.what.append(what)
-            if len(self.what) > self.queues.left.shape[1]:
-                self._keep(np.arange(len(self.what) - 1), 2 * len(self.what))
-            self.queues.what[len(self.what) - 1, : len(what)] = what
-        return self.at[what]
 
-    def unsaid(self, what: tuple[int, ...]) -> None:
-        """The latest message is not sent by anybody, if nobody knows it."""
-        if self.at[what] == len(self.what) - 1 and not self.queues.known[:, self.at[what]].any():
-            del self.at[self.what.pop()]
+def broadcasts(
+    key: int, sent_bits: Floats, max_times: int, packet_bytes: int, message_bytes: int
+) -> Broadcasts:
+    """Empty queues, from which no message is sent more than so many times; ``key``: of their chance."""
+    nodes, per_packet = len(sent_bits) - 1, max(1, packet_bytes // message_bytes)
+    return Broadcasts(
+        Counts.one(message_bytes=message_bytes), Draws.one(key=key), np.zeros((nodes, 0), np.int8), np.zeros((nodes, max_times + 1), np.int64),
+        np.zeros(nodes, np.int64), np.zeros(per_packet, np.int64), np.zeros(per_packet, np.int64), Delayed.array(0), sent_bits,
+    )  # fmt: skip
 
-    def renew(self, message: Ints, node: Ints, times: int) -> None:
-        """Nodes know messages, and send them so many times from now on."""
-        renew(self.queues, message, node, times)
 
-    def drop(self, keep: Callable[[tuple[int, ...]], bool]) -> None:
-        """Forget messages that are no longer of use."""
-        rows = [k for k, what in enumerate(self.what) if keep(what)]
-        if len(rows) < len(self.what):
-            self._keep(np.array(rows, np.int64), self.queues.left.shape[1])
-            self.what = [self.what[k] for k in rows]
-            self.at = {what: k for k, what in enumerate(self.what)}
+def longer(array: Any, length: int, axis: int = 0) -> Any:
+    """An array with zeros behind it, where it is shorter than that."""
+    if array.shape[axis] >= length:
+        return array
+    new = np.zeros((*array.shape[:axis], length, *array.shape[axis + 1 :]), array.dtype)
+    new[tuple(map(slice, array.shape))] = array
+    return new
 
-    def _keep(self, messages: Ints, room: int) -> None:
-        """These alone, with room for so many."""
-        old, self.queues = self.queues, queues(self.nodes, room, self.per_packet)
-        self.queues.left[:, : len(messages)] = old.left[:, messages]
-        self.queues.known[:, : len(messages)] = old.known[:, messages]
-        self.queues.what[: len(messages)] = old.what[messages]
-        self.queues.waiting[:] = np.count_nonzero(self.queues.left, axis=1)
 
-    def tick(
-        self,
-        luck: Luck,
-        senders: Ints,
-        targets: Callable[[Ints], Ints],
-        arrive: Callable[[Ints, Ints], Bools],
-        *,
-        live: Bools,
-        each: bool = False,
-        sure: bool = False,
-        delay: Callable[[Ints, Ints], Ints] | None = None,
-        now: int = 0,
-        soon: int = 0,
-    ) -> tuple[Ints, Ints]:
-        """Each of ``senders`` (ascending) sends one packet to all its ``targets`` (a row for each sender, -1: nobody); (message, node)
-        pairs that arrived and were new. ``each``: every member's packet is a transmission of its own, as memberlist counts, and
-        not all of a tick together, as NetworkDB does. ``sure``: what arrives is no matter of chance. What takes longer than ``soon`` arrives at its own time, if the node
-        is ``live`` then."""
-        active = self._active(begin(self.queues, luck, senders, len(self.what)))
-        if len(active):
-            to = np.ascontiguousarray(targets(active).T)
-            there, keys, number = np.zeros(to.shape, np.bool_), self._room(to), 0
-            at_once = not each or sure and delay is None
-            if at_once:
-                a, b = np.concatenate([active] * len(to)), to.ravel()
-                there.ravel()[:] = self._there(b, arrive(a, b), delay and delay(a, b), now, soon)
-            while number < len(to) and len(active):
-                last = len(to) if at_once else number + 1
-                if not at_once:
-                    place = self.queues.place[active]
-                    b = to[number, place]
-                    there[number, place] = self._there(
-                        b, arrive(active, b), delay and delay(active, b), now, soon
-                    )
-                sending = post(
-                    self.queues, luck, senders, len(self.what), each, number, last, to, there, keys
-                )
-                active, number = self._active(sending), last
-        else:
-            keys = NONE
-        return self._new(keys, self._arrived(now, live) if self.under_way else NONE)
+def with_room(queues: Broadcasts, messages: int, packets: int) -> Broadcasts:
+    """The same with room for so many messages, and for so many more packets under way: powers of two, so that this is seldom needed."""
+    left = longer(queues.left, 1 << max(4, messages.bit_length()), axis=1)
+    delayed = queues.counts.delayed + packets * len(queues.packet)
+    return queues._replace(left=left, delayed=longer(queues.delayed, 1 << delayed.bit_length()))
 
-    def ride(
-        self,
-        luck: Luck,
-        senders: Ints,
-        to: Ints,
-        there: Bools,
-        *,
-        late: Ints | None = None,
-        now: int = 0,
-        soon: int = 0,
-    ) -> tuple[Ints, Ints]:
-        """Something is sent from each of ``senders`` (ascending, none twice) to one member, and has room for messages; (message, node)
-        pairs that arrived (``there``) and were new. What is ``late`` by more than ``soon`` arrives at its own time."""
-        active = self._active(begin(self.queues, luck, senders, len(self.what)))
-        if not len(active):
-            return NONE, NONE
-        at = senders.searchsorted(active)
-        to = to[at]
-        there = self._there(to, there[at], None if late is None else late[at], now, soon)
-        keys = self._room(to)
-        post(self.queues, luck, senders, len(self.what), False, 0, 1, to[None], there[None], keys)
-        return self._new(keys, NONE)
 
-    def _active(self, count: int) -> Ints:
-        """Who sends now."""
-        return self.queues.active[:count].copy()
+def has_room(queues, messages, packets):
+    """Whether there is no need for `with_room`."""
+    delayed = queues.counts.delayed + packets * len(queues.packet)
+    return messages <= queues.left.shape[1] and delayed <= len(queues.delayed)
 
-    def _room(self, to: Ints) -> Ints:
-        """For the numbers of all pairs that may be new."""
-        return np.empty(to.size * self.per_packet, np.int64)
 
-    def _there(self, to: Ints, there: Bools, late: Ints | None, now: int, soon: int) -> Bools:
-        """Which packets of those who send are there at once; the others are under way."""
-        if late is None or not np.count_nonzero(late > soon):
-            return there
-        q = self.queues
-        for k in np.flatnonzero(there & (late > soon)).tolist():
-            packet = k % int(q.now[ACTIVE])
-            for message in q.contents[packet, : q.sizes[packet]].tolist():
-                self.under_way.append((now + int(late[k]), self.what[message], int(to[k])))
-        at_once: Bools = there & (late <= soon)
-        return at_once
+@entry
+def enqueue(queues, node, message, times):
+    """A node sends a message so many times from now on."""
+    before = queues.left[node, message]
+    queues.left[node, message] = times
+    queues.alike[node, before] -= 1
+    queues.alike[node, times] += 1
+    queues.waiting[node] += int(times > 0) - int(before > 0)
 
-    def _new(self, keys: Ints, others: Ints) -> tuple[Ints, Ints]:
-        """Pairs of messages and nodes by their numbers, in order: those that `post` has found, and others."""
-        keys = keys[: self.queues.now[FOUND]]
-        if len(others):
-            keys = np.concatenate([keys, others])
-        if not len(keys):
-            return NONE, NONE
-        keys.sort()
-        message, node = np.empty((2, len(keys)), np.int64)
-        take(self.queues, keys, message, node)
-        return message, node
 
-    def _arrived(self, now: int, live: Bools) -> Ints:
-        """What was under way and is there now, of messages that are still of use and new there: numbers of pairs."""
-        q = self.queues
-        there = {
-            (self.at[what], node)
-            for due, what, node in self.under_way
-            if due <= now and what in self.at and live[node]
-        }
-        self.under_way = [one for one in self.under_way if one[0] > now]
-        new = [k * self.nodes + node for k, node in there if not (q.known[node, k] or q.left[node, k])]
-        return np.array(new, np.int64)
+def choose_alike(queues, count, of):
+    """``count`` of so many that are alike, each of them as likely: their places in order, in ``chosen`` (Floyd, CACM 30:9, 1987)."""
+    chosen = queues.chosen
+    for size in range(count):
+        last = of - count + size
+        pick = below(queues.draws, last + 1)
+        for place in range(size):
+            if chosen[place] == pick:
+                pick = last
+        place = size
+        while place > 0 and chosen[place - 1] > pick:
+            chosen[place] = chosen[place - 1]
+            place -= 1
+        chosen[place] = pick
+
+
+def fill(queues, node):
+    """A node's next ``packet``: how many messages are in it. If there are more than it has room for, those with the most transmissions left go first, and of those that
+    are alike any."""
+    room, least, wanted = min(queues.waiting[node], len(queues.packet)), 0, 0
+    if queues.waiting[node] > room:
+        least, wanted = queues.alike.shape[1] - 1, room
+        while queues.alike[node, least] <= wanted:
+            least, wanted = least - 1, wanted - queues.alike[node, least]
+        choose_alike(queues, wanted, queues.alike[node, least])
+    size = taken = passed = message = 0
+    while size < room:
+        times = queues.left[node, message]
+        goes = times > least
+        if times == least and taken < wanted:
+            goes = queues.chosen[taken] == passed
+            taken += int(goes)
+            passed += 1
+        if goes:
+            queues.packet[size] = message
+            size += 1
+            enqueue(queues, node, message, times - 1)
+        message += 1
+    return size
+
+
+def count_sent(queues, node, header_bytes, messages):
+    """A node has sent so much to a random other one."""
+    bits = BITS * (header_bytes + messages * queues.counts.message_bytes)
+    queues.sent_bits[node] += bits
+    queues.sent_bits[-1] += bits
+
+
+def postpone(queues, due_ps, node, message, version):
+    """A message gets to a node later: its row of `Delayed`."""
+    delayed = queues.delayed[queues.counts.delayed]
+    queues.counts.delayed += 1
+    delayed.due_ps, delayed.node, delayed.message, delayed.version = due_ps, node, message, version
+    return delayed
+
+
+def forget_arrived(queues, now):
+    """What was due by now is under way no more."""
+    kept = 0
+    for k in range(queues.counts.delayed):
+        old, new = queues.delayed[k], queues.delayed[kept]
+        if old.due_ps > now:
+            new.due_ps, new.node, new.message = old.due_ps, old.node, old.message
+            new.version, new.state, new.accuser = old.version, old.state, old.accuser
+            kept += 1
+    queues.counts.delayed = kept

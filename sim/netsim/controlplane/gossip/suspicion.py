@@ -1,36 +1,22 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
-"""Suspicions and what ends them: how long they last, and the loops in which nodes hear of them, compiled."""
+"""What a node makes of what it hears of a member: suspicion, death, and refutation (ML state.go suspectNode, deadNode, aliveNode).
+
+What is new to it, it sends on. Its queue has one message about a member at most, the latest (ML broadcast.go Invalidates), so that says what it believes.
+"""
 
 from __future__ import annotations
 
 import math
-from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from netsim.controlplane.gossip.queues import Ints, hold
-from netsim.controlplane.gossip.views import ALIVE, DEAD, FAR, SUSPECT
-from netsim.runtime.compiled import entry
+from netsim.controlplane.gossip.broadcasts import count_sent, enqueue, fill, postpone
+from netsim.controlplane.gossip.views import ALIVE, BURIED, DEAD, FAR, SUSPECT, UNBURIED, belief, enrol
+from netsim.controlplane.reach import Ints
 
-
-class Beliefs(NamedTuple):
-    """Of each node (row) about each other one, as `netsim.controlplane.gossip.memberlist.Memberlist` has it; whom anybody may suspect, and a time before which no suspicion ends as long as the
-    same nodes live; then by how many members a node knows: how often it sends a message, how many
-    others have to confirm a suspicion before it ends soonest, and how long one lasts (ps) that so many have confirmed."""
-
-    view: npt.NDArray[np.int8]
-    heard: npt.NDArray[np.int32]
-    dies: Ints
-    began: Ints
-    confirmed: npt.NDArray[np.int8]
-    dead_since: Ints
-    cluster_size: Ints
-    suspected: npt.NDArray[np.bool_]
-    soonest: Ints
-    transmissions: Ints
-    wanted: Ints
-    lasts_ps: Ints
+#: `Belief.accusers` has the last three, each in so many bits, the latest lowest: no more are needed before a suspicion is as short as it gets.
+ACCUSER_BITS = 20
+ACCUSER, TWO_ACCUSERS = (1 << ACCUSER_BITS) - 1, (1 << 2 * ACCUSER_BITS) - 1
 
 
 def suspicion_ps(table_min: int, most: int, members: int, probe_ps: int) -> tuple[int, int]:
@@ -48,7 +34,7 @@ def suspicion_left(least: int, longest: int, confirmations: int, wanted: int) ->
 
 
 def suspicions(multiplier: int, most: int, members: int, probe_ps: int) -> tuple[Ints, Ints]:
-    """``wanted`` and ``lasts_ps`` of `Beliefs`, for up to so many members."""
+    """``wanted`` and ``lasts_ps`` of `netsim.controlplane.gossip.views.Gossip`, for up to so many members."""
     enough = multiplier - 2
     wanted = [enough * (size - 2 >= enough) for size in range(members + 1)]
     lasts = [
@@ -61,54 +47,114 @@ def suspicions(multiplier: int, most: int, members: int, probe_ps: int) -> tuple
     return np.array(wanted), np.array(lasts)
 
 
-def accused(b, q, message, i, j, number, since):
-    """A node hears a message that suspects j in its incarnation ``number``, and sends on what is new in it, ``since`` when."""
-    if i == j or b.heard[i, j] > number:
+def spread(gossip, node, member):
+    """A node begins to tell others what it now believes of a member."""
+    enqueue(gossip.queues, node, gossip.slot[member], gossip.transmissions[gossip.members[node].cluster_size])
+
+
+def has_accused(held, accuser):
+    """Whether a suspicion has been confirmed by that one already, or began with it."""
+    for k in range(min(3, held.confirmations + 1)):  # noqa: SIM110
+        if held.accusers >> (ACCUSER_BITS * k) & ACCUSER == accuser:
+            return True
+    return False
+
+
+def suspect(gossip, node, member, incarnation, accuser, since_ps):
+    """A node suspects a member from then on, or the sooner holds it for dead the more others do."""
+    held, own = gossip.beliefs[enrol(gossip, member), node], gossip.members[node]
+    if incarnation < held.incarnation or held.state == DEAD:
         return
-    b.heard[i, j] = number
-    size = b.cluster_size[i]
-    if b.view[i, j] == ALIVE:
-        b.view[i, j], b.confirmed[i, j], b.began[i, j] = SUSPECT, 0, since
-    elif b.view[i, j] == DEAD or b.confirmed[i, j] >= b.wanted[size] or q.known[i, message]:
-        return
+    if held.state == ALIVE:
+        held.state, held.incarnation, held.suspected_ps, held.confirmations = (
+            SUSPECT,
+            incarnation,
+            since_ps,
+            0,
+        )
+    elif held.confirmations < gossip.wanted[own.cluster_size] and not has_accused(held, accuser):
+        held.confirmations += 1
     else:
-        b.confirmed[i, j] += 1
-    b.dies[i, j] = b.began[i, j] + b.lasts_ps[size, b.confirmed[i, j]]
-    b.suspected[j], b.soonest[0] = True, min(b.soonest[0], b.dies[i, j])
-    hold(q, message, i, b.transmissions[size])
+        return
+    held.accusers = (held.accusers & TWO_ACCUSERS) << ACCUSER_BITS | accuser
+    held.dies_ps = held.suspected_ps + gossip.lasts_ps[own.cluster_size, held.confirmations]
+    own.buries_ps = min(own.buries_ps, held.dies_ps)
+    spread(gossip, node, member)
 
 
-@entry
-def accuse(b, q, message, i, j, number, since):
-    """A node suspects another by itself (see `accused`)."""
-    accused(b, q, message, i, j, number, since)
+def bury(gossip, node, member, incarnation, now):
+    """A node holds a member for dead, unless it has heard of a later incarnation."""
+    held = belief(gossip, node, member)
+    if held.state == DEAD or incarnation < held.incarnation:
+        return
+    held.state, held.incarnation, held.dies_ps, held.news = DEAD, incarnation, now, BURIED
+    gossip.changed[gossip.slot[member]] = True
+    gossip.members[node].cluster_size -= 1
+    spread(gossip, node, member)
 
 
-@entry
-def suspicions_heard(b, q, messages, nodes, first, now):
-    """Nodes hear of suspicions: pairs from the ``first`` one on, up to one that says something else, or comes to whom it is about. Returns the place of that one."""
-    for k in range(first, len(nodes)):
-        message = messages[k]
-        j = q.what[message, 1]
-        if q.what[message, 0] != SUSPECT or nodes[k] == j:
-            return k
-        accused(b, q, message, nodes[k], j, q.what[message, 2], now)
-    return len(nodes)
+def revive(gossip, node, member, incarnation):
+    """A node holds a member for alive, if that is a later incarnation."""
+    held = belief(gossip, node, member)
+    if incarnation <= held.incarnation or gossip.members[member].leaving:
+        return
+    if held.state == DEAD:
+        held.news |= UNBURIED
+        gossip.changed[gossip.slot[member]] = True
+        gossip.members[node].cluster_size += 1
+    held.state, held.incarnation = ALIVE, incarnation
+    spread(gossip, node, member)
 
 
-@entry
-def condemn(b, q, message, nodes, j, number, now, found):
-    """Nodes hear that j is dead in its incarnation ``number``: those that have not heard of a later one, nor that it is, hold it for dead and send that on. They are noted in
-    ``found``; how many."""
-    count = 0
-    for k in range(len(nodes)):
-        i = nodes[k]
-        if i == j or b.view[i, j] == DEAD or b.heard[i, j] > number:
-            continue
-        b.view[i, j], b.dies[i, j], b.dead_since[i, j] = DEAD, FAR, now
-        b.cluster_size[i] -= 1
-        b.heard[i, j] = number
-        hold(q, message, i, b.transmissions[b.cluster_size[i]])
-        found[count] = i
-        count += 1
-    return count
+def refute(gossip, node, incarnation):
+    """A node hears that it is suspected or dead, and says otherwise with a higher incarnation."""
+    held, own = belief(gossip, node, node), gossip.members[node]
+    if incarnation >= held.incarnation and not own.leaving:
+        held.incarnation = incarnation + 1
+        own.score = min(gossip.rules.awareness_most - 1, own.score + 1)
+        spread(gossip, node, node)
+
+
+def hear(gossip, node, slot, state, incarnation, accuser, now):
+    """A message about a member gets to a node."""
+    member = gossip.subject[slot]
+    if member == node:
+        if state != ALIVE:
+            refute(gossip, node, incarnation)
+    elif state == ALIVE:
+        revive(gossip, node, member, incarnation)
+    elif state == SUSPECT:
+        suspect(gossip, node, member, incarnation, accuser, now)
+    else:
+        bury(gossip, node, member, incarnation, now)
+
+
+def tell(gossip, sender, node, slot, takes_ps, now):
+    """What a sender believes of a member gets to a node: within this step, or later."""
+    held = gossip.beliefs[slot, sender]
+    if takes_ps <= gossip.rules.gossip_step_ps:
+        hear(gossip, node, slot, held.state, held.incarnation, held.accusers & ACCUSER, now)
+    else:
+        delayed = postpone(gossip.queues, now + takes_ps, node, slot, held.incarnation)
+        delayed.state, delayed.accuser = held.state, held.accusers & ACCUSER
+
+
+def send(gossip, sender, node, header_bytes, takes_ps, now):
+    """A packet with what a sender spreads is at a node so much later; `FAR`: never."""
+    size = fill(gossip.queues, sender)
+    if size > 0:
+        count_sent(gossip.queues, sender, header_bytes, size)
+    for place in range(size if takes_ps < FAR else 0):
+        tell(gossip, sender, node, gossip.queues.packet[place], takes_ps, now)
+
+
+def end_suspicions(gossip, node, now):
+    """Those of a node that have run out: the member is dead."""
+    own = gossip.members[node]
+    own.buries_ps = FAR
+    for slot in range(1, gossip.queues.counts.messages):
+        held = gossip.beliefs[slot, node]
+        if held.state == SUSPECT and held.dies_ps <= now:
+            bury(gossip, node, gossip.subject[slot], held.incarnation, now)
+        elif held.state == SUSPECT:
+            own.buries_ps = min(own.buries_ps, held.dies_ps)

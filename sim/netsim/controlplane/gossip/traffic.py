@@ -13,12 +13,11 @@ from collections.abc import Generator, Iterable, Iterator
 from typing import TYPE_CHECKING
 
 import numpy as np
-import numpy.typing as npt
 
 from netsim.controlplane.constants import SwarmTable
 from netsim.controlplane.coupling.control_links import ControlLinks
-from netsim.controlplane.gossip.broadcasts import Broadcasts
-from netsim.controlplane.gossip.queues import Ints, load
+from netsim.controlplane.gossip.broadcasts import BITS
+from netsim.controlplane.reach import Floats
 from netsim.dataplane.border import Change, LinkState, What
 from netsim.model.entities import Model
 from netsim.picoseconds import PS_PER_S
@@ -27,9 +26,6 @@ if TYPE_CHECKING:
     import simpy
 
     from netsim.controlplane.swarm import Swarm
-
-Floats = npt.NDArray[np.float64]
-BITS = 8
 
 
 class Tables:
@@ -127,6 +123,10 @@ class Traffic:
         self.steady = row_rates(self.lines, steady, steady)
         self._owed = np.zeros((2, self.lines.count))  # bits
         self.sends, self.receives = self._owed
+        self._owes = False
+        self.sent_bits = np.zeros(
+            self.lines.count + 1
+        )  # in packets since the last tick: by each node, and by all
         #: What a link carries of them in a tick, and what is heeded of its rate.
         self._most = (
             table.pull_share
@@ -135,24 +135,15 @@ class Traffic:
             / PS_PER_S
         )
         self._least = table.heeded_share * self.lines.rates_bps
+        self._heeded_bps = float(self._least.min())
+        self._usual = False  # whether what was told is the steady rate everywhere
         self.told = np.zeros(len(self.lines.stations))
         self.awake = False
         self._tell(self.steady)
 
-    def datagrams(self, senders: Ints, sent_bytes: Ints) -> None:
-        """Nodes, none twice, send so many bytes on the wire, to random others."""
-        if self.lines.count < 2 or not len(senders):
-            return
-        bits = BITS * sent_bytes
-        self.sends[senders] += bits
-        self.receives += float(bits.sum()) / self.lines.count
-        self._wake()
-
-    def packets(self, spread: Broadcasts, message_bytes: int, packet_bytes: int = 0) -> None:
-        """What nodes sent of a queue in a tick, each packet with all that was due in it; without ``packet_bytes`` in datagrams that are sent anyway."""
-        if self.lines.count > 1 and load(
-            spread.queues, self.sends, self.receives, packet_bytes, message_bytes
-        ):
+    def sent(self) -> None:
+        """Nodes may have sent packets (``sent_bits``)."""
+        if not self.awake and self.sent_bits[-1]:
             self._wake()
 
     def joins(self, node: int, networks: Iterable[str]) -> list[str]:
@@ -171,6 +162,7 @@ class Traffic:
                 for a, b in ((self.sends, self.receives), (self.receives, self.sends)):
                     a[node] += bits * len(others)
                     b[others] += bits
+                self._owes = True
                 self._wake()
         return new
 
@@ -192,13 +184,20 @@ class Traffic:
 
     def _run(self) -> Generator[simpy.Event, object, None]:
         tick_ps = self.table.gossip_ps
-        while np.count_nonzero(self._owed):
-            now = np.minimum(self._owed, self._most)
-            self._owed -= now
-            self._owed[self._owed < 1] = 0
-            self._tell(self.steady + row_rates(self.lines, *(now * PS_PER_S / tick_ps)))
+        while self.sent_bits[-1] or self._owes:
+            # What a row of transmitters gets is no more than what all have sent.
+            if self._owes or not self._usual or self.sent_bits[-1] * PS_PER_S >= self._heeded_bps * tick_ps:
+                self.sends += self.sent_bits[:-1]
+                self.receives += self.sent_bits[-1] / self.lines.count
+                now = np.minimum(self._owed, self._most)
+                self._owed -= now
+                self._owed[self._owed < 1] = 0
+                self._owes = bool(np.count_nonzero(self._owed))
+                self._tell(self.steady + row_rates(self.lines, *(now * PS_PER_S / tick_ps)))
+            self.sent_bits[:] = 0
             yield self.env.timeout(tick_ps)
-        self._tell(self.steady)
+        if not self._usual:
+            self._tell(self.steady)
         self.awake = False
 
     def _tell(self, rates: Floats) -> None:
@@ -207,3 +206,4 @@ class Traffic:
         for row in np.flatnonzero((np.abs(rates - self.told) >= self._least) | usual).tolist():
             self.told[row] = rates[row]
             self.swarm.journal.background("gossip", row, round(float(rates[row])))
+        self._usual = not np.count_nonzero(self.told != self.steady)

@@ -1,210 +1,210 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
-"""What nodes think of one another, and the loops over it, compiled."""
+"""What nodes believe of one another, and whom they choose by that.
+
+Of most members all believe the same, that they are alive as they began. So beliefs are kept only of those that have been in the news: each of these has a
+``slot``, which is also the number of messages about it; slot 0 stands for all others, and is never written.
+"""
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-import numpy as np
-import numpy.typing as npt
-
-from netsim.controlplane.gossip.draws import below, keep_least, random
-from netsim.runtime.compiled import entry, vector_range
+from netsim.controlplane.gossip.broadcasts import Broadcasts
+from netsim.controlplane.gossip.draws import below
+from netsim.controlplane.reach import Bools, Ints, Links
+from netsim.runtime.compiled import entry
+from netsim.runtime.rows import Row
 
 #: What a node thinks of another.
 ALIVE, SUSPECT, DEAD = 0, 1, 2
-FAR = 1 << 62
+#: What has become of that since the swarm was told last; bits.
+BURIED, UNBURIED = 1, 2
+FAR, NOBODY = 1 << 62, -1
+#: Whom a node may choose: who is alive; or not dead for long, for memberlist's gossip; or not dead and known on the networks, for NetworkDB.
+LIVING, REMEMBERED, ATTACHED = range(3)
+MAX_DRAWS = 8  # of a random member, before those that fit are counted
 
 
-class Peers(NamedTuple):
-    """Of each node (row) and each other one: what it thinks of it, whether it knows it at all, and since when it holds it for dead."""
+class Belief(Row, line=False):
+    """Of one node about one member."""
 
-    view: npt.NDArray[np.int8]
-    known: npt.NDArray[np.bool_]
-    dead_since: npt.NDArray[np.int64]
-
-
-MOST_DRAWS = 8  # of random members, before those that fit are listed
-
-
-def fits(peers, since, a, b):
-    """Whether a node sends to another: one that it knows and does not hold for dead, or only ``since`` then."""
-    return a != b and (peers.known[a, b] and peers.view[a, b] != DEAD or peers.dead_since[a, b] > since)
+    state: int
+    incarnation: int
+    suspected_ps: int  # since when
+    dies_ps: int  # when the suspicion ends, or has ended
+    confirmations: int
+    accusers: int  # the latest ones (`netsim.controlplane.gossip.suspicion`)
+    news: int
+    forgotten: int  # whether it no longer knows that the member is on the networks (`netsim.controlplane.gossip.attachments`),
+    lacks_rows: int  # and whether it has lost its rows
 
 
-def misfits(peers, since, node, to, k):
-    """Which of a node's others (row ``k`` of ``to``) it does not send to, or twice: a bit for each."""
-    found = 0
-    for place in range(to.shape[1]):
-        fit = fits(peers, since, node, to[k, place])
-        for before in range(place):
-            fit = fit and to[k, before] != to[k, place]
-        found |= (not fit) << place
-    return found
+class Probe(Row, line=False):
+    """A node's probes. The order of a round is ``first``, and from there in steps of ``stride``."""
+
+    next_ps: int
+    first: int
+    stride: int
+    left: int  # of the round
+    asked: int  # who has not answered the ping; `NOBODY`: then what follows means nothing
+    answered_ps: int  # when an answer is there,
+    relays_ps: int  # others are asked,
+    connects_ps: int  # TCP tries next,
+    connects_in_ps: int  # and how long after that again
+    reached: int  # whether TCP got through
+    missing_nacks: int
+    decided_ps: int
+
+
+class Dial(Row, line=False):
+    """A node's connections for one purpose (`netsim.controlplane.gossip.push_pull`)."""
+
+    next_ps: int  # when it begins another
+    due_ps: int  # when the present one goes on; `FAR`: there is none
+    peer: int
+    stage: int
+    until_ps: int  # when it is given up
+    waited_ps: int  # since the SYN before
+
+
+class Member(Row, line=False):
+    """One node's memberlist."""
+
+    cluster_size: int  # how many it does not hold for dead
+    score: int  # how ill it takes itself to be (Lifeguard's awareness)
+    leaving: int  # then it does not contradict that it is gone
+    buries_ps: int  # none of its suspicions ends before
+    synced: int  # whom it has joined again and asks for its rows now, or `NOBODY`
+    probe: Probe
+    join: Dial
+    push: Dial
+
+
+class Rules(Row, line=False):
+    """Those of `netsim.controlplane.constants.SwarmTable` by these names, but for the last two."""
+
+    gossip_ps: int
+    gossip_step_ps: int
+    gossip_nodes: int
+    gossip_to_dead_ps: int
+    probe_ps: int
+    probe_timeout_ps: int
+    indirect_checks: int
+    awareness_most: int
+    redial_ps: int
+    neighbour_ps: int
+    reconnect_ps: int
+    unreachable_ps: int
+    stream_timeout_ps: int
+    ping_bytes: int
+    datagram_bytes: int
+    push_ps: int  # between two full exchanges in a swarm of this size
+    round_length: int  # a prime that is no less than the members
+
+
+class Gossip(NamedTuple):
+    """All that memberlist's compiled steps work on."""
+
+    rules: Rules
+    links: Links
+    queues: Broadcasts
+    members: Any  # rows of `Member`
+    slot: Ints  # of each member
+    subject: Ints  # the member of each slot
+    beliefs: Any  # rows of `Belief`, by slot and by who believes
+    changed: Bools  # by slot: whether any of these has news
+    chosen: Ints  # what `choose` found last
+    # By `Member.cluster_size`: how often a node sends a message, how many others have to confirm a suspicion before it ends soonest, and how long one
+    # lasts that so many have confirmed.
+    transmissions: Ints
+    wanted: Ints
+    lasts_ps: Ints
+
+
+def belief(gossip, node, member):
+    """What a node believes of a member."""
+    return gossip.beliefs[gossip.slot[member], node]
 
 
 @entry
-def draw(luck, peers, since, of, to, ranks):
-    """Random others to which each of the nodes ``of`` sends (see `fits`), none twice: rows of ``to``; -1 where there are no more."""
-    members = len(peers.view)
-    for k in range(len(of)):
-        for place in range(to.shape[1]):
-            to[k, place] = below(luck, members)
-    for _ in range(MOST_DRAWS):
-        again = 0
-        for k in range(len(of)):
-            unfit = misfits(peers, since, of[k], to, k)
-            again |= unfit
-            for place in range(to.shape[1]):
-                if unfit >> place & 1:
-                    to[k, place] = below(luck, members)
-        if again == 0:
-            return
-    for k in range(len(of)):
-        if misfits(peers, since, of[k], to, k) != 0:
-            size = 0
-            for other in range(members):
-                rank = random(luck)
-                if fits(peers, since, of[k], other):
-                    size = keep_least(ranks, to, k, size, rank, other)
-            for place in range(size, to.shape[1]):
-                to[k, place] = -1
+def enrol(gossip, member):
+    """A member is in the news, so that beliefs about it may differ from now on: its slot."""
+    if gossip.slot[member] == 0:
+        slot = gossip.queues.counts.messages
+        gossip.slot[member], gossip.subject[slot] = slot, member
+        gossip.queues.counts.messages += 1
+    return gossip.slot[member]
 
 
 @entry
-def agree(view, present):
-    """Whether those present hold one another for alive and all others for dead."""
-    for i in range(len(present)):
-        if present[i]:
-            for j in range(len(present)):
-                if view[i, j] != (ALIVE if present[j] else DEAD):
-                    return False
-    return True
+def attached(gossip, node, member):
+    """Whether a node knows a member on the networks and does not hold it for dead: only then it sends rows there, and takes that member's."""
+    held = belief(gossip, node, member)
+    return held.state != DEAD and held.forgotten == 0
 
 
-class Agenda(NamedTuple):
-    """When each node does something of its own next (ps), and what it is at meanwhile: whom it asks for another one, whether it tries to join one."""
-
-    next_probe: npt.NDArray[np.int64]
-    asked: npt.NDArray[np.int64]
-    # Of a probe whose ping was not answered (`netsim.controlplane.gossip.probes`).
-    relays_at: npt.NDArray[np.int64]
-    answered_at: npt.NDArray[np.int64]
-    connects_at: npt.NDArray[np.int64]
-    decided_at: npt.NDArray[np.int64]
-    next_join: npt.NDArray[np.int64]
-    joining: npt.NDArray[np.bool_]
-    next_push: npt.NDArray[np.int64]
-
-
-class Rounds(NamedTuple):
-    """Whom each node probes in turn: ``size`` others in a row of ``order``, of which it has asked the first ``at``."""
-
-    order: npt.NDArray[np.int32]
-    at: npt.NDArray[np.int64]
-    size: npt.NDArray[np.int64]
+def fits(gossip, node, member, whom, size, now):
+    """Whether a node may choose a member, after so many others."""
+    for place in range(size):
+        if gossip.chosen[place] == member:
+            return False
+    if member == node:
+        return False
+    if whom == ATTACHED:
+        return attached(gossip, node, member)
+    held = belief(gossip, node, member)
+    if whom == LIVING:
+        return held.state == ALIVE and member != gossip.members[node].probe.asked
+    return held.state != DEAD or held.dies_ps > now - gossip.rules.gossip_to_dead_ps
 
 
-NOBODY, NOT_YET = -1, -2
+def any_member(gossip, draws, node, whom, size, now):
+    """A random one that `fits`; `NOBODY` if there is none."""
+    members = len(gossip.slot)
+    for _ in range(MAX_DRAWS):
+        member = below(draws, members)
+        if fits(gossip, node, member, whom, size, now):
+            return member
+    fitting, chosen = 0, NOBODY
+    for member in range(members):
+        if fits(gossip, node, member, whom, size, now):
+            fitting += 1
+            if below(draws, fitting) == 0:
+                chosen = member
+    return chosen
 
 
-@entry
-def next_members(rounds, view, nodes, asked):
-    """Whom nodes probe next, where that is `NOT_YET` known: those of their round whom they do not hold for dead. Of how many the round is over."""
-    over = 0
-    for k in range(len(nodes)):
-        node = nodes[k]
-        while asked[k] == NOT_YET and rounds.at[node] < rounds.size[node]:
-            target = rounds.order[node, rounds.at[node]]
-            rounds.at[node] += 1
-            if view[node, target] != DEAD:
-                asked[k] = target
-        over += asked[k] == NOT_YET
-    return over
+def choose(gossip, draws, node, whom, count, now):
+    """Up to so many random others, none twice, in ``chosen``: how many there are (ML util.go kRandomNodes, MB networkdb/cluster.go mRandomNodes)."""
+    for size in range(count):
+        gossip.chosen[size] = any_member(gossip, draws, node, whom, size, now)
+        if gossip.chosen[size] == NOBODY:
+            return size
+    return count
 
 
-@entry
-def one_dead(luck, view, node):
-    """Any of those whom a node holds for dead; `NOBODY` without one."""
-    count = 0
-    for other in vector_range(len(view)):
-        count += view[node, other] == DEAD
-    if count == 0:
+def any_dead(gossip, node):
+    """A random one of those whom a node holds for dead; `NOBODY` without one."""
+    dead = len(gossip.slot) - gossip.members[node].cluster_size
+    if dead == 0:
         return NOBODY
-    left, other = below(luck, count), 0
-    while left > 0 or view[node, other] != DEAD:
-        left -= view[node, other] == DEAD
-        other += 1
-    return other
-
-
-GOSSIP, ASK, PROBE, JOIN, PUSH = 1, 2, 4, 8, 16
-
-
-def goes_on(agenda, node, now):
-    """Whether a node has something to do now for a probe that was not answered."""
-    soonest = min(agenda.relays_at[node], agenda.answered_at[node], agenda.connects_at[node])
-    return agenda.asked[node] >= 0 and min(soonest, agenda.decided_at[node]) <= now
+    left = below(gossip.queues.draws, dead)
+    for slot in range(1, gossip.queues.counts.messages):
+        if gossip.beliefs[slot, node].state == DEAD and gossip.subject[slot] != node:
+            if left == 0:
+                return gossip.subject[slot]
+            left -= 1
+    return NOBODY
 
 
 @entry
-def unanswered(agenda, live, now, found):
-    """Whose probes that were not answered go on now: they are noted in ``found``; how many."""
-    count = 0
-    for node in range(len(live)):
-        if live[node] and goes_on(agenda, node, now):
-            found[count] = node
-            count += 1
-    return count
-
-
-@entry
-def errands(agenda, waiting, live, own, now):
-    """What somebody has to do now: any one who lives for a probe that was not answered, all else those whose tick it is (``own``). ``waiting``: how many messages
-    each has to send."""
-    found = 0
-    for node in range(len(live)):
-        if live[node] and goes_on(agenda, node, now):
-            found |= ASK
-    for k in range(len(own)):
-        node = own[k]
-        if not live[node]:
+def agree(gossip, present):
+    """Whether those present hold one another for alive and all others for dead."""
+    for member in range(len(present)):
+        slot = gossip.slot[member]
+        if slot == 0 and present[member]:
             continue
-        if waiting[node] > 0:
-            found |= GOSSIP
-        if agenda.next_probe[node] <= now:
-            found |= PROBE
-        if agenda.next_join[node] <= now and not agenda.joining[node]:
-            found |= JOIN
-        if agenda.next_push[node] <= now:
-            found |= PUSH
-    return found
-
-
-@entry
-def probes_begin(agenda, own, now, step_ps, probe_ps, due, sent):
-    """Who of these nodes begins a probe, and when, since its last tick (ps): they are noted in ``due`` and ``sent``; how many. Ticks that pass while a probe takes longer are
-    skipped."""
-    count = 0
-    for k in range(len(own)):
-        node = own[k]
-        begins = agenda.next_probe[node]
-        if begins <= now and agenda.asked[node] < 0:
-            due[count], sent[count] = node, max(begins, now - step_ps)
-            agenda.next_probe[node] = begins + ((now - begins) // probe_ps + 1) * probe_ps
-            count += 1
-    return count
-
-
-@entry
-def probes_told(agenda, score, due, asked, sent, took, comes, timeout_ps, probe_ps):
-    """Whose ping is answered in time (``comes``, ``took``) is well; the others have until their probe's end, which is later the worse they seem to be themselves."""
-    for k in range(len(due)):
-        node = due[k]
-        if comes[k] and took[k] <= timeout_ps:
-            score[node] = max(0, score[node] - 1)
-        else:
-            agenda.asked[node] = asked[k]
-            agenda.answered_at[node] = sent[k] + took[k] if comes[k] else FAR
-            agenda.relays_at[node] = sent[k] + timeout_ps
-            agenda.decided_at[node] = sent[k] + probe_ps * (score[node] + 1)
+        for node in range(len(present)):
+            if present[node] and gossip.beliefs[slot, node].state != (ALIVE if present[member] else DEAD):
+                return False
+    return True

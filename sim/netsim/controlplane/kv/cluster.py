@@ -18,10 +18,10 @@ from netsim.cause import Cause
 from netsim.controlplane.agents.standalone import Alone
 from netsim.controlplane.constants import SwarmTable
 from netsim.controlplane.failover_clock import Mark
-from netsim.controlplane.gossip.queues import Ints
 from netsim.controlplane.kv.constants import store_table
 from netsim.controlplane.kv.discovery import Discovery
 from netsim.controlplane.kv.leftovers import TORN, Addresses, Sandboxes, Watches
+from netsim.controlplane.reach import Ints
 from netsim.controlplane.swarm import Swarm
 from netsim.model.entities import Model
 from netsim.scenario.schema_nodes import ClusterStore
@@ -166,7 +166,7 @@ class Cluster(Swarm):
         if present:
             self.journal.forward(container, network, node, place, self.times.quiescent_ps)
             if not misled:
-                self.rows.write(place, node, True)
+                self.rows.write(place, node)
         for other in range(len(self.underlay.names)):
             if other != node and self.underlay.lives(other):
                 told = place if present and other not in misled else None
