@@ -139,8 +139,8 @@ class AddressPlan:
             help = (
                 "give the network a larger subnet" if own else "set swarm.default_addr_pool_mask_length: 20"
             )
-            found = f"room for {room(self.plans[name].subnet)}"
-            problems.add(path, "SUBNET_FULL", f"room for all addresses of {where}", found, help)
+            space = f"room for {room(self.plans[name].subnet)}"
+            problems.add(path, "SUBNET_FULL", f"room for all addresses of {where}", space, help)
 
     def _by_node(self, plan: NetworkPlan, members: list[Task]) -> None:
         by_node: dict[str, list[Task]] = {}
@@ -202,8 +202,8 @@ def _fixed(task: Task, network: str) -> list[str]:
     """The address that the task asks for on a network, if it asks for one, as only containers can."""
     if task.service is not None:
         return []
-    found = (fixed_address(name) for name in task.networks if name == network)
-    return [address for address in found if address is not None]
+    addresses = (fixed_address(name) for name in task.networks if name == network)
+    return [address for address in addresses if address is not None]
 
 
 def _virtual(task: Task) -> bool:

@@ -57,7 +57,7 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
         )
         for name, spec in scenario.containers.items()
     }
-    tasks = {task.name: task for found in services.values() for task in found} | containers
+    tasks = {task.name: task for replicas in services.values() for task in replicas} | containers
     plans = plan_networks(scenario, problems)
     problems.raise_if_any()
     ports, mesh = _ports(scenario, problems), mesh_network(scenario)
@@ -118,19 +118,19 @@ def joined(model: Model, service: str, spec: Service) -> tuple[tuple[str, ...], 
     that of its default route, which is named once more."""
     meshed = any(port.mode == "ingress" and port.party == service for port in model.ports)
     egress = _gateway((*spec.networks, model.mesh) if meshed else spec.networks, model.scenario)
-    found = attachments(spec.networks, egress, model.mesh if meshed else None)
-    return tuple(name for name, plan in model.addresses.items() if plan.subnet and name in found), egress
+    attached = attachments(spec.networks, egress, model.mesh if meshed else None)
+    return tuple(name for name, plan in model.addresses.items() if plan.subnet and name in attached), egress
 
 
 def _tasks(scenario: Scenario, nodes: dict[str, Node], problems: Problems) -> dict[str, list[Task]]:
     placer = Placer(nodes.values(), problems)
-    found: dict[str, list[Task]] = {}
+    tasks: dict[str, list[Task]] = {}
     for name, spec in scenario.services.items():
-        found[name] = [
+        tasks[name] = [
             Task(f"{name}.{slot}", name, slot, node, spec, spec.networks)
             for slot, node in enumerate(placer.place(name, spec), 1)
         ]
-    return found
+    return tasks
 
 
 def _gateway(networks: tuple[str, ...], scenario: Scenario) -> str | None:
@@ -145,7 +145,7 @@ def _ports(scenario: Scenario, problems: Problems) -> tuple[PublishedPort, ...]:
     """All published ports. Those of containers are published on their node, whatever the mode says."""
     taken = {p.published for s in scenario.services.values() for p in s.ports}
     free = (port for port in range(FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT + 1) if port not in taken)
-    found = []
+    ports = []
     for name, service in scenario.services.items():
         for i, port in enumerate(service.ports):
             published = next(free, None) if port.published is None else port.published
@@ -154,11 +154,11 @@ def _ports(scenario: Scenario, problems: Problems) -> tuple[PublishedPort, ...]:
                 expected = f"a free port from {FIRST_DYNAMIC_PORT} to {LAST_DYNAMIC_PORT}"
                 problems.add(("services", name, "ports", i), "PORTS_FULL", expected, f"all {room} taken")
                 continue
-            found.append(PublishedPort(published, port.target, port.protocol, port.mode, name))
+            ports.append(PublishedPort(published, port.target, port.protocol, port.mode, name))
     ephemeral: Counter[str] = Counter()
     for name, container in scenario.containers.items():
         for port in container.ports:
             number = port.published or FIRST_EPHEMERAL_PORT + ephemeral[container.node]
             ephemeral[container.node] += port.published is None
-            found.append(PublishedPort(number, port.target, port.protocol, "host", name))
-    return tuple(found)
+            ports.append(PublishedPort(number, port.target, port.protocol, "host", name))
+    return tuple(ports)

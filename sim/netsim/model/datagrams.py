@@ -23,7 +23,7 @@ def check_datagrams(model: Model, problems: Problems) -> None:
 
 def largest_datagram(model: Model, source: str, target: str) -> int | None:
     """Bytes of the largest datagram that is one packet on every way between two parties (B); None without any way."""
-    found: list[int] = []
+    paths: list[int] = []
     sources = [task.name for task in model.services[source]] if source in model.services else [source]
     met = set()
     for src in sources:
@@ -36,5 +36,5 @@ def largest_datagram(model: Model, source: str, target: str) -> int | None:
                 nodes = tuple(model.tasks[end].node.name if end in model.tasks else end for end in (src, dst))
                 if (nodes, via) not in met:
                     met.add((nodes, via))
-                    found.append(request_path(model, ways, src, dst, via, False, udp=True).mss_bytes)
-    return min(found, default=None)
+                    paths.append(request_path(model, ways, src, dst, via, False, udp=True).mss_bytes)
+    return min(paths, default=None)

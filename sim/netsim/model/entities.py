@@ -142,11 +142,11 @@ class Task:
 def endpoints(tasks: Iterable[Task]) -> dict[str, Counter[str]]:
     """How many of some tasks have an address on each network, by node; networks and nodes in the order in which tasks name them."""
     alike = Counter((task.node.name, *task.addresses) for task in tasks)
-    found: dict[str, Counter[str]] = {}
+    counts: dict[str, Counter[str]] = {}
     for (node, *networks), count in alike.items():
         for name in networks:
-            found.setdefault(name, Counter())[node] += count
-    return found
+            counts.setdefault(name, Counter())[node] += count
+    return counts
 
 
 @dataclass(slots=True)

@@ -37,10 +37,10 @@ def site_of(model: Model, node: Node) -> str:
 
 def racks(model: Model) -> dict[str, list[Node]]:
     """The nodes of each rack; empty where one switch joins all."""
-    found: dict[str, list[Node]] = {}
+    by_rack: dict[str, list[Node]] = {}
     for node in model.nodes.values() if model.fabric.leaf_spine is not None else ():
-        found.setdefault(rack_of(model, node), []).append(node)
-    return found
+        by_rack.setdefault(rack_of(model, node), []).append(node)
+    return by_rack
 
 
 def aimed_at(model: Model, target: str) -> list[Node]:
@@ -85,14 +85,14 @@ def shared_buffers(model: Model) -> dict[str, tuple[int, int, list[str]]]:
         here = ports.setdefault(rack_of(model, node) or site_of(model, node), [])
         here += [name for name in _ports_to(node) if name not in taken]
         taken.update(here)
-    found = {place: (fabric.buffer, alpha, names) for place, names in ports.items()}
+    buffers = {place: (fabric.buffer, alpha, names) for place, names in ports.items()}
     if leaves is not None:
-        for rack, (_, _, names) in found.items():
+        for rack, (_, _, names) in buffers.items():
             names += [f"{port(rack, UP)}{spine}" for spine in range(1, leaves.spines + 1)]
         for spine in range(1, leaves.spines + 1):
             down = [f"{port(rack, DOWN)}{spine}" for rack in ports]
-            found[f"spine{spine}"] = (leaves.buffer, alpha, down)
-    return found
+            buffers[f"spine{spine}"] = (leaves.buffer, alpha, down)
+    return buffers
 
 
 def _ports_to(node: Node) -> tuple[str, ...]:

@@ -61,10 +61,10 @@ class Pool:
 
     def copy(self) -> Pool:
         """One that goes on from here by itself."""
-        found: Pool = object.__new__(Pool)
-        found.first, found.last, found.next = self.first, self.last, self.next
-        found.serial, found.taken, found.left = self.serial, set(self.taken), self.left
-        return found
+        pool: Pool = object.__new__(Pool)
+        pool.first, pool.last, pool.next = self.first, self.last, self.next
+        pool.serial, pool.taken, pool.left = self.serial, set(self.taken), self.left
+        return pool
 
     @property
     def full(self) -> bool:
@@ -75,13 +75,13 @@ class Pool:
         """The next address; None while all are taken."""
         if not self.left:
             return None
-        found = self._free(self.next)
-        if found > self.last:
-            found = self._free(self.first)
-        self.taken.add(found)
+        offset = self._free(self.next)
+        if offset > self.last:
+            offset = self._free(self.first)
+        self.taken.add(offset)
         self.left -= 1
-        self.next = found + 1
-        return found
+        self.next = offset + 1
+        return offset
 
     def _free(self, number: int) -> int:
         """The first free one from here on, perhaps behind the last one."""

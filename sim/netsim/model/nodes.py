@@ -83,7 +83,7 @@ def _profile(name: str, base_dir: str, group: str, problems: Problems) -> HostPr
             if problem.line:
                 problems.found.append(problem)
             else:
-                found = show(name) if problem.found == show(name) else f"{show(name)} ({problem.found})"
+                shown = show(name) if problem.found == show(name) else f"{show(name)} ({problem.found})"
                 expected = "a profile: stock, tuned, lab or a YAML file that can be read"
-                problems.add(("nodes", group, "profile"), problem.code, expected, found, problem.help)
+                problems.add(("nodes", group, "profile"), problem.code, expected, shown, problem.help)
         return None

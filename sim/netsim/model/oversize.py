@@ -45,7 +45,7 @@ def told_in_vain(plan: NetworkPlan, node: Node) -> int | None:
 def cut_by_kernels(model: Model) -> Iterator[Sent]:
     """Full packets (bytes) that a sender's kernel cuts into fragments for its own card: of each network, the worst node."""
     for plan, nodes in _senders(model):
-        driver, network, found = plan.driver, plan.spec, []
+        driver, network, cuts = plan.driver, plan.spec, []
         if not driver.fragments(network):
             continue
         for node in nodes:
@@ -54,9 +54,9 @@ def cut_by_kernels(model: Model) -> Iterator[Sent]:
             if driver.tells(network) and tunnels_tell(node.profile.kernel["version"]):
                 inner = min(inner, driver.told_mtu(network, card))
             if inner + more > card:
-                found.append(Sent(plan, node, inner + more))
-        if found:
-            yield max(found, key=lambda sent: sent.bytes - sent.node.nic.mtu)
+                cuts.append(Sent(plan, node, inner + more))
+        if cuts:
+            yield max(cuts, key=lambda sent: sent.bytes - sent.node.nic.mtu)
 
 
 def _senders(model: Model) -> Iterator[tuple[NetworkPlan, list[Node]]]:
@@ -82,7 +82,7 @@ def largest_sent(model: Model) -> Iterator[Sent]:
             sizes = [(most, node) for _, node in sizes]
         sent = [Sent(plan, node, size) for size, node in sizes if size]
         if sent:
-            yield max(sent, key=lambda found: found.bytes - found.node.takes_bytes)
+            yield max(sent, key=lambda one: one.bytes - one.node.takes_bytes)
 
 
 def check_sizes(model: Model, problems: Problems) -> None:

@@ -94,14 +94,14 @@ class Ranking:
         return Refusal.REPLICAS if most and here[node.name] >= most else None
 
     def _wanted(self, service: Service) -> Wanted:
-        found = self._wants.get(id(service))
-        if found is None:
+        wants = self._wants.get(id(service))
+        if wants is None:
             memory = service.resources.reservations.memory or 0
-            found = self._wants[id(service)] = (
+            wants = self._wants[id(service)] = (
                 service,
                 Wanted(reservation(service), memory, host_ports(service)),
             )
-        return found[1]
+        return wants[1]
 
     def lacks(self, node: Node, service: Service) -> str | None:
         """Of what a node has less free than a task reserves, ``cpus`` or ``memory``; None if there is enough of both. A service
@@ -122,15 +122,15 @@ class Ranking:
     ) -> str:
         """Why none of the nodes (all without ``nodes``) takes a task, as ``docker service ps`` says it: how many nodes fail at
         which filter first, most first."""
-        found: Counter[Refusal] = Counter()
+        refusals: Counter[Refusal] = Counter()
         for node in self.nodes if nodes is None else nodes:
             reason = Refusal.READY if not ready(node) else self.refusal(node, service, here)
             if reason not in (Refusal.READY, Refusal.ROOM) and not meets(node, service):
                 reason = Refusal.CONSTRAINTS
             if reason is not None:
-                found[reason] += 1
+                refusals[reason] += 1
         told = "; ".join(
-            reason.on(found[reason]) for reason in sorted(found, key=lambda r: (-found[r], ORDER[r]))
+            reason.on(refusals[reason]) for reason in sorted(refusals, key=lambda r: (-refusals[r], ORDER[r]))
         )
         return f"no suitable node ({told})" if told else "no suitable node"
 
@@ -225,10 +225,10 @@ def matches(node: Node, constraint: str) -> bool:
         "node.platform.os": "linux",
         "node.platform.arch": "x86_64",
     }
-    found = known.get(key)
-    if found is None:
-        found = label(node, key)
-    return (found.casefold() == value.casefold()) == (operator == "==")
+    actual = known.get(key)
+    if actual is None:
+        actual = label(node, key)
+    return (actual.casefold() == value.casefold()) == (operator == "==")
 
 
 def meets(node: Node, service: Service) -> bool:

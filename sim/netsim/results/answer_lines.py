@@ -65,11 +65,11 @@ Line = tuple[str, str]
 
 def answer_lines(result: Result) -> list[Line]:
     """What did not end well, verdict, causes, advice that was tried, and what other faults cost; each with a word for what it is."""
-    found, events = result.data.get("answer") or {}, result.data["failovers"]
-    text = headline(found)
-    if text and events and found["verdict"] != "idle":
+    answer, events = result.data.get("answer") or {}, result.data["failovers"]
+    text = headline(answer)
+    if text and events and answer["verdict"] != "idle":
         text = f"In normal times: {text[0].lower()}{text[1:]}"
-    verdict = "about" if found.get("load_guessed") else found.get("verdict", "")
+    verdict = "about" if answer.get("load_guessed") else answer.get("verdict", "")
     blocking, others = split_findings(result)
     return [
         *finding_lines(blocking),
@@ -77,12 +77,12 @@ def answer_lines(result: Result) -> list[Line]:
         *([(verdict, text)] if text else []),
         *finding_lines(others),
         *(("risk", text) for text in unseen_risks(result)),
-        *(("guess", one["text"]) for one in found.get("guesses", ())),
-        *_causes(found.get("causes", []), text, bool(found.get("advice"))),
-        *_advice(found.get("advice", []), result.price_per_h, bool(events)),
+        *(("guess", one["text"]) for one in answer.get("guesses", ())),
+        *_causes(answer.get("causes", []), text, bool(answer.get("advice"))),
+        *_advice(answer.get("advice", []), result.price_per_h, bool(events)),
         *_ended_well(events),
         *(("docker", text) for text in mended_later(result.data["setup"]) if events),
-        *([("node", node_loss_text(result))] if found.get("node_loss") else []),
+        *([("node", node_loss_text(result))] if answer.get("node_loss") else []),
     ]
 
 
@@ -129,18 +129,18 @@ def comes_back_empty(result: Result, node: str) -> str:
     return f"{' and '.join(names)} come{'s' if len(names) == 1 else ''} back EMPTY" if names else ""
 
 
-def headline(found: Mapping[str, Any]) -> str:
+def headline(answer: Mapping[str, Any]) -> str:
     """The sentence on top of an answer. Where the load itself is a guess, it begins with how far the capacity may be."""
-    text, span = str(found.get("text", "")), guessed_span(found)
+    text, span = str(answer.get("text", "")), guessed_span(answer)
     if not span:
         return text
     return f"Somewhere between {span} fit: measure first. {text.partition(' That rests on guesses')[0]}"
 
 
-def guessed_span(found: Mapping[str, Any]) -> str:
+def guessed_span(answer: Mapping[str, Any]) -> str:
     """``81/s and 15,000/s``, where nobody said how much is asked and the capacity hangs on guesses; else empty."""
-    span = found.get("range_per_s") or {}
-    if not found.get("load_guessed") or not span or span["low"] == span["high"]:
+    span = answer.get("range_per_s") or {}
+    if not answer.get("load_guessed") or not span or span["low"] == span["high"]:
         return ""
     return f"{roughly(span['low'])} and {roughly(span['high'])}"
 
@@ -168,9 +168,9 @@ def finding_lines(findings: Sequence[Mapping[str, Any]], most: int = MOST_FINDIN
 
 def split_findings(result: Result) -> tuple[list[Mapping[str, Any]], list[Mapping[str, Any]]]:
     """What is found in stack files: what comes before any capacity, and the rest."""
-    found = result.data.get("findings", ())
-    return [one for one in found if one["code"] in BLOCKING], [
-        one for one in found if one["code"] not in BLOCKING
+    listed = result.data.get("findings", ())
+    return [one for one in listed if one["code"] in BLOCKING], [
+        one for one in listed if one["code"] not in BLOCKING
     ]
 
 
@@ -242,10 +242,10 @@ def _lost(row: Mapping[str, Any]) -> str:
     return "" if not lost else f"; {requests(max(1, lost))} lost"
 
 
-def expectation_lines(found: Sequence[Mapping[str, Any]]) -> Iterator[Line]:
+def expectation_lines(rows: Sequence[Mapping[str, Any]]) -> Iterator[Line]:
     """Those that do not hold, one by one; the others are a number."""
-    held = [e for e in found if e["status"] == "pass"]
-    open_ones = sorted((e for e in found if e["status"] != "pass"), key=lambda e: e["status"] != "fail")
+    held = [e for e in rows if e["status"] == "pass"]
+    open_ones = sorted((e for e in rows if e["status"] != "pass"), key=lambda e: e["status"] != "fail")
     for e in open_ones[:MOST_EXPECTATIONS]:
         yield {"fail": "fails", "inconclusive": "open"}[e["status"]], f"{e['text']}: {found_text(e)}"
     if len(open_ones) > MOST_EXPECTATIONS:
@@ -253,10 +253,10 @@ def expectation_lines(found: Sequence[Mapping[str, Any]]) -> Iterator[Line]:
             "",
             f"{len(open_ones) - MOST_EXPECTATIONS} more do not hold or are open: result.json, expectations",
         )
-    if held and len(held) == len(found):
+    if held and len(held) == len(rows):
         yield (
             "holds",
             "; ".join(e["text"] for e in held) if len(held) <= 2 else f"all {len(held)} expectations",
         )
     elif held:
-        yield "holds", f"{len(held)} of {len(found)} expectations"
+        yield "holds", f"{len(held)} of {len(rows)} expectations"

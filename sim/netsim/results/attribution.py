@@ -21,14 +21,14 @@ def attribution(record: WorkloadRecord, q: float) -> dict[str, float] | None:
     The mean split of the completed requests whose latency lies in the histogram bucket that holds
     the quantile, scaled so that it sums to the quantile itself. None if nothing completed.
     """
-    found = quantile_ps(record, q)
-    if found is None:
+    latency_ps = quantile_ps(record, q)
+    if latency_ps is None:
         return None
     row = record.parts[bucket_of(record.histogram.sum(axis=0), q)]
     total = math.fsum(row)
     if total <= 0:
-        return {OTHER: found / PS_PER_S}
-    scale = found / total / PS_PER_S
+        return {OTHER: latency_ps / PS_PER_S}
+    scale = latency_ps / total / PS_PER_S
     shares = {PARTS[k]: float(row[k]) * scale for k in np.flatnonzero(row)}
-    assert math.isclose(math.fsum(shares.values()), found / PS_PER_S, rel_tol=1e-9)
+    assert math.isclose(math.fsum(shares.values()), latency_ps / PS_PER_S, rel_tol=1e-9)
     return dict(sorted(shares.items()))

@@ -64,16 +64,16 @@ def judge_relative(
     """The verdict on a change against the baseline; ``names`` are those that match."""
     if against.base is None:
         return Judged(expectation, Estimate(), "inconclusive", reason=NO_BASELINE)
-    found = []
+    verdicts = []
     for name in names:
         path = path_of(expectation, name)
         moved = against.change(path)
         if moved is None:
             reason = f"the baseline or this run has no samples of {path}"
-            found.append(Judged(expectation, Estimate(reason=reason), "inconclusive", name, None, reason))
+            verdicts.append(Judged(expectation, Estimate(reason=reason), "inconclusive", name, None, reason))
         else:
-            found.append(_judged(expectation, moved, 1, replications, name))
-    return together(expectation, found)
+            verdicts.append(_judged(expectation, moved, 1, replications, name))
+    return together(expectation, verdicts)
 
 
 def judge_everything(
@@ -82,17 +82,17 @@ def judge_everything(
     """The verdict on the largest worsening of anything that users feel."""
     if against.base is None:
         return Judged(expectation, Estimate(), "inconclusive", reason=NO_BASELINE)
-    found = []
+    verdicts = []
     for name in workloads:
         for key, (word, _, more_is_worse) in FELT.items():
             moved = against.change(f"workloads.{name}.{key}")
             if moved is not None and moved.a is not None and moved.b is not None:
                 sign = 1 if more_is_worse else -1
-                found.append(_judged(expectation, moved, sign, replications, f"{name}.{word}"))
-    if not found:
+                verdicts.append(_judged(expectation, moved, sign, replications, f"{name}.{word}"))
+    if not verdicts:
         reason = "the baseline and this run have no number in common"
         return Judged(expectation, Estimate(reason=reason), "inconclusive", reason=reason)
-    return together(expectation, found)
+    return together(expectation, verdicts)
 
 
 def _judged(expectation: Expectation, moved: Change, sign: int, replications: int, where: str) -> Judged:

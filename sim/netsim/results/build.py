@@ -79,7 +79,7 @@ def build_result(
             **setup(scenario, model, engine),
             "validity": [*validity(scenario, engine), *cost_ranges(model, workloads)],
         },
-        "workloads": {name: found.to_dict() for name, found in workloads.items()},
+        "workloads": {name: entry.to_dict() for name, entry in workloads.items()},
         "stations": stations.to_dict(MOST_STATIONS),
         "nodes": {name: node.to_dict() for name, node in numbers.nodes.items()},
         "bottleneck": busiest.to_dict() | _place(scenario, busiest.station, stations),
@@ -91,7 +91,7 @@ def build_result(
         **({"services": services} if services else {}),
         **({"queues": queue_numbers(complete)} if complete[0].queues else {}),
         **({"findings": [note.to_dict() for note in scenario.notes]} if scenario.notes else {}),
-        "expectations": [expectation_row(found, scenario, k) for k, found in enumerate(judged)],
+        "expectations": [expectation_row(entry, scenario, k) for k, entry in enumerate(judged)],
         "inputs": scenario.written() or {},
         "unknown": unknown(workloads, stations),
         "samples": each,
@@ -115,19 +115,19 @@ def _limits(model: Model) -> list[dict[str, object]]:
 
 def versions() -> dict[str, str]:
     """Versions of netsim, Python and the libraries that results depend on."""
-    found = {"netsim": _version("swarm-netsim"), "python": platform.python_version()}
-    return found | {name: _version(name) for name in _LIBRARIES}
+    by_package = {"netsim": _version("swarm-netsim"), "python": platform.python_version()}
+    return by_package | {name: _version(name) for name in _LIBRARIES}
 
 
 @cache
 def _version(distribution: str) -> str:
     """As `importlib.metadata.version`, which reads the package's whole description for it."""
     try:
-        found = metadata.distribution(distribution)
+        package = metadata.distribution(distribution)
     except metadata.PackageNotFoundError:
         return "unknown"
-    told = re.search(r"^Version: (.+)$", found.read_text("METADATA") or "", re.MULTILINE)
-    return found.version if told is None else told[1]
+    told = re.search(r"^Version: (.+)$", package.read_text("METADATA") or "", re.MULTILINE)
+    return package.version if told is None else told[1]
 
 
 def _manifest(

@@ -64,11 +64,11 @@ def windows(scenario: Scenario, seed: int, percent: float) -> list[Window]:
     parts, and one window around the first change of as much of the time on either side of it."""
     span = _steady_ps(scenario)
     rest = scenario.duration - span
-    found = _steady(seed, span, percent) if span else []
+    chosen = _steady(seed, span, percent) if span else []
     if rest:
         length = min(rest, max(LEAST_WINDOW_PS, round(rest * percent / 100)))
-        found.append(Window(span - round(span * length / rest), span + length, True))
-    return found
+        chosen.append(Window(span - round(span * length / rest), span + length, True))
+    return chosen
 
 
 def _steady(seed: int, span: int, percent: float) -> list[Window]:
@@ -150,7 +150,7 @@ def _on_both(
 
 
 def _workload(results: dict[str, Result], name: str) -> dict[str, Any]:
-    found = {}
+    numbers = {}
     for key in FELT:
         fast, flow = (results[e].data["samples"].get(f"workloads.{name}.{key}") for e in ("fast", "flow"))
         if not fast or not flow:
@@ -161,18 +161,18 @@ def _workload(results: dict[str, Result], name: str) -> dict[str, Any]:
         value, limit = told.relative.value, RANGES.get(key)
         # Where so much is unanswered that the fast engine knows no such number, flow should not either.
         outside = limit is not None and (value is None or abs(value) > limit)
-        found[key] = {
+        numbers[key] = {
             "fast": None if told.a is None else rounded(told.a), "flow": rounded(told.b),
             "difference": told.relative.to_dict(), "range": limit, "outside": outside,
         }  # fmt: skip
-    return found
+    return numbers
 
 
-def check_warnings(found: dict[str, Any]) -> list[str]:
+def check_warnings(checked: dict[str, Any]) -> list[str]:
     """A sentence for each workload of which a number is outside its range, before or around the first change."""
     warnings = []
     for part, where in (("workloads", ""), ("changed", " around the first change")):
-        for name, numbers in found[part].items():
+        for name, numbers in checked[part].items():
             told = [_apart(key, row["difference"]["value"]) for key, row in numbers.items() if row["outside"]]
             if told:
                 warnings.append(
@@ -187,12 +187,12 @@ def _apart(key: str, share: float | None) -> str:
     return f"{word}, which is unknown there" if share is None else f"{word} by {signed_share(share)}"
 
 
-def check_table(found: Mapping[str, Any]) -> list[list[str]]:
+def check_table(checked: Mapping[str, Any]) -> list[list[str]]:
     """What both engines say, and how far they are apart; a row for each workload and number, below a head."""
     rows = [["workload", "number", "fast", "flow", "difference", ""]]
-    parts = [(name, numbers) for name, numbers in found["workloads"].items()]
+    parts = [(name, numbers) for name, numbers in checked["workloads"].items()]
     parts += [
-        (f"{name}, around the first change", numbers) for name, numbers in found.get("changed", {}).items()
+        (f"{name}, around the first change", numbers) for name, numbers in checked.get("changed", {}).items()
     ]
     for name, numbers in parts:
         for key, row in numbers.items():

@@ -108,13 +108,13 @@ def rate_per_s(scenario: Scenario, model: Model, name: str) -> float:
 
         return mean_rate(load.arrivals, -scenario.warmup_ps, scenario.duration)
     try:
-        found = trace(model, load.from_, load.to, max(load.request, load.response))
+        traced = trace(model, load.from_, load.to, max(load.request, load.response))
     except ReachError:
         return 0.0
-    idle_s = (_work_ps(scenario, load) + load.think.mean) / PS_PER_S + found["total_ns"] / NS_PER_S
+    idle_s = (_work_ps(scenario, load) + load.think.mean) / PS_PER_S + traced["total_ns"] / NS_PER_S
     # Users without a pause fill what an answer takes longest at.
     each_ns: dict[str, float] = {}
-    for line in found["reply"]:
+    for line in traced["reply"]:
         each_ns[line["station"]] = each_ns.get(line["station"], 0.0) + line["ns"]
     most = max([ns for station, ns in each_ns.items() if station not in (None, "-")], default=0.0)
     back_ends = max(1, len(model.services.get(party_of(scenario, load.to, load.from_), ())))
@@ -128,9 +128,9 @@ def _unit_bytes(model: Model, load: Load) -> float:
 
     source = model.services[load.from_][0].name if model.services.get(load.from_) else load.from_
     try:
-        found = reach(model, source, load.to)
-        via = found.vias[0] if found.vias else None
-        path = request_path(model, found, source, found.candidates[0], via, False)
+        reached = reach(model, source, load.to)
+        via = reached.vias[0] if reached.vias else None
+        path = request_path(model, reached, source, reached.candidates[0], via, False)
     except (ReachError, IndexError):
         return tcp_table().unit_bytes
     return float(path.pieces * path.mss_bytes or tcp_table().unit_bytes)
@@ -171,10 +171,10 @@ def _message(
     from netsim.path.trace import trace
 
     try:
-        found = trace(model, src, dst)
+        traced = trace(model, src, dst)
     except ReachError:
         return 0.0
-    ways = [_stations(found["request"]), _stations(found["reply"])]
+    ways = [_stations(traced["request"]), _stations(traced["reply"])]
     whole = [bytes_ / tcp_table().unit_bytes for bytes_ in size]
     units = [1 if share <= 1 else math.ceil(share * costs()["pieces"]) for share in whole]
     if connection.kind == "new":  # a window of its own each round trip, which doubles

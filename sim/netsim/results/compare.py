@@ -74,14 +74,14 @@ class Difference:
 
     def to_dict(self) -> dict[str, Any]:
         """As ``netsim compare --format json`` prints it."""
-        found = self.change
+        moved = self.change
         return {
             "what": self.what,
             "unit": self.unit,
-            "a": rounded(found.a),
-            "b": rounded(found.b),
-            "difference": found.difference.to_dict(),
-            "relative": found.relative.to_dict(),
+            "a": rounded(moved.a),
+            "b": rounded(moved.b),
+            "difference": moved.difference.to_dict(),
+            "relative": moved.relative.to_dict(),
             "p_adjusted": rounded(self.p),
             "verdict": self.verdict,
         }
@@ -104,7 +104,7 @@ class Comparison:
     @property
     def regressions(self) -> list[Difference]:
         """What got worse beyond doubt and by more than 1 %."""
-        return [found for found in self.differences if found.verdict == "worse"]
+        return [one for one in self.differences if one.verdict == "worse"]
 
     @property
     def upgrade(self) -> list[str]:
@@ -116,7 +116,7 @@ class Comparison:
         """One row per number; the change relative to the first, with the ends of its interval."""
         from netsim.results.result import flatten, frame
 
-        return frame({found.what: flatten(found.to_dict()) for found in self.differences}, "what")
+        return frame({one.what: flatten(one.to_dict()) for one in self.differences}, "what")
 
     def to_dict(self) -> dict[str, Any]:
         """As ``netsim compare --format json`` prints it."""
@@ -130,8 +130,8 @@ class Comparison:
             "regression": bool(self.regressions),
             "notes": self.notes,
             "upgrade": self.upgrade,
-            "inputs": [dataclasses.asdict(found) for found in self.inputs],
-            "differences": [found.to_dict() for found in self.differences],
+            "inputs": [dataclasses.asdict(one) for one in self.inputs],
+            "differences": [one.to_dict() for one in self.differences],
         }
 
     def json(self) -> str:
@@ -160,10 +160,10 @@ def compare_results(a: Result, b: Result, names: tuple[str, str] | None = None) 
     paired = first["seed"] == second["seed"]
     inputs = changed_inputs(a, b)
     everything = [*_felt(a, b, inputs, paired), *_failovers(a, b, paired), *_busy(a, b, paired)]
-    found, rest = ([one for one in everything if one.judged is judged] for judged in (True, False))
-    if not found and not rest:
+    main, rest = ([one for one in everything if one.judged is judged] for judged in (True, False))
+    if not main and not rest:
         raise ResultError(f"{a.name} and {b.name}: expected numbers that both have, got none")
-    differences = _with_verdicts(found) + _with_verdicts(rest)
+    differences = _with_verdicts(main) + _with_verdicts(rest)
     differences.sort(key=_importance)
     return Comparison(
         *(names or (a.name, b.name)),
@@ -192,12 +192,12 @@ def _felt(a: Result, b: Result, inputs: Sequence[InputChange], paired: bool) -> 
 
 def _carried(result: Result, room: str) -> list[float | None] | None:
     """Answers as a share of the requests, by replication."""
-    found = [result.data["samples"].get(f"{room}.{key}") for key in ("throughput_per_s", "offered_per_s")]
-    if None in found:
+    series = [result.data["samples"].get(f"{room}.{key}") for key in ("throughput_per_s", "offered_per_s")]
+    if None in series:
         return None
     return [
         min(1.0, done / asked) if asked and done is not None else None
-        for done, asked in zip(*found, strict=True)
+        for done, asked in zip(*series, strict=True)
     ]
 
 
@@ -206,9 +206,9 @@ def _difference(
     more_is_worse: bool, judged: bool,
 ) -> Iterator[Difference]:  # fmt: skip
     if left is not None and right is not None:
-        found = change(left, right, paired)
-        if found.a is not None or found.b is not None:
-            yield Difference(what, unit, found, more_is_worse, judged)
+        moved = change(left, right, paired)
+        if moved.a is not None or moved.b is not None:
+            yield Difference(what, unit, moved, more_is_worse, judged)
 
 
 def _failovers(a: Result, b: Result, paired: bool) -> Iterator[Difference]:
@@ -243,22 +243,22 @@ def _busy(a: Result, b: Result, paired: bool) -> Iterator[Difference]:
 
 
 def _plain(a: Result, b: Result, path: str, what: str, paired: bool) -> Iterator[Difference]:
-    found = change(a.data["samples"][path], b.data["samples"][path], paired)
-    if max(found.a or 0.0, found.b or 0.0) >= 0.01:  # what is idle in both is of no interest
-        yield Difference(what, "share", found, True, False)
+    moved = change(a.data["samples"][path], b.data["samples"][path], paired)
+    if max(moved.a or 0.0, moved.b or 0.0) >= 0.01:  # what is idle in both is of no interest
+        yield Difference(what, "share", moved, True, False)
 
 
 def _mean_of(columns: Sequence[Sequence[float | None]]) -> list[float | None]:
     return [math.fsum(x or 0.0 for x in row) / len(row) for row in zip(*columns, strict=True)]
 
 
-def _with_verdicts(found: Sequence[Difference]) -> list[Difference]:
-    """Verdicts after Holm's adjustment over all of ``found``."""
-    known = [k for k, one in enumerate(found) if one.change.p is not None]
+def _with_verdicts(differences: Sequence[Difference]) -> list[Difference]:
+    """Verdicts after Holm's adjustment over all ``differences``."""
+    known = [k for k, one in enumerate(differences) if one.change.p is not None]
     adjusted: dict[int, float] = dict(
-        zip(known, holm([found[k].change.p or 0.0 for k in known]), strict=True)
+        zip(known, holm([differences[k].change.p or 0.0 for k in known]), strict=True)
     )
-    return [_with_verdict(one, adjusted.get(k)) for k, one in enumerate(found)]
+    return [_with_verdict(one, adjusted.get(k)) for k, one in enumerate(differences)]
 
 
 def _with_verdict(one: Difference, p: float | None) -> Difference:
@@ -309,9 +309,9 @@ def _only_one(a: Result, b: Result) -> Iterator[str]:
             yield f"Only in the {which}, so not compared: {', '.join(names)}."
 
 
-def input_rows(found: Comparison) -> list[tuple[str, str, str]]:
+def input_rows(comparison: Comparison) -> list[tuple[str, str, str]]:
     """What differs in what went into A and B: path and both values, shortened; what a side does not give is a dash."""
-    return [(one.path, _short(one.a or "-"), _short(one.b or "-")) for one in found.inputs]
+    return [(one.path, _short(one.a or "-"), _short(one.b or "-")) for one in comparison.inputs]
 
 
 def _short(text: str) -> str:
@@ -320,31 +320,31 @@ def _short(text: str) -> str:
 
 def row_text(one: Difference) -> tuple[str, ...]:
     """Verdict, name, both values, change and its interval, as people read them."""
-    found = one.change
-    relative = found.relative
+    delta = one.change
+    relative = delta.relative
     ends = ""
     if relative.low is not None and relative.high is not None:
         ends = f"({signed_share(relative.low)} to {signed_share(relative.high)})"
     if relative.value is not None:
         moved = signed_share(relative.value)
     else:
-        moved = "-" if found.difference.value is None else f"{found.difference.value:+.3g}"
-    return one.verdict, one.what, quantity(found.a, one.unit), quantity(found.b, one.unit), moved, ends
+        moved = "-" if delta.difference.value is None else f"{delta.difference.value:+.3g}"
+    return one.verdict, one.what, quantity(delta.a, one.unit), quantity(delta.b, one.unit), moved, ends
 
 
-def verdict_text(found: Comparison) -> str:
+def verdict_text(comparison: Comparison) -> str:
     """The answer in one sentence, and what nobody knows yet in another."""
-    worse = [one.what for one in found.regressions]
+    worse = [one.what for one in comparison.regressions]
     if worse:
         return f"Regression: worse beyond doubt and by more than 1 %: {_first(worse, 5)}."
-    doubts = [_doubt(one) for one in found.differences if one.doubtful]
-    better = [one.what for one in found.differences if one.verdict == "better"]
+    doubts = [_doubt(one) for one in comparison.differences if one.doubtful]
+    better = [one.what for one in comparison.differences if one.verdict == "better"]
     told = f" Better beyond doubt and by more than 1 %: {_first(better, 5)}." if better else ""
     if doubts:
         return f"Not certain with so few replications: {_first(doubts, MOST_DOUBTS)}.{told} More replications would tell."
     if better:
         return f"No regression.{told}"
-    unclear = sum(one.verdict == "unclear" and one.judged for one in found.differences)
+    unclear = sum(one.verdict == "unclear" and one.judged for one in comparison.differences)
     if unclear:
         numbers = "1 number is" if unclear == 1 else f"{unclear} numbers are"
         return f"No regression was found; {numbers} not known to 1 %: more replications would tell."

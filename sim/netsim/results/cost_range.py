@@ -19,7 +19,7 @@ DIGITS = 2
 def cost_ranges(model: Model, workloads: Mapping[str, WorkloadNumbers]) -> list[str]:
     """A sentence for each workload whose median hangs on what the network's stages cost, with the range that follows from their
     confidences (all of them cheaper, or all dearer)."""
-    factors, found = _factors(model), []
+    factors, ranges = _factors(model), []
     for name, numbers in workloads.items():
         median = numbers.latency_s["p50"].value
         parts = {stage: each.value or 0.0 for stage, each in numbers.attribution.get("p50", {}).items()}
@@ -29,12 +29,12 @@ def cost_ranges(model: Model, workloads: Mapping[str, WorkloadNumbers]) -> list[
         less = median - sum(seconds * (1 - 1 / factors[stage]) for stage, seconds in own.items())
         more = median + sum(seconds * (factors[stage] - 1) for stage, seconds in own.items())
         most = max(own, key=own.__getitem__)
-        found.append(
+        ranges.append(
             f"{name}: {100 * sum(own.values()) / median:.0f} % of a request's {_text(median)} (median) is what the network's stages "
             f"cost, most of all {most}. By how sure these costs are it may be {_text(less)} to {_text(more)}; measure your own where "
             "that matters (benchmarks/lab/stages.py)."
         )
-    return found
+    return ranges
 
 
 def _factors(model: Model) -> dict[str, float]:

@@ -20,13 +20,13 @@ def credit_rows(model: Model, records: Sequence[RunRecord]) -> list[dict[str, An
     full credit lasts at what was used of it in the whole run; null where it ran out or nothing was used. ``sustained``:
     what is sent over the baseline; above 1 it is not carried for good.
     """
-    found = []
+    rows = []
     for station, spec in link_specs(model).items():
         if spec.baseline_bps is None or not spec.credit_bytes:
             continue
         told = [record.stations[station] for record in records if station in record.stations]
         outs = [one.credit_out_ps for one in told if one.credit_out_ps is not None]
-        found.append(
+        rows.append(
             {
                 "station": station,
                 "node": told[0].node if told else "",
@@ -40,7 +40,7 @@ def credit_rows(model: Model, records: Sequence[RunRecord]) -> list[dict[str, An
             }
         )  # fmt: skip
     return sorted(
-        found, key=lambda row: (-row["out"], row["out_s"]["value"] or 0.0, row["left_bytes"]["value"] or 0.0)
+        rows, key=lambda row: (-row["out"], row["out_s"]["value"] or 0.0, row["left_bytes"]["value"] or 0.0)
     )
 
 

@@ -32,7 +32,7 @@ def failover_rows(records: Sequence[RunRecord]) -> list[dict[str, object]]:
         for name in FAILOVER_TIMES:
             if name not in first:  # takeover_s, without a virtual address
                 continue
-            samples = [_number(found.get(name)) for found in same]
+            samples = [_number(one.get(name)) for one in same]
             row[name] = across(samples).within(0).to_dict() | {"samples": [rounded(x) for x in samples]}
         row["lost"] = rounded(sum(lost(record, k) for record in with_it) / len(with_it))
         row |= merged([became(record, k) for record in with_it if k < len(record.outcomes)])
@@ -53,8 +53,8 @@ def failover_rows(records: Sequence[RunRecord]) -> list[dict[str, object]]:
 
 def _has(record: RunRecord, k: int, row: Mapping[str, object]) -> bool:
     """Whether a replication has the same event at that place."""
-    found = record.failovers[k] if k < len(record.failovers) else {}
-    return (found.get("fault"), found.get("at_s")) == (row["fault"], row["at_s"])
+    failover = record.failovers[k] if k < len(record.failovers) else {}
+    return (failover.get("fault"), failover.get("at_s")) == (row["fault"], row["at_s"])
 
 
 def _thinned(views: Mapping[str, float]) -> dict[str, float | None]:
@@ -74,11 +74,11 @@ def _felt(record: RunRecord, k: int) -> tuple[float | None, int, float | None]:
     later = [round(float(f["at_s"] or 0) * PS_PER_S) for f in record.failovers[k + 1 :]]
     end = min([t for t in later if t > start], default=record.duration_ps)
     worst, failed, budget = None, 0, None
-    for found in record.workloads.values():
-        worst = max(worst or 0.0, outage_s(found, record.duration_ps, start, end))
-        buckets = found.outage[start // found.outage_ps : -(-end // found.outage_ps)]
+    for workload in record.workloads.values():
+        worst = max(worst or 0.0, outage_s(workload, record.duration_ps, start, end))
+        buckets = workload.outage[start // workload.outage_ps : -(-end // workload.outage_ps)]
         failed += int(buckets[:, 1].sum())
-        lost_ps = found.outage_ps * float((buckets[:, 1] / np.maximum(1, buckets[:, 0])).sum())
+        lost_ps = workload.outage_ps * float((buckets[:, 1] / np.maximum(1, buckets[:, 0])).sum())
         budget = max(budget or 0.0, lost_ps / (60 * PS_PER_S))
     return worst, failed, budget
 
@@ -119,18 +119,18 @@ def _without(row: Mapping[str, Any], name: str) -> str:
     return f"{'not yet' if row['outcome'] is None else 'never'}: {reason}"
 
 
-def _samples(found: Mapping[str, Any]) -> Sequence[float | None]:
+def _samples(estimate: Mapping[str, Any]) -> Sequence[float | None]:
     """One per replication; the mean where a result that others wrote tells no more."""
-    return found.get("samples") or [found["value"]]
+    return estimate.get("samples") or [estimate["value"]]
 
 
-def _cell(found: Mapping[str, Any]) -> str:
-    samples = _samples(found)
+def _cell(estimate: Mapping[str, Any]) -> str:
+    samples = _samples(estimate)
     known = [x for x in samples if x is not None]
     if not known:
         return "-"
     missing = len(samples) - len(known)
-    text = quantity(found["value"], "s")
+    text = quantity(estimate["value"], "s")
     if len(known) > 1:
         text += f" ({min(known):.3g} to {max(known):.3g})"
     return f"{text}, {missing} never" if missing else text
@@ -157,9 +157,9 @@ def failover_misses(records: Sequence[RunRecord]) -> dict[str, list[list[Miss]]]
     return {name.removesuffix("_s"): [misses(record, name) for record in records] for name in FAILOVER_TIMES}
 
 
-def _worst(found: Sequence[float | None]) -> float | None:
-    known = [x for x in found if x is not None]
-    return max(known) if known and len(known) == len(found) else None
+def _worst(values: Sequence[float | None]) -> float | None:
+    known = [x for x in values if x is not None]
+    return max(known) if known and len(known) == len(values) else None
 
 
 def _number(value: str | float | None) -> float | None:

@@ -93,7 +93,7 @@ def timeseries_text(result: Result) -> str:
 
 def stations_text(result: Result) -> str:
     """``stations.csv``: all stations, the busiest first."""
-    flat = [{"station": name, **flatten(found)} for name, found in result.stations_all.items()]
+    flat = [{"station": name, **flatten(station)} for name, station in result.stations_all.items()]
     columns = columns_of(flat) or ["station"]
     return csv_text(columns, ([row.get(column) for column in columns] for row in flat))
 
@@ -131,8 +131,10 @@ def load_result(path: str | os.PathLike[str]) -> Result:
     if not isinstance(data, dict) or any(key not in data for key in _REQUIRED):
         raise ResultError(f"{file}: expected a result of netsim run, got other JSON")
     if data.get("schema") != SCHEMA_VERSION:
-        found = data.get("schema")
-        raise ResultError(f"{file}: expected schema {SCHEMA_VERSION}, got {found}: another version wrote it")
+        version = data.get("schema")
+        raise ResultError(
+            f"{file}: expected schema {SCHEMA_VERSION}, got {version}: another version wrote it"
+        )
     _refuse_damaged(file, data)
     try:
         stations = legible_lines(_read_stations(file.parent / STATIONS)) or data["stations"]
@@ -145,16 +147,16 @@ def _refuse_damaged(file: Path, data: Any) -> None:
     """Raises `ResultError` with what is not as the schema of results has it."""
     from jsonschema import Draft7Validator
 
-    found = [
+    errors = [
         f"{'.'.join(map(str, error.absolute_path)) or 'the whole'}: {error.message[:200]}"
         for error in sorted(
             Draft7Validator(schema()).iter_errors(data), key=lambda e: list(map(str, e.absolute_path))
         )
     ]
-    found += [] if found else list(_uneven(data))
-    if found:
-        more = [f"and {len(found) - MOST_PROBLEMS} more"] if len(found) > MOST_PROBLEMS else []
-        lines = "\n  ".join([*found[:MOST_PROBLEMS], *more])
+    errors += [] if errors else list(_uneven(data))
+    if errors:
+        more = [f"and {len(errors) - MOST_PROBLEMS} more"] if len(errors) > MOST_PROBLEMS else []
+        lines = "\n  ".join([*errors[:MOST_PROBLEMS], *more])
         raise ResultError(f"{file}: damaged, or not written by netsim run; run it again:\n  {lines}")
 
 

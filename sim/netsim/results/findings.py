@@ -64,11 +64,11 @@ def _path_of(scenario: Scenario, station: Mapping[str, Any], name: str) -> PathT
 
 def findings(result: Result) -> list[Finding]:
     """In the order of the scenario's expectations, the bottleneck last."""
-    found = []
+    remarks = []
     for one in result.data["expectations"]:
         failed = one["status"] == "fail"
         if one["status"] != "pass":
-            found.append(
+            remarks.append(
                 Finding(
                     "expectation-failed" if failed else "expectation-open",
                     "error" if failed else "warning",
@@ -81,10 +81,10 @@ def findings(result: Result) -> list[Finding]:
     if busiest["station"] is not None:
         use = quantity(busiest["utilisation"]["value"], "share")
         text = f"The busiest place: {station_text(result, busiest['station'])}, {use} of the time."
-        found.append(Finding("bottleneck", "note", text, busiest.get("line", 0), busiest.get("column", 0)))
+        remarks.append(Finding("bottleneck", "note", text, busiest.get("line", 0), busiest.get("column", 0)))
     for one in result.data.get("findings", ()):
-        found.append(Finding("stack-file", "warning", one["text"], one["line"], 0, one["file"]))
-    return found
+        remarks.append(Finding("stack-file", "warning", one["text"], one["line"], 0, one["file"]))
+    return remarks
 
 
 def github_commands(result: Result) -> list[str]:
@@ -154,5 +154,5 @@ def sarif_text(result: Result) -> str:
 
 def _uri(file: str) -> str:
     """A URI reference: relative to where the command runs if the file is below that."""
-    found = relative(file)
-    return Path(found).as_uri() if os.path.isabs(found) else quote(found)
+    path = relative(file)
+    return Path(path).as_uri() if os.path.isabs(path) else quote(path)

@@ -29,9 +29,9 @@ class InputChange:
 def changed_inputs(a: Result, b: Result) -> list[InputChange]:
     """All differences: of the load first, then of services and nodes; of how it was run last."""
     sides = [_said(result) for result in (a, b)]
-    found = sorted(_changes(sides[0], sides[1], ()), key=lambda one: _rank(one[0]))
-    found += _changes(_run(a), _run(b), ())
-    return [InputChange(show_path(path), _text(one), _text(other)) for path, one, other in found]
+    changes = sorted(_changes(sides[0], sides[1], ()), key=lambda one: _rank(one[0]))
+    changes += _changes(_run(a), _run(b), ())
+    return [InputChange(show_path(path), _text(one), _text(other)) for path, one, other in changes]
 
 
 def _rank(path: PathTuple) -> int:

@@ -39,12 +39,12 @@ def _judge(expectation: Expectation, numbers: Numbers, against: Against, replica
         never = judge_missed(expectation, numbers.misses.get(expectation.metric, ()))
         if never is not None:
             return never
-    found = []
+    verdicts = []
     for name in names:
         where = name if is_pattern(expectation.name) else None
         estimate = read(replace(expectation, name=name), numbers)
-        found.append(judged(expectation, estimate, replications, where))
-    return together(expectation, found)
+        verdicts.append(judged(expectation, estimate, replications, where))
+    return together(expectation, verdicts)
 
 
 def check_stations(scenario: Scenario, names: Iterable[str]) -> None:
@@ -78,28 +78,30 @@ def read(expectation: Expectation, numbers: Numbers) -> Estimate:
         node = numbers.nodes[expectation.name]
         return {"cpu": node.cpu, "nic_tx": node.nic_tx, "nic_rx": node.nic_rx}[expectation.metric]
     if expectation.kind == "bottleneck":
-        found = numbers.bottleneck
-        return found.utilisation if expectation.metric == "utilisation" else found.headroom
+        bottleneck = numbers.bottleneck
+        return bottleneck.utilisation if expectation.metric == "utilisation" else bottleneck.headroom
     samples = numbers.failovers.get(expectation.metric, ())
     return quantile_over(samples, OVER_REPLICATIONS[expectation.detail]).within(0)
 
 
-def _of_workload(expectation: Expectation, found: WorkloadNumbers) -> Estimate:
+def _of_workload(expectation: Expectation, numbers: WorkloadNumbers) -> Estimate:
     if expectation.metric == "latency":
-        return found.latency_s[expectation.detail]
+        return numbers.latency_s[expectation.detail]
     if expectation.metric == "outage":
-        return quantile_over(found.samples["outage_s"], OVER_REPLICATIONS[expectation.detail]).within(0)
+        return quantile_over(numbers.samples["outage_s"], OVER_REPLICATIONS[expectation.detail]).within(0)
     if expectation.metric == "completed":
-        return across(found.samples["completed"]).within(0)
+        return across(numbers.samples["completed"]).within(0)
     if expectation.metric == "failed":
-        return across(found.samples["failed"]).within(0)
+        return across(numbers.samples["failed"]).within(0)
     if expectation.metric == "jitter":
-        return found.jitter_s or Estimate(reason=NOTHING)
+        return numbers.jitter_s or Estimate(reason=NOTHING)
     if expectation.metric == "speed":
-        return found.transfer.get("speed_bps", Estimate(reason=NOTHING))
-    return {"errors": found.error_share, "throughput": found.throughput_per_s, "goodput": found.goodput_bps}[
-        expectation.metric
-    ]
+        return numbers.transfer.get("speed_bps", Estimate(reason=NOTHING))
+    return {
+        "errors": numbers.error_share,
+        "throughput": numbers.throughput_per_s,
+        "goodput": numbers.goodput_bps,
+    }[expectation.metric]
 
 
 def _of_station(expectation: Expectation, station: StationNumbers) -> Estimate:

@@ -14,18 +14,18 @@ _NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 def junit_xml(result: Result) -> str:
     """A violated expectation is a failure; one that cannot be decided is a skipped test that says so."""
-    found = result.data["expectations"]
-    count = {status: sum(e["status"] == status for e in found) for status in ("fail", "inconclusive")}
+    verdicts = result.data["expectations"]
+    count = {status: sum(e["status"] == status for e in verdicts) for status in ("fail", "inconclusive")}
     suite = ElementTree.Element(
         "testsuite",
         name=_clean(result.name),
-        tests=str(len(found)),
+        tests=str(len(verdicts)),
         failures=str(count["fail"]),
         errors="0",
         skipped=str(count["inconclusive"]),
         time=f"{result.data['manifest']['wall_s'] or 0:.3f}",
     )
-    for expectation in found:
+    for expectation in verdicts:
         case = ElementTree.SubElement(
             suite, "testcase", classname=_clean(f"netsim.{result.name}"), name=_clean(expectation["text"])
         )

@@ -30,13 +30,15 @@ def result_markdown(result: Result) -> str:
         rows = [(_SIGN[e["status"]], _code(e["text"]), found_text(e)) for e in data["expectations"]]
         lines += _table(("status", "expectation", "found"), rows)
     loads = []
-    for name, found in data["workloads"].items():
-        latency = found["latency_s"]
+    for name, workload in data["workloads"].items():
+        latency = workload["latency_s"]
         cells = (
-            (found["speed_bps"], "bit/s") if "speed_bps" in found else (found["throughput_per_s"], "/s"),
+            (workload["speed_bps"], "bit/s")
+            if "speed_bps" in workload
+            else (workload["throughput_per_s"], "/s"),
             (latency["p50"], "s"),
             (latency["p99"], "s"),
-            (found["error_share"], "share"),
+            (workload["error_share"], "share"),
         )
         loads.append([name] + [with_interval(number, unit) for number, unit in cells])
     if loads:
@@ -51,23 +53,23 @@ def result_markdown(result: Result) -> str:
     return "\n".join(lines) + "\n"
 
 
-def comparison_markdown(found: Comparison) -> str:
+def comparison_markdown(comparison: Comparison) -> str:
     """The verdict and the differences, the most important first."""
-    lines = [f"## netsim: {_cell(found.a)} → {_cell(found.b)}", "", verdict_text(found), ""]
-    given = input_rows(found)[:MOST_ROWS]
+    lines = [f"## netsim: {_cell(comparison.a)} → {_cell(comparison.b)}", "", verdict_text(comparison), ""]
+    given = input_rows(comparison)[:MOST_ROWS]
     lines += _table(("input", "A", "B"), given) if given else []
-    lines += [*(f"- {_cell(line)}" for line in found.upgrade), ""] if found.upgrade else []
-    lines += _answers(found)
-    rows = [row_text(one) for one in found.differences[:MOST_ROWS]]
+    lines += [*(f"- {_cell(line)}" for line in comparison.upgrade), ""] if comparison.upgrade else []
+    lines += _answers(comparison)
+    rows = [row_text(one) for one in comparison.differences[:MOST_ROWS]]
     lines += _table(("", "number", "A", "B", "change", "95 %"), rows)
-    lines += [f"- {_cell(note)}" for note in found.notes]
+    lines += [f"- {_cell(note)}" for note in comparison.notes]
     return "\n".join(lines) + "\n"
 
 
-def _answers(found: Comparison) -> list[str]:
+def _answers(comparison: Comparison) -> list[str]:
     """What both results say to who has to decide: how much is carried, what a dead node costs, what a stack file brings with it, and
     latency over load. Nothing where a result was never asked."""
-    a, b = (result.data.get("answer") or {} for result in found.results)
+    a, b = (result.data.get("answer") or {} for result in comparison.results)
     lines: list[str] = []
     rows = [
         (what, *texts)
@@ -79,7 +81,8 @@ def _answers(found: Comparison) -> list[str]:
     ]
     lines += _table(("", "A", "B"), rows) if rows else []
     told = [
-        {(one["code"], one["text"]) for one in result.data.get("findings", ())} for result in found.results
+        {(one["code"], one["text"]) for one in result.data.get("findings", ())}
+        for result in comparison.results
     ]
     for what, texts in (("New", told[1] - told[0]), ("Gone", told[0] - told[1])):
         lines += [f"- {what}: {_cell(text)}" for _, text in sorted(texts)]

@@ -28,23 +28,23 @@ def html(result: Result) -> str:
     told = "".join(f"<b>{escape(word)}</b> {escape(text)}<br>" for word, text in lines)
     loads = data["workloads"].items()
     rows = "".join(
-        f"<tr>{''.join(f'<td>{escape(cell)}</td>' for cell in _row(name, found))}</tr>"
-        for name, found in loads
+        f"<tr>{''.join(f'<td>{escape(cell)}</td>' for cell in _row(name, numbers))}</tr>"
+        for name, numbers in loads
     )
     head = "".join(f"<th>{word}</th>" for word in ("workload", "throughput", "p50", "p99", "failed"))
     table = f"<table><thead><tr>{head}</tr></thead><tbody>{rows}</tbody></table>" if rows else ""
     return f"<div><b>{escape(result.name)}</b><p>{told}</p>{table}{curve_svg(data.get('answer') or {})}</div>"
 
 
-def _row(name: str, found: Mapping[str, Any]) -> tuple[str, ...]:
-    rate = ("speed_bps", "bit/s") if "speed_bps" in found else ("throughput_per_s", "/s")
-    latency = found["latency_s"]
+def _row(name: str, numbers: Mapping[str, Any]) -> tuple[str, ...]:
+    rate = ("speed_bps", "bit/s") if "speed_bps" in numbers else ("throughput_per_s", "/s")
+    latency = numbers["latency_s"]
     return (
         name,
-        with_interval(found[rate[0]], rate[1]),
+        with_interval(numbers[rate[0]], rate[1]),
         with_interval(latency["p50"], "s"),
         with_interval(latency["p99"], "s"),
-        quantity(found["error_share"]["value"], "share"),
+        quantity(numbers["error_share"]["value"], "share"),
     )
 
 
@@ -94,8 +94,8 @@ def _ticks(values: Sequence[float]) -> list[float]:
     """Round numbers inside the range, few enough to be read."""
     low, high = min(values), max(values)
     powers = range(math.floor(math.log10(low)), math.ceil(math.log10(high)) + 1)
-    found = [float(f"{digit}e{power}") for power in powers for digit in (1, 2, 5)]
-    inside = [tick for tick in found if low <= tick <= high]
+    ticks = [float(f"{digit}e{power}") for power in powers for digit in (1, 2, 5)]
+    inside = [tick for tick in ticks if low <= tick <= high]
     return inside[:: max(1, -(-len(inside) // MOST_TICKS))]
 
 

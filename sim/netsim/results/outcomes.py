@@ -35,8 +35,8 @@ def merged(each: Sequence[Outcome]) -> dict[str, object]:
     these have; in how many others something else stood in the way is told with it."""
     if not each:
         return {"outcome": None, "cause": None}
-    state = min((found.state for found in each), key=ORDER.index)
-    causes = Counter(found.cause for found in each if found.state == state and found.cause is not None)
+    state = min((one.state for one in each), key=ORDER.index)
+    causes = Counter(one.cause for one in each if one.state == state and one.cause is not None)
     if not causes:
         return {"outcome": state, "cause": None}
     kinds = Counter[tuple[str, str]]()
@@ -52,14 +52,14 @@ def merged(each: Sequence[Outcome]) -> dict[str, object]:
     return {"outcome": state, "cause": Cause(*kind, text).to_dict()}
 
 
-def forsaken(found: WorkloadRecord, first: int, end: int | None) -> int:
+def forsaken(workload: WorkloadRecord, first: int, end: int | None) -> int:
     """Requests from the slices [first, end) that nobody will answer, though the run ended before their clients gave up: they wait for long,
     and most of those who asked later have their answer."""
-    asked, waiting = found.fates.sum(axis=1), found.fates[:, -1]
+    asked, waiting = workload.fates.sum(axis=1), workload.fates[:, -1]
     answered = np.flatnonzero(2 * waiting < asked)
-    patience_ps = max(PATIENCE_PS, MEANS * (mean_ps(found) or 0.0))
+    patience_ps = max(PATIENCE_PS, MEANS * (mean_ps(workload) or 0.0))
     last = min(
-        int(answered[-1]) if len(answered) else 0, len(asked) - math.ceil(patience_ps / found.slice_ps)
+        int(answered[-1]) if len(answered) else 0, len(asked) - math.ceil(patience_ps / workload.slice_ps)
     )
     return int(waiting[first : max(0, last if end is None else min(end, last))].sum())
 
@@ -70,26 +70,28 @@ def lost(record: RunRecord, k: int) -> float:
     times = [round(float(row["at_s"] or 0) * PS_PER_S) for row in record.failovers]
     later = [at for at in times[k + 1 :] if at > times[k]]
     total = 0.0
-    for found in record.workloads.values():
-        width, ended = found.slice_ps, found.ended[:, :2]
+    for workload in record.workloads.values():
+        width, ended = workload.slice_ps, workload.ended[:, :2]
         before = ended[: max(0, min(times)) // width].sum(axis=0)
         usual = before[1] / max(1, before.sum())
         first, end = times[k] // width, min(later) // width if later else None
         here = ended[first:end].sum(axis=0)
         # What ends after the measured period began in it, and no later event is to blame.
-        after = 0 if later else int(found.fates[:, 1:-1].sum() - ended[:, 1].sum())
-        total += max(0.0, here[1] + after - usual * (here.sum() + after)) + forsaken(found, first, end)
+        after = 0 if later else int(workload.fates[:, 1:-1].sum() - ended[:, 1].sum())
+        total += max(0.0, here[1] + after - usual * (here.sum() + after)) + forsaken(workload, first, end)
     return total
 
 
 def answered(record: RunRecord, since_s: float = 0.0, until_s: float | None = None) -> tuple[int, int]:
     """Requests in a part of the measured period, with those that wait since before it for what is still there, and answers."""
     asked = answers = 0
-    for found in record.workloads.values():
-        first = math.ceil(since_s * PS_PER_S / found.slice_ps)
-        end = len(found.fates) if until_s is None else int(until_s * PS_PER_S / found.slice_ps)
-        asked += int(found.fates[first:end].sum() + found.fates[:first, -1].sum()) - forsaken(found, 0, first)
-        answers += int(found.ended[first:end, 0].sum())
+    for workload in record.workloads.values():
+        first = math.ceil(since_s * PS_PER_S / workload.slice_ps)
+        end = len(workload.fates) if until_s is None else int(until_s * PS_PER_S / workload.slice_ps)
+        asked += int(workload.fates[first:end].sum() + workload.fates[:first, -1].sum()) - forsaken(
+            workload, 0, first
+        )
+        answers += int(workload.ended[first:end, 0].sum())
     return asked, answers
 
 
@@ -102,19 +104,19 @@ def unserved(asked: int, answers: int, usual: float = 1.0) -> bool:
 def became(record: RunRecord, k: int) -> Outcome:
     """What became of event number ``k`` of a replication. A swarm whose tasks all run again has not recovered while its users are
     not served: that is seen in the second half of the time up to the next event, when nobody waits for what is gone any more."""
-    found, whole_s = record.outcomes[k], record.failovers[k].get("whole_s")
-    if found.state != "recovered" or whole_s is None:
-        return found
+    outcome, whole_s = record.outcomes[k], record.failovers[k].get("whole_s")
+    if outcome.state != "recovered" or whole_s is None:
+        return outcome
     times = [float(row["at_s"] or 0) for row in record.failovers]
     since = times[k] + float(whole_s)
     until = min((at for at in times[k + 1 :] if at > times[k]), default=record.duration_ps / PS_PER_S)
     before, served_before = answered(record, 0.0, min(times))
     asked, answers = answered(record, (since + until) / 2, until)
     if since >= until or not unserved(asked, answers, min(1.0, served_before / before) if before else 1.0):
-        return found
+        return outcome
     text = f"all tasks run again, but only {quantity(answers / asked, 'share')} of the requests are answered"
     where = str(record.failovers[k]["fault"]).rpartition(" ")[2]
-    return replace(found, state="degraded", cause=Cause("unserved", where, text))
+    return replace(outcome, state="degraded", cause=Cause("unserved", where, text))
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,11 +139,11 @@ def misses(record: RunRecord, number: str) -> list[Miss]:
             str(row["fault"]),
             float(row["at_s"] or 0),
             end_s - float(row["at_s"] or 0),
-            found.cause,
-            found.stands,
+            outcome.cause,
+            outcome.stands,
         )
-        for row, found in zip(record.failovers, record.outcomes, strict=False)
-        if number in found.missed
+        for row, outcome in zip(record.failovers, record.outcomes, strict=False)
+        if number in outcome.missed
     ]
 
 
@@ -153,19 +155,21 @@ def judge_missed(expectation: Expectation, each: Sequence[Sequence[Miss]]) -> Ju
     have come in time, and a longer run tells.
     """
     place = rank(OVER_REPLICATIONS[expectation.detail], len(each)) if each else 0
-    if sum(not found for found in each) > place:
+    if sum(not missed for missed in each) > place:
         return None
-    never = [[miss for miss in found if miss.stands or miss.watched_s >= expectation.limit] for found in each]
-    times = sum(bool(found) for found in never)
+    never = [
+        [miss for miss in missed if miss.stands or miss.watched_s >= expectation.limit] for missed in each
+    ]
+    times = sum(bool(missed) for missed in never)
     if len(each) - times > place:
-        last = max((miss for found in each for miss in found), key=lambda miss: miss.at_s)
+        last = max((miss for missed in each for miss in missed), key=lambda miss: miss.at_s)
         reason = (
             f"the run ended {duration(last.watched_s)} after {last.event}; "
             f"a duration of {duration(last.at_s + expectation.limit)} would tell"
         )
         return Judged(expectation, Estimate(reason=reason), "inconclusive", reason=reason)
-    causes = Counter(miss.cause.text for found in never for miss in found if miss.cause is not None)
-    first = next(found[0] for found in never if found)
+    causes = Counter(miss.cause.text for missed in never for miss in missed if miss.cause is not None)
+    first = next(missed[0] for missed in never if missed)
     why_not = f"not within the {duration(first.watched_s)} after {first.event}"
     reason = f"never: {causes.most_common(1)[0][0] if causes else why_not}"
     if times < len(each):

@@ -24,11 +24,11 @@ def latency_histogram(parts: Sequence[WorkloadRecord]) -> dict[str, list[float] 
         step = steps.setdefault(_step(int(index)), [int(index), int(index), 0])
         step[1] = int(index)
         step[2] += int(np.asarray(counts)[index])
-    found = [steps[key] for key in sorted(steps)]
+    bins = [steps[key] for key in sorted(steps)]
     return {
-        "low_s": [rounded(low(first) / PS_PER_S) or 0.0 for first, _, _ in found],
-        "high_s": [rounded(low(last + 1) / PS_PER_S) or 0.0 for _, last, _ in found],
-        "counts": [count for _, _, count in found],
+        "low_s": [rounded(low(first) / PS_PER_S) or 0.0 for first, _, _ in bins],
+        "high_s": [rounded(low(last + 1) / PS_PER_S) or 0.0 for _, last, _ in bins],
+        "counts": [count for _, _, count in bins],
     }
 
 

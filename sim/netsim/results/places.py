@@ -22,7 +22,7 @@ def place_rows(
     ``cpu``: the share of all cores there; ``link``: the busiest of the links that its nodes share towards others, null
     where there is none.
     """
-    found = []
+    rows = []
     tasks, places = dict.fromkeys(model.nodes, 0), list(_places(model))
     for task in model.tasks.values():
         tasks[task.node.name] += 1
@@ -30,7 +30,7 @@ def place_rows(
     for kind, name, nodes in places:
         shared = [stations[one] for one in _links(model, kind, name, stations)]
         busiest = max(shared, key=lambda station: station.utilisation.value or 0.0, default=None)
-        found.append(
+        rows.append(
             {
                 "kind": kind,
                 "name": name,
@@ -40,21 +40,21 @@ def place_rows(
                 "link": None if busiest is None else {"station": busiest.name, **busiest.utilisation.to_dict()},
             }
         )  # fmt: skip
-    return found
+    return rows
 
 
 def _places(model: Model) -> Iterator[tuple[str, str, list[Node]]]:
-    found: dict[tuple[str, str], list[Node]] = {}
+    places: dict[tuple[str, str], list[Node]] = {}
     wan = model.fabric.wan
     for node in model.nodes.values():
         if wan is not None:
-            found.setdefault((wan.label, site_of(model, node)), []).append(node)
+            places.setdefault((wan.label, site_of(model, node)), []).append(node)
     if model.fabric.leaf_spine is not None:
-        found |= {(model.fabric.leaf_spine.label, rack): nodes for rack, nodes in racks(model).items()}
+        places |= {(model.fabric.leaf_spine.label, rack): nodes for rack, nodes in racks(model).items()}
     for node in model.nodes.values():
         if node.shared:
-            found.setdefault(("hypervisor", node.machine), []).append(node)
-    for (kind, name), nodes in found.items():
+            places.setdefault(("hypervisor", node.machine), []).append(node)
+    for (kind, name), nodes in places.items():
         yield kind, name, nodes
 
 

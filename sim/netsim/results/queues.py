@@ -16,26 +16,26 @@ COUNTS = ("published", "done", "failed", "rejected", "dropped", "lost")
 
 def queue_numbers(records: Sequence[RunRecord]) -> dict[str, dict[str, object]]:
     """``queues`` of ``result.json``."""
-    found: dict[str, dict[str, object]] = {}
+    numbers: dict[str, dict[str, object]] = {}
     for name in records[0].queues:
         queues, stations = [one.queues[name] for one in records], [one.stations[name] for one in records]
         means = [one.wait_sum_ps / one.waits / PS_PER_S if one.waits else None for one in stations]
-        found[name] = {
+        numbers[name] = {
             "depth": {part: _across(queues, f"depth_{part}") for part in ("mean", "most", "end")},
             "wait_s": {"mean": across(means).within(0).to_dict()},
             "oldest_s": across([one.oldest_ps / PS_PER_S for one in queues]).within(0).to_dict(),
             **{count: _across(queues, count) for count in COUNTS},
         }
-    return found
+    return numbers
 
 
 def _across(queues: Sequence[QueueRecord], number: str) -> Mapping[str, object]:
     return across([float(getattr(one, number)) for one in queues]).within(0).to_dict()
 
 
-def queue_lines(found: Mapping[str, Mapping[str, Any]]) -> list[str]:
+def queue_lines(queues: Mapping[str, Mapping[str, Any]]) -> list[str]:
     """A sentence for each of them."""
-    return [_line(name, row) for name, row in found.items()]
+    return [_line(name, row) for name, row in queues.items()]
 
 
 def _line(name: str, row: Mapping[str, Any]) -> str:

@@ -71,21 +71,21 @@ class Result:
     def workloads(self) -> pd.DataFrame:
         """One row per workload; estimates as ``NAME``, ``NAME_low``, ``NAME_high``."""
         rows: dict[str, dict[str, Any]] = {}
-        for name, found in self.data["workloads"].items():
-            flat = {key: value for key, value in found.items() if key not in ("errors", "attribution")}
-            flat["errors"] = {f"{cause}": n for cause, n in found["errors"].items()}
+        for name, numbers in self.data["workloads"].items():
+            flat = {key: value for key, value in numbers.items() if key not in ("errors", "attribution")}
+            flat["errors"] = {f"{cause}": n for cause, n in numbers["errors"].items()}
             rows[name] = flatten(flat)
         return frame(rows, "workload")
 
     @property
     def stations(self) -> pd.DataFrame:
         """One row per station, the busiest first."""
-        return frame({name: flatten(found) for name, found in self.stations_all.items()}, "station")
+        return frame({name: flatten(numbers) for name, numbers in self.stations_all.items()}, "station")
 
     @property
     def nodes(self) -> pd.DataFrame:
         """One row per node."""
-        return frame({name: flatten(found) for name, found in self.data["nodes"].items()}, "node")
+        return frame({name: flatten(numbers) for name, numbers in self.data["nodes"].items()}, "node")
 
     @property
     def timeseries(self) -> pd.DataFrame:
@@ -127,10 +127,10 @@ class Result:
 SERIES_COLUMNS = tuple(column.name for column in fields(SeriesRow))
 
 
-def flatten(found: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+def flatten(numbers: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
     """Nested mappings as one row: ``wait_s.mean`` becomes ``wait_s_mean``, with ``_low`` and ``_high``."""
     row: dict[str, Any] = {}
-    for key, value in found.items():
+    for key, value in numbers.items():
         name = f"{prefix}_{key}" if prefix else key
         if isinstance(value, Mapping):
             if set(value) == set(ENDS):
@@ -153,6 +153,6 @@ def frame(rows: dict[str, dict[str, Any]], index: str) -> pd.DataFrame:
     """Rows by name as a table whose index is called ``index``."""
     import pandas as pd
 
-    found = pd.DataFrame(list(rows.values()), columns=list(columns_of(rows.values())))
-    found.index = pd.Index(list(rows), name=index)
-    return found
+    table = pd.DataFrame(list(rows.values()), columns=list(columns_of(rows.values())))
+    table.index = pd.Index(list(rows), name=index)
+    return table

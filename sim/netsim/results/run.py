@@ -93,9 +93,9 @@ def _unfit_for_flow(scenario: Scenario, model: Model) -> str | None:
     from netsim.audit.flows import used_up
     from netsim.flow.unfit import unsupported
 
-    found = used_up(model)
+    exhausted = used_up(model)
     return unsupported(scenario) or (
-        None if found is None else f"what exceeds the limit {found.id} ({found.where})"
+        None if exhausted is None else f"what exceeds the limit {exhausted.id} ({exhausted.where})"
     )
 
 
@@ -246,9 +246,9 @@ def _answer(done: Simulated, level: Level, on_trial: Callable[[int], None]) -> t
     from netsim.advice.answer import answer
 
     with stop_flag() as flag:
-        found = answer(done, level, flag.is_set, on_trial)
+        answered = answer(done, level, flag.is_set, on_trial)
         whole = not flag.is_set()
-    return (found if whole else answer(done, "none", lambda: False)).to_dict(), whole
+    return (answered if whole else answer(done, "none", lambda: False)).to_dict(), whole
 
 
 def _replicate(

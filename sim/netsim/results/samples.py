@@ -23,10 +23,10 @@ def samples(
 
     Of stations, the ``most`` busiest that can be a bottleneck; those of a node's cores and card go by the node.
     """
-    found: Samples = {}
+    by_key: Samples = {}
     for name, workload in workloads.items():
         for key, values in workload.samples.items():
-            found[f"workloads.{name}.{key}"] = _short(values)
+            by_key[f"workloads.{name}.{key}"] = _short(values)
     alias = {}
     for node in model.nodes.values():
         if not node.shared:
@@ -37,9 +37,9 @@ def samples(
     for name, station in islice(stations.items(), most):
         if station.kind in LIMITING:
             path = alias.get(name, f"stations.{name}.utilisation")
-            found[path] = _short(station.samples["utilisation"])
-            found[f"stations.{name}.wait_s.mean"] = _short(station.samples["wait_s.mean"])
-    return found
+            by_key[path] = _short(station.samples["utilisation"])
+            by_key[f"stations.{name}.wait_s.mean"] = _short(station.samples["wait_s.mean"])
+    return by_key
 
 
 def _short(values: Sequence[float | None]) -> list[float | None]:
@@ -48,16 +48,16 @@ def _short(values: Sequence[float | None]) -> list[float | None]:
 
 def unknown(workloads: Mapping[str, WorkloadNumbers], stations: AllStations) -> dict[str, str]:
     """Why numbers, or their intervals, are null: a reason by path. Stations of the same reason count together."""
-    found: dict[str, str] = {}
+    reasons: dict[str, str] = {}
     for name, workload in workloads.items():
         for key, estimate in workload.estimates().items():
             if estimate.reason is not None:
-                found[f"workloads.{name}.{key}"] = _told(estimate)
+                reasons[f"workloads.{name}.{key}"] = _told(estimate)
     for key, estimate, count in stations.unknown():
         path = f"stations.*.{key}"
         text = f"{_told(estimate)} ({count} station{'' if count == 1 else 's'})"
-        found[path] = f"{found[path]}; {text}" if path in found else text
-    return found
+        reasons[path] = f"{reasons[path]}; {text}" if path in reasons else text
+    return reasons
 
 
 def _told(estimate: Estimate) -> str:

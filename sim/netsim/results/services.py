@@ -15,19 +15,19 @@ TIMES = ("over_s",)
 
 def service_numbers(records: Sequence[RunRecord]) -> dict[str, dict[str, object]]:
     """``services`` of ``result.json``: mean and interval of each number, and its samples, one per replication."""
-    found: dict[str, dict[str, object]] = {}
+    by_service: dict[str, dict[str, object]] = {}
     for name, numbers in records[0].services.items():
-        found[name] = {}
+        by_service[name] = {}
         for number in numbers:
             samples = [record.services[name][number] for record in records]
             mean = across(samples) if number in TIMES else across(samples).within(0)
-            found[name][number] = mean.to_dict() | {"samples": [rounded(x) for x in samples]}
-    return found
+            by_service[name][number] = mean.to_dict() | {"samples": [rounded(x) for x in samples]}
+    return by_service
 
 
-def service_lines(found: Mapping[str, Mapping[str, Any]]) -> list[str]:
+def service_lines(services: Mapping[str, Mapping[str, Any]]) -> list[str]:
     """A sentence for each of them."""
-    return [_job(name, row) if "completed" in row else _rule(name, row) for name, row in found.items()]
+    return [_job(name, row) if "completed" in row else _rule(name, row) for name, row in services.items()]
 
 
 def _job(name: str, row: Mapping[str, Any]) -> str:
@@ -50,6 +50,10 @@ def _rule(name: str, row: Mapping[str, Any]) -> str:
     )
 
 
-def _count(found: Mapping[str, Any]) -> str:
+def _count(estimate: Mapping[str, Any]) -> str:
     """A count, with its interval where replications differ."""
-    return quantity(found["value"], "") if found["low"] == found["high"] else with_interval(found, "")
+    return (
+        quantity(estimate["value"], "")
+        if estimate["low"] == estimate["high"]
+        else with_interval(estimate, "")
+    )

@@ -22,19 +22,19 @@ def settling_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> list[
     """
     events = [event.at for event in (*scenario.faults, *scenario.operations)]
     until_ps = min([scenario.duration, *events])
-    found = []
+    warnings = []
     for name, load in scenario.load.items():
         if not _steady(load):
             continue
         more_ps = unsettled_ps([record.workloads[name] for record in records], until_ps)
         if more_ps:
             wanted = -(-(scenario.warmup_ps + more_ps) // _STEP_PS) * _STEP_PS
-            found.append(
+            warnings.append(
                 f"The warm-up of {format_duration(scenario.warmup_ps)} is too short for {name}: its latency still "
                 f"differs in the first {format_duration(more_ps)} after it (MSER-5); try warmup: "
                 f"{format_duration(wanted)}"
             )
-    return found
+    return warnings
 
 
 def _steady(load: Load) -> bool:

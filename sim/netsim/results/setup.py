@@ -65,35 +65,35 @@ def _entry(scenario: Scenario, model: Model) -> str:
 
 def assumptions(scenario: Scenario, model: Model) -> list[str]:
     """What the numbers rest on, one sentence each."""
-    found = [
+    lines = [
         _entry(scenario, model),
         f"Clients outside: {scenario.outside.clients}, {format_duration(scenario.outside.rtt)} of round trip "
         "to the edge of the swarm; their own machines and lines are never busy.",
         _fabric(scenario, model),
         *release_assumptions(scenario),
     ]
-    found += _machines(scenario)
-    found += sentences(scenario.habits)
+    lines += _machines(scenario)
+    lines += sentences(scenario.habits)
     deep = deepest(scenario)
     if deep:
-        found.append(
+        lines.append(
             "Calls that nobody waits for go round in a circle that never ends: here they end as soon as they are "
             f"{deep} deep; a share below 100% says how they really end."
         )
     store = scenario.cluster_store
     if store is not None:
-        found.append(f"Overlays are shared by {store.kind} on {len(scenario.store_nodes())} nodes, without swarm mode; engines "
+        lines.append(f"Overlays are shared by {store.kind} on {len(scenario.store_nodes())} nodes, without swarm mode; engines "
                      "from 23.0 on cannot do this any more. Names and connections that are there need no store.")  # fmt: skip
-    found += _profiles(scenario, model)
-    found.append(
+    lines += _profiles(scenario, model)
+    lines.append(
         f"The first {format_duration(scenario.warmup_ps)} of every replication are warm-up and not counted."
     )
-    found.append(
+    lines.append(
         "Latency is from the start of the first attempt to the last byte, of completed requests only."
     )
     kept = ", ".join(name for name, group in scenario.nodes.items() if group.live_restore)
     if kept and scenario.services:
-        found.append(
+        lines.append(
             f"dockerd of {kept} keeps the containers of services when it starts again: a what-if, since a swarm refuses "
             "nodes with live-restore (MB daemon/config IsSwarmCompatible)."
         )
@@ -101,15 +101,15 @@ def assumptions(scenario: Scenario, model: Model) -> list[str]:
         name for name, service in scenario.services.items() if service.ipvs.persistence is not None
     )
     if sticky:
-        found.append(
+        lines.append(
             f"Clients of {sticky} stay with their task (persistence): more tasks or nodes help only as far as clients' "
             "addresses spread over them."
         )
-    found += _computing(scenario)
-    found += _standstill(scenario)
+    lines += _computing(scenario)
+    lines += _standstill(scenario)
     if not scenario.changes:
-        found.append("Nothing fails and nobody changes anything during the run.")
-    return found
+        lines.append("Nothing fails and nobody changes anything during the run.")
+    return lines
 
 
 def _computing(scenario: Scenario) -> Iterator[str]:
@@ -183,7 +183,7 @@ def _gossip(model: Model) -> Iterator[str]:
     steady = steady_bps(model, swarm_table())
     if not steady.any():
         return
-    least, most = (rate_text(float(found)) for found in (steady.min(), steady.max()))
+    least, most = (rate_text(float(rate)) for rate in (steady.min(), steady.max()))
     span = least if least == most else f"{least} to {most}"
     yield (
         f"Gossip takes {span} of each node's card, and of what leads to it, while all is well (probes, and exchanges of "
@@ -355,13 +355,13 @@ def connection_text(connection: Connection) -> str:
     return f"a pool of {connection.pool} connections{tls}"
 
 
-def distribution_text(found: Distribution) -> str:
+def distribution_text(distribution: Distribution) -> str:
     """``lognormal, mean 4ms``."""
-    if found.kind == "constant":
-        return format_duration(found.mean)
-    if found.kind == "uniform":
-        return f"uniform, {format_duration(found.low)} to {format_duration(found.high)}"
-    return f"{found.kind}, mean {format_duration(found.mean)}"
+    if distribution.kind == "constant":
+        return format_duration(distribution.mean)
+    if distribution.kind == "uniform":
+        return f"uniform, {format_duration(distribution.low)} to {format_duration(distribution.high)}"
+    return f"{distribution.kind}, mean {format_duration(distribution.mean)}"
 
 
 def rate_text(bps: float) -> str:

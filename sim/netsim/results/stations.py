@@ -159,18 +159,20 @@ class AllStations(Mapping[str, StationNumbers]):
     def _utilisation(self, records: Sequence[RunRecord]) -> Estimates:
         """Busy share of the measured period over all servers; a station that did not exist was idle."""
         if self._brief:
-            found = unknown_columns(self._shares.shape[1])
-            found.value = self._shares.sum(axis=0) / len(self._shares)
-            return found
+            estimates = unknown_columns(self._shares.shape[1])
+            estimates.value = self._shares.sum(axis=0) / len(self._shares)
+            return estimates
         if len(records) > 1:
             return across_columns(self._shares)
         table, record = self._tables[0], records[0]
-        found = batch_means_columns(self._shares[0], _busy_batches(table, record))
+        estimates = batch_means_columns(self._shares[0], _busy_batches(table, record))
         if not table.sliced.all():
             short = batch_means_columns(self._shares[0], np.zeros((0, 0)))
             for name in ("low", "high", "reason"):
-                setattr(found, name, np.where(table.sliced, getattr(found, name), getattr(short, name)))
-        return found
+                setattr(
+                    estimates, name, np.where(table.sliced, getattr(estimates, name), getattr(short, name))
+                )
+        return estimates
 
     def __getitem__(self, name: str) -> StationNumbers:
         if name not in self._made:
@@ -236,9 +238,9 @@ class AllStations(Mapping[str, StationNumbers]):
 
     def _first(self, name: str) -> list[str]:
         """A column of words, of the first replication that had the station."""
-        found: list[str] = getattr(self._tables[0], name)
-        if len(found) == len(self._names):
-            return found
+        column: list[str] = getattr(self._tables[0], name)
+        if len(column) == len(self._names):
+            return column
         tables = list(zip(self._tables, self._rows, strict=True))
         return [
             next(getattr(t, name)[row[k]] for t, row in tables if row[k] >= 0)
@@ -255,19 +257,19 @@ class AllStations(Mapping[str, StationNumbers]):
         """Whether every replication has visits enough to tell the 99th percentile of the waiting."""
         if self._brief:
             return [False] * len(self._names)
-        found: list[bool] = (self._fewest_waits() >= least_for_value(0.99)).tolist()
-        return found
+        enough: list[bool] = (self._fewest_waits() >= least_for_value(0.99)).tolist()
+        return enough
 
     def unknown(self) -> list[tuple[str, Estimate, int]]:
         """Why estimates, or their intervals, are null: its name, one such estimate and how many they are, in the order of stations."""
-        found: dict[tuple[int, int], tuple[str, Estimate, int]] = {}
+        reasons: dict[tuple[int, int], tuple[str, Estimate, int]] = {}
         order = np.array(self._order, np.int64)
         columns = [("utilisation", self.utilisation), ("wait_s.mean", self.wait_mean_s)]
         for number, (name, column) in enumerate(columns):
             for reason in sorted({*column.reason.tolist()}):
                 if REASONS[reason] not in (None, NOTHING):
                     places = np.flatnonzero(column.reason[order] == reason)
-                    found[int(places[0]), number] = name, column[int(order[places[0]])], len(places)
+                    reasons[int(places[0]), number] = name, column[int(order[places[0]])], len(places)
         fewest, enough = self._fewest_waits()[order], np.array(self._told_p99(), np.bool_)[order]
         replications = sum(self._column(k, "waits") > 0 for k in range(len(self._tables)))
         alone = enough & (np.asarray(replications)[order] == 1)
@@ -275,8 +277,8 @@ class AllStations(Mapping[str, StationNumbers]):
             places = np.flatnonzero(which)
             if len(places) and not self._brief:
                 one = self[self._names[order[places[0]]]].wait_p99_s
-                found[int(places[0]), len(columns)] = "wait_s.p99", one, len(places)
-        return [found[place] for place in sorted(found)]
+                reasons[int(places[0]), len(columns)] = "wait_s.p99", one, len(places)
+        return [reasons[place] for place in sorted(reasons)]
 
 
 #: Of a station with too few visits for it.
@@ -336,8 +338,8 @@ def _wait_p99(stands: Sequence[tuple[StationTable, int]]) -> Estimate:
     if fewest < least:
         text = f"fewer than {least} visits in a replication do not tell p99"
         return Estimate(reason=text if fewest else NOTHING)
-    found = (quantile(table.waits(row), 0.99) for table, row in stands)
-    return across(None if ps is None else ps / PS_PER_S for ps in found).within(0)
+    p99s = (quantile(table.waits(row), 0.99) for table, row in stands)
+    return across(None if ps is None else ps / PS_PER_S for ps in p99s).within(0)
 
 
 def bottleneck(

@@ -111,10 +111,10 @@ def rounds(
 
 
 def _measured(scenario: Scenario, records: Sequence[RunRecord]) -> dict[str, list[float | None]]:
-    found = {}
+    samples_by_key = {}
     for name, load in scenario.load.items():
         samples = workload_samples([record.workloads[name] for record in records], records[0].duration_ps)
         for key in ABOUT if load.bulk is None else ABOUT_BULK:
             if None not in samples[key]:
-                found[f"workloads.{name}.{key}"] = samples[key]
-    return found
+                samples_by_key[f"workloads.{name}.{key}"] = samples[key]
+    return samples_by_key

@@ -43,12 +43,12 @@ def _change(value: float, unit: str) -> str:
     return signed_share(value)
 
 
-def with_interval(found: Mapping[str, float | None], unit: str) -> str:
+def with_interval(estimate: Mapping[str, float | None], unit: str) -> str:
     """``13 ms (12 ms to 14 ms)``."""
-    text = quantity(found["value"], unit)
-    if found["low"] is None or found["high"] is None:
+    text = quantity(estimate["value"], unit)
+    if estimate["low"] is None or estimate["high"] is None:
         return text
-    return f"{text} ({quantity(found['low'], unit)} to {quantity(found['high'], unit)})"
+    return f"{text} ({quantity(estimate['low'], unit)} to {quantity(estimate['high'], unit)})"
 
 
 def signed_share(value: float) -> str:

@@ -133,12 +133,12 @@ def upgrade_lines(a: Mapping[str, Any], b: Mapping[str, Any]) -> list[str]:
     if len(sides) < 2 or sides[0]["releases"] == sides[1]["releases"]:
         return []
     before = releases_text(sides[0]["releases"])
-    found = []
+    lines = []
     for name, fact in facts().items():
         one, other = (_how(name, side["releases"]) for side in sides)
         if one != other and any(name in side["matters"] for side in sides):
-            found.append(f"{fact.what} {other} ({before}: {one})")
-    return found[:MOST] or ["nothing that is known to differ matters for this scenario"]
+            lines.append(f"{fact.what} {other} ({before}: {one})")
+    return lines[:MOST] or ["nothing that is known to differ matters for this scenario"]
 
 
 def mended_later(setup: Mapping[str, Any]) -> Iterator[str]:

@@ -125,27 +125,31 @@ class Verification:
 
 
 def verify(
-    scenario: Scenario, found: Recording, source: str, within: float, simulate: Callable[[Scenario], Result]
+    scenario: Scenario,
+    recording: Recording,
+    source: str,
+    within: float,
+    simulate: Callable[[Scenario], Result],
 ) -> Verification:
     """Compare all that both know. ``source``: what the recording is called; ``within``: the largest error (share) for which no explanation is
     looked for. ``simulate`` is asked once, and again for guesses that may explain an error. Raises `ScenarioError`."""
-    factor = _load_factor(scenario, found)
+    factor = _load_factor(scenario, recording)
     if factor is not None:
         scenario = with_load(scenario, factor)
     result = simulate(scenario)
-    rows = _rows(scenario, result, found)
+    rows = _rows(scenario, result, recording)
     known = [
         _by_chance(_by_its_cost(scenario, row), within) if row.judged and abs(row.error) > within else row
         for row in rows
     ]
     if any(row.judged and abs(row.error) > within and not row.guess for row in known):
-        known = _by_trials(scenario, known, within, lambda one: _rows(one, simulate(one), found))
+        known = _by_trials(scenario, known, within, lambda one: _rows(one, simulate(one), recording))
     return Verification(scenario, source, within, factor, known, result.data["manifest"])
 
 
-def _load_factor(scenario: Scenario, found: Recording) -> float | None:
+def _load_factor(scenario: Scenario, recording: Recording) -> float | None:
     """By how much the load has to be multiplied to be that of the measurement; None where no file tells requests of that time."""
-    rate = rate_during(found.swarm, found.traffic)
+    rate = rate_during(recording.swarm, recording.traffic)
     asked = sum(
         load.arrivals.points[0][1]
         for load in scenario.load.values()
@@ -154,48 +158,50 @@ def _load_factor(scenario: Scenario, found: Recording) -> float | None:
     return rate / asked if rate and asked else None
 
 
-def _rows(scenario: Scenario, result: Result, found: Recording) -> list[Row]:
+def _rows(scenario: Scenario, result: Result, recording: Recording) -> list[Row]:
     rates: dict[str, float] = {}
     for name, load in scenario.load.items():
         served = result.data["workloads"].get(name, {}).get("throughput_per_s", {}).get("value") or 0.0
         for party, times in asked_of(scenario, load.to, load.from_).items():
             rates[party] = rates.get(party, 0.0) + served * times
     return [
-        *_services(scenario, rates, found),
-        *_nodes(scenario, result, rates, found),
-        *_users(scenario, result, found),
+        *_services(scenario, rates, recording),
+        *_nodes(scenario, result, rates, recording),
+        *_users(scenario, result, recording),
     ]
 
 
-def _idle(found: Recording) -> dict[str, float]:
+def _idle(recording: Recording) -> dict[str, float]:
     """Cores that each task of a service uses without any request, by the service's full name: no model has them. Only where that is sure."""
     idle: dict[str, float] = {}
-    if found.traffic is None:
+    if recording.traffic is None:
         return {}
-    for full in found.swarm.services:
-        boxes = [box for box in found.swarm.containers if box.service == full]
-        cost = regression(boxes, found.traffic)
+    for full in recording.swarm.services:
+        boxes = [box for box in recording.swarm.containers if box.service == full]
+        cost = regression(boxes, recording.traffic)
         if cost is not None:
             idle[full] = cost.idle / len(boxes)
     return idle
 
 
-def _services(scenario: Scenario, rates: dict[str, float], found: Recording) -> Iterator[Row]:
-    short, idle = short_names(found.swarm, list(found.swarm.services)), _idle(found)
-    for full, use in use_of_services(found.swarm).items():
+def _services(scenario: Scenario, rates: dict[str, float], recording: Recording) -> Iterator[Row]:
+    short, idle = short_names(recording.swarm, list(recording.swarm.services)), _idle(recording)
+    for full, use in use_of_services(recording.swarm).items():
         name = short.get(full, full)
         if rates.get(name):
             cores = rates[name] * scenario.services[name].work.cpu.mean / PS_PER_S
-            tasks = max(use.containers, found.swarm.running.get(full, 0))
+            tasks = max(use.containers, recording.swarm.running.get(full, 0))
             used = use.cores - tasks * idle.get(full, 0.0)
             yield Row(name, "cores", cores, used, None, max(cores, used) > FEW_CORES)
 
 
-def _nodes(scenario: Scenario, result: Result, rates: dict[str, float], found: Recording) -> Iterator[Row]:
+def _nodes(
+    scenario: Scenario, result: Result, rates: dict[str, float], recording: Recording
+) -> Iterator[Row]:
     """Use by containers of services that get requests: what others do by themselves no model has."""
-    short, idle = short_names(found.swarm, list(found.swarm.services)), _idle(found)
+    short, idle = short_names(recording.swarm, list(recording.swarm.services)), _idle(recording)
     used: dict[str, float] = {}
-    for box in found.swarm.containers:
+    for box in recording.swarm.containers:
         use = use_of(box)
         if use is not None and rates.get(short.get(box.service, "")):
             used[box.host] = used.get(box.host, 0.0) + use.cores - idle.get(box.service, 0.0)
@@ -210,13 +216,13 @@ def _nodes(scenario: Scenario, result: Result, rates: dict[str, float], found: R
                 yield Row(f"node {real}", "cores", cores, used[real], ends, judged)
 
 
-def _users(scenario: Scenario, result: Result, found: Recording) -> Iterator[Row]:
-    traffic = found.traffic
+def _users(scenario: Scenario, result: Result, recording: Recording) -> Iterator[Row]:
+    traffic = recording.traffic
     outside = [name for name, load in scenario.load.items() if load.from_ == "outside"]
     if traffic is None or not outside:
         return
     workloads = [result.data["workloads"][name] for name in outside]
-    rate = rate_during(found.swarm, traffic)
+    rate = rate_during(recording.swarm, traffic)
     if rate:
         served = sum(one["throughput_per_s"]["value"] or 0.0 for one in workloads)
         ends = _ends(workloads[0]["throughput_per_s"]) if len(outside) == 1 else None
@@ -281,11 +287,11 @@ def _by_trials(
                 text = f"{show_path(guess.path)} is guessed as {guess.value}; with {end} this is off by {row.error:+.0%}"
                 if row.what not in best or abs(row.error) < best[row.what][0]:
                     best[row.what] = abs(row.error), text
-    found = []
+    explained = []
     for row in rows:
         if row.judged and abs(row.error) > within and not row.guess:
             left, text = best.get(row.what, (abs(row.error), ""))
             explains = left <= LEFT * abs(row.error)
             row = replace(row, guess=text if explains else "no guess in the scenario explains it")
-        found.append(row)
-    return found
+        explained.append(row)
+    return explained

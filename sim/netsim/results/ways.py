@@ -16,10 +16,10 @@ MOST_WAYS = 8
 def request_ways(model: Model) -> list[dict[str, Any]]:
     """``paths`` of ``result.json``: on idle stations and open connections, from the first task to the first back end,
     each pair once; what cannot be reached, as a service without tasks, is left out."""
-    found: list[dict[str, Any]] = []
+    paths: list[dict[str, Any]] = []
     seen: set[tuple[str, str]] = set()
     for workload, source, target, size in _asked(model):
-        if (source, target) in seen or len(found) == MOST_WAYS:
+        if (source, target) in seen or len(paths) == MOST_WAYS:
             continue
         seen.add((source, target))
         try:
@@ -27,8 +27,8 @@ def request_ways(model: Model) -> list[dict[str, Any]]:
         except ReachError:
             continue
         ways = {way: [_stage(line) for line in told[way]] for way in ("request", "reply")}
-        found.append({"workload": workload, **told, **ways})
-    return found
+        paths.append({"workload": workload, **told, **ways})
+    return paths
 
 
 def _asked(model: Model) -> Iterator[tuple[str, str, str, int]]:

@@ -91,7 +91,7 @@ class WorkloadNumbers:
             "latency_histogram": dict(self.latency_histogram),
             "errors_over_time": dict(self.errors_over_time),
             **(
-                {"routes": {route: found.to_dict() for route, found in self.routes.items()}}
+                {"routes": {route: numbers.to_dict() for route, numbers in self.routes.items()}}
                 if self.routes
                 else {}
             ),
@@ -104,14 +104,14 @@ def workload_numbers(
     """All numbers of the workload ``name``; ``records`` are complete replications of equal duration. ``brief``: without what drawings
     need."""
     parts, duration_ps = [record.workloads[name] for record in records], records[0].duration_ps
-    found = _numbers(name, load, parts, duration_ps, brief)
+    numbers = _numbers(name, load, parts, duration_ps, brief)
     if load.route is not None:
-        found.routes = {load.route: replace(found)}
+        numbers.routes = {load.route: replace(numbers)}
     for route in parts[0].routes:
-        found.routes[route] = _numbers(
+        numbers.routes[route] = _numbers(
             f"{name} {route}", load, [part.routes[route] for part in parts], duration_ps, brief
         )
-    return found
+    return numbers
 
 
 def _numbers(
@@ -152,7 +152,7 @@ def workload_samples(parts: Sequence[WorkloadRecord], duration_ps: int) -> dict[
     """The number of each replication, by the name of its estimate."""
     seconds = duration_ps / PS_PER_S
     fates = [part.fates.sum(axis=0) for part in parts]
-    found: dict[str, list[float | None]] = {
+    samples: dict[str, list[float | None]] = {
         "offered_per_s": [int(counts.sum()) / seconds for counts in fates],
         "throughput_per_s": [part.completed_in_period / seconds for part in parts],
         "goodput_bps": [part.goodput_bytes_in_period * 8 / seconds for part in parts],
@@ -163,15 +163,15 @@ def workload_samples(parts: Sequence[WorkloadRecord], duration_ps: int) -> dict[
         "latency_s.mean": [_seconds(mean_ps(part)) for part in parts],
     }
     if any(part.jitters for part in parts):
-        found["jitter_s"] = [
+        samples["jitter_s"] = [
             part.jitter_sum_ps / part.jitters / PS_PER_S if part.jitters else None for part in parts
         ]
     for key, q in QUANTILES.items():
-        found[f"latency_s.{key}"] = [
+        samples[f"latency_s.{key}"] = [
             _seconds(quantile_ps(part, q)) if completed(part) >= least_for_value(q) else None
             for part in parts
         ]
-    return found
+    return samples
 
 
 def _seconds(ps: float | None) -> float | None:
@@ -198,22 +198,22 @@ def _latency(
     alone = parts[0] if len(parts) == 1 else None
     groups = _batches(alone, duration_ps, MIN_FOR_MEAN) if alone is not None else []
     if alone is None:
-        found = {"mean": across(samples["latency_s.mean"]).within(0)}
+        estimates = {"mean": across(samples["latency_s.mean"]).within(0)}
     else:
         means = [_seconds(mean_ps(alone, group.start, group.stop)) for group in groups]
-        found = {"mean": batch_means(samples["latency_s.mean"][0], means).within(0)}
+        estimates = {"mean": batch_means(samples["latency_s.mean"][0], means).within(0)}
     for key, q in QUANTILES.items():
         values, least = samples[f"latency_s.{key}"], least_for_value(q)
         if fewest < least:
             text = (
                 f"{fewest:,} requests completed in a replication, and fewer than {least:,} do not tell {key}"
             )
-            found[key] = Estimate(reason=text if fewest else NOTHING)
+            estimates[key] = Estimate(reason=text if fewest else NOTHING)
         elif alone is None:
-            found[key] = across(values).within(0)
+            estimates[key] = across(values).within(0)
         else:
-            found[key] = _quantile(alone, groups, q, values[0])
-    return found
+            estimates[key] = _quantile(alone, groups, q, values[0])
+    return estimates
 
 
 def _quantile(part: WorkloadRecord, groups: Sequence[slice], q: float, value: float | None) -> Estimate:
