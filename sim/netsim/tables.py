@@ -15,11 +15,11 @@ def table(name: str) -> dict[str, Any]:
     """What a file of ``data/`` says, like ``tcp.yaml``."""
     import yaml
 
-    found: dict[str, Any] = yaml.load(
+    rows: dict[str, Any] = yaml.load(
         (files("netsim") / "data" / name).read_text(encoding="utf-8"),
         Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader),
     )
-    return found
+    return rows
 
 
 def values(rows: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:

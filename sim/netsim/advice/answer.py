@@ -83,10 +83,10 @@ class Answer:
         }  # fmt: skip
 
 
-def curve(found: Capacity, workload: str) -> list[dict[str, float | None]]:
+def curve(capacity: Capacity, workload: str) -> list[dict[str, float | None]]:
     """Load, throughput, latency and errors of a workload at each factor that was tried."""
     rows = []
-    for factor, outcome in sorted(found.outcomes.items()):
+    for factor, outcome in sorted(capacity.outcomes.items()):
         if outcome.trial is None:
             continue
         numbers = outcome.trial.numbers.workloads[workload]
@@ -183,32 +183,32 @@ def _in_normal_times(run: Simulated, scenario: Scenario, workload: str, level: L
     if level == "none":
         verdict, text = unsearched(None if usual is None else carried(usual, kept, False))
         return Answer(verdict, text, workload)
-    found = find_capacity(bench, kept, calm, count, usual)
-    if found is None:
+    capacity = find_capacity(bench, kept, calm, count, usual)
+    if capacity is None:
         return Answer(*unsearched(None), workload)
-    felt = Trials(bench, carrying(scenario, felt=True), found.span)
-    told = Answer("fits", "", workload, found)
-    told.cause = find_cause(felt, calm, found, MOST_SUSPECTS[level])
-    told.verdict = _verdict(found, told.cause)
-    trouble = _trouble(felt, calm, found, told.cause, MOST_SUSPECTS[level])
+    felt = Trials(bench, carrying(scenario, felt=True), capacity.span)
+    told = Answer("fits", "", workload, capacity)
+    told.cause = find_cause(felt, calm, capacity, MOST_SUSPECTS[level])
+    told.verdict = _verdict(capacity, told.cause)
+    trouble = _trouble(felt, calm, capacity, told.cause, MOST_SUSPECTS[level])
     told.causes = [] if trouble is None else [trouble.to_dict() | {"effect": trouble.effect}]
     if told.verdict != "fits" or level == "full":
         causes = {one.suspect.text: one for one in (trouble, told.cause) if one is not None}
-        changes = [change for one in causes.values() for change in _large_enough(found, one.suspect)]
+        changes = [change for one in causes.values() for change in _large_enough(capacity, one.suspect)]
         most = MOST_CHANGES[level] + (trouble is not None)
         told.advice = [
-            one.to_dict() for one in try_changes(felt, kept, calm, found, changes, workload, count, most)
+            one.to_dict() for one in try_changes(felt, kept, calm, capacity, changes, workload, count, most)
         ]
-    told.text = sentence(scenario, found, told.verdict, told.cause, trouble)
-    if found.value == 0 and not bench.spent:
+    told.text = sentence(scenario, capacity, told.verdict, told.cause, trouble)
+    if capacity.value == 0 and not bench.spent:
         _without_what_fails(run, told, felt, level)
-    _draw(Trials(bench, kept, found.span), calm, found)
-    if scenario.guesses and found.value:
+    _draw(Trials(bench, kept, capacity.span), calm, capacity)
+    if scenario.guesses and capacity.value:
         per_s = _users_per_s(scenario, run.records[0])
-        told.range = vary(Trials(bench, kept, found.span), calm, found, per_s)
+        told.range = vary(Trials(bench, kept, capacity.span), calm, capacity, per_s)
         told.load_guessed = any(one.path[0] == "load" for one in scenario.guesses)
         if told.load_guessed:
-            told.text = guessed_sentence(scenario, found.value * per_s, told.cause)
+            told.text = guessed_sentence(scenario, capacity.value * per_s, told.cause)
         if told.range is not None and told.range.deciding:
             told.text += (
                 f" That rests on guesses: it may be {roughly(told.range.low)} to {roughly(told.range.high)}."
@@ -242,20 +242,20 @@ def _without_what_fails(run: Simulated, told: Answer, felt: Trials, level: Level
     told.advice += others.advice
 
 
-def _large_enough(found: Capacity, suspect: Suspect) -> Sequence[Change]:
+def _large_enough(capacity: Capacity, suspect: Suspect) -> Sequence[Change]:
     """What to do about a suspect, large enough for the present load where only a part of that is carried."""
-    present = found.outcomes[1.0].trial
-    if present is None or not found.value or found.value >= 1:
+    present = capacity.outcomes[1.0].trial
+    if present is None or not capacity.value or capacity.value >= 1:
         return suspect.changes
     same = (suspect.code, suspect.where)
-    larger = present.falling_short(1 / found.value).suspects
+    larger = present.falling_short(1 / capacity.value).suspects
     return next((one.changes for one in larger if (one.code, one.where) == same), suspect.changes)
 
 
 def _with_faults(run: Simulated, told: Answer, bench: Bench, most: int) -> None:
     """Adds what faults and operations did, and what helps against it."""
     requests = sum(float(one.fates.sum()) for one in run.records[0].workloads.values())
-    found = troubles(run.failovers, requests, run.scenario)
+    events = troubles(run.failovers, requests, run.scenario)
     faulty = Faulty(
         run.scenario,
         run.records,
@@ -263,26 +263,26 @@ def _with_faults(run: Simulated, told: Answer, bench: Bench, most: int) -> None:
         lambda variant, number: bench.replay(variant, run.engine, number),
     )
     causes, advice = [], []
-    for trouble in found:
+    for trouble in events:
         cause, changes = faulty.mend(trouble, most)
         causes.append(cause)
         advice += changes
     told.causes += causes
     told.advice = [*advice, *told.advice]
-    lasting = [one for one in found if one.cause.code not in ("undetected_node", "old_list")]
+    lasting = [one for one in events if one.cause.code not in ("undetected_node", "old_list")]
     if lasting:
         told.text += f" But after {lasting[0].event}, {lasting[0].cause.text}."
-    elif found:
-        worst = max(found, key=lambda one: float(run.failovers[one.number].get("lost", 0.0)))
+    elif events:
+        worst = max(events, key=lambda one: float(run.failovers[one.number].get("lost", 0.0)))
         cost = lost_requests(float(run.failovers[worst.number].get("lost", 0.0)))
         told.text += f" {worst.event[0].upper()}{worst.event[1:]} cost {cost}."
 
 
 def _trouble(
-    felt: Trials, scenario: Scenario, found: Capacity, cause: Cause | None, most: int
+    felt: Trials, scenario: Scenario, capacity: Capacity, cause: Cause | None, most: int
 ) -> Cause | None:
     """What users feel of the present load, if it is too much, and why."""
-    present = found.outcomes.get(1.0)
+    present = capacity.outcomes.get(1.0)
     if present is None or (now := felt.judged(present)).side != "bad":
         return None
     if cause is not None and (cause.effect or cause.suspect.counted):
@@ -290,21 +290,21 @@ def _trouble(
     return relieve(felt, scenario, 1.0, now, most)
 
 
-def _verdict(found: Capacity, cause: Cause | None) -> Verdict:
-    present = found.outcomes.get(1.0)
-    if found.value is None:
+def _verdict(capacity: Capacity, cause: Cause | None) -> Verdict:
+    present = capacity.outcomes.get(1.0)
+    if capacity.value is None:
         return "fails" if present is not None and present.side == "bad" else "fits"
-    if found.value < 1:
-        return "full" if found.value and cause is not None else "fails"
-    return "fits" if found.value >= ROOMY else "tight"
+    if capacity.value < 1:
+        return "full" if capacity.value and cause is not None else "fails"
+    return "fits" if capacity.value >= ROOMY else "tight"
 
 
-def _draw(trials: Trials, scenario: Scenario, found: Capacity) -> None:
+def _draw(trials: Trials, scenario: Scenario, capacity: Capacity) -> None:
     """Points for the curve where the search left a gap between the least load that was tried and the capacity."""
-    if not found.value:
+    if not capacity.value:
         return
     short = replace(trials.span, requests=trials.span.requests / 3)  # queues are short there
-    for at in (found.value * share for share in DRAWN):
-        gap = not any(0.8 < factor / at < 1.25 for factor in found.outcomes)
-        if gap and at > min(found.outcomes):
-            found.outcomes[at] = replace(trials, span=short).outcome(scenario, at)
+    for at in (capacity.value * share for share in DRAWN):
+        gap = not any(0.8 < factor / at < 1.25 for factor in capacity.outcomes)
+        if gap and at > min(capacity.outcomes):
+            capacity.outcomes[at] = replace(trials, span=short).outcome(scenario, at)

@@ -88,16 +88,16 @@ class Bench:
             return Outcome("bad", reason=f"exceeds the limit {table.id} ({table.where})")
         engine = fitting_engine(self.engine, scenario, model)
         records: list[RunRecord] = []
-        found = Outcome("open")
+        judged = Outcome("open")
         for total in self.looks:
             records += self._run(scenario, engine, range(len(records), total))
             if len(records) < total:
                 break  # stopped
             alone = self.looks[-1] == 1
-            found = carried(Trial(scenario, model, records, alone), kept, not alone)
-            if found.side != "open" or found.reason is not None:
+            judged = carried(Trial(scenario, model, records, alone), kept, not alone)
+            if judged.side != "open" or judged.reason is not None:
                 break
-        return found
+        return judged
 
     def replay(
         self, scenario: Scenario, engine: str, number: int = 0, same: SameSwarm | None = None

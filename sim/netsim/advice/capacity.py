@@ -142,14 +142,18 @@ def _told(edge: Edge, outcomes: dict[float, Outcome]) -> float | None:
     return told if told is not None and edge.good < told < edge.bad else edge.value
 
 
-def _with_tables(found: Capacity, present: Trial) -> Capacity:
+def _with_tables(capacity: Capacity, present: Trial) -> Capacity:
     """What new connections use up over minutes counts as well: it grows with the load."""
     fullest = _fullest_table(present)
-    if fullest is None or found.value == 0:
-        return found
+    if fullest is None or capacity.value == 0:
+        return capacity
     edge = 1 / fullest.share
-    later = edge > MOST_FACTOR if found.value is None else found.value * SOONER <= edge
-    return found if later else Capacity(edge, edge / 1.02, edge * 1.02, found.span, fullest, found.outcomes)
+    later = edge > MOST_FACTOR if capacity.value is None else capacity.value * SOONER <= edge
+    return (
+        capacity
+        if later
+        else Capacity(edge, edge / 1.02, edge * 1.02, capacity.span, fullest, capacity.outcomes)
+    )
 
 
 def _fullest_table(present: Trial) -> Suspect | None:

@@ -82,7 +82,7 @@ def carried(trial: Trial, kept: Kept, surely: bool) -> Outcome:
     scenario, numbers = trial.scenario, trial.numbers
     judged = judge_all(scenario, numbers, Against.of({}, 0, None), len(trial.records))
     told = [expectation_row(one, scenario, k) for k, one in enumerate(judged)]
-    found = Outcome(
+    outcome = Outcome(
         "good",
         len(trial.records),
         told,
@@ -91,34 +91,34 @@ def carried(trial: Trial, kept: Kept, surely: bool) -> Outcome:
         trial=trial,
     )
     if told:
-        found.side = side(told, kept, len(trial.records), surely)
+        outcome.side = side(told, kept, len(trial.records), surely)
     far = distance(told, kept)
     if far is not None:
-        found.distance, found.worst = far
+        outcome.distance, outcome.worst = far
     # What is planned has to hold in a longer run with other random numbers, too.
     chance = ERRORS * trial.spread / math.sqrt(len(trial.records)) if surely else 0.0
     for name, workload in numbers.workloads.items():
         for cause, count in workload.errors.items():
-            found.errors[cause] = found.errors.get(cause, 0) + count
+            outcome.errors[cause] = outcome.errors.get(cause, 0) + count
         if (fault := _not_carried(trial, name, chance)) is not None:
             reason, beyond = fault
-            if found.side != "bad":
-                found.side, found.reason = "bad", reason
-            found.distance = beyond if found.distance is None else max(found.distance, beyond)
-    if found.side == "open":
+            if outcome.side != "bad":
+                outcome.side, outcome.reason = "bad", reason
+            outcome.distance = beyond if outcome.distance is None else max(outcome.distance, beyond)
+    if outcome.side == "open":
         unknown = [one for one in told if one["value"] is None]
         if unknown:
-            found.reason = f"{unknown[0]['text']}: {unknown[0]['reason']}"
-    return found
+            outcome.reason = f"{unknown[0]['text']}: {unknown[0]['reason']}"
+    return outcome
 
 
 def _not_carried(trial: Trial, name: str, chance: float = 0.0) -> tuple[str, float] | None:
     """Why a workload is not carried whatever the expectations say, and how far it is from that (as the log of a ratio): clients
     without a time-out wait for ever, and nothing fails. ``chance``: by how much more, as a share, hardware may be in use with other random numbers."""
-    found, load = trial.numbers.workloads[name], trial.scenario.load[name]
+    numbers, load = trial.numbers.workloads[name], trial.scenario.load[name]
     if load.bulk is not None:
         return None
-    if found.sent and not found.completed:
+    if numbers.sent and not numbers.completed:
         return f"no request of {name} was completed", FAR
     full = next((one for one in trial.suspects if one.share >= FULL and not one.counted), None)
     if load.users is not None:
@@ -184,8 +184,8 @@ def failing(one: Outcome, kept: Kept) -> list[str]:
     ]
     return [
         name
-        for name, found in one.trial.numbers.workloads.items()
-        if (found.error_share.value or 0.0) >= FAILS
+        for name, numbers in one.trial.numbers.workloads.items()
+        if (numbers.error_share.value or 0.0) >= FAILS
         or name in broken
         or _not_carried(one.trial, name) is not None
     ]

@@ -56,32 +56,34 @@ class Cause:
         return {"code": self.suspect.code, "where": self.suspect.where, "text": self.suspect.full}
 
 
-def find_cause(felt: Trials, scenario: Scenario, found: Capacity, most: int) -> Cause | None:
+def find_cause(felt: Trials, scenario: Scenario, capacity: Capacity, most: int) -> Cause | None:
     """What ends a capacity. ``felt``: judges by what users feel; at most ``most`` suspects are tried. None where nothing that was
     tried helps."""
-    if found.counted is not None:
-        return Cause(found.counted, "", True)
-    if found.value is None or found.beyond is None:
+    if capacity.counted is not None:
+        return Cause(capacity.counted, "", True)
+    if capacity.value is None or capacity.beyond is None:
         return None
-    if not found.value:
-        return relieve(felt, scenario, 1.0, felt.judged(found.outcomes[1.0]), most)
-    ends = felt.judged(found.outcomes[found.beyond])
+    if not capacity.value:
+        return relieve(felt, scenario, 1.0, felt.judged(capacity.outcomes[1.0]), most)
+    ends = felt.judged(capacity.outcomes[capacity.beyond])
     if (
         ends.side == "good" and ends.trial is not None
     ):  # nobody feels it: something is busier than it is to be
         return Cause(next(one for one in ends.trial.suspects if one.code in HARDWARE), "", True)
-    cause = relieve(felt, scenario, *_beyond(felt, scenario, found), most)
-    return None if cause is None else replace(cause, suspect=_at_the_end(cause.suspect, found))
+    cause = relieve(felt, scenario, *_beyond(felt, scenario, capacity), most)
+    return None if cause is None else replace(cause, suspect=_at_the_end(cause.suspect, capacity))
 
 
-def _at_the_end(suspect: Suspect, found: Capacity) -> Suspect:
+def _at_the_end(suspect: Suspect, capacity: Capacity) -> Suspect:
     """As full as it is where the capacity ends, by the largest load that was carried; the trial beyond it overloads it."""
-    good = [(factor, one.trial) for factor, one in found.outcomes.items() if one.side == "good" and one.trial]
-    if not good or not found.value or suspect.counted:
+    good = [
+        (factor, one.trial) for factor, one in capacity.outcomes.items() if one.side == "good" and one.trial
+    ]
+    if not good or not capacity.value or suspect.counted:
         return suspect
     factor, trial = max(good, key=lambda one: one[0])
     shares = [one.share for one in trial.suspects if (one.code, one.where) == (suspect.code, suspect.where)]
-    return replace(suspect, share=min(1.0, max(shares) * found.value / factor)) if shares else suspect
+    return replace(suspect, share=min(1.0, max(shares) * capacity.value / factor)) if shares else suspect
 
 
 def relieve(felt: Trials, scenario: Scenario, at: float, before: Outcome, most: int) -> Cause | None:
@@ -100,16 +102,16 @@ def relieve(felt: Trials, scenario: Scenario, at: float, before: Outcome, most: 
     return Cause(suspect, effect(at, before, after), after.side == "good")
 
 
-def _beyond(felt: Trials, scenario: Scenario, found: Capacity) -> tuple[float, Outcome]:
+def _beyond(felt: Trials, scenario: Scenario, capacity: Capacity) -> tuple[float, Outcome]:
     """A load that is surely too much, and what it does."""
-    assert found.value is not None
-    for factor, one in sorted(found.outcomes.items()):
-        near = BEYOND_ENOUGH <= factor / found.value <= BEYOND_TOO_FAR
+    assert capacity.value is not None
+    for factor, one in sorted(capacity.outcomes.items()):
+        near = BEYOND_ENOUGH <= factor / capacity.value <= BEYOND_TOO_FAR
         if one.side == "bad" and near and one.trial is not None:
             return factor, felt.judged(one)
-    at = found.value * BEYOND
-    found.outcomes[at] = felt.outcome(scenario, at)
-    return at, found.outcomes[at]
+    at = capacity.value * BEYOND
+    capacity.outcomes[at] = felt.outcome(scenario, at)
+    return at, capacity.outcomes[at]
 
 
 def _likely(trial: Trial, most: int) -> list[Suspect]:

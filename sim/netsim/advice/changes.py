@@ -63,16 +63,16 @@ class Tried:
         }
 
 
-def _carries(found: Capacity) -> str:
+def _carries(capacity: Capacity) -> str:
     """``carries 2.2 times the present load``."""
-    if found.value == 0:
+    if capacity.value == 0:
         return "fails at any load"
-    return f"carries {'' if found.value else 'at least '}{times(found.least)} times the present load"
+    return f"carries {'' if capacity.value else 'at least '}{times(capacity.least)} times the present load"
 
 
-def _state(found: Capacity, workload: str) -> dict[str, Any]:
+def _state(capacity: Capacity, workload: str) -> dict[str, Any]:
     """Latency and errors at the present load, and the capacity, with the ends of their intervals."""
-    present = found.outcomes.get(1.0)
+    present = capacity.outcomes.get(1.0)
     numbers = (
         None if present is None or present.trial is None else present.trial.numbers.workloads.get(workload)
     )
@@ -82,9 +82,9 @@ def _state(found: Capacity, workload: str) -> dict[str, Any]:
         "p99_low_s": None if p99 is None else rounded(p99.low),
         "p99_high_s": None if p99 is None else rounded(p99.high),
         "errors": None if numbers is None else rounded(numbers.error_share.value),
-        "factor": rounded(found.value),
-        "factor_low": rounded(found.low),
-        "factor_high": rounded(found.high),
+        "factor": rounded(capacity.value),
+        "factor_low": rounded(capacity.low),
+        "factor_high": rounded(capacity.high),
     }
 
 
@@ -94,10 +94,10 @@ def try_changes(
 ) -> list[Tried]:  # fmt: skip
     """The first ``most`` changes that help, the best first: those with which more is carried, or that end what users feel of the
     present load. Each is asked what a run of the changed scenario asks, so it gives the same numbers."""
-    found: list[Tried] = []
+    helpful: list[Tried] = []
     suffers = felt.judged(before.outcomes[1.0]).side == "bad"
     for change in changes:
-        if len(found) == most or felt.bench.spent:
+        if len(helpful) == most or felt.bench.spent:
             break
         variant = replaced(scenario, change.values)
         after = find_capacity(felt.bench, kept, variant, replications, full=before.full)
@@ -106,8 +106,8 @@ def try_changes(
         tried = Tried(change, before, after, workload, variant.price_per_h)
         cured = suffers and felt.judged(after.outcomes[1.0]).side == "good"
         if tried.gain >= WORTH or cured:
-            found.append(_topped_up(felt, kept, scenario, tried, replications))
-    return sorted(found, key=lambda one: -one.gain)
+            helpful.append(_topped_up(felt, kept, scenario, tried, replications))
+    return sorted(helpful, key=lambda one: -one.gain)
 
 
 def _topped_up(felt: Trials, kept: Kept, scenario: Scenario, tried: Tried, replications: int) -> Tried:

@@ -61,23 +61,23 @@ class Trouble:
 
 def troubles(rows: Sequence[Row], requests: float, scenario: Scenario) -> list[Trouble]:
     """Events after which the swarm was not whole again, or that cost many of the ``requests`` of one replication; each cause once."""
-    found: dict[str, Trouble] = {}
+    by_cause: dict[str, Trouble] = {}
     lists = lists_of_tasks(scenario)
     for k, row in enumerate(rows):
         cause, gone_s = row.get("cause"), row["gossip_removed_s"]["value"]
         if row.get("outcome") in ("never", "degraded") and cause is not None:
-            found.setdefault(cause["text"], Trouble(k, event_text(row), Cause(**cause)))
+            by_cause.setdefault(cause["text"], Trouble(k, event_text(row), Cause(**cause)))
         elif row.get("lost", 0.0) > FEW * requests and lists:
             told = re.findall(r"[\w.-]+", str(row["fault"]))
             where = next((name for name in lists if name in told), next(iter(lists)))
             name, every_ps = lists[where]
             text = f"{name} asks tasks of {where} that are gone until it gets a new list of them, every {duration(every_ps / PS_PER_S)}"
-            found.setdefault(text, Trouble(k, event_text(row), Cause("old_list", where, text)))
+            by_cause.setdefault(text, Trouble(k, event_text(row), Cause("old_list", where, text)))
         elif row.get("lost", 0.0) > FEW * requests and gone_s is not None:
             where = str(row["fault"]).rpartition(" ")[2]
             text = f"requests went to {where} until gossip dropped it, {duration(gone_s)} after it fell silent{_entered(scenario, where)}"
-            found.setdefault(text, Trouble(k, event_text(row), Cause("undetected_node", where, text)))
-    return list(found.values())
+            by_cause.setdefault(text, Trouble(k, event_text(row), Cause("undetected_node", where, text)))
+    return list(by_cause.values())
 
 
 def _entered(scenario: Scenario, node: str) -> str:
@@ -110,9 +110,9 @@ class Faulty:
         remedy = REMEDIES.get(trouble.cause.code)
         changes = [] if remedy is None else list(remedy(self.scenario, trouble.cause.where))
         for change in changes[:most]:
-            found = self._with(change, trouble)
-            if found is not None:
-                effect, advice = found
+            mended = self._with(change, trouble)
+            if mended is not None:
+                effect, advice = mended
                 return trouble.cause.to_dict() | {"effect": effect}, [advice]
         return trouble.cause.to_dict() | {"effect": ""}, []
 

@@ -77,12 +77,12 @@ class Range:
     deciding: Sequence[Deciding]
 
 
-def vary(trials: Trials, scenario: Scenario, found: Capacity, per_s: float) -> Range | None:
+def vary(trials: Trials, scenario: Scenario, capacity: Capacity, per_s: float) -> Range | None:
     """The range of a capacity. ``per_s``: requests at the present load. None where there is nothing to vary, or no capacity."""
     guesses = [one for one in scenario.guesses if one.low != one.high]
-    if not guesses or not found.value:
+    if not guesses or not capacity.value:
         return None
-    base, deciding = found.value, []
+    base, deciding = capacity.value, []
     for guess in guesses:
         worse = with_guesses(scenario, {guess: _worse(guess)})
         if worse is not None and not _carries(trials, worse, SPARED * base):

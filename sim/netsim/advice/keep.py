@@ -44,7 +44,7 @@ def kept(scenario: Scenario, asked: Sequence[str], load: str | None) -> Kept:
     if not texts:
         raise EngineError('nothing to keep: say --keep "p99 < 50ms", or give the scenario expectations')
     about = load or (next(iter(scenario.load)) if len(scenario.load) == 1 else "*")
-    found = []
+    keeps = []
     for text in texts:
         short = _prefix(text, scenario, about)
         try:
@@ -57,18 +57,18 @@ def kept(scenario: Scenario, asked: Sequence[str], load: str | None) -> Kept:
             ) from None
         if one.relative:
             raise EngineError(f"--keep '{text}': expected a limit of its own, got one against a baseline")
-        found.append(one)
-    if any(one.metric in ("errors", "failed") for one in found) or not scenario.load:
-        return Kept(tuple(found), 0)
+        keeps.append(one)
+    if any(one.metric in ("errors", "failed") for one in keeps) or not scenario.load:
+        return Kept(tuple(keeps), 0)
     implied = parse(f"{about}.errors < {IMPLIED_ERRORS}", scenario.load, scenario.node_names())
-    return Kept((*found, implied), 1)
+    return Kept((*keeps, implied), 1)
 
 
 def carrying(scenario: Scenario, felt: bool = False) -> Kept:
     """What a load that is carried keeps: the scenario's expectations that more load can break, and errors below 1 %. ``felt``: only
     what users feel, and not how busy anything is."""
-    found = [parse(text, scenario.load, scenario.node_names()) for text in scenario.expect]
-    kept = [one for one in found if _broken_by_load(one) and (one.kind == "workload" or not felt)]
+    parsed = [parse(text, scenario.load, scenario.node_names()) for text in scenario.expect]
+    kept = [one for one in parsed if _broken_by_load(one) and (one.kind == "workload" or not felt)]
     if any(one.metric in ("errors", "failed") for one in kept) or not scenario.load:
         return Kept(tuple(kept), 0)
     return Kept((*kept, parse(IMPLIED, scenario.load, scenario.node_names())), 1)
@@ -110,18 +110,18 @@ def side(
 ) -> Side:
     """What the expectations of a result say together at the level of one look: bad if one surely fails. Not ``surely``: by their
     values alone; what is not known does not count."""
-    found = set()
+    sides = set()
     for one, told in zip(kept.expectations, expectations, strict=True):
         if not surely:
-            found.add(
+            sides.add(
                 "pass" if told["value"] is None or satisfies(told["value"], one.op, one.limit) else "fail"
             )
             continue
         wide = _widened(Estimate(told["value"], told["low"], told["high"]), replications)
-        found.add(judge(wide, one.op, one.limit))
-    if "fail" in found:
+        sides.add(judge(wide, one.op, one.limit))
+    if "fail" in sides:
         return "bad"
-    return "open" if "inconclusive" in found else "good"
+    return "open" if "inconclusive" in sides else "good"
 
 
 def _widened(estimate: Estimate, replications: int) -> Estimate:
@@ -136,10 +136,10 @@ def _widened(estimate: Estimate, replications: int) -> Estimate:
 
 def distance(expectations: Sequence[Mapping[str, Any]], kept: Kept) -> tuple[float, int] | None:
     """How far the worst expectation is from its limit (log of the ratio, above 0: violated) and its number."""
-    found = []
+    gaps = []
     for k, (one, told) in enumerate(zip(kept.expectations, expectations, strict=True)):
         value = told["value"]
         if value is not None and one.limit > 0:
             far = math.log(value / one.limit) if value > 0 else -FAR
-            found.append((max(-FAR, min(far if one.op in ("<", "<=") else -far, FAR)), k))
-    return max(found, key=lambda item: item[0]) if found else None
+            gaps.append((max(-FAR, min(far if one.op in ("<", "<=") else -far, FAR)), k))
+    return max(gaps, key=lambda item: item[0]) if gaps else None

@@ -117,8 +117,8 @@ class _Search:
 
     def of(self, side: Side) -> list[float]:
         """Points of a side, from the best place to the worst."""
-        found = (x for x, look in self.points.items() if look.side == side)
-        return sorted(found, reverse=not self.space.rising)
+        places = (x for x, look in self.points.items() if look.side == side)
+        return sorted(places, reverse=not self.space.rising)
 
     def bracket(self) -> tuple[float | None, float | None]:
         """The last good point before the first bad one, and that; by place, whatever is between them."""
@@ -154,8 +154,8 @@ class _Search:
         sign = 1.0 if up else -1.0
         step = math.exp(sign * math.log1p(self.space.tolerance) * 2 ** max(0, steps - 2))
         there = edge * math.exp(sign * 0.5 * math.log1p(self.space.tolerance))
-        found = self.space.cut(max(there, x * step) if up else min(there, x * step))
-        return None if found == x else found
+        guess = self.space.cut(max(there, x * step) if up else min(there, x * step))
+        return None if guess == x else guess
 
     def narrow(self, good: float, bad: float) -> float | None:
         """The next point to look at between the ends of the bracket; None where that is of no more use."""

@@ -53,32 +53,32 @@ def guessed_sentence(scenario: Scenario, per_s: float, cause: Cause | None) -> s
 
 
 def sentence(
-    scenario: Scenario, found: Capacity, verdict: Verdict, cause: Cause | None, trouble: Cause | None
+    scenario: Scenario, capacity: Capacity, verdict: Verdict, cause: Cause | None, trouble: Cause | None
 ) -> str:
     """The sentence on top of everything. ``cause``: of the end of the capacity; ``trouble``: of what users feel now."""
-    load, present = load_text(scenario), found.outcomes.get(1.0)
-    if found.value is None:
-        return f"It carries {load}, and at least {times(found.least)} times as much."
+    load, present = load_text(scenario), capacity.outcomes.get(1.0)
+    if capacity.value is None:
+        return f"It carries {load}, and at least {times(capacity.least)} times as much."
     if verdict in ("fits", "tight"):
-        ends = "what ends it then was not found" if cause is None else f"then {_ends(found, cause)}"
-        most = f"{times(found.value)} times as much ({times(found.low or 0)} to {times(found.high or 0)})"
+        ends = "what ends it then was not found" if cause is None else f"then {_ends(capacity, cause)}"
+        most = f"{times(capacity.value)} times as much ({times(capacity.low or 0)} to {times(capacity.high or 0)})"
         much = "and up to" if verdict == "fits" else "but not much more: up to"
         return f"It carries {load}, {much} {most}; {ends}."
-    nearest = trouble or (cause if found.value else None)
+    nearest = trouble or (cause if capacity.value else None)
     since = nearest.suspect.full if nearest is not None else "unknown" if present is None else why(present)
-    if found.value == 0:
+    if capacity.value == 0:
         return f"It fails at any load: {since}."
-    part = f"{quantity(found.value, 'share')} of it ({quantity(found.low, 'share')} to {quantity(found.high, 'share')})"
+    part = f"{quantity(capacity.value, 'share')} of it ({quantity(capacity.low, 'share')} to {quantity(capacity.high, 'share')})"
     short = f"{load[0].upper()}{load[1:]} does not fit"
     if trouble is not None and cause is not None and trouble.suspect.text != cause.suspect.text:
         # What users feel now is not what ends the capacity, which may be an expectation on something else.
-        return f"{short}, since {since}. The swarm carries {part}; then {_ends(found, cause)}."
+        return f"{short}, since {since}. The swarm carries {part}; then {_ends(capacity, cause)}."
     return f"{short}: the swarm carries {part}, since {since}."
 
 
-def _ends(found: Capacity, cause: Cause) -> str:
+def _ends(capacity: Capacity, cause: Cause) -> str:
     """``users.latency.p99 < 500ms fails: the cores of worker-4 are too busy``: what does not hold first beyond the capacity, and why."""
-    beyond = None if found.beyond is None or found.counted else found.outcomes[found.beyond]
+    beyond = None if capacity.beyond is None or capacity.counted else capacity.outcomes[capacity.beyond]
     if beyond is None or beyond.worst is None or beyond.reason is not None:
         return cause.suspect.full
     text = beyond.expectations[beyond.worst]["text"]
@@ -116,8 +116,10 @@ def _behind(trial: Trial, cause: str) -> Limit | None:
         "ports_exhausted": (flows.client_ports,), "snat_exhausted": (flows.masqueraded, flows.translated), "dns": (names.lookups,),
         "refused": (programs.binding,),
     }.get(cause, ())  # fmt: skip
-    found = [limit for rule in rules for limit in rule(trial.model) if limit.most and limit.used > limit.most]
-    return max(found, key=lambda limit: limit.used / (limit.most or 1), default=None)
+    limits = [
+        limit for rule in rules for limit in rule(trial.model) if limit.most and limit.used > limit.most
+    ]
+    return max(limits, key=lambda limit: limit.used / (limit.most or 1), default=None)
 
 
 def why(present: Outcome) -> str:
@@ -128,9 +130,9 @@ def why(present: Outcome) -> str:
         return "unknown"
     told = present.expectations[present.worst]
     if told["text"] == IMPLIED and present.trial is not None:
-        found = present.trial.numbers.workloads
-        worst = max(found, key=lambda name: found[name].error_share.value or 0.0)
-        causes = sorted(found[worst].errors, key=lambda cause: (-found[worst].errors[cause], cause))
+        loads = present.trial.numbers.workloads
+        worst = max(loads, key=lambda name: loads[name].error_share.value or 0.0)
+        causes = sorted(loads[worst].errors, key=lambda cause: (-loads[worst].errors[cause], cause))
         limit = _behind(present.trial, causes[0]) if causes else None
         told_by = "" if limit is None else f"; {limit.where}: {limit.used:,} of {limit.most:,} {limit.detail}"
         return f"{quantity(told['value'], 'share')} of the requests of {worst} fail ({', '.join(causes[:2])}{told_by})"

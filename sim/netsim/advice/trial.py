@@ -58,15 +58,15 @@ class Trial:
 
     def falling_short(self, short: float) -> Trial:
         """The same, known to carry only a part of what it is asked."""
-        found = Trial(self.scenario, self.model, self.records, self.brief, short)
-        found.__dict__["numbers"] = self.numbers
-        return found
+        trial = Trial(self.scenario, self.model, self.records, self.brief, short)
+        trial.__dict__["numbers"] = self.numbers
+        return trial
 
     def expecting(self, scenario: Scenario) -> Trial:
         """The same for a scenario that differs in what it expects alone."""
-        found = Trial(scenario, self.model, self.records, self.brief)
-        found.__dict__["numbers"], found.__dict__["suspects"] = self.numbers, self.suspects
-        return found
+        trial = Trial(scenario, self.model, self.records, self.brief)
+        trial.__dict__["numbers"], trial.__dict__["suspects"] = self.numbers, self.suspects
+        return trial
 
     @property
     def fullest(self) -> float:
@@ -82,7 +82,7 @@ class Trial:
         for row in np.flatnonzero(table.sliced & (busy > 0)).tolist():
             places.setdefault((table.nodes[row], table.kinds[row]), []).append(row)
         shares = {key: float(busy[rows].sum() / servers[rows].sum()) for key, rows in places.items()}
-        requests = sum(int(found.fates.sum()) for found in self.records[0].workloads.values())
+        requests = sum(int(load.fates.sum()) for load in self.records[0].workloads.values())
         moved = [1 / math.sqrt(max(1, requests))]
         for key, share in shares.items():
             if share >= BUSY * max(shares.values()):
@@ -97,9 +97,9 @@ class Trial:
     def served(self) -> float:
         """Answers as a share of requests, of the workload that fares worst."""
         shares = [
-            found.throughput_per_s.value / found.offered_per_s.value
-            for found in self.numbers.workloads.values()
-            if found.offered_per_s.value and found.throughput_per_s.value
+            load.throughput_per_s.value / load.offered_per_s.value
+            for load in self.numbers.workloads.values()
+            if load.offered_per_s.value and load.throughput_per_s.value
         ]
         return min(shares, default=1.0)
 

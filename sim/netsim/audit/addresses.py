@@ -90,16 +90,16 @@ def addresses_of_lost_nodes(model: Model) -> Iterator[Limit]:
 def _lost(model: Model) -> tuple[dict[str, int], bool]:
     """Nodes that faults take away for so long that the managers replace their tasks, with the number of the fault; and whether
     none of them comes back."""
-    found: dict[str, int] = {}
+    counts: dict[str, int] = {}
     forever, missed_ps = True, swarm_table().grace_multiplier * model.scenario.swarm.dispatcher_heartbeat
     for number, fault in enumerate(model.scenario.faults):
         target = fault.kind.away
         if target is None or (fault.for_ is not None and fault.for_ <= missed_ps):
             continue
         nodes = aimed_at(model, target)
-        found = {**{node.name: number for node in nodes}, **found}
+        counts = {**{node.name: number for node in nodes}, **counts}
         forever = forever and (fault.for_ is None or not nodes)
-    return found, forever
+    return counts, forever
 
 
 def _moves(task: Task) -> bool:

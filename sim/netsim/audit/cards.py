@@ -71,7 +71,7 @@ class Needs:
 
 def needs(model: Model) -> dict[str, Need]:
     """What each node's card has to carry of all requests and calls, in the mean."""
-    found, scenario = Needs(model), model.scenario
+    needed, scenario = Needs(model), model.scenario
     through = {node: 1 / len(entries(model)) for node in entries(model)}
     for load in scenario.load.values():
         rate = rate_per_s(load)
@@ -79,17 +79,17 @@ def needs(model: Model) -> dict[str, Need]:
             continue
         sizes, target = load.sizes, _where(model, party_of(scenario, load.to, load.from_))
         if meshed(model, load.from_, load.to):
-            found.ask({OUTSIDE: 1.0}, through, rate, sizes)
-            found.ask(through, target, rate, sizes)
+            needed.ask({OUTSIDE: 1.0}, through, rate, sizes)
+            needed.ask(through, target, rate, sizes)
         else:
-            found.ask(_where(model, load.from_), target, rate, sizes)
+            needed.ask(_where(model, load.from_), target, rate, sizes)
         for made in Course(scenario, load.to, load.from_, load.route).made():
             there, sizes = (
                 _where(model, party_of(scenario, made.call.to)),
                 (made.call.request, made.call.response),
             )
-            found.ask(_where(model, made.party), there, rate * made.times, sizes)
-    return found.nodes
+            needed.ask(_where(model, made.party), there, rate * made.times, sizes)
+    return needed.nodes
 
 
 def _where(model: Model, party: str) -> dict[str, float]:
@@ -97,10 +97,10 @@ def _where(model: Model, party: str) -> dict[str, float]:
     tasks: list[Task] = model.party_tasks(party)
     if party in model.nodes or not tasks:
         return {party: 1.0} if party in (OUTSIDE, *model.nodes) else {}
-    found: dict[str, float] = {}
+    shares: dict[str, float] = {}
     for task in tasks:
-        found[task.node.name] = found.get(task.node.name, 0.0) + 1 / len(tasks)
-    return found
+        shares[task.node.name] = shares.get(task.node.name, 0.0) + 1 / len(tasks)
+    return shares
 
 
 @rule

@@ -81,17 +81,17 @@ def check(
     Problems are in the answer and not raised.
     """
     try:
-        found = scenario if isinstance(scenario, Scenario) else load(scenario, overrides)
-        model = build_model(found, audit=True)
-        if found.expect:  # only then: results need numpy, which takes longer to load than most checks last
+        parsed = scenario if isinstance(scenario, Scenario) else load(scenario, overrides)
+        model = build_model(parsed, audit=True)
+        if parsed.expect:  # only then: results need numpy, which takes longer to load than most checks last
             from netsim.results.judging import check_stations
             from netsim.results.stations import station_names
 
-            check_stations(found, station_names(model))
+            check_stations(parsed, station_names(model))
     except ScenarioError as error:
         return Checked(error.problems)
     limits = [to_dict(limit, model) for limit in audit(model)]
-    return Checked([], _counts(found, model), limits, [note.to_dict() for note in found.notes])
+    return Checked([], _counts(parsed, model), limits, [note.to_dict() for note in parsed.notes])
 
 
 def _counts(scenario: Scenario, model: Model) -> dict[str, int]:

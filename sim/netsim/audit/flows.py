@@ -47,7 +47,7 @@ def openings(model: Model) -> list[Opening]:
     """Of all workloads and of the calls that follow from them."""
     scenario = model.scenario
     asked: dict[tuple[str, PathTuple], tuple[Call, float]] = {}
-    found = []
+    opened = []
     for name, load in scenario.load.items():
         if load.bulk is not None:
             continue
@@ -55,16 +55,16 @@ def openings(model: Model) -> list[Opening]:
         clients = scenario.outside.clients if load.from_ == OUTSIDE else len(_tasks(model, load.from_))
         if load.datagram is not None:  # a socket is one flow for as long as it sends
             clients = max(1, min(clients, load.flows))
-            found.append(Opening(load.from_, load.to, 0.0, load.flows, clients, ("load", name)))
+            opened.append(Opening(load.from_, load.to, 0.0, load.flows, clients, ("load", name)))
         else:
-            found.append(_opening(load.from_, load.to, rate, load.connection, clients, 1, ("load", name)))
+            opened.append(_opening(load.from_, load.to, rate, load.connection, clients, 1, ("load", name)))
         for made in Course(scenario, load.to, load.from_, load.route).made():
             _, before = asked.get((made.party, made.path), (made.call, 0.0))
             asked[made.party, made.path] = made.call, before + rate * made.times
     for (name, path), (call, rate) in asked.items():
         room, count = "services" if name in scenario.services else "containers", len(_tasks(model, name))
-        found.append(_opening(name, call.to, rate, call.connection, count, count, (room, name, *path)))
-    return found
+        opened.append(_opening(name, call.to, rate, call.connection, count, count, (room, name, *path)))
+    return opened
 
 
 def rate_per_s(load: Load) -> float:

@@ -53,10 +53,10 @@ Rule = Callable[[Model], Iterator[Limit]]
 RULES: list[Rule] = []
 
 
-def rule(found: Rule) -> Rule:
+def rule(function: Rule) -> Rule:
     """Registers a rule; its module has to be imported by `netsim.audit`."""
-    RULES.append(found)
-    return found
+    RULES.append(function)
+    return function
 
 
 def audit(model: Model) -> list[Limit]:
@@ -65,8 +65,8 @@ def audit(model: Model) -> list[Limit]:
     ``model``: built with ``audit=True``, so that what does not fit is there to be counted.
     """
     order = ("exceeded", "risk", "near", "ok")
-    found = [limit for find in RULES for limit in find(model)]
-    return sorted(found, key=lambda limit: order.index(limit.status))
+    limits = [limit for find in RULES for limit in find(model)]
+    return sorted(limits, key=lambda limit: order.index(limit.status))
 
 
 def cause(model: Model, network: str) -> PathTuple:

@@ -21,12 +21,12 @@ FDB_ENTRIES = 30_000
 
 def _endpoints(model: Model) -> dict[str, Counter[str]]:
     """Endpoints by network and node; sandboxes are among them."""
-    found = {name: Counter(model.endpoints.get(name)) for name in model.addresses}
+    counts = {name: Counter(model.endpoints.get(name)) for name in model.addresses}
     for name, plan in model.addresses.items():
-        found[name].update(plan.balancers.keys())
+        counts[name].update(plan.balancers.keys())
     meshed = model.addresses[model.mesh].balancers
-    found[GWBRIDGE].update(meshed.keys())
-    return found
+    counts[GWBRIDGE].update(meshed.keys())
+    return counts
 
 
 @rule

@@ -84,13 +84,13 @@ def _alike(model: Model) -> list[list[Node]]:
         for rule in service.placement.constraints
         if rule.startswith("node.hostname")
     ).split()
-    found: dict[object, list[Node]] = {}
+    groups: dict[object, list[Node]] = {}
     for name, here in tasks.items():
         node = model.nodes[name]
         own = name if (node.hostname or name) in named else ""
         key = (node.group, *sorted(node.labels.items()), own, *sorted(here.items()))
-        found.setdefault(key, []).append(node)
-    return sorted(found.values(), key=lambda alike: -sum(tasks[alike[0].name].values()))
+        groups.setdefault(key, []).append(node)
+    return sorted(groups.values(), key=lambda alike: -sum(tasks[alike[0].name].values()))
 
 
 def _left_over(
@@ -108,11 +108,11 @@ def _left_over(
                 rest.take(model.nodes[node], service, here[name], count)
             elif not service.is_global and not service.is_job:
                 gone[name] = count
-    found = {}
+    unplaced = {}
     for name, count in gone.items():
         service = model.scenario.services[name]
         left = count - len(rest.spread(service, here[name], count))
         if left:
             why = rest.explained(service, here[name], model.nodes.values(), lambda node: node is not lost)
-            found[name] = left, count, why
-    return found
+            unplaced[name] = left, count, why
+    return unplaced

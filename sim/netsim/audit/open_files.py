@@ -15,16 +15,16 @@ from netsim.stack.images import raised_open_files
 
 def held(model: Model) -> dict[str, float]:
     """How many connections are open at once at a task of each service and at each container, its own and those of its clients."""
-    found: dict[str, float] = {}
+    files: dict[str, float] = {}
     for one in openings(model):
         party = party_of(model.scenario, one.to, one.source)
         spec, tasks = spec_of(model.scenario, party), len(model.party_tasks(party))
         if spec is not None and tasks:
             lasts_s = (spec.work.cpu.mean + spec.work.wait.mean) / PS_PER_S
-            found[party] = found.get(party, 0.0) + (one.kept + one.per_s * lasts_s) / tasks
+            files[party] = files.get(party, 0.0) + (one.kept + one.per_s * lasts_s) / tasks
         if one.source in model.scenario.services or one.source in model.scenario.containers:
-            found[one.source] = found.get(one.source, 0.0) + one.kept / max(1, one.clients)
-    return found
+            files[one.source] = files.get(one.source, 0.0) + one.kept / max(1, one.clients)
+    return files
 
 
 def most(model: Model, party: str, releases: Iterable[str]) -> int:

@@ -57,9 +57,9 @@ def replicas_at_one_place(model: Model) -> Iterator[Limit]:
 
 
 def _kinds(model: Model) -> list[tuple[str, Callable[[Model, Node], str]]]:
-    found: list[tuple[str, Callable[[Model, Node], str]]] = []
+    kinds: list[tuple[str, Callable[[Model, Node], str]]] = []
     if model.fabric.leaf_spine is not None:
-        found.append(("rack", rack_of))
+        kinds.append(("rack", rack_of))
     if model.fabric.wan is not None:
-        found.append(("site", site_of))
-    return found
+        kinds.append(("site", site_of))
+    return kinds

@@ -39,21 +39,21 @@ def command(
     from netsim.audit.checked import check
     from netsim.scenario.problems import ScenarioError
 
-    found = check(file, parse_overrides(overrides, additions, load_factor))
+    checked = check(file, parse_overrides(overrides, additions, load_factor))
     if output is Format.JSON:
-        typer.echo(json.dumps(found.to_dict(), indent=1, ensure_ascii=False))
-    elif found.problems:
-        raise ScenarioError(found.problems)
+        typer.echo(json.dumps(checked.to_dict(), indent=1, ensure_ascii=False))
+    elif checked.problems:
+        raise ScenarioError(checked.problems)
     elif not quiet:
-        told = ", ".join(f"{n} {what if n != 1 else what[:-1]}" for what, n in found.counts.items())
-        typer.echo(f"{file}: {found.refused or f'valid: {told}'}")
-        if found.findings:
+        told = ", ".join(f"{n} {what if n != 1 else what[:-1]}" for what, n in checked.counts.items())
+        typer.echo(f"{file}: {checked.refused or f'valid: {told}'}")
+        if checked.findings:
             typer.echo(
-                f"\n{findings_text([one for one in found.findings if one['text'] != found.refused])}\n"
+                f"\n{findings_text([one for one in checked.findings if one['text'] != checked.refused])}\n"
             )
-        typer.echo(limits_text(found.limits))
-    exceeded = tell_exceeded(str(file), found.limits)
-    raise typer.Exit(exceeded if found.valid else Code.INVALID)
+        typer.echo(limits_text(checked.limits))
+    exceeded = tell_exceeded(str(file), checked.limits)
+    raise typer.Exit(exceeded if checked.valid else Code.INVALID)
 
 
 def findings_text(findings: Sequence[Mapping[str, Any]]) -> str:

@@ -118,15 +118,15 @@ def parse_overrides(
 
 
 def _values(option: str, items: Sequence[str] | None) -> dict[str, str]:
-    found: dict[str, str] = {}
+    values: dict[str, str] = {}
     for item in items or ():
         path, equals, value = item.partition("=")
         if not equals or not path.strip():
             raise UsageError(
                 f"expected {option} PATH=VALUE, like services.web.replicas=20, got {option} {item}"
             )
-        found[path.strip()] = value
-    return found
+        values[path.strip()] = value
+    return values
 
 
 def _factor(text: str | None) -> float:
@@ -224,6 +224,6 @@ def internal(error: BaseException) -> Code:
 
 def terminal(stream: object = None) -> bool:
     """Whether standard error (or ``stream``) is a terminal that can redraw lines."""
-    found = sys.stderr if stream is None else stream
-    isatty = getattr(found, "isatty", None)
+    out = sys.stderr if stream is None else stream
+    isatty = getattr(out, "isatty", None)
     return bool(isatty and isatty()) and os.environ.get("TERM") != "dumb"

@@ -87,7 +87,7 @@ def command(
     if out is not None:
         prepare_folder(out)
     with progress_bar(not quiet and terminal()) as progress:
-        found = compare(
+        comparison = compare(
             a,
             b,
             seed,
@@ -98,46 +98,44 @@ def command(
             progress,
             None if quiet else Compiling().told,
         )
-    for note in found.notes:
+    for note in comparison.notes:
         say(f"netsim: {note}")
-    write_summary(comparison_markdown(found), summary)
+    write_summary(comparison_markdown(comparison), summary)
     with writing(out):
-        paths = found.save(out) if out is not None else []
+        paths = comparison.save(out) if out is not None else []
     if output is Format.JSON:
-        typer.echo(found.json(), nl=False)
+        typer.echo(comparison.json(), nl=False)
     elif not quiet:
-        typer.echo(comparison_text(found))
+        typer.echo(comparison_text(comparison))
         if paths:
             typer.echo(f"\nReport: {paths[-1]}")
-    raise typer.Exit(exit_code(found, fail_on))
+    raise typer.Exit(exit_code(comparison, fail_on))
 
 
-def exit_code(found: Comparison, fail_on: FailOn) -> Code:
+def exit_code(comparison: Comparison, fail_on: FailOn) -> Code:
     """99 for a regression if one is to fail."""
-    return Code.FAILED if fail_on is FailOn.REGRESSION and found.regressions else Code.DONE
+    return Code.FAILED if fail_on is FailOn.REGRESSION and comparison.regressions else Code.DONE
 
 
-def comparison_text(found: Comparison) -> str:
+def comparison_text(comparison: Comparison) -> str:
     """The verdict in one line, what differs in the inputs, then in what came of it, what users feel first."""
     from netsim.cli.summary import table
     from netsim.results.compare import input_rows, row_text, verdict_text
 
-    how = "in pairs with common random numbers" if found.paired else "as independent runs"
-    counts = " and ".join(str(n) for n in dict.fromkeys(found.replications))
-    head = f"{found.a} -> {found.b}: {counts} replications {how}; 95 % intervals in brackets"
-    given = input_rows(found)
+    how = "in pairs with common random numbers" if comparison.paired else "as independent runs"
+    counts = " and ".join(str(n) for n in dict.fromkeys(comparison.replications))
+    head = f"{comparison.a} -> {comparison.b}: {counts} replications {how}; 95 % intervals in brackets"
+    given = input_rows(comparison)
     inputs = "Nothing differs in what went into them."
     if given:
         inputs = _cut(table([("input", "A", "B"), *given[:MOST_INPUTS]]), len(given) - MOST_INPUTS)
-    if found.upgrade:
+    if comparison.upgrade:
         inputs += "\n\nWhat the other Docker Engine changes here:\n" + "\n".join(
-            f"  {line}" for line in found.upgrade
+            f"  {line}" for line in comparison.upgrade
         )
-    judged = [one for one in found.differences if one.judged][:MOST_ROWS]
+    judged = [one for one in comparison.differences if one.judged][:MOST_ROWS]
     rows = table([("", "number", "A", "B", "change", ""), *map(row_text, judged)], right=(2, 3, 4))
-    return (
-        f"{head}\n\n{inputs}\n\n{_cut(rows, len(found.differences) - len(judged))}\n\n{verdict_text(found)}"
-    )
+    return f"{head}\n\n{inputs}\n\n{_cut(rows, len(comparison.differences) - len(judged))}\n\n{verdict_text(comparison)}"
 
 
 def _cut(text: str, more: int) -> str:

@@ -87,24 +87,24 @@ def command(
             else read_recording(folders[0])
         )
         traffic = known.traffic if live or log is None else read_requests(log, log_format, quiet)
-        found: Imported = import_swarm(
+        imported: Imported = import_swarm(
             known.swarm, *files, load=rate, env_files=env_files or (), traffic=traffic
         )
     else:
-        found = _from_files(
+        imported = _from_files(
             files,
             nodes,
             rate,
             env_files or (),
             None if log is None else read_requests(log, log_format, quiet),
         )
-    kept = _write(found, out) if out is not None else []
+    kept = _write(imported, out) if out is not None else []
     if output is Format.JSON:
-        typer.echo(json.dumps(found.to_dict(), indent=1, ensure_ascii=False))
+        typer.echo(json.dumps(imported.to_dict(), indent=1, ensure_ascii=False))
     elif out is None:
-        typer.echo(found.text(os.getcwd())[0], nl=False)
+        typer.echo(imported.text(os.getcwd())[0], nl=False)
     if not quiet and out is not None:
-        _tell(found, out, kept)
+        _tell(imported, out, kept)
 
 
 def _from_files(
@@ -120,17 +120,17 @@ def _from_files(
 
     known = rate if traffic is None else rate or traffic.busiest()[0] or None
     try:
-        found = import_stack(*files, nodes=nodes, load=known, env_files=env_files)
+        imported = import_stack(*files, nodes=nodes, load=known, env_files=env_files)
     except ValueError as error:
         if not str(error).startswith("expected nodes"):
             raise
         raise UsageError(str(error)) from None
     if traffic is not None:
-        put_traffic(found.sketch, traffic, rate)
-    return found
+        put_traffic(imported.sketch, traffic, rate)
+    return imported
 
 
-def _write(found: Imported, out: Path) -> list[str]:
+def _write(imported: Imported, out: Path) -> list[str]:
     """Write the scenario; returns the parts of an earlier one that stayed as somebody changed them."""
     from netsim.results.files import write_atomic
     from netsim.scenario.yaml_marks import read_text
@@ -138,7 +138,7 @@ def _write(found: Imported, out: Path) -> list[str]:
     before = read_text(os.fspath(out)) if out.exists() else None
     if before is not None and "# import: " not in before:
         raise UsageError(f"{out} exists and was not written by import: name another file")
-    text, kept = found.text(os.path.dirname(os.path.abspath(out)), before)
+    text, kept = imported.text(os.path.dirname(os.path.abspath(out)), before)
     try:
         write_atomic(out, text)
     except OSError as error:
@@ -146,14 +146,14 @@ def _write(found: Imported, out: Path) -> list[str]:
     return kept
 
 
-def _tell(found: Imported, out: Path, kept: list[str]) -> None:
-    services, guesses = len(found.stack.services), len(found.guesses)
-    say(f"{out} is written: {services} services, {len(found.graph)} calls between them, {guesses} guesses")
+def _tell(imported: Imported, out: Path, kept: list[str]) -> None:
+    services, guesses = len(imported.stack.services), len(imported.guesses)
+    say(f"{out} is written: {services} services, {len(imported.graph)} calls between them, {guesses} guesses")
     if kept:
         say(f"as you changed them: {', '.join(kept)}")
-    if found.alone:
-        for note in found.notes:
+    if imported.alone:
+        for note in imported.notes:
             say(f"- {note.whole}")
-    elif found.notes:
-        say(f"{len(found.notes)} remarks on the stack: netsim check {out} tells them")
+    elif imported.notes:
+        say(f"{len(imported.notes)} remarks on the stack: netsim check {out} tells them")
     say(f"Next: netsim run {out}")

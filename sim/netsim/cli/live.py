@@ -113,9 +113,9 @@ def read_requests(log: Path, form: str | None, quiet: bool) -> Traffic:
     return _told(str(log), read_traffic(log, form), quiet)
 
 
-def _told(name: str, found: Traffic, quiet: bool) -> Traffic:
+def _told(name: str, traffic: Traffic, quiet: bool) -> Traffic:
     if not quiet:
-        say(f"netsim: {name}: {found.summary()}")
-        for hint in found.hints:
+        say(f"netsim: {name}: {traffic.summary()}")
+        for hint in traffic.hints:
             say(f"netsim: {hint}")
-    return found
+    return traffic

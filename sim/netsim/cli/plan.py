@@ -93,29 +93,29 @@ def command(
     if out is not None:
         prepare_folder(out)
     with _progress(not quiet and terminal(), share) as told:
-        found = plan(
+        planned = plan(
             file, max_load=max_load, min_nodes=min_nodes, n_plus=n_plus, keep=keep or (), growth=rate,
             overrides=parse_overrides(overrides, additions, load_factor), seed=seed, engine=engine, jobs=jobs or usable_cores(), tolerance=share,
             max_replications=max_replications, on_point=told, on_compile=None if quiet else Compiling().told,
         )  # fmt: skip
     with writing(out):
-        paths = found.save(out) if out is not None else []
+        paths = planned.save(out) if out is not None else []
     if output is Format.JSON:
-        typer.echo(found.json(), nl=False)
+        typer.echo(planned.json(), nl=False)
     elif not quiet:
-        typer.echo(plan_text(found))
+        typer.echo(plan_text(planned))
         if paths:
             typer.echo(f"\nReport: {paths[-1]}")
-    raise typer.Exit(exit_code(found))
+    raise typer.Exit(exit_code(planned))
 
 
-def exit_code(found: Plan) -> Code:
+def exit_code(plan: Plan) -> Code:
     """What the shell gets."""
-    if found.interrupted:
+    if plan.interrupted:
         return Code.INTERRUPTED
-    if found.status in ("found", "holds"):
+    if plan.status in ("found", "holds"):
         return Code.DONE
-    return Code.INCONCLUSIVE if found.status == "inconclusive" else Code.FAILED
+    return Code.INCONCLUSIVE if plan.status == "inconclusive" else Code.FAILED
 
 
 def read_growth(text: str | None) -> tuple[float, str] | None:
@@ -140,26 +140,24 @@ def read_tolerance(text: str) -> float:
         raise UsageError(f"expected a share between 0 and 100 %, like 2%, got --tolerance {text}") from None
 
 
-def plan_text(found: Plan) -> str:
+def plan_text(plan: Plan) -> str:
     """Question, answer, what limits it, price and time, and what the reader has to know."""
     from netsim.sweep import plan_words as words
 
-    manifest = found.manifest
-    implied = len(found.kept.texts) - found.kept.implied
-    keep = [f"{text} (implied)" if k >= implied else text for k, text in enumerate(found.kept.texts)]
-    lines = [words.question_text(found), f"Kept: {'; '.join(keep)}", "", words.answer_text(found)]
+    manifest = plan.manifest
+    implied = len(plan.kept.texts) - plan.kept.implied
+    keep = [f"{text} (implied)" if k >= implied else text for k, text in enumerate(plan.kept.texts)]
+    lines = [words.question_text(plan), f"Kept: {'; '.join(keep)}", "", words.answer_text(plan)]
     lines += [
-        line
-        for line in (words.limited_text(found), words.growth_text(found), words.price_text(found))
-        if line
+        line for line in (words.limited_text(plan), words.growth_text(plan), words.price_text(plan)) if line
     ]
-    looked = sum(point.outcome.replications > 0 or point.outcome.side == "bad" for point in found.points)
+    looked = sum(point.outcome.replications > 0 or point.outcome.side == "bad" for point in plan.points)
     points = f"{looked} point{'' if looked == 1 else 's'}"
     lines += ["", f"{points}, {manifest['replications']} replications, seed {manifest['seed']}, engine "
               f"{manifest['engine']}, {manifest['wall_s']:.1f} s of computing"]  # fmt: skip
-    if found.value is not None and not found.contradictions:
-        lines[-1] += "; less was better and more was worse wherever looked" if words.is_load(found) else ""
-    return "\n".join([*lines, *(f"Note: {note}" for note in found.notes[:MOST_NOTES])])
+    if plan.value is not None and not plan.contradictions:
+        lines[-1] += "; less was better and more was worse wherever looked" if words.is_load(plan) else ""
+    return "\n".join([*lines, *(f"Note: {note}" for note in plan.notes[:MOST_NOTES])])
 
 
 @contextmanager

@@ -54,7 +54,7 @@ class Narrowing:
         if at is None:
             return line
         self.sides[at] = side
-        good, bad = ([x for x, found in self.sides.items() if found == wanted] for wanted in ("good", "bad"))
+        good, bad = ([x for x, where in self.sides.items() if where == wanted] for wanted in ("good", "bad"))
         if not good or not bad:
             return f"{line}; looking for a point that {'fails' if good else 'holds'}"
         near = min(((a, b) for a in good for b in bad), key=lambda pair: abs(math.log(pair[0] / pair[1])))

@@ -39,11 +39,15 @@ def command(
     from netsim.results.files import write_texts
 
     prepare_folder(folder)
-    found = look_at(hosts, seconds, prometheus, log, log_format, quiet)
+    recording = look_at(hosts, seconds, prometheus, log, log_format, quiet)
     if hide:
-        found = Recording(hide_names(found.swarm), found.traffic and hide_routes(found.traffic))
+        recording = Recording(
+            hide_names(recording.swarm), recording.traffic and hide_routes(recording.traffic)
+        )
     with writing(folder):
-        write_texts(folder, found.texts())
+        write_texts(folder, recording.texts())
     if not quiet:
-        say(f"{folder} is written: {len(found.swarm.nodes)} nodes, {len(found.swarm.services)} services")
+        say(
+            f"{folder} is written: {len(recording.swarm.nodes)} nodes, {len(recording.swarm.services)} services"
+        )
         say(f"Next: netsim import {folder} -o swarm.yaml")

@@ -164,16 +164,16 @@ def write_override(scenario: Scenario, result: Result, file: Path) -> None:
         raise UsageError(
             "--override goes with a stack file, or with a scenario that has stack: docker-stack.yml"
         )
-    found = override_of(stack, (result.data.get("answer") or {}).get("advice", ()))
-    for text in found.left:
+    override = override_of(stack, (result.data.get("answer") or {}).get("advice", ()))
+    for text in override.left:
         say(f"netsim: no stack file can say this: {text}")
-    if not found.text:
+    if not override.text:
         say(
             f"netsim: {file} is not written: nothing was tried that a stack file says; --advice full tries more"
         )
         return
     with writing(file):
-        write_atomic(file, found.text)
+        write_atomic(file, override.text)
     say(f"netsim: {file} is written: docker stack deploy -c {' -c '.join(stack.files)} -c {file} STACK")
 
 

@@ -25,8 +25,8 @@ LEAST_WIDTH, MOST_WIDTH = 60, 120
 def summary(result: Result, paths: Sequence[str] = ()) -> str:
     """The answer, then load, throughput, latency and errors by workload, the failover clock, and where the files are."""
     data = result.data
-    loads = {name: found for name, found in data["workloads"].items() if "speed_bps" not in found}
-    transfers = {name: found for name, found in data["workloads"].items() if "speed_bps" in found}
+    loads = {name: load for name, load in data["workloads"].items() if "speed_bps" not in load}
+    transfers = {name: load for name, load in data["workloads"].items() if "speed_bps" in load}
     blocks = [
         _answer([*answer_lines(result), *expectation_lines(data["expectations"])]),
         "" if data["workloads"] else "The scenario has no load.",
@@ -93,13 +93,13 @@ def _precision(told: Mapping[str, Any]) -> str:
     return f"The precision of {wanted} was not reached, {told['stopped']} came first; {least}."
 
 
-def _workloads(found: Mapping[str, Any]) -> str:
-    if not found:
+def _workloads(loads: Mapping[str, Any]) -> str:
+    if not loads:
         return ""
     rows = [("workload", "offered", "throughput", "p50", "p99", "failed")]
     by_route = [
         (title, numbers)
-        for name, whole in list(found.items())[:MOST_WORKLOADS]
+        for name, whole in list(loads.items())[:MOST_WORKLOADS]
         for title, numbers in (
             (name, whole),
             *((f"  {route}", one) for route, one in routes_told(whole).items()),
@@ -116,7 +116,7 @@ def _workloads(found: Mapping[str, Any]) -> str:
                 _failed(numbers),
             )
         )
-    return _with_rest(table(rows, right=(1,)), len(found) - MOST_WORKLOADS)
+    return _with_rest(table(rows, right=(1,)), len(loads) - MOST_WORKLOADS)
 
 
 def routes_told(workload: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -125,15 +125,15 @@ def routes_told(workload: Mapping[str, Any]) -> Mapping[str, Any]:
     return routes if 1 < len(routes) <= MOST_WORKLOADS else {}
 
 
-def _transfers(found: Mapping[str, Any]) -> str:
-    if not found:
+def _transfers(loads: Mapping[str, Any]) -> str:
+    if not loads:
         return ""
     rows = [("transfer", "speed", "took", "failed")]
-    for name, numbers in list(found.items())[:MOST_WORKLOADS]:
+    for name, numbers in list(loads.items())[:MOST_WORKLOADS]:
         over = numbers["took_s"]["value"] is not None
         took = with_interval(numbers["took_s"], "s") if over else "not over at the end"
         rows.append((name, with_interval(numbers["speed_bps"], "bit/s"), took, _failed(numbers)))
-    return _with_rest(table(rows), len(found) - MOST_WORKLOADS)
+    return _with_rest(table(rows), len(loads) - MOST_WORKLOADS)
 
 
 def _failed(numbers: Mapping[str, Any]) -> str:
@@ -157,18 +157,18 @@ def _failovers(rows: Sequence[Mapping[str, Any]]) -> str:
     return _with_rest(table(failover_table(rows[:MOST_FAILOVERS])), len(rows) - MOST_FAILOVERS)
 
 
-def _check(found: Mapping[str, Any] | None) -> str:
+def _check(check: Mapping[str, Any] | None) -> str:
     """How far the flow engine is from the fast one."""
-    if found is None:
+    if check is None:
         return ""
-    head = f"Held against the fast engine in {len(found['windows'])} windows, {quantity(found['share'], 'share')} of the time:"
-    return f"{head}\n{table(check_table(found))}"
+    head = f"Held against the fast engine in {len(check['windows'])} windows, {quantity(check['share'], 'share')} of the time:"
+    return f"{head}\n{table(check_table(check))}"
 
 
-def _unknown(found: Mapping[str, str], loads: Mapping[str, Any]) -> str:
+def _unknown(unknown: Mapping[str, str], loads: Mapping[str, Any]) -> str:
     """Why a number of the table above is not there; of all others only how many they are."""
     reasons = [
-        (name, key, found.get(f"workloads.{name}.latency_s.{key}"))
+        (name, key, unknown.get(f"workloads.{name}.latency_s.{key}"))
         for name in loads
         for key in ("p50", "p99")
     ]
@@ -180,7 +180,9 @@ def _unknown(found: Mapping[str, str], loads: Mapping[str, Any]) -> str:
     if not missing:
         return ""
     return (
-        f"{missing[0]}; {len(found) - 1} more in result.json under unknown" if len(found) > 1 else missing[0]
+        f"{missing[0]}; {len(unknown) - 1} more in result.json under unknown"
+        if len(unknown) > 1
+        else missing[0]
     )
 
 

@@ -89,22 +89,22 @@ def command(
         prepare_folder(out)
     with _progress(not quiet and terminal()) as progress:
         run = partial(explain, method=sensitivity, of=of, size=size) if sensitivity is not None else sweep
-        found = run(
+        swept = run(
             file, seed=seed, replications=replications, engine=engine, jobs=jobs or usable_cores(), dask_address=dask,
             overrides=parse_overrides(overrides, additions), cache=not no_cache, on_progress=progress,
         )  # fmt: skip
     with writing(out):
-        paths = found.save(out, parquet) if out is not None else []
+        paths = swept.save(out, parquet) if out is not None else []
     if output is Format.JSON:
         from netsim.sweep.table import json_text
 
-        typer.echo(json_text(found), nl=False)
+        typer.echo(json_text(swept), nl=False)
     elif not quiet:
-        typer.echo(summary(found, paths))
-    if found.interrupted:
+        typer.echo(summary(swept, paths))
+    if swept.interrupted:
         say("netsim: interrupted; the same command goes on where it was")
         raise typer.Exit(Code.INTERRUPTED)
-    raise typer.Exit(Code.DONE if any(point.status == "ok" for point in found.points) else Code.INVALID)
+    raise typer.Exit(Code.DONE if any(point.status == "ok" for point in swept.points) else Code.INVALID)
 
 
 def _need_pyarrow() -> None:
@@ -114,14 +114,14 @@ def _need_pyarrow() -> None:
         raise UsageError("--parquet needs pyarrow: pip install 'swarm-netsim[parquet]'")
 
 
-def summary(found: Sweep, paths: list[str]) -> str:
+def summary(sweep: Sweep, paths: list[str]) -> str:
     """How many points ended how, the cheapest size for each load, and where the table is."""
     from netsim.cli.summary import table
     from netsim.sweep.answers import answer
     from netsim.sweep.sizes import sizes, sizes_table, values_text
 
-    counts = found.counts()
-    lines = [f"{found.scenario}: {len(found.points)} points over {', '.join(found.varied)}"]
+    counts = sweep.counts()
+    lines = [f"{sweep.scenario}: {len(sweep.points)} points over {', '.join(sweep.varied)}"]
     told = {
         "ok": "ran",
         "invalid": "are invalid",
@@ -135,24 +135,24 @@ def summary(found: Sweep, paths: list[str]) -> str:
                 f"  {counts[status]} {text}"
                 + (f" ({counts['cached']} known from before)" if status == "ok" else "")
             )
-    for point in found.points:
+    for point in sweep.points:
         if point.status not in ("ok", "not run"):
             lines.append(f"  point {point.number} ({values_text(point.values)}): {point.reason}")
-    so_far = "Of what was run so far: " if found.interrupted else ""
-    lines += ["", f"{so_far}{answer(found)}"]
-    best = sizes(found)
+    so_far = "Of what was run so far: " if sweep.interrupted else ""
+    lines += ["", f"{so_far}{answer(sweep)}"]
+    best = sizes(sweep)
     if len(best) > 1 and any(one.point for one in best):
         lines += ["", *table(sizes_table(best)).splitlines(), ""]
-    if found.sensitivity is not None:
-        lines += explained(found.sensitivity)
+    if sweep.sensitivity is not None:
+        lines += explained(sweep.sensitivity)
     return "\n".join([*lines, *(f"wrote {path}" for path in paths)])
 
 
-def explained(found: dict[str, Any]) -> list[str]:
+def explained(ranking: dict[str, Any]) -> list[str]:
     """Which fields explain the metric, the most important first."""
     from netsim.cli.summary import table
 
-    morris = found["method"] == "morris"
+    morris = ranking["method"] == "morris"
     keys = ("mu_star", "mu_star_half", "sigma") if morris else ("total", "total_half", "first", "first_half")
     head = ("", "mu*", "+-", "sigma") if morris else ("", "total", "+-", "alone", "+-")
     what = "share of the variance that goes with a field, in total and alone (95 %)"
@@ -162,9 +162,9 @@ def explained(found: dict[str, Any]) -> list[str]:
         )
     rows = [
         (f["path"], *(f"{f[k]:.3g}" if morris else f"{100 * f[k]:.3g} %" for k in keys))
-        for f in found["fields"]
+        for f in ranking["fields"]
     ]
-    return ["", f"{found['of']}: {what}", *table([head, *rows], right=range(1, len(head))).splitlines()]
+    return ["", f"{ranking['of']}: {what}", *table([head, *rows], right=range(1, len(head))).splitlines()]
 
 
 @contextmanager

@@ -39,16 +39,16 @@ def command(
     from netsim.path.traced import trace
 
     try:
-        found = trace(file, source, target, overrides=parse_overrides(overrides, additions)).data
+        traced = trace(file, source, target, overrides=parse_overrides(overrides, additions)).data
     except ReachError as error:
         raise UsageError(str(error)) from None
     if output is Format.JSON:
-        typer.echo(json.dumps(found, indent=1, ensure_ascii=False))
+        typer.echo(json.dumps(traced, indent=1, ensure_ascii=False))
     else:
-        typer.echo(text(found))
+        typer.echo(text(traced))
 
 
-def text(found: Mapping[str, Any]) -> str:
+def text(traced: Mapping[str, Any]) -> str:
     """The trace as a table, with what each stage does."""
     from netsim.cli.summary import table
     from netsim.report.glossary import stage_text
@@ -67,12 +67,12 @@ def text(found: Mapping[str, Any]) -> str:
         ]
 
     head = ("  stage", "node", "station", "ns", "bytes", "what happens")
-    lookup, request, reply = (rows(found[way]) for way in ("lookup", "request", "reply"))
+    lookup, request, reply = (rows(traced[way]) for way in ("lookup", "request", "reply"))
     lines = table([head, *request, *reply, *lookup], right=(3, 4)).split("\n")
-    by = f", entering at {found['entered_by']}" if found.get("entered_by") else ""
-    title = f"{found['from']} to {found['to']}: {found['answered_by']} answers ({found['kind']}{by})"
-    size = f"{found['payload_bytes']} bytes each way, idle stations, open connection"
-    ends = [sum(stage["ns"] for stage in found[way]) for way in ("request", "reply")]
+    by = f", entering at {traced['entered_by']}" if traced.get("entered_by") else ""
+    title = f"{traced['from']} to {traced['to']}: {traced['answered_by']} answers ({traced['kind']}{by})"
+    size = f"{traced['payload_bytes']} bytes each way, idle stations, open connection"
+    ends = [sum(stage["ns"] for stage in traced[way]) for way in ("request", "reply")]
     return "\n".join(
         [
             f"{title}; {size}",
@@ -81,14 +81,14 @@ def text(found: Mapping[str, Any]) -> str:
             *lines[1 : 1 + len(request)],
             f"reply, {ends[1]:,.1f} ns",
             *lines[1 + len(request) : 1 + len(request) + len(reply)],
-            f"total {found['total_ns']:,.1f} ns",
-            *_before(found, lines[1 + len(request) + len(reply) :]),
+            f"total {traced['total_ns']:,.1f} ns",
+            *_before(traced, lines[1 + len(request) + len(reply) :]),
         ]
     )
 
 
-def _before(found: Mapping[str, Any], lines: list[str]) -> list[str]:
+def _before(traced: Mapping[str, Any], lines: list[str]) -> list[str]:
     """The name that a new connection needs."""
     if not lines:
         return []
-    return [f"before a new connection, its name, {sum(s['ns'] for s in found['lookup']):,.1f} ns", *lines]
+    return [f"before a new connection, its name, {sum(s['ns'] for s in traced['lookup']):,.1f} ns", *lines]

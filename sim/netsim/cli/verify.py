@@ -73,24 +73,24 @@ def command(
     simulate = partial(
         run, seed=seed, replications=replications, engine=engine, jobs=jobs or usable_cores(), advice="none"
     )
-    found = verify(scenario, recording, against.name or str(against), most, simulate)
-    if not found.rows:
+    verified = verify(scenario, recording, against.name or str(against), most, simulate)
+    if not verified.rows:
         raise UsageError(f"{file} and {against} have no service or load in common: nothing can be compared")
-    if found.load_factor is None and not quiet:
-        say(f"netsim: {found.load}")
+    if verified.load_factor is None and not quiet:
+        say(f"netsim: {verified.load}")
     with writing(out):
-        paths = found.save(out) if out is not None else []
+        paths = verified.save(out) if out is not None else []
     if output is Format.JSON:
-        typer.echo(found.json(), nl=False)
+        typer.echo(verified.json(), nl=False)
     elif not quiet:
-        typer.echo(_text(found))
+        typer.echo(_text(verified))
         if paths:
             typer.echo(f"\nReport: {paths[-1]}")
-    raise typer.Exit(Code.FAILED if found.wrong else Code.DONE)
+    raise typer.Exit(Code.FAILED if verified.wrong else Code.DONE)
 
 
-def _text(found: Verification) -> str:
+def _text(verified: Verification) -> str:
     from netsim.cli.summary import table
 
-    lines = [(*row.texts, row.guess) for row in found.rows]
-    return f"{table([('', 'model', 'measured', 'error', ''), *lines], right=(1, 2, 3))}\n\n{found.verdict}"
+    lines = [(*row.texts, row.guess) for row in verified.rows]
+    return f"{table([('', 'model', 'measured', 'error', ''), *lines], right=(1, 2, 3))}\n\n{verified.verdict}"

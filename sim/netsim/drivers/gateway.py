@@ -15,11 +15,11 @@ def gateway_network(attachments: Iterable[tuple[str, Network, int]]) -> str | No
     internal networks give none). Without one, docker_gwbridge, if a network of it asks for a way out
     (``needDefaultGW`` in default_gateway.go). None: there is no way out.
     """
-    found = sorted(attachments, key=lambda item: (-item[2], item[0]))
-    for name, network, _ in found:
+    ranked = sorted(attachments, key=lambda item: (-item[2], item[0]))
+    for name, network, _ in ranked:
         if driver_of(name, network).gives_gateway(network):
             return name
-    if any(driver_of(name, network).wants_gateway(network) for name, network, _ in found):
+    if any(driver_of(name, network).wants_gateway(network) for name, network, _ in ranked):
         return GWBRIDGE
     return None
 

@@ -62,7 +62,7 @@ class DriverError(RuntimeError):
 
 @cache
 def _installed() -> dict[str, Driver]:
-    found: dict[str, Driver] = {}
+    by_name: dict[str, Driver] = {}
     for point in entry_points(group=GROUP):
         try:
             made = point.load()
@@ -73,8 +73,8 @@ def _installed() -> dict[str, Driver]:
             ) from error
         if not isinstance(driver, Driver):
             raise DriverError(f"{point.value} is no network driver: see netsim.drivers.base")
-        found[point.name] = driver
-    return found
+        by_name[point.name] = driver
+    return by_name
 
 
 def drivers() -> dict[str, Driver]:

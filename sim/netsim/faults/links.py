@@ -103,7 +103,7 @@ class Link(Kind):
             return
         faults.mark(self.told, nodes)
         at = underlay.directions(nodes, self.one_way)
-        before = [found[at].copy() for found in (underlay.loss, underlay.delay_ps, underlay.rate_bps)]
+        before = [saved[at].copy() for saved in (underlay.loss, underlay.delay_ps, underlay.rate_bps)]
         underlay.loss[at] = self.loss or 0.0
         underlay.delay_ps[at] += self.delay or 0
         if self.rate is not None:

@@ -74,13 +74,13 @@ def _requests(scenario: Scenario) -> Scenario:
 
 def _taken(flow: Flow, cores: Mapping[str, str]) -> dict[str, float]:
     """The mean shares of links and cores that requests have."""
-    found: dict[str, float] = {}
+    taken: dict[str, float] = {}
     whole = sum(period.seconds for period in flow.periods)
     for period in flow.periods:
         for name, busy in period.state.busy.items():
             key = cores.get(name, name)
-            found[key] = found.get(key, 0.0) + busy * period.seconds / whole
-    return found
+            taken[key] = taken.get(key, 0.0) + busy * period.seconds / whole
+    return taken
 
 
 def _behind(flow: Flow, period: Period, moved: Moved, k: int, cores: Mapping[str, str]) -> Period:
@@ -98,7 +98,7 @@ def _behind(flow: Flow, period: Period, moved: Moved, k: int, cores: Mapping[str
 
 
 def _even(
-    found: Mapping[str, Demand], moved: Moved, k: int, seconds: float
+    demands: Mapping[str, Demand], moved: Moved, k: int, seconds: float
 ) -> dict[str, tuple[int, float, float]]:
     """By link that transfers do not fill, the streams of those that a full one holds back elsewhere: out of that they come evenly. How many, and
     what they ask for per second, in seconds and squares."""
@@ -108,7 +108,7 @@ def _even(
     for each, price, held in zip(done, moved.prices, moved.standing.holds[k], strict=True):
         for name in price.wire:
             took = float(each) * price.seconds.get(name, 0.0) / seconds
-            if name in found and took:
+            if name in demands and took:
                 whole[name] = whole.get(name, 0.0) + took
                 if held in full:
                     many, busy, squares = streams.get(name, (0, 0.0, 0.0))
@@ -118,7 +118,7 @@ def _even(
                         squares + took * price.seconds[name] * price.unit_bytes,
                     )
     # As much of it as is reckoned with at all.
-    parts = {name: min(1.0, found[name].seconds / whole[name]) for name in streams}
+    parts = {name: min(1.0, demands[name].seconds / whole[name]) for name in streams}
     return {
         name: (many, busy * parts[name], squares * parts[name])
         for name, (many, busy, squares) in streams.items()
@@ -137,7 +137,7 @@ def _demands(
             took = float(each) * cost / seconds
             share[name] = share.get(name, 0.0) + took
             square[name] = square.get(name, 0.0) + took * cost * price.unit_bytes
-    found: dict[str, Demand] = {}
+    demands: dict[str, Demand] = {}
     for name in flow.stations.names:
         key = cores.get(name, name)
         if not share.get(key) or name in moved.standing.delays_s[k]:
@@ -152,5 +152,5 @@ def _demands(
         part = min(took, max(0.0, FILLED - busy.get(name, 0.0)) * wide)
         if part > 0:
             service = square[key] / share[key]
-            found[name] = Demand(part / service, 0.0, part, part * service, part * service)
-    return found
+            demands[name] = Demand(part / service, 0.0, part, part * service, part * service)
+    return demands

@@ -25,11 +25,11 @@ def station_records(stations: Stations, periods: Sequence[Period]) -> dict[str, 
     for period in periods:
         alike.setdefault(id(period.state), []).append(period)
     shares = {id(period.stations): period.stations for period in periods}
-    met = {key: _met(found) for key, found in shares.items()}
+    met = {key: _met(share) for key, share in shares.items()}
     lasting = {key: sum(period.seconds for period in members) for key, members in alike.items()}
-    found: dict[str, StationRecord] = {}
+    records: dict[str, StationRecord] = {}
     for name, old in stations.known.items():
-        record = found[name] = StationRecord(name, old.kind, old.node, old.servers)
+        record = records[name] = StationRecord(name, old.kind, old.node, old.servers)
         key = f"{old.node}/cpu" if old.kind == "cpu" else name
         record.busy_by_slice_ps = [_busy_ps(record, key, period) for period in periods]
         record.busy_ps = sum(record.busy_by_slice_ps)
@@ -41,7 +41,7 @@ def station_records(stations: Stations, periods: Sequence[Period]) -> dict[str, 
             state, rates = members[0].state, members[0].offered
             seconds = lasting[which]
             record.bytes_sent += round(seconds * sum(rates[w] * each for w, each in sent.get(key, ())))
-            there = {w: found.get(key, 1.0) for w, found in state.reached.items()}
+            there = {w: left.get(key, 1.0) for w, left in state.reached.items()}
             count = (
                 share * seconds * sum(rates[w] * each * there.get(w, 1.0) for w, each in visits.get(key, ()))
             )
@@ -54,7 +54,7 @@ def station_records(stations: Stations, periods: Sequence[Period]) -> dict[str, 
                 _count_waits(record, state.waits.get(key, NONE), taken, levels)
         record.served, record.dropped = record.waits, record.drops
         record.arrived = record.served + record.dropped
-    return found
+    return records
 
 
 Shares = dict[str, list[tuple[str, float]]]
@@ -80,18 +80,18 @@ def _busy_ps(record: StationRecord, key: str, period: Period) -> int:
     return round(min(1.0, busy) * (period.end_ps - period.start_ps) * record.servers)
 
 
-def _count_waits(record: StationRecord, found: Wait, count: int, levels: int) -> None:
+def _count_waits(record: StationRecord, wait: Wait, count: int, levels: int) -> None:
     if not count:
         return
     record.waits += count
-    record.wait_sum_ps += round(count * found.mean_s * PS_PER_S)
-    waiting = count if found.fixed_s else round(count * found.chance)
+    record.wait_sum_ps += round(count * wait.mean_s * PS_PER_S)
+    waiting = count if wait.fixed_s else round(count * wait.chance)
     record.wait_histogram[0] = record.wait_histogram.get(0, 0) + count - waiting
-    each = found.each_s
+    each = wait.each_s
     points = min(levels, waiting)
     for k in range(points):
         many = (k + 1) * waiting // points - k * waiting // points
-        index = bucket(round((found.fixed_s - math.log(1 - (k + 0.5) / points) * each) * PS_PER_S))
+        index = bucket(round((wait.fixed_s - math.log(1 - (k + 0.5) / points) * each) * PS_PER_S))
         record.wait_histogram[index] = record.wait_histogram.get(index, 0) + many
 
 

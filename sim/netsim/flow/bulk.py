@@ -126,38 +126,38 @@ def _congestion(world: World, way: Way) -> str:
 def _lives(
     world: World, ways: Sequence[Way], prices: Sequence[Price], rates: Floats, standing: Standing
 ) -> list[Life]:
-    found = []
+    lives = []
     for k, (way, price, rate) in enumerate(zip(ways, prices, rates, strict=True)):
         queued = partial(standing.before_s, k)
-        found.append(
+        lives.append(
             life(way, Sender(_congestion(world, way), mss_of(way), price, float(rate), world.tcp, queued))
         )
-    return found
+    return lives
 
 
 def _idle(lives: Sequence[Life], ends_s: Floats) -> Floats:
     """How long each flow could not send (s)."""
-    found = np.zeros(len(lives))
+    idle = np.zeros(len(lives))
     for k, (each, end) in enumerate(zip(lives, ends_s, strict=True)):
         for (at, cap), (until, _) in zip(each.caps, [*each.caps[1:], (end, 0.0)], strict=True):
             if not cap:
-                found[k] += max(0.0, min(until, end) - at)
-    return found
+                idle[k] += max(0.0, min(until, end) - at)
+    return idle
 
 
 def _acks(prices: Sequence[Price], rates_bps: Floats) -> dict[str, float]:
     """What acknowledgements take of each station (s/s) at these rates."""
-    found: dict[str, float] = {}
+    acks: dict[str, float] = {}
     for price, rate in zip(prices, rates_bps, strict=True):
         for name, seconds in price.back.items():
-            found[name] = found.get(name, 0.0) + float(rate) * seconds
-    return found
+            acks[name] = acks.get(name, 0.0) + float(rate) * seconds
+    return acks
 
 
 def _seconds(prices: Sequence[Price], stations: Sequence[str], moved: Floats) -> list[float]:
     """What the acknowledgements of so many bytes took, by station."""
-    found = _acks(prices, moved)
-    return [found.get(name, 0.0) for name in stations]
+    acks = _acks(prices, moved)
+    return [acks.get(name, 0.0) for name in stations]
 
 
 def _prices(
@@ -207,14 +207,14 @@ def _transfers(
     ])  # fmt: skip
     order = np.argsort(starts, kind="stable")
     rows = [prices[k].seconds for k in order]
-    found = Transfers(
+    transfers = Transfers(
         starts[order], np.array([float(ways[k].size_bytes) for k in order]),
         np.cumsum([0] + [len(row) for row in rows]),
         np.array([place[name] for row in rows for name in row], np.int64),
         np.array([seconds for row in rows for seconds in row.values()], np.float64),
         np.ones(len(ways)), caps[order],
     )  # fmt: skip
-    return found, order
+    return transfers, order
 
 
 def mss_of(way: Way) -> int:
@@ -223,41 +223,41 @@ def mss_of(way: Way) -> int:
     return way.ways.request.mss_bytes
 
 
-def workload_records(found: Moved, names: Sequence[str], tally: Tally) -> dict[str, WorkloadRecord]:
+def workload_records(moved: Moved, names: Sequence[str], tally: Tally) -> dict[str, WorkloadRecord]:
     """The bulk transfers as the other engines tell of them: every flow is a request, its bytes count as they come."""
     done, good = [0] * len(names), [0] * len(names)
     duration_ps = tally.duration_ps
-    sending = {id(way): k for k, way in enumerate(found.sending)}
+    sending = {id(way): k for k, way in enumerate(moved.sending)}
     ended: list[tuple[int, int]] = []  # when, and how; -1: not yet
-    for way in found.ways:
+    for way in moved.ways:
         number, k = names.index(way.workload), sending.get(id(way))
         end, fate = -1, -1
         if way.fate is not None:
             end, fate = way.begun_ps, FATES.index(way.fate)
         elif k is not None:
-            good[number] += round(float(found.moved[-1, k] - found.moved[0, k]))
-            broken = found.lives[k]
-            if np.isfinite(found.ends_s[k]):
-                end, fate = round(found.ends_s[k] * PS_PER_S), 0
+            good[number] += round(float(moved.moved[-1, k] - moved.moved[0, k]))
+            broken = moved.lives[k]
+            if np.isfinite(moved.ends_s[k]):
+                end, fate = round(moved.ends_s[k] * PS_PER_S), 0
                 done[number] += 1
             elif broken.ends_s * PS_PER_S < duration_ps:
                 end, fate = round(broken.ends_s * PS_PER_S), FATES.index(broken.fate)
         ended.append((end, fate))
     ends, fates = np.array(ended, np.int64).reshape(-1, 2).T
-    begins = np.array([way.asked_ps for way in found.ways], np.int64)
+    begins = np.array([way.asked_ps for way in moved.ways], np.int64)
     rows = request_rows(
-        [names.index(way.workload) for way in found.ways], [way.number for way in found.ways], begins, ends, fates, ends >= 0,
-        np.where(fates == 0, [way.size_bytes for way in found.ways], 0),
+        [names.index(way.workload) for way in moved.ways], [way.number for way in moved.ways], begins, ends, fates, ends >= 0,
+        np.where(fates == 0, [way.size_bytes for way in moved.ways], 0),
     )  # fmt: skip
     rows[:, W_ENDED + PART["queue:tcp_window"]] = np.where(fates == 0, ends - begins, 0)
     tally.add(rows)
     records = tally.records(done, good)
-    return {way.workload: records[way.workload] for way in found.ways}
+    return {way.workload: records[way.workload] for way in moved.ways}
 
 
-def add_stations(found: Moved, records: dict[str, StationRecord], cores: Mapping[str, int]) -> None:
+def add_stations(outcome: Moved, records: dict[str, StationRecord], cores: Mapping[str, int]) -> None:
     """Busy time and bytes of bulk transfers onto station records; threads' time is shared equally by a node's cores."""
-    busy = {name: np.diff(found.busy_s[:, k]) * PS_PER_S for k, name in enumerate(found.stations)}
+    busy = {name: np.diff(outcome.busy_s[:, k]) * PS_PER_S for k, name in enumerate(outcome.stations)}
     softirq: dict[str, Floats] = {}
     for name, seconds in busy.items():
         record = records.get(name)
@@ -272,17 +272,17 @@ def add_stations(found: Moved, records: dict[str, StationRecord], cores: Mapping
             slices = record.busy_by_slice_ps or [0] * len(each)
             record.busy_by_slice_ps = [a + round(b) for a, b in zip(slices, each, strict=True)]
             record.busy_ps = sum(record.busy_by_slice_ps)
-    span = found.moved[-1] - found.moved[0] if len(found.sending) else []
-    for moved, price in zip(span, found.prices, strict=True):
+    span = outcome.moved[-1] - outcome.moved[0] if len(outcome.sending) else []
+    for moved, price in zip(span, outcome.prices, strict=True):
         for name, wire in price.wire.items():
             if name in records:
                 records[name].bytes_sent += round(float(moved) * wire)
 
 
-def visits(found: Moved) -> int:
+def visits(outcome: Moved) -> int:
     """Visits to stations that this stands for."""
-    span = found.moved[-1] - found.moved[0] if len(found.sending) else []
-    return round(sum(float(moved) * price.visits for moved, price in zip(span, found.prices, strict=True)))
+    span = outcome.moved[-1] - outcome.moved[0] if len(outcome.sending) else []
+    return round(sum(float(moved) * price.visits for moved, price in zip(span, outcome.prices, strict=True)))
 
 
 def small_units(
@@ -290,14 +290,14 @@ def small_units(
 ) -> dict[str, float]:
     """The shares of receive cores at these rates if units were as small as they stay after losses, when acknowledgements let go
     a few packets at a time."""
-    found: dict[str, float] = {}
+    units: dict[str, float] = {}
     for way, rate in zip(ways, rates_bps, strict=True):
         for name, seconds in pricing.price(
             way, rate, 0.0, busy, constants().small_unit_packets
         ).seconds.items():
             if is_core(name):
-                found[name] = found.get(name, 0.0) + float(rate) * seconds
-    return found
+                units[name] = units.get(name, 0.0) + float(rate) * seconds
+    return units
 
 
 def is_core(station: str) -> bool:
@@ -306,28 +306,28 @@ def is_core(station: str) -> bool:
     return place.startswith("cpu") and place != "cpu"
 
 
-def doubts(found: Moved) -> list[str]:
+def doubts(moved: Moved) -> list[str]:
     """Where the shares of TCP are known to be others than these: a sentence for each reason, with the first place."""
     told: dict[str, str] = {}
-    full = {name: share for name, share in found.fullest.items() if share > constants().full}
+    full = {name: share for name, share in moved.fullest.items() if share > constants().full}
     flows: dict[str, set[int]] = {}
-    for k, price in enumerate(found.prices):
+    for k, price in enumerate(moved.prices):
         for name in price.seconds:
             if name in full:
                 flows.setdefault(name, set()).add(k)
-    for k, (way, price) in enumerate(zip(found.sending, found.prices, strict=True)):
+    for k, (way, price) in enumerate(zip(moved.sending, moved.prices, strict=True)):
         if way.sender is not None and way.sender == way.receiver:
             told.setdefault(WITHIN, way.sender)
         met = [name for name in price.seconds if name in full]
         crossed = next((name for name in met if flows[name] != flows[met[0]]), None)
         if crossed is not None:
             told.setdefault(CROSSED, crossed)
-        if found.lives[k].waited_s > constants().waited * found.span_s:
+        if moved.lives[k].waited_s > constants().waited * moved.span_s:
             told.setdefault(TIMERS, way.receiver or way.workload)
         behind = next((name for name in price.back if name in full and k not in flows.get(name, ())), None)
         if behind is not None:
             told.setdefault(BEHIND, behind)
-    for name in [*full, *(name for name, share in found.small.items() if share > constants().full)]:
+    for name in [*full, *(name for name, share in moved.small.items() if share > constants().full)]:
         if name.rsplit("/", 1)[-1].startswith("cpu"):
             told.setdefault(CORES, name)
     return [
@@ -365,13 +365,13 @@ def simulate(
     world, changes = world_of(scenario, model, seed, replication, changing)
     width, names = slice_ps(scenario.duration), sorted(scenario.load)
     edges = [*range(0, scenario.duration, width), scenario.duration]
-    found = play(world, [edge / PS_PER_S for edge in edges], {}, changes)
+    moved = play(world, [edge / PS_PER_S for edge in edges], {}, changes)
     records = idle_stations(world)  # what opening the connections cost is in no account
-    add_stations(found, records, cores_of(model))
+    add_stations(moved, records, cores_of(model))
     tally = Tally(names, scenario.duration)
-    done = tally.records([0] * len(names), [0] * len(names)) | workload_records(found, names, tally)
+    done = tally.records([0] * len(names), [0] * len(names)) | workload_records(moved, names, tally)
     return RunRecord(
         seed=seed, replication=replication, duration_ps=scenario.duration, complete=True,
-        simulated_ps=scenario.duration + scenario.warmup_ps, visits=visits(found), slice_ps=width,
-        workloads=done, stations=records, warnings=doubts(found),
+        simulated_ps=scenario.duration + scenario.warmup_ps, visits=visits(moved), slice_ps=width,
+        workloads=done, stations=records, warnings=doubts(moved),
     )  # fmt: skip

@@ -50,8 +50,8 @@ def beside(
     often = away_s / (turn_s / 2)
     felt = often / math.hypot(1.0, often)
     shape = (away_s + served_s) ** 2 / (away_s**2 / 3 + served_s**2)
-    found = Wait(
+    wait = Wait(
         come * (felt + (1 - felt) * meet), come * (away_s + served_s), busy * come / (1 - busy * come),
         again_s=come * turn_s, shape=shape,
     )  # fmt: skip
-    return Beside(found, share)
+    return Beside(wait, share)

@@ -76,11 +76,11 @@ class Cores:
         if name not in self.computing:
             return sliced(total.visits, mean, slices, cores, softirq, *later[:2])
         threads, quantum = self.computing[name]
-        found = beside(
+        wait = beside(
             total.visits, mean, slices, cores, threads, softirq, quantum, self.awake(name, rates), later[2]
         )
-        state.computing[name] = found.share
-        return found.wait
+        state.computing[name] = wait.share
+        return wait.wait
 
     def cores(self, node: str) -> int:
         """The cores of a node, or of a machine that nodes share."""
@@ -88,13 +88,13 @@ class Cores:
 
     def softirq_share(self, totals: Mapping[str, Demand]) -> dict[str, float]:
         """Softirq's share of each node's cores."""
-        found = dict.fromkeys(self.place.values(), 0.0)
+        shares = dict.fromkeys(self.place.values(), 0.0)
         for name, total in totals.items():
             record = self.known.get(name)
             if record is not None and record.kind == "nic_rx":
                 place = self.place[record.node]
-                found[place] += total.seconds / self.cores(place)
-        return found
+                shares[place] += total.seconds / self.cores(place)
+        return shares
 
     def moderate(self, totals: Mapping[str, Demand]) -> None:
         """Takes away what interrupts cost that a busy card does not raise: probes meet idle ones, which raise one for every skb. After an interrupt
@@ -110,11 +110,11 @@ class Cores:
 
     def by_core(self, totals: Mapping[str, Demand]) -> dict[str, Demand]:
         """What all receive queues of a core ask of it: they are one row, as are its backlog and the queue that hands on to it (RPS)."""
-        found: dict[str, Demand] = {}
+        demands: dict[str, Demand] = {}
         for name, core in self.ring_cores.items():
             if name in totals and totals[name].visits:
-                found[core] = found.get(core, Demand()).plus(totals[name])
-        return found
+                demands[core] = demands.get(core, Demand()).plus(totals[name])
+        return demands
 
     def turns(self, work: Work, quantum_s: float) -> Turns:
         """The turns of a work after its first."""
@@ -126,17 +126,17 @@ class Cores:
     def later(self, totals: Mapping[str, Demand]) -> dict[str, tuple[float, float, float]]:
         """Of cores, the share of threads' work that is done in turns after the first of a work, the length of a time slice (s), and
         the slices (s) after which a work goes on, for a visit in the mean."""
-        found: dict[str, tuple[float, float, float]] = {}
+        parts: dict[str, tuple[float, float, float]] = {}
         for task in self.model.tasks.values():
             pool, cores = totals.get(f"{task.name}/workers"), totals.get(task.node.cpu_station)
             quantum_s = self.quantum_s[task.node.name]
             if pool is not None and cores is not None and cores.seconds:
                 turns = self.turns(task.spec.work, quantum_s)
-                share, _, whole_s = found.get(task.node.cpu_station, (0.0, 0.0, 0.0))
+                share, _, whole_s = parts.get(task.node.cpu_station, (0.0, 0.0, 0.0))
                 share = min(1.0, share + pool.visits * turns.seconds / cores.seconds)
                 whole_s += pool.visits * float(turns.numbers @ turns.chances) * quantum_s / cores.visits
-                found[task.node.cpu_station] = share, quantum_s, whole_s
-        return found
+                parts[task.node.cpu_station] = share, quantum_s, whole_s
+        return parts
 
     def later_s(self, work: Work, quantum_s: float, first: Wait) -> float:
         """The mean wait of a work before its turns after the first."""
@@ -153,9 +153,9 @@ class Cores:
             if node.smt is not None and load > 0:
                 # Of what they can do at all, which is what limits a load, and not the share of threads that are busy.
                 state.busy[f"{node.machine}/threads"] = load / (node.cores * node.smt)
-                found = state.slower[node.cpu_station] = slower(float(f"{load:.4g}"), node.cores, node.smt)
+                factor = state.slower[node.cpu_station] = slower(float(f"{load:.4g}"), node.cores, node.smt)
                 for name in names:
-                    totals[name] = totals[name].times(1.0, found.mean)
+                    totals[name] = totals[name].times(1.0, factor.mean)
 
     def longer(self, state: State, cores: str) -> float:
         """What is added to a second of work on a node's cores beside other hardware threads."""
@@ -163,22 +163,22 @@ class Cores:
 
     def slower_s(self, state: State, workload: str) -> float:
         """What other hardware threads cost a request, but for its work (s)."""
-        probe, found = self.probes[workload], 0.0
+        probe, more_s = self.probes[workload], 0.0
         for name, demand in probe.demands.items() if state.slower else ():
             if name.endswith("/cpu"):
-                found += self.longer(state, name) * demand.seconds
+                more_s += self.longer(state, name) * demand.seconds
             elif self.known[name].kind == "nic_rx":
-                found += self.longer(state, f"{self.known[name].node}/cpu") * demand.seconds
+                more_s += self.longer(state, f"{self.known[name].node}/cpu") * demand.seconds
         for task in self.model.tasks.values() if state.slower else ():
             pool = probe.demands.get(f"{task.name}/workers")
             if pool is not None:
-                found -= (
+                more_s -= (
                     self.longer(state, task.node.cpu_station)
                     * pool.visits
                     * task.spec.work.cpu.mean
                     / PS_PER_S
                 )
-        return max(0.0, found) * self.on_path(workload)
+        return max(0.0, more_s) * self.on_path(workload)
 
     def _side_by_side(self, name: str) -> bool:
         """Whether requests of a workload lead to calls side by side, or to some that nobody waits for: then not every visit is on the critical path."""

@@ -193,9 +193,9 @@ class Drawing:
         if met is None or not len(met.rows) or not len(after):
             return
         like = met.like(rows[after, E_START].astype(np.float64), rng)
-        after, found = after[met.troubled[like]], met.rows[like[met.troubled[like]]]
-        took = found[:, E_FINISH] - found[:, E_START]
-        rows[after, E_FINISH] = np.where(found[:, E_FATE] < 0, -1, rows[after, E_START] + took)
+        after, parts = after[met.troubled[like]], met.rows[like[met.troubled[like]]]
+        took = parts[:, E_FINISH] - parts[:, E_START]
+        rows[after, E_FINISH] = np.where(parts[:, E_FATE] < 0, -1, rows[after, E_START] + took)
         for column in (E_FATE, E_TRIES, E_BYTES):
-            rows[after, column] = found[:, column]
-        rows[after, W_ENDED:] = found[:, W_ENDED:]
+            rows[after, column] = parts[:, column]
+        rows[after, W_ENDED:] = parts[:, W_ENDED:]

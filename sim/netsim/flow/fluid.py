@@ -224,13 +224,13 @@ class Fluid:
         """Go on to a time (s), or to the end of all (inf)."""
         what = self.what
         while True:
-            found = int(play(self._net, self._work, self._next, until_s, what.starts_s, what.sizes_bytes, what.offsets,
+            status = int(play(self._net, self._work, self._next, until_s, what.starts_s, what.sizes_bytes, what.offsets,
                              what.paths, what.uses, what.weights, what.caps_bps, self.ends_s))  # fmt: skip
-            if found >= 0:
+            if status >= 0:
                 break
-            self._next = -1 - found
+            self._next = -1 - status
             self._net, self._work = _grown(self._net, self._work)
-        self._next = found
+        self._next = status
         self.now_s = until_s if np.isfinite(until_s) else float(np.nanmax(self.ends_s, initial=0.0))
 
     def change(self, capacities: Mapping[int, float], caps_bps: Mapping[int, float]) -> None:
@@ -264,28 +264,28 @@ class Fluid:
     @property
     def rates_bps(self) -> Floats:
         """The rate of each transfer now (bytes/s); 0: it is not there."""
-        found, there = np.zeros(len(self.ends_s)), self._net.f_places > 0
-        found[self._work.who[there]] = self._net.f_rate[there]
-        return found
+        rates, there = np.zeros(len(self.ends_s)), self._net.f_places > 0
+        rates[self._work.who[there]] = self._net.f_rate[there]
+        return rates
 
     @property
     def bottlenecks(self) -> Ints:
         """The station that holds each transfer back now; negative: none, or it is not there."""
-        found, there = np.full(len(self.ends_s), -1, np.int64), self._net.f_places > 0
-        found[self._work.who[there]] = self._net.f_bottleneck[there]
-        return found
+        stations, there = np.full(len(self.ends_s), -1, np.int64), self._net.f_places > 0
+        stations[self._work.who[there]] = self._net.f_bottleneck[there]
+        return stations
 
     @property
     def moved_bytes(self) -> Floats:
         """What each transfer has moved until now."""
         net, w, sizes = self._net, self._work, self.what.sizes_bytes
-        found = np.where(np.isfinite(self.ends_s), sizes, 0.0)
+        sent = np.where(np.isfinite(self.ends_s), sizes, 0.0)
         for transfer, kept in self._left.items():
-            found[transfer] = sizes[transfer] - max(0.0, kept)
+            sent[transfer] = sizes[transfer] - max(0.0, kept)
         there = net.f_places > 0
         left = w.left[there] - net.f_rate[there] * (self.now_s - w.since[there])
-        found[w.who[there]] = sizes[w.who[there]] - np.maximum(0.0, left)
-        return found
+        sent[w.who[there]] = sizes[w.who[there]] - np.maximum(0.0, left)
+        return sent
 
     @property
     def solutions(self) -> tuple[int, int]:

@@ -87,6 +87,6 @@ Numbers = TypeVar("Numbers", Floats, Ints)
 
 def _back(values: Numbers, order: Ints) -> Numbers:
     """What is in the order of starts, in that of flows."""
-    found = np.empty_like(values)
-    found[order] = values
-    return found
+    unsorted = np.empty_like(values)
+    unsorted[order] = values
+    return unsorted

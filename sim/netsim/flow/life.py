@@ -62,11 +62,11 @@ class Sender:
         gives up."""
         rtt, tcp = self.price.rtt_s + self.queued_s(stalled_s), self.tcp
         at = stalled_s + 2 * rtt + tcp.tlp_least_ps / PS_PER_S
-        found = [at]
+        times = [at]
         for backoff in range(tcp.retries2 + 1):
             at += tcp.rto_ps(round(rtt * PS_PER_S), backoff) / PS_PER_S
-            found.append(at)
-        return found
+            times.append(at)
+        return times
 
     def back_s(self) -> float:
         """How much later than at once a flow is back at its rate after a time-out: a window of one packet that doubles each round
@@ -83,7 +83,7 @@ def slow_start_s(rtt_s: float, rate_bps: float, first_bytes: float) -> float:
 
 def life(way: Way, sender: Sender) -> Life:
     """The life of one flow that was opened."""
-    found = Life()
+    course = Life()
     since = math.nan  # when it stalled
     for at_ps, met in way.conditions or [(way.begun_ps, GOOD)]:
         at = at_ps / PS_PER_S
@@ -93,35 +93,35 @@ def life(way: Way, sender: Sender) -> Life:
             tries = sender.probes_s(since)
             k = next((k for k, t in enumerate(tries) if t >= at), len(tries) - 1)
             goes = tries[k] + (sender.back_s() if k else 0.0)
-            found.waited_s += goes - at
+            course.waited_s += goes - at
             since = math.nan
         if met.stalled and not waits:
             since = at
         if met.stalled:
-            found.caps.append((at, 0.0))
+            course.caps.append((at, 0.0))
         elif met.answered:
-            found.caps.append((at, 0.0))
-            _break(found, goes + sender.rtt_s(met) / 2, "reset")
+            course.caps.append((at, 0.0))
+            _break(course, goes + sender.rtt_s(met) / 2, "reset")
         else:
-            found.caps.append((goes, sender.cap_bps(met)))
+            course.caps.append((goes, sender.cap_bps(met)))
     if since == since:
-        _break(found, sender.probes_s(since)[-1], "timeout")
+        _break(course, sender.probes_s(since)[-1], "timeout")
     if way.broken is not None:
-        _break(found, way.ended_ps / PS_PER_S, way.broken)
-    return _in_order(found)
+        _break(course, way.ended_ps / PS_PER_S, way.broken)
+    return _in_order(course)
 
 
-def _break(found: Life, at_s: float, fate: str) -> None:
-    if at_s < found.ends_s:
-        found.ends_s, found.fate = at_s, fate
+def _break(course: Life, at_s: float, fate: str) -> None:
+    if at_s < course.ends_s:
+        course.ends_s, course.fate = at_s, fate
 
 
-def _in_order(found: Life) -> Life:
+def _in_order(course: Life) -> Life:
     """A flow that stalls again before it is back does not come back in between."""
     caps: list[tuple[float, float]] = []
-    for at, cap in found.caps:
+    for at, cap in course.caps:
         while caps and caps[-1][0] >= at:
             caps.pop()
         caps.append((at, cap))
-    found.caps = caps
-    return found
+    course.caps = caps
+    return course

@@ -41,7 +41,7 @@ class Streams:
     def __init__(self, scenario: Scenario, model: Model, probes: Mapping[str, Probe]) -> None:
         self.scenario = scenario
         self.probes = {
-            name: found for name, found in probes.items() if scenario.load[name].datagram is not None
+            name: probed for name, probed in probes.items() if scenario.load[name].datagram is not None
         }
         self.tasks = {f"{task.name}/workers": task for task in model.tasks.values()}
         self.nodes, self.services = model.nodes, model.services
@@ -85,28 +85,30 @@ class Streams:
         """Of a stream, what share of its visits each station still has. Tasks that have come meanwhile get what is left in the mean."""
         probe = self.probes[name]
         left = np.ones(len(probe.parts))
-        found: dict[str, float] = {}
+        shares: dict[str, float] = {}
         for station in probe.order:
             passes = probe.passes[station]
             many = float(passes.sum())
-            found[station] = float(passes @ left) / many if many else 1.0
+            shares[station] = float(passes @ left) / many if many else 1.0
             if lost.get(station) and station in self.links:
                 left = left * (1 - lost[station]) ** passes
-        return dict.fromkeys(probe.demands, float(left.mean())) | found
+        return dict.fromkeys(probe.demands, float(left.mean())) | shares
 
-    def totals(self, found: dict[str, Demand], rates: Mapping[str, float], lost: Mapping[str, float]) -> None:
+    def totals(
+        self, demands: dict[str, Demand], rates: Mapping[str, float], lost: Mapping[str, float]
+    ) -> None:
         """What all streams ask of the stations, onto what others do, where these shares are lost."""
         for name, probe in self.probes.items():
             shares = self.reached(name, lost)
             for station, demand in probe.demands.items():
-                found[station] = found[station].plus(demand.times(rates[name] * shares[station]))
+                demands[station] = demands[station].plus(demand.times(rates[name] * shares[station]))
             for station, demand in probe.demands.items():
                 if station in self.tasks:
                     gone = demand.visits * (1 - shares[station] * (1 - lost.get(station, 0.0)))
-                    cores = found[self.tasks[station].node.cpu_station]
+                    cores = demands[self.tasks[station].node.cpu_station]
                     own_s = self.own_s(station, demand)
                     share = min(1.0, rates[name] * gone * own_s / cores.seconds) if cores.seconds else 0.0
-                    found[self.tasks[station].node.cpu_station] = cores.times(1 - share)
+                    demands[self.tasks[station].node.cpu_station] = cores.times(1 - share)
 
     def full(self, name: str, total: Demand, state: State) -> None:
         """A transmitter or receive queue on the way of datagrams that is asked for more than it can do."""
@@ -178,15 +180,15 @@ class Streams:
         work = task.spec.work
         rest = max(0.0, hold_s - (work.cpu.mean + work.wait.mean) / PS_PER_S)
         # Gaps of several streams together vary as their mean by rate (Whitt, The queueing network analyzer, Bell System Technical Journal 62, 1983).
-        found = buffered(
+        queue = buffered(
             float(f"{total.visits:.3g}"), round(gaps / rate, 2) if rate else 1.0, work.cpu, work.wait, float(f"{rest:.3g}"),
             work.workers, self.pools[name], max(1, round(sockets)),
         )  # fmt: skip
-        state.buffers[name] = found
-        if found.lost:
-            state.lost[name] = found.lost
-        state.busy[name] = min(MOST, total.visits * (1 - found.lost) * hold_s / work.workers)
-        state.waits[name] = Wait(0.0, float(found.waits_s.mean()))
+        state.buffers[name] = queue
+        if queue.lost:
+            state.lost[name] = queue.lost
+        state.busy[name] = min(MOST, total.visits * (1 - queue.lost) * hold_s / work.workers)
+        state.waits[name] = Wait(0.0, float(queue.waits_s.mean()))
 
     def own_wait(self, pool: str, total: Demand, cores: Demand, count: int, cpu: Wait) -> float:
         """What share of the wait for a node's cores a pool's thread has: not behind itself, and behind no more others of its pool than
@@ -196,8 +198,8 @@ class Streams:
             return 1.0
         own = min(cores.seconds, total.visits * self.own_s(pool, total))
         left = max(1, round(count - own * (workers - 1) / workers))
-        found = shortest_queue(left, min(MOST, (cores.seconds - own) / left)) if cores.seconds > own else NONE
-        return min(1.0, found.mean_s / cpu.others)
+        wait = shortest_queue(left, min(MOST, (cores.seconds - own) / left)) if cores.seconds > own else NONE
+        return min(1.0, wait.mean_s / cpu.others)
 
     def socket_s(self, name: str) -> float:
         """Thread time of a datagram at its sender (s)."""

@@ -18,11 +18,11 @@ from netsim.picoseconds import PS_PER_S
 
 def weights(sharing: Sharing, cell: Cell) -> dict[str, tuple[float, float]]:
     """By node, or machine that nodes share, thread time and messages of one request (in shares of any unit)."""
-    found: dict[str, tuple[float, float]] = {}
+    places: dict[str, tuple[float, float]] = {}
 
     def add(place: str, cpu: float, wire: float) -> None:
-        before = found.get(place, (0.0, 0.0))
-        found[place] = before[0] + cpu, before[1] + wire
+        before = places.get(place, (0.0, 0.0))
+        places[place] = before[0] + cpu, before[1] + wire
 
     for name, (party, k) in sharing.place.items():
         visits, task = float(cell.visits[party][k]), sharing.model.tasks[name]
@@ -32,7 +32,7 @@ def weights(sharing: Sharing, cell: Cell) -> dict[str, tuple[float, float]]:
     for node, k in sharing.nodes.items():
         for place in {node, sharing.model.nodes[node].machine} if cell.entries[k] else ():
             add(place, 0.0, constants().forwarded * float(cell.entries[k]))
-    return found
+    return places
 
 
 def node_of(name: str, known: Mapping[str, StationRecord]) -> str:
@@ -80,7 +80,7 @@ def moved(
 
 
 def _workers(probe: Probe, sharing: Sharing, now: Cell) -> dict[str, Demand]:
-    found: dict[str, Demand] = {}
+    demands: dict[str, Demand] = {}
     for party, shares in sharing.parties.items():
         total = Demand()
         for task in shares.names:
@@ -89,8 +89,8 @@ def _workers(probe: Probe, sharing: Sharing, now: Cell) -> dict[str, Demand]:
             for k, task in enumerate(shares.names):
                 visits = float(now.visits[party][k])
                 if visits or f"{task}/workers" in probe.demands:
-                    found[f"{task}/workers"] = total.times(visits / total.visits)
-    return found
+                    demands[f"{task}/workers"] = total.times(visits / total.visits)
+    return demands
 
 
 def _use_lanes(demands: dict[str, Demand], sent: dict[str, float], node: Node, used: Sequence[int]) -> None:

@@ -155,14 +155,14 @@ class Opening:
 
         return noted
 
-    def _routes(self, run: Row, connection: Row, found: Reach, source: str) -> Ways:
+    def _routes(self, run: Row, connection: Row, reached: Reach, source: str) -> Ways:
         """The routes of a connection."""
         row = connection.ways
         if row not in self._made:
             server = run.ways[row].server
-            name = self.tasks.get(server, found.candidates[connection.candidate])
-            entry = found.vias[connection.via] if found.vias else None
-            self._made[row] = Ways(self.world.model, found, source, name, entry)
+            name = self.tasks.get(server, reached.candidates[connection.candidate])
+            entry = reached.vias[connection.via] if reached.vias else None
+            self._made[row] = Ways(self.world.model, reached, source, name, entry)
         return self._made[row]
 
     def note(self) -> None:
@@ -211,18 +211,18 @@ class Opening:
 
     def capacities(self) -> dict[str, float]:
         """What is left of stations' capacities."""
-        found: dict[str, float] = {}
+        factors: dict[str, float] = {}
         memory, wiring = self.plane.memory, self.plane.wiring
         for name, rate in wiring.rates.items():
             now = memory.run.links[self.builder.link_index[name]].rate
             if rate and now and now != rate:
-                found[name] = now / rate
+                factors[name] = now / rate
         for node, steal in wiring.steal.items():
             cpu = self.world.stations.cpus[node]
             cores = () if cpu.shared else (core.station.name for core in cpu.cores)
             for name in (f"{node}/cpu", *cores):
-                found[name] = 1 - steal / MILLION
-        return found
+                factors[name] = 1 - steal / MILLION
+        return factors
 
 
 def opened(world: World, until_ps: int, changes: Sequence[Change] = ()) -> Opened:

@@ -221,8 +221,8 @@ def narrowed(model: Model, scenario: Scenario, *names: str, later: Iterable[str]
         if task.party in there
     }
     services = {
-        party: [tasks[task.name] for task in found]
-        for party, found in model.services.items()
+        party: [tasks[task.name] for task in replicas]
+        for party, replicas in model.services.items()
         if party in there
     }
     containers = {key: tasks[key] for key in model.containers if key in tasks}
@@ -305,36 +305,36 @@ def _demands(
 ) -> dict[str, Demand]:
     squares = dict(zip(seen.names, seen.squares, strict=True))
     short = dict(zip(seen.names, seen.short, strict=True))
-    found: dict[str, Demand] = {}
+    demands: dict[str, Demand] = {}
     softirq: dict[str, list[float]] = {}
     for name, station in stations.items():
         if station.kind == "nic_rx" and station.waits:
             seconds, square = station.busy_ps / PS_PER_S, squares[name]
-            found[name] = Demand(station.waits / count, 0.0, seconds / count, square / count)
+            demands[name] = Demand(station.waits / count, 0.0, seconds / count, square / count)
             total = softirq.setdefault(station.node, [0.0, 0.0])
             total[0] += seconds
             total[1] += square
     for name, station in stations.items():
-        if station.kind == "nic_rx" and name in found:
-            found[name].on_path = met.get(name, 0) / count
+        if station.kind == "nic_rx" and name in demands:
+            demands[name].on_path = met.get(name, 0) / count
         elif station.kind == "cpu":
-            cores = found.setdefault(f"{station.node}/cpu", Demand())
+            cores = demands.setdefault(f"{station.node}/cpu", Demand())
             cores.visits += station.waits / count
             cores.seconds += station.busy_ps / PS_PER_S / count
             cores.squares += squares[name] / count
             cores.short_squares += short[name] / count
         elif station.kind != "nic_rx" and station.waits:
-            found[name] = Demand(
+            demands[name] = Demand(
                 station.waits / count, met.get(name, 0) / count,
                 station.busy_ps / PS_PER_S / count, squares[name] / count,
             )  # fmt: skip
     for node, (seconds, square) in softirq.items():
-        cpu = found[f"{places[node]}/cpu"]
+        cpu = demands[f"{places[node]}/cpu"]
         cpu.seconds -= seconds / count
         cpu.squares -= square / count
         cpu.short_squares -= square / count
-    for key in [key for key in found if key.endswith("/cpu")]:
-        found[key].on_path = met.get(key, 0) / count
-        if not found[key].visits:
-            del found[key]
-    return found
+    for key in [key for key in demands if key.endswith("/cpu")]:
+        demands[key].on_path = met.get(key, 0) / count
+        if not demands[key].visits:
+            del demands[key]
+    return demands

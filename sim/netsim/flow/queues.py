@@ -88,9 +88,9 @@ def evenly(seconds: float, squares: float, streams: int, even_s: float, even_squ
     """Of all that comes to a server (per second: seconds, and their squares), so many streams come evenly (`periodic`) and the rest at
     random, which waits for both."""
     busy = min(seconds, MOST)
-    found = periodic(streams, float(f"{busy:.3g}"), float(f"{even_squares / even_s:.3g}"))
+    waiting = periodic(streams, float(f"{busy:.3g}"), float(f"{even_squares / even_s:.3g}"))
     random_s = max(0.0, squares - even_squares) / (2 * (1 - busy))
-    return found._replace(mean_s=found.mean_s + random_s)
+    return waiting._replace(mean_s=waiting.mean_s + random_s)
 
 
 def erlang_b(servers: int, load: float) -> float:
@@ -149,17 +149,17 @@ def sliced(
         return NONE
     stretch = 1 / (1 - min(softirq_share, MOST))
     busy = min(rate * mean_s * stretch / cores, MOST)
-    found = shortest_queue(cores, busy)
+    waiting = shortest_queue(cores, busy)
     residual = slices_s2 * stretch / (2 * mean_s)
     # Rows say less by their length where some of the works in them are short.
     mixed = constants().mixed if cores > 1 else 1.0
-    others = found.mean_s * mixed
+    others = waiting.mean_s * mixed
     share = others / (1 + others)
     first = others * (residual + later * share * quantum_s) / (1 + later * share)
     # ``others`` for each that waits at all; the chance itself may be too small for a number.
-    settles = mixed * residual * (1 - found.chance) / ((1 - busy**cores) * cores * (1 - busy))
+    settles = mixed * residual * (1 - waiting.chance) / ((1 - busy**cores) * cores * (1 - busy))
     overtaken = constants().overtaken / cores * (1 - later)
-    return Wait(found.chance, first, others, settles_s=settles, overtaken=overtaken)
+    return Wait(waiting.chance, first, others, settles_s=settles, overtaken=overtaken)
 
 
 def later_turns(first: Wait, turns: Floats, quantum_s: float) -> Floats:

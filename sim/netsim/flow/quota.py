@@ -52,6 +52,6 @@ def waits(cpus: float, rate_per_s: float, work: Distribution, rest_s: float) -> 
     first = np.concatenate([[0.0], np.cumsum(came)[:-1]])[period]
     done = before + sums - first  # work of this period up to and with the request
     later = np.ceil(done / budget - 1e-9) - 1
-    found = np.where(later > 0, (period + later) * PERIOD_S - at - np.minimum(took, budget), 0.0)
-    levels = np.quantile(np.maximum(0.0, found), (np.arange(LEVELS) + 0.5) / LEVELS)
+    waits_s = np.where(later > 0, (period + later) * PERIOD_S - at - np.minimum(took, budget), 0.0)
+    levels = np.quantile(np.maximum(0.0, waits_s), (np.arange(LEVELS) + 0.5) / LEVELS)
     return np.asarray(levels)

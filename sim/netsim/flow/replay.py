@@ -52,13 +52,13 @@ class Span:
 
 def joined(spans: Sequence[Span]) -> list[Span]:
     """Spans that touch are one."""
-    found: list[Span] = []
+    merged: list[Span] = []
     for span in sorted(spans, key=lambda s: s.start_ps):
-        if found and span.start_ps <= found[-1].end_ps:
-            found[-1] = Span(found[-1].start_ps, max(found[-1].end_ps, span.end_ps))
+        if merged and span.start_ps <= merged[-1].end_ps:
+            merged[-1] = Span(merged[-1].start_ps, max(merged[-1].end_ps, span.end_ps))
         else:
-            found.append(span)
-    return found
+            merged.append(span)
+    return merged
 
 
 def times_of(change: Change) -> tuple[int, int] | None:
@@ -73,7 +73,7 @@ def slowed(changes: Sequence[Change], end_ps: int) -> list[Span]:
     """While links lose or delay, processor time is stolen or nodes are apart: then every request may be another than
     before, and not only those that fail."""
     since: dict[object, int] = {}
-    found: list[Span] = []
+    spans: list[Span] = []
     for change in changes:
         key: object
         if change.what == What.LINK and change.link is not None:
@@ -88,8 +88,8 @@ def slowed(changes: Sequence[Change], end_ps: int) -> list[Span]:
         if wrong:
             since.setdefault(key, change.at_ps)
         elif key in since:
-            found.append(Span(since.pop(key), change.at_ps))
-    return joined([*found, *(Span(at, end_ps) for at in since.values())])
+            spans.append(Span(since.pop(key), change.at_ps))
+    return joined([*spans, *(Span(at, end_ps) for at in since.values())])
 
 
 def troubled(scenario: Scenario, changes: Sequence[Change], start_ps: int) -> list[Span]:
@@ -113,10 +113,10 @@ def troubled(scenario: Scenario, changes: Sequence[Change], start_ps: int) -> li
 
 def inside(at_ps: npt.NDArray[Any], spans: Sequence[Span]) -> npt.NDArray[np.bool_]:
     """Which of these times are in one of the spans."""
-    found = np.zeros(len(at_ps), np.bool_)
+    mask = np.zeros(len(at_ps), np.bool_)
     for span in spans:
-        found |= (at_ps >= span.start_ps) & (at_ps < span.end_ps)
-    return found
+        mask |= (at_ps >= span.start_ps) & (at_ps < span.end_ps)
+    return mask
 
 
 @dataclass(slots=True)
@@ -138,10 +138,10 @@ class Met:
         before = after - 1
         after = np.minimum(after, count - 1)
         nearer = start_ps - starts[before] <= starts[after] - start_ps
-        found = np.where(nearer, before, after)
+        picks = np.where(nearer, before, after)
         if self.share < 1:
-            found = np.clip(found + rng.integers(-NEAR, NEAR + 1, len(found)), 0, count - 1)
-        return np.asarray(found, np.int64)
+            picks = np.clip(picks + rng.integers(-NEAR, NEAR + 1, len(picks)), 0, count - 1)
+        return np.asarray(picks, np.int64)
 
 
 def thinned(

@@ -43,7 +43,7 @@ def with_specs(model: Model, scenario: Scenario) -> Model:
         else task
         for name, task in model.tasks.items()
     }
-    services = {name: [tasks[one.name] for one in found] for name, found in model.services.items()}
+    services = {name: [tasks[one.name] for one in replicas] for name, replicas in model.services.items()}
     return replace(model, scenario=scenario, tasks=tasks, services=services)
 
 
@@ -52,7 +52,7 @@ def _split(scenario: Scenario, name: str) -> dict[str, Load]:
     load = scenario.load[name]
     if load.arrivals is None or not routes_of(scenario, name):
         return {name: load}
-    found: dict[str, Load] = {}
+    loads: dict[str, Load] = {}
     for one in served(scenario.services[party_of(scenario, load.to, load.from_)]):
         points = tuple((at, rate * one.share) for at, rate in load.arrivals.points)
         pool = max(1, round(load.connection.pool * one.share))
@@ -60,8 +60,8 @@ def _split(scenario: Scenario, name: str) -> dict[str, Load]:
             "route": one.route, "arrivals": replace(load.arrivals, points=points), "connection": replace(load.connection, pool=pool),
         }  # fmt: skip
         if one.share:
-            found[f"{name} {one.route}"] = load.model_copy(update=update)
-    return found
+            loads[f"{name} {one.route}"] = load.model_copy(update=update)
+    return loads
 
 
 def _mixed(scenario: Scenario, name: str, service: Service) -> Service:
@@ -103,15 +103,15 @@ def _mixture(parts: list[Distribution], weights: list[float]) -> Distribution:
 
 def joined(record: RunRecord, scenario: Scenario) -> RunRecord:
     """The record with workloads as the scenario has them, and their routes below them."""
-    found: dict[str, WorkloadRecord] = {}
+    records: dict[str, WorkloadRecord] = {}
     for name in scenario.load:
         routes = {
             route: one
             for route in routes_of(scenario, name)
             if (one := record.workloads.get(f"{name} {route}")) is not None
         }
-        found[name] = _sum(name, routes) if routes else record.workloads[name]
-    return replace(record, workloads=dict(sorted(found.items())))
+        records[name] = _sum(name, routes) if routes else record.workloads[name]
+    return replace(record, workloads=dict(sorted(records.items())))
 
 
 def _sum(name: str, routes: Mapping[str, WorkloadRecord]) -> WorkloadRecord:

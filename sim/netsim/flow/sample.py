@@ -59,26 +59,26 @@ class Sampler:
             each = rng.gamma(ahead, mean_s / ahead, count)
             parts[:, PART["queue:connection"]] += waits * each * PS_PER_S
         for kind, names in self.kinds.items():
-            found = self._waits(names, state, rng, count) + self._standing(names, state, rows)
-            parts[:, PART[QUEUE[kind]]] += found * PS_PER_S
+            waited = self._waits(names, state, rng, count) + self._standing(names, state, rows)
+            parts[:, PART[QUEUE[kind]]] += waited * PS_PER_S
         return parts
 
     def fates(self, state: State, rng: np.random.Generator, rows: Rows) -> Rows:
         """What becomes of datagrams that go like these of the probe: `netsim.dataplane.record.FATES` by number."""
-        found = np.zeros(len(rows), np.int64)
+        codes = np.zeros(len(rows), np.int64)
         if not state.lost:
-            return found
+            return codes
         for name in self.probe.order:
             if name in self.stations.streams.links and name in state.lost:
                 survive = (1 - state.lost[name]) ** self.probe.passes[name][rows]
-                found[(found == 0) & (rng.random(len(rows)) > survive)] = FATE[self.stations.known[name].kind]
+                codes[(codes == 0) & (rng.random(len(rows)) > survive)] = FATE[self.stations.known[name].kind]
         pools = {name: demand.visits for name, demand in self.probe.demands.items() if name in state.buffers}
         visits = sum(pools.values())
         share = (
             sum(each * state.lost.get(name, 0.0) for name, each in pools.items()) / visits if visits else 0.0
         )
-        found[(found == 0) & (rng.random(len(rows)) < share)] = FATE["workers"]
-        return found
+        codes[(codes == 0) & (rng.random(len(rows)) < share)] = FATE["workers"]
+        return codes
 
     def _work(self, parts: Floats, state: State, rng: np.random.Generator) -> None:
         """Work and pauses as they spread, each task's in its share of the requests."""
@@ -90,9 +90,9 @@ class Sampler:
         target = party_of(self.stations.scenario, load.to, load.from_)
         drawn = Tree(self, groups, state, rng).draw(target, len(parts), load.route)
         level = Tree(self, groups, state, None).draw(target, 1, load.route)
-        for column, found, mean in zip(("app.work", "app.wait"), drawn, level, strict=False):
+        for column, times, mean in zip(("app.work", "app.wait"), drawn, level, strict=False):
             if mean[0]:
-                parts[:, PART[column]] = found * (parts[:, PART[column]].mean() / mean[0])
+                parts[:, PART[column]] = times * (parts[:, PART[column]].mean() / mean[0])
         slower_s = self.stations.slower_s(state, self.workload) if state.slower else 0.0
         parts[:, PART["queue:cpu"]] += (drawn[2] + slower_s) * PS_PER_S
         parts[:, PART["queue:workers"]] += drawn[3] * PS_PER_S
@@ -100,26 +100,26 @@ class Sampler:
     def _standing(self, names: list[str], state: State, rows: Rows) -> Floats:
         """What everybody waits at links behind a queue that others keep standing, as often as a request of the probe passed them: some
         pass such a link once and others three times."""
-        found = np.zeros(len(rows))
+        waits = np.zeros(len(rows))
         for name in names:
             wait_s, passes = state.waits[name].fixed_s, self.probe.passes.get(name)
             if wait_s and passes is not None and passes.any():
                 moved = self.probe.demands[name].on_path / float(passes.mean())
-                found += wait_s * self.share * moved * passes[rows]
+                waits += wait_s * self.share * moved * passes[rows]
             elif wait_s:
-                found += wait_s * self.share * self.probe.demands[name].on_path
-        return found
+                waits += wait_s * self.share * self.probe.demands[name].on_path
+        return waits
 
     def _waits(self, names: list[str], state: State, rng: np.random.Generator, count: int) -> Floats:
         visits = np.array([state.paths[self.workload][name] for name in names])
         total = float(visits.sum())
-        found = np.zeros(count)
+        waits_s = np.zeros(count)
         if not total:
-            return found
+            return waits_s
         chance = np.array([state.waits[name].chance for name in names])
         those = np.array([state.waits[name].each_s for name in names])
         if not those.any():
-            return found
+            return waits_s
         many = max(1.0, total / MOST_ROUNDS)
         shapes = np.array([state.waits[name].shape for name in names])
         plain = bool((shapes == 1).all())
@@ -127,8 +127,8 @@ class Sampler:
             which = rng.choice(len(names), len(chosen), p=visits / total)
             waits = rng.random(len(chosen)) < chance[which]
             sizes = rng.exponential(1.0, len(chosen)) if plain else rng.gamma(shapes[which]) / shapes[which]
-            found[chosen] += many * waits * sizes * those[which]
-        return found
+            waits_s[chosen] += many * waits * sizes * those[which]
+        return waits_s
 
 
 class Tree:
@@ -147,9 +147,9 @@ class Tree:
 
     def draw(self, party: str, count: int, route: str | None = None) -> Floats:
         """Rows for work, pauses, turns and waits in receive buffers, a column for each of ``count`` visits of a service or container."""
-        found = np.zeros((4, count))
+        times = np.zeros((4, count))
         if party not in self.groups:
-            return found
+            return times
         model = self.sampler.stations.model
         works = served(model.tasks[self.groups[party][0]].spec)
         if route is not None:
@@ -157,17 +157,17 @@ class Tree:
         if len(works) == 1:
             return self._served(party, works[0], count)
         if self.rng is None:
-            return sum((one.share * self._served(party, one, count) for one in works), start=found)
+            return sum((one.share * self._served(party, one, count) for one in works), start=times)
         which = self.rng.choice(len(works), count, p=[one.share for one in works])
         for k, one in enumerate(works):
-            found[:, which == k] = self._served(party, one, int((which == k).sum()))
-        return found
+            times[:, which == k] = self._served(party, one, int((which == k).sum()))
+        return times
 
     def _served(self, party: str, work: Served, count: int) -> Floats:
         """The same for one route."""
-        found = np.zeros((4, count))
+        times = np.zeros((4, count))
         scenario = self.sampler.stations.scenario
-        self._own(found, party, work)
+        self._own(times, party, work)
         calls = [call for call in work.calls if call.wait]
         while calls:
             together = 1
@@ -181,10 +181,10 @@ class Tree:
             ]
             if row[0].parallel:
                 last = np.argmax([answer.sum(axis=0) for answer in answers], axis=0)
-                found += np.stack(answers)[last, :, np.arange(count)].T
+                times += np.stack(answers)[last, :, np.arange(count)].T
             else:
-                found += sum(answers)
-        return found
+                times += sum(answers)
+        return times
 
     def _called(self, party: str, call: Call, count: int) -> Floats:
         """The same of a call that a share of the requests makes."""
@@ -192,51 +192,51 @@ class Tree:
             return self.draw(party, count, call.route)
         if self.rng is None:
             return call.share * self.draw(party, count, call.route)
-        found, those = np.zeros((4, count)), self.rng.random(count) < call.share
-        found[:, those] = self.draw(party, int(those.sum()), call.route)
-        return found
+        times, those = np.zeros((4, count)), self.rng.random(count) < call.share
+        times[:, those] = self.draw(party, int(those.sum()), call.route)
+        return times
 
-    def _own(self, found: Floats, party: str, work: Served) -> None:
+    def _own(self, times: Floats, party: str, work: Served) -> None:
         if self.rng is None:
-            found[0], found[1] = work.cpu.mean / PS_PER_S, work.wait.mean / PS_PER_S
+            times[0], times[1] = work.cpu.mean / PS_PER_S, work.wait.mean / PS_PER_S
             return
-        stations, names, count = self.sampler.stations, self.groups[party], found.shape[1]
+        stations, names, count = self.sampler.stations, self.groups[party], times.shape[1]
         nodes = [stations.model.tasks[name].node.name for name in names]
         visits = np.array([self.sampler.probe.demands[f"{name}/workers"].visits for name in names])
         if not visits.any():  # nobody serves: what becomes of requests then is replayed
             visits = np.ones(len(names))
         which = self.rng.choice(len(names), count, p=visits / visits.sum())
-        found[0] = draws(work.cpu, self.rng, count)
-        found[1] = draws(work.wait, self.rng, count)
-        longest = found[0].max(initial=0.0)
+        times[0] = draws(work.cpu, self.rng, count)
+        times[1] = draws(work.wait, self.rng, count)
+        longest = times[0].max(initial=0.0)
         for k, (name, node) in enumerate(zip(names, nodes, strict=True)):
             quantum = stations.quantum_s[node]
             beside = self.state.slower.get(f"{stations.place[node]}/cpu")
             if beside is not None:
                 those = np.flatnonzero(which == k)
                 factors = self.rng.choice(beside.factors, len(those), p=beside.chances)
-                found[2, those] = found[0, those] * (factors - 1)
+                times[2, those] = times[0, those] * (factors - 1)
             if longest > quantum:
-                long = np.flatnonzero((which == k) & (found[0] > quantum))
+                long = np.flatnonzero((which == k) & (times[0] > quantum))
                 first = self.state.waits[f"{stations.place[node]}/cpu"]
                 alone = self.state.alone.get(f"{name}/workers", 1.0)
-                found[2, long] += alone * later_turns(
-                    first, turns_after_first(found[0, long], quantum), quantum
+                times[2, long] += alone * later_turns(
+                    first, turns_after_first(times[0, long], quantum), quantum
                 )
             buffer = self.state.buffers.get(f"{name}/workers")
             if buffer is not None:
                 those = np.flatnonzero(which == k)
-                found[3, those] = self.rng.choice(buffer.waits_s, len(those))
+                times[3, those] = self.rng.choice(buffer.waits_s, len(those))
             levels = self.state.limited_s.get(name)
             if levels is not None:
                 those = np.flatnonzero(which == k)
-                found[2, those] += self.rng.choice(levels, len(those))
+                times[2, those] += self.rng.choice(levels, len(those))
 
 
 def _visits(mean: float, rng: np.random.Generator, count: int) -> list[npt.NDArray[np.intp]]:
     """Who makes a first, second... visit, with ``mean`` visits in all per request."""
     whole = int(mean + 1e-9)
-    found = [np.arange(count)] * whole
+    visits = [np.arange(count)] * whole
     if mean - whole > 1e-9:
-        found.append(np.flatnonzero(rng.random(count) < mean - whole))
-    return found
+        visits.append(np.flatnonzero(rng.random(count) < mean - whole))
+    return visits

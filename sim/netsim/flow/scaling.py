@@ -64,14 +64,14 @@ class Seen:
         at = max(0, min(int(np.searchsorted(self.edges, now)), len(self._rates)) - 1)
         lasted[at:] = 0
         lasted[at] = now - self.edges[at]
-        found: Floats = np.tensordot(lasted, self._rates, 1) * PS_PER_S
-        found[:, 3] = self._rates[at][:, 3]
-        return np.asarray(found.round(), np.int64)
+        used: Floats = np.tensordot(lasted, self._rates, 1) * PS_PER_S
+        used[:, 3] = self._rates[at][:, 3]
+        return np.asarray(used.round(), np.int64)
 
     def _cores(self, period: Period) -> Floats:
         """Of each machine, cores that are busy, those of them that threads have which compute and those of
         dockerd (none here), and how many others want one."""
-        nodes, found = self.flow.model.nodes.values(), []
+        nodes, stations = self.flow.model.nodes.values(), []
         for machine, cores in {node.machine: node.machine_cores for node in nodes}.items():
             name = f"{machine}/cpu"
             busy, had = (shares.get(name, 0.0) for shares in (period.state.busy, period.state.computing))
@@ -81,16 +81,16 @@ class Seen:
                 waiting = sum(self._at_work(period, task) for task in tasks if task.node.machine == machine)
                 had = threads / (threads + waiting) if threads else 0.0
                 busy = 1 - had
-            found.append(((busy + had) * cores, had * cores, 0.0, waiting))
-        return np.array(found)
+            stations.append(((busy + had) * cores, had * cores, 0.0, waiting))
+        return np.array(stations)
 
     def _at_work(self, period: Period, task: Task) -> float:
         """Workers of a task that have a request, with those of the backlog (Little's law)."""
         name = f"{task.name}/workers"
         visits = sum(
-            found.demands[name].visits * period.offered[workload]
-            for workload, found in period.stations.probes.items()
-            if name in found.demands
+            probe.demands[name].visits * period.offered[workload]
+            for workload, probe in period.stations.probes.items()
+            if name in probe.demands
         )
         held_s = period.state.hold_s.get(name, 0.0) + sum(period.behind_s) / 2
         return min(task.spec.work.workers, visits * held_s)
@@ -103,9 +103,9 @@ class Seen:
         came, busy = [0.0], [0.0]
         for k, period in enumerate(self.flow.periods):
             visits = sum(
-                found.demands[name].visits * self._offered(workload, k)
-                for workload, found in period.stations.probes.items()
-                if name in found.demands
+                probe.demands[name].visits * self._offered(workload, k)
+                for workload, probe in period.stations.probes.items()
+                if name in probe.demands
             )
             came.append(came[-1] + visits)
             held = visits * period.state.hold_s.get(name, 0.0)

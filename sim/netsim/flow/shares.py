@@ -68,9 +68,9 @@ class Party:
         rate = self.renewed_per_s * seconds
         left = math.exp(-rate) if rate < 700 else 0.0
         kept = 1.0 if rate < 1e-9 else 0.0 if math.isinf(rate) else (1 - left) / rate
-        found = to + (self.bound - to) * kept
+        means = to + (self.bound - to) * kept
         self.bound = to + (self.bound - to) * left
-        return found * self.serving
+        return means * self.serving
 
 
 @dataclass(slots=True)
@@ -136,11 +136,11 @@ class Sharing:
         )
         if load.from_ == OUTSIDE:
             try:
-                found = reach(model, OUTSIDE, load.to)
+                reached = reach(model, OUTSIDE, load.to)
             except ReachError:
-                found = None
-            vias = found.vias if found is not None else ()
-            if found is not None and found.kind == "host" and found.balancer is None:
+                reached = None
+            vias = reached.vias if reached is not None else ()
+            if reached is not None and reached.kind == "host" and reached.balancer is None:
                 self.by_port = self.parties.get(party_of(scenario, load.to))
         self.entering = np.array([float(node in vias) for node in model.nodes])
         self.there = np.ones(len(self.nodes))
@@ -164,14 +164,14 @@ class Sharing:
 
     def parties_asking(self, party: str) -> list[str]:
         """Who of the workload's parties calls one."""
-        found = []
+        askers = []
         for caller in sorted(parties(self.scenario, self.name)):
             spec = spec_of(self.scenario, caller)
             if spec is not None and any(
                 party_of(self.scenario, c.to) == party for _, c in written_calls(spec)
             ):
-                found.append(caller)
-        return found
+                askers.append(caller)
+        return askers
 
     def first(self) -> Cell:
         """The shares when the clock starts."""
@@ -192,8 +192,8 @@ class Sharing:
             while True:
                 until = min(end, events[at][0]) if at < len(events) else end
                 seconds = (until - now) / PS_PER_S
-                for party, found in self.parties.items():
-                    sums[party] += seconds * self.per_request[party] * found.mean(seconds)
+                for party, tasks in self.parties.items():
+                    sums[party] += seconds * self.per_request[party] * tasks.mean(seconds)
                 entries += seconds * self._entries()
                 sending += seconds * self._sending()
                 now = until

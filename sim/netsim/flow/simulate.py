@@ -71,8 +71,8 @@ class Flow:
         self.warnings: list[str] = []
         self.width = slice_ps(scenario.duration)
         probes = dict(self._probes(stop))
-        for name, found in list(probes.items()):
-            if not len(found.parts):
+        for name, probed in list(probes.items()):
+            if not len(probed.parts):
                 self.warnings.append(
                     f"No request of {name} completed even on an idle system; it is left out."
                 )
@@ -91,17 +91,17 @@ class Flow:
         for scenario, seed, probes in KEPT:
             if scenario is self.scenario and seed == self.seed:
                 return probes
-        found: dict[str, Probe] = {}
+        by_load: dict[str, Probe] = {}
         for name in sorted(self.scenario.load):
             if self._has_sources(name):
                 new = probe(self.scenario, self.model, name, self.seed, 0, self._guess(name), stop)
-                if found:  # idle stations are kept once
+                if by_load:  # idle stations are kept once
                     new.stations = {
                         key: old for key, old in new.stations.items() if old.waits or old.bytes_sent
                     }
-                found[name] = new
-        KEPT[:] = [(self.scenario, self.seed, found)]
-        return found
+                by_load[name] = new
+        KEPT[:] = [(self.scenario, self.seed, by_load)]
+        return by_load
 
     def _has_sources(self, name: str) -> bool:
         source = self.scenario.load[name].from_
@@ -119,15 +119,15 @@ class Flow:
         return [*warmup, *range(0, self.scenario.duration, self.width), self.scenario.duration]
 
     def _periods(self) -> list[Period]:
-        found: list[Period] = []
+        periods: list[Period] = []
         known: dict[tuple[float, ...], State] = {}
         behind, where, able = 0.0, "", dict.fromkeys(self.stations.probes, 0.0)
         edges, buffers = self._edges(), dict[str, float]()
         for start, end, (stations, sending) in zip(edges, edges[1:], self._shared(edges), strict=False):
             state = self._state(stations, start, end, sending, known)
             standing = dict(buffers)
-            if found and stations is not found[-1].stations:
-                behind = _rescaled(behind, where, found[-1].state, state)
+            if periods and stations is not periods[-1].stations:
+                behind = _rescaled(behind, where, periods[-1].state, state)
             state = stations.streams.filled(state, buffers, (end - start) / PS_PER_S)
             busiest, where = max(((u, name) for name, u in state.busy.items()), default=(0.0, ""))
             after = max(0.0, behind + (busiest - 1) * (end - start) / PS_PER_S) if busiest > MOST else max(
@@ -135,7 +135,7 @@ class Flow:
             )  # fmt: skip
             if busiest:
                 able = {name: rate / busiest for name, rate in state.rates.items()}
-            found.append(
+            periods.append(
                 Period(
                     start,
                     end,
@@ -150,8 +150,8 @@ class Flow:
                 )
             )
             behind = after
-        self._judge(found)
-        return [period for period in found if period.start_ps >= 0]
+        self._judge(periods)
+        return [period for period in periods if period.start_ps >= 0]
 
     def _state(
         self, stations: Stations, start: int, end: int, sending: dict[str, float], known: dict[tuple[float, ...], State]
@@ -187,8 +187,8 @@ class Flow:
                 yield self.stations, {}
             return
         shares = {
-            name: Sharing(self.course, name, found, self._guess(name))
-            for name, found in self.stations.probes.items()
+            name: Sharing(self.course, name, probed, self._guess(name))
+            for name, probed in self.stations.probes.items()
         }
         first = {name: share.first() for name, share in shares.items()}
         ways = [share.cells(self.course.changes, edges) for share in shares.values()]
@@ -199,8 +199,8 @@ class Flow:
                 cell.same(last[name]) for name, cell in cells.items()
             ):
                 probes = {
-                    name: moved(found, self.stations.known, shares[name], first[name], cells[name])
-                    for name, found in self.stations.probes.items()
+                    name: moved(probed, self.stations.known, shares[name], first[name], cells[name])
+                    for name, probed in self.stations.probes.items()
                 }
                 last, stations = cells, Stations(self.scenario, self.stations.model, probes)
                 stations.known, stations.computing = self.stations.known, threads
@@ -232,7 +232,7 @@ class Flow:
         for number, name in enumerate(names):
             workloads[name] = Drawing(self, number, name).record(names)
         visits = sum(
-            p.seconds * sum(p.offered[n] * found.visits for n, found in p.stations.probes.items())
+            p.seconds * sum(p.offered[n] * probed.visits for n, probed in p.stations.probes.items())
             for p in self.periods
         )
         return RunRecord(

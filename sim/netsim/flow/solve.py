@@ -81,22 +81,22 @@ class Stations(Cores):
 
     def totals(self, rates: Mapping[str, float], lost: Mapping[str, float]) -> dict[str, Demand]:
         """Visits, seconds and squares per second at every station, of datagrams without those that are lost before it."""
-        found = {name: replace(self.beside[name]) if name in self.beside else Demand() for name in self.names}
+        sums = {name: replace(self.beside[name]) if name in self.beside else Demand() for name in self.names}
         for workload, probe in self.probes.items():
             rate = rates[workload]
             for name, demand in probe.demands.items() if workload not in self.streams.probes else ():
-                total = found[name]
+                total = sums[name]
                 total.visits += rate * demand.visits
                 total.seconds += rate * demand.seconds
                 total.squares += rate * demand.squares
                 total.short_squares += rate * demand.short_squares
-        self.streams.totals(found, rates, lost)
+        self.streams.totals(sums, rates, lost)
         for task in self.model.tasks.values():
-            pool = found.get(f"{task.name}/workers")
+            pool = sums.get(f"{task.name}/workers")
             if pool is not None:
                 _, slices = self.spread(task.spec.work, self.quantum_s[task.node.name])
-                found[task.node.cpu_station].short_squares += pool.visits * slices
-        return found
+                sums[task.node.cpu_station].short_squares += pool.visits * slices
+        return sums
 
     def solve(self, rates: Mapping[str, float], full: Collection[str] = ()) -> State:
         """The state at these rates (see `_state`). What is lost of datagrams depends on how long workers are held, and that on what is lost."""
@@ -155,17 +155,17 @@ class Stations(Cores):
         """By station, the visits before which a request of a workload waits as anybody does. Who comes back to cores soon after it was served
         there finds those who came while it waited before, and nobody else: such a visit counts for less (`netsim.flow.queues.sliced`)."""
         probe, share = self.probes[workload], self.on_path(workload)
-        found = {}
+        seconds = {}
         for name, demand in probe.demands.items():
             settles = state.waits[name].settles_s
             again = probe.again_s.get(name, probe.again_s.get("")) if settles else None
             soon = 0.0 if again is None else float(np.exp(-again / settles).mean())
-            found[name] = demand.on_path * share * (1 - (1 - state.waits[name].share) * soon)
+            seconds[name] = demand.on_path * share * (1 - (1 - state.waits[name].share) * soon)
         for pool, alone in state.alone.items():
             cores = self.streams.tasks[pool].node.cpu_station
-            if pool in probe.demands and cores in found:
-                found[cores] = max(0.0, found[cores] - probe.demands[pool].visits * (1 - alone))
-        return found
+            if pool in probe.demands and cores in seconds:
+                seconds[cores] = max(0.0, seconds[cores] - probe.demands[pool].visits * (1 - alone))
+        return seconds
 
     def _limits(self, state: State, totals: Mapping[str, Demand]) -> None:
         """Tasks with a limit of processor time."""
@@ -215,19 +215,19 @@ class Stations(Cores):
 
     def _variance(self, state: State, workload: str) -> float:
         """Of a response (s^2): works, pauses and waits, as if each were by itself."""
-        probe, found = self.probes[workload], 0.0
+        probe, variance = self.probes[workload], 0.0
         for name, visits in state.paths[workload].items():
             waiting = state.waits[name]
             if waiting.chance:
                 mean = waiting.mean_s - waiting.fixed_s
-                found += visits * mean**2 * (2 / waiting.chance - 1)
+                variance += visits * mean**2 * (2 / waiting.chance - 1)
         for task in self.model.tasks.values():
             pool = probe.demands.get(f"{task.name}/workers")
             if pool is not None:
                 work, pause = task.spec.work, task.spec.work.wait.mean / PS_PER_S
                 each, _ = self.spread(work, self.quantum_s[task.node.name])
-                found += pool.visits * (each + pause * pause * cv2(work.wait))
-        return found
+                variance += pool.visits * (each + pause * pause * cv2(work.wait))
+        return variance
 
     def _pools(self, state: State, totals: Mapping[str, Demand]) -> None:
         """Worker pools: a worker is held for its work, its waits and, if blocking, its calls."""

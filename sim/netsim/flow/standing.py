@@ -122,7 +122,7 @@ class Standing:
             name = self.stations[holds[k]]
             if name in self.world.stations.links:
                 held.setdefault(name, []).append(self._held(k, name, float(rates_bps[k]), float(moved[k])))
-        found: dict[str, float] = {}
+        waits_s: dict[str, float] = {}
         for name, some in held.items():
             link, share = self.world.stations.links[name], float(shares[self.stations.index(name)])
             if name not in self._queues:
@@ -133,9 +133,9 @@ class Standing:
                 full = len(held.keys() & set(memory.links))
                 self._queues[name].buffer_bytes = part_bytes(memory.size_bytes, memory.alpha / 1000, full)
             rate = (self.rates[name] or 0) * share / 8
-            found[name] = self._queues[name].bytes_at(now_s, some) / rate
+            waits_s[name] = self._queues[name].bytes_at(now_s, some) / rate
         self.at_s.append(now_s)
-        self.delays_s.append(found)
+        self.delays_s.append(waits_s)
         self.holds.append([self.stations[s] if s >= 0 else "" for s in holds.tolist()])
 
     def _held(self, k: int, name: str, rate_bps: float, moved: float) -> Held:

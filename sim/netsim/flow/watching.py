@@ -183,11 +183,11 @@ def by_request(
     times: dict[str, list[int]], names: Iterable[str], start_ps: npt.NDArray[np.int64], done: list[int]
 ) -> dict[str, npt.NDArray[np.int64]]:
     """How often each request passes each of these stations: one comes after the other, so what is met before the next one starts is its own."""
-    found = {}
+    counts = {}
     for name in sorted(times.keys() & set(names)):
         whose = np.searchsorted(start_ps, times[name], side="right") - 1
-        found[name] = np.bincount(whose[whose >= 0], minlength=len(start_ps))[done]
-    return found
+        counts[name] = np.bincount(whose[whose >= 0], minlength=len(start_ps))[done]
+    return counts
 
 
 def in_order(times: dict[str, list[int]], start_ps: npt.NDArray[np.int64]) -> list[str]:
@@ -205,14 +205,14 @@ def again_s(
 ) -> dict[str, npt.NDArray[np.float64]]:
     """By cores, how long before a visit of a request (s) its last one there began, inf for its first, at `QUANTILES` quantiles; of all
     cores together under ""."""
-    found: dict[str, npt.NDArray[np.float64]] = {}
+    gaps_s: dict[str, npt.NDArray[np.float64]] = {}
     for name in sorted(name for name in times if name.endswith("/cpu")):
         at = np.array(times[name], np.float64) / PS_PER_S
         whose = np.searchsorted(start_ps, times[name], side="right")
-        found[name] = np.where(np.diff(whose, prepend=-1) == 0, np.diff(at, prepend=-np.inf), np.inf)
-    if found:
-        found[""] = np.concatenate(list(found.values()))
-    return {name: _quantiles(values) for name, values in found.items()}
+        gaps_s[name] = np.where(np.diff(whose, prepend=-1) == 0, np.diff(at, prepend=-np.inf), np.inf)
+    if gaps_s:
+        gaps_s[""] = np.concatenate(list(gaps_s.values()))
+    return {name: _quantiles(values) for name, values in gaps_s.items()}
 
 
 def _quantiles(values: npt.NDArray[np.float64]) -> npt.NDArray[np.float64]:

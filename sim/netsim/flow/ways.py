@@ -75,10 +75,10 @@ class Pricing:
         pieces = route.pieces if way.receiver is not None else 0
         each = min(packets, pieces) if pieces else packets
         size = each * mss
-        found = Price(unit_bytes=size)
+        cost = Price(unit_bytes=size)
         there, back = (
-            self._go(found, found.seconds, route, size, way.hash, busy),
-            self._go(found, found.back, ack, 0, way.hash, busy),
+            self._go(cost, cost.seconds, route, size, way.hash, busy),
+            self._go(cost, cost.back, ack, 0, way.hash, busy),
         )
         sends = receives = 0.0
         times = max(1, packets // each)
@@ -86,22 +86,22 @@ class Pricing:
             sends = (
                 _ps(route.send_cost(size)) + (times - 1) * _ps(route.send_cost(size, pieces > 0))
             ) / times
-            self._cores(found.seconds, way.sender, sends / size)
+            self._cores(cost.seconds, way.sender, sends / size)
         if way.receiver is not None:
             receives = _ps(route.recv_cost(size, pieces > 0))
-            self._cores(found.seconds, way.receiver, receives / size)
+            self._cores(cost.seconds, way.receiver, receives / size)
         for task, took in ((way.writer, sends), (way.reader, receives)):
             if task in self.servers and self.servers[task].quota_ps is not None:
-                self._add(found.seconds, quota_of(task), took / size)
-        found.ends_s = sends / size / PS_PER_S, receives / size / PS_PER_S
-        found.one_way_s = there / PS_PER_S
-        found.rtt_s = (sends + there + receives + back) / PS_PER_S
-        found.visits /= size
+                self._add(cost.seconds, quota_of(task), took / size)
+        cost.ends_s = sends / size / PS_PER_S, receives / size / PS_PER_S
+        cost.one_way_s = there / PS_PER_S
+        cost.rtt_s = (sends + there + receives + back) / PS_PER_S
+        cost.visits /= size
         if route.queue_bytes:
             paced = min(rate_bps * PACED_S, route.queue_bytes)
             # A unit follows as soon as no more than the limit is left, two units at the least (`netsim.dataplane.handlers.small_queues`).
-            found.own = (next(iter(found.wire)), max(2.0 * packets * mss, paced) + packets * mss)
-        return found
+            cost.own = (next(iter(cost.wire)), max(2.0 * packets * mss, paced) + packets * mss)
+        return cost
 
     def _cores(self, seconds: dict[str, float], node: str, ps: float) -> None:
         """Time of a node's cores, and of those of the machine that it runs on."""
@@ -113,18 +113,18 @@ class Pricing:
         seconds[station] = seconds.get(station, 0.0) + ps / PS_PER_S
 
     def _go(
-        self, found: Price, seconds: dict[str, float], route: Route, payload: int, hash_: int, busy: Mapping[str, float]
+        self, cost: Price, seconds: dict[str, float], route: Route, payload: int, hash_: int, busy: Mapping[str, float]
     ) -> float:  # fmt: skip
         """A unit (0: an acknowledgement) over a route, into the price. How long it takes (ps)."""
-        took, packets, size = 0.0, route.packets(payload), found.unit_bytes
+        took, packets, size = 0.0, route.packets(payload), cost.unit_bytes
         for visit in route.visits:
-            found.visits += visit.context != Context.DELAY
+            cost.visits += visit.context != Context.DELAY
             if visit.context == Context.DELAY:
                 took += _ps(visit.costs(payload, packets))
             elif visit.context == Context.LINK:
                 name, wire, ps = self._link(visit, payload, packets, hash_)
                 self._add(seconds, name, ps / size)
-                found.wire[name] = found.wire.get(name, 0.0) + wire / size
+                cost.wire[name] = cost.wire.get(name, 0.0) + wire / size
                 took += ps / packets  # a train: the next hop starts after the first packet
             else:
                 core, ps = self._softirq(visit, payload, packets, hash_, busy)

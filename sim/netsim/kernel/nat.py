@@ -48,10 +48,10 @@ def choose_port(tables, space, port, evicts):
     while True:
         start = draw(tables, port) >> 8
         for i in range(attempts):
-            found = low + (start + i) % size
-            flow_id = flow_of_tuple(tables, space, found)
-            if flow_id < 0 or (evicts and attempts - i <= HARDER and evict(tables, flow_id, found)):
-                return found
+            candidate = low + (start + i) % size
+            flow_id = flow_of_tuple(tables, space, candidate)
+            if flow_id < 0 or (evicts and attempts - i <= HARDER and evict(tables, flow_id, candidate)):
+                return candidate
         if attempts >= size or attempts < LEAST_ATTEMPTS:
             return 0
         attempts //= 2

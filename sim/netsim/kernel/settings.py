@@ -57,8 +57,8 @@ def _rows() -> Mapping[str, Mapping[str, Any]]:
 @cache
 def settings() -> Mapping[str, float]:
     """The kernel that a profile without settings of its own has."""
-    found = values(_rows())
-    return found | {"version": Version(found["version"])}
+    sysctls = values(_rows())
+    return sysctls | {"version": Version(sysctls["version"])}
 
 
 def _defaults(version: Version) -> Mapping[str, float]:

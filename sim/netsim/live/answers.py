@@ -78,20 +78,20 @@ class Swarm:
     @classmethod
     def from_dict(cls, data: Mapping[str, Any]) -> Swarm:
         """The same again. Raises ``TypeError`` or ``KeyError`` for other data."""
-        found = cls(**{**data, "nodes": [], "containers": []})
-        found.nodes = [Node(**one) for one in data["nodes"]]
+        swarm = cls(**{**data, "nodes": [], "containers": []})
+        swarm.nodes = [Node(**one) for one in data["nodes"]]
         for one in data["containers"]:
-            found.containers.append(Container(**{**one, "looks": [Look(**look) for look in one["looks"]]}))
-        return found
+            swarm.containers.append(Container(**{**one, "looks": [Look(**look) for look in one["looks"]]}))
+        return swarm
 
 
 def read_nodes(answer: Iterable[Mapping[str, Any]]) -> list[Node]:
     """``/nodes``, by name."""
-    found = []
+    nodes = []
     for one in answer:
         spec, about = one["Spec"], one["Description"]
         engine, size = about["Engine"], about["Resources"]
-        found.append(
+        nodes.append(
             Node(
                 one["ID"],
                 about["Hostname"],
@@ -105,12 +105,12 @@ def read_nodes(answer: Iterable[Mapping[str, Any]]) -> list[Node]:
                 harmless_labels(engine.get("Labels")),
             )
         )
-    return sorted(found, key=lambda node: (node.role, node.hostname, node.id))
+    return sorted(nodes, key=lambda node: (node.role, node.hostname, node.id))
 
 
 def read_networks(answer: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str, dict[str, Any]]]:
     """``/networks``: names and words of a stack file, by the network's id; those of nodes are external."""
-    found: dict[str, tuple[str, dict[str, Any]]] = {}
+    networks: dict[str, tuple[str, dict[str, Any]]] = {}
     for one in answer:
         words: dict[str, Any] = {}
         if one["Scope"] != "swarm":
@@ -126,8 +126,8 @@ def read_networks(answer: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str, d
             words |= {"driver_opts": kept} if kept else {}
             subnets = [{"subnet": config["Subnet"]} for config in (one.get("IPAM") or {}).get("Config") or ()]
             words |= {"ipam": {"config": subnets[:1]}} if subnets else {}
-        found[one["Id"]] = (one["Name"], words)
-    return found
+        networks[one["Id"]] = (one["Name"], words)
+    return networks
 
 
 def read_services(
@@ -138,8 +138,8 @@ def read_services(
     for one in answer:
         names |= {alias.lower() for net in _networks(one["Spec"]) for alias in net.get("Aliases") or ()}
         names.add(_short(one["Spec"]).lower())
-    found = {one["Spec"]["Name"]: _service(one["Spec"], networks, frozenset(names)) for one in answer}
-    return dict(sorted(found.items()))
+    by_name = {one["Spec"]["Name"]: _service(one["Spec"], networks, frozenset(names)) for one in answer}
+    return dict(sorted(by_name.items()))
 
 
 def read_namespaces(answer: Iterable[Mapping[str, Any]]) -> list[str]:
@@ -150,11 +150,11 @@ def read_namespaces(answer: Iterable[Mapping[str, Any]]) -> list[str]:
 def read_running(tasks: Iterable[Mapping[str, Any]], services: Iterable[Mapping[str, Any]]) -> dict[str, int]:
     """Tasks that run, by the full names of services; old tasks stay in the list for a while."""
     names = {one["ID"]: one["Spec"]["Name"] for one in services}
-    found = dict.fromkeys(sorted(names.values()), 0)
+    counts = dict.fromkeys(sorted(names.values()), 0)
     for task in tasks:
         if task["Status"]["State"] == "running" and task["ServiceID"] in names:
-            found[names[task["ServiceID"]]] += 1
-    return found
+            counts[names[task["ServiceID"]]] += 1
+    return counts
 
 
 def read_container(answer: Mapping[str, Any], host: str) -> Container:
@@ -298,8 +298,8 @@ def _check(said: Mapping[str, Any]) -> dict[str, Any]:
     if test[0] == "NONE":
         return {"disable": True}
     times = {"interval": "Interval", "timeout": "Timeout", "start_period": "StartPeriod"}
-    found = {word: _duration(said.get(key)) for word, key in times.items()}
-    return _filled({"test": ["CMD", "check"], **found, "retries": said.get("Retries")})
+    durations = {word: _duration(said.get(key)) for word, key in times.items()}
+    return _filled({"test": ["CMD", "check"], **durations, "retries": said.get("Retries")})
 
 
 def _duration(nanoseconds: int | None) -> str | None:

@@ -15,12 +15,12 @@ SOURCE = "the running swarm"
 
 def short_names(swarm: Swarm, names: list[str]) -> dict[str, str]:
     """Full names with those in their stacks, ``shop_web`` with ``web``; where two stacks have the same, both stay as they are."""
-    found = {}
+    stripped = {}
     for name in names:
         stack = next((one for one in swarm.namespaces if name.startswith(f"{one}_")), "")
-        found[name] = name.removeprefix(f"{stack}_") or name
-    count = Counter(found.values())
-    return {name: short if count[short] == 1 else name for name, short in found.items()}
+        stripped[name] = name.removeprefix(f"{stack}_") or name
+    count = Counter(stripped.values())
+    return {name: short if count[short] == 1 else name for name, short in stripped.items()}
 
 
 def as_stack(swarm: Swarm) -> Stack:

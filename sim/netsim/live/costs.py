@@ -38,7 +38,7 @@ def regression(boxes: Sequence[Container], traffic: Traffic) -> Cost | None:
     boxes = [box for box in boxes if len(box.looks) > FEWEST_STEPS]
     if not boxes:
         return None
-    found, variance, shared, shared_variance = np.zeros(2), np.zeros(2), 0.0, 0.0
+    sums, variance, shared, shared_variance = np.zeros(2), np.zeros(2), 0.0, 0.0
     freedom = 0
     for box in boxes:
         times = np.array([look.at for look in box.looks])
@@ -50,14 +50,14 @@ def regression(boxes: Sequence[Container], traffic: Traffic) -> Cost | None:
         used = np.diff([look.cpu for look in box.looks])
         own, *_ = np.linalg.lstsq(known, used, rcond=None)
         spread = ((used - known @ own) ** 2).sum() / (len(used) - 2)
-        found += own
+        sums += own
         variance += spread * np.diag(np.linalg.inv(known.T @ known))
         freedom += len(used) - 2
         each = used.sum() / known[:, 1].sum()
         shared += each
         shared_variance += ((used - each * known[:, 1]) ** 2).sum() / known[:, 1].sum() ** 2
     sure = float(stdtrit(freedom, 0.975))
-    (idle, value), (idle_half, half) = found.tolist(), (sure * np.sqrt(variance)).tolist()
+    (idle, value), (idle_half, half) = sums.tolist(), (sure * np.sqrt(variance)).tolist()
     if idle <= idle_half:
         shared_half = sure * float(np.sqrt(shared_variance))
         low = min(shared - shared_half, max(value - half, shared / 2))
@@ -67,12 +67,12 @@ def regression(boxes: Sequence[Container], traffic: Traffic) -> Cost | None:
     return Cost(value, value - half, value + half, idle)
 
 
-def requests_at(found: Sketch) -> dict[str, float]:
+def requests_at(sketch: Sketch) -> dict[str, float]:
     """Requests per second at each service, from the loads along the calls, and in equal parts along routes."""
     asked: dict[str, dict[str, float]] = {
-        name: {call.to: 1.0 for call in calls} for name, calls in found.calls.items()
+        name: {call.to: 1.0 for call in calls} for name, calls in sketch.calls.items()
     }
-    for name, words in found.services.items():
+    for name, words in sketch.services.items():
         routes: Any = words.get("routes") or {}
         for route in routes.values():
             for call in route["calls"]:
@@ -89,7 +89,7 @@ def requests_at(found: Sketch) -> dict[str, float]:
     for name in asked:
         visit(name)
     rates: dict[str, float] = {}
-    for words in found.load.values():
+    for words in sketch.load.values():
         target = str(words["to"]).partition(":")[0]
         rates[target] = rates.get(target, 0.0) + parse_per_second(words["arrivals"])
     for name in reversed(order):
@@ -99,26 +99,26 @@ def requests_at(found: Sketch) -> dict[str, float]:
 
 
 def put_costs(
-    found: Sketch,
+    sketch: Sketch,
     swarm: Swarm,
     uses: Mapping[str, tuple[str, Use]],
     known_load: bool,
     traffic: Traffic | None = None,
 ) -> None:
     """Replace guessed costs of requests by measured ones. ``uses``: by the services' names in the scenario, with their full names."""
-    rates = requests_at(found)
+    rates = requests_at(sketch)
     total = sum(
-        parse_per_second(words["arrivals"]) for words in found.load.values() if words["from"] == "outside"
+        parse_per_second(words["arrivals"]) for words in sketch.load.values() if words["from"] == "outside"
     )
     during = rate_during(swarm, traffic)
     alone = []
     for name, (full, use) in uses.items():
-        words, rate = found.services.get(name, {}), rates.get(name, 0.0)
+        words, rate = sketch.services.get(name, {}), rates.get(name, 0.0)
         if "work" not in words or not rate:
             alone.append(f"{name} {use.cores:.2g}")
             continue
         path = f"services.{name}.work.cpu.exponential.mean"
-        found.guesses = [one for one in found.guesses if one.path != path]
+        sketch.guesses = [one for one in sketch.guesses if one.path != path]
         said = f"{use.cores:.3g} cores used over {use.seconds:.0f} s"
         boxes = [box for box in swarm.containers if box.service == full]
         cost = regression(boxes, traffic) if traffic is not None and total else None
@@ -127,20 +127,20 @@ def put_costs(
             value, low, high = (duration(one / share) for one in (cost.value, cost.low, cost.high))
             idle = f"{cost.idle:.2g} cores are" if cost.idle else "none is surely"
             why = f"measured, by how use followed requests; {idle} used without any"
-            found.guesses.append(Guess(path, value, low, high, why))
+            sketch.guesses.append(Guess(path, value, low, high, why))
         else:
             if during is not None and total:
                 rate *= during / total
             value = duration(use.cores / rate)
             if known_load or during is not None:
-                found.measured[path] = f"measured: {said} at {rate:.4g} requests/s"
+                sketch.measured[path] = f"measured: {said} at {rate:.4g} requests/s"
             else:
                 known = "came at another time" if traffic is not None and traffic.counts else "are guessed"
                 why = f"{said}, shared among {rate:.4g} requests/s, which {known}"
-                found.guesses.append(Guess(path, value, value, value, why))
+                sketch.guesses.append(Guess(path, value, value, value, why))
         words["work"] = {"cpu": {"exponential": {"mean": value}}}
     if alone:
-        found.remarks.append(f"cores used without requests, which are not simulated: {', '.join(alone)}")
+        sketch.remarks.append(f"cores used without requests, which are not simulated: {', '.join(alone)}")
 
 
 def rate_during(swarm: Swarm, traffic: Traffic | None) -> float | None:

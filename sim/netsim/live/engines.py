@@ -129,33 +129,33 @@ def _connect(engine: Engine, patience: float) -> None:
     engine.name = about.get("Name", "")
     engine.kernel = about.get("KernelVersion", "")
     engine.manager = bool((about.get("Swarm") or {}).get("ControlAvailable"))
-    found = [read_container(one, engine.name) for one in engine.client.containers()]
-    engine.containers = sorted(found, key=lambda box: box.id)
+    boxes = [read_container(one, engine.name) for one in engine.client.containers()]
+    engine.containers = sorted(boxes, key=lambda box: box.id)
 
 
 def _structure(engines: Sequence[Engine]) -> Swarm:
     """Nodes, services and networks, from the first manager that tells all of them."""
     for engine in engines:
         if engine.manager and not engine.lost:
-            found = Swarm()
-            _guard(engine, lambda engine=engine, found=found: _ask_manager(engine.client, found))  # type: ignore[misc]
-            if found.nodes and found.services:
-                return found
+            swarm = Swarm()
+            _guard(engine, lambda engine=engine, swarm=swarm: _ask_manager(engine.client, swarm))  # type: ignore[misc]
+            if swarm.nodes and swarm.services:
+                return swarm
     told = [f"{one.called}: {one.lost or 'is no manager of a swarm'}" for one in engines]
     raise LiveError(f"no manager with services answers; name one with --host. {'; '.join(told)}")
 
 
-def _ask_manager(client: Any, found: Swarm) -> None:
+def _ask_manager(client: Any, swarm: Swarm) -> None:
     nodes, networks, services = client.nodes(), client.networks(), client.services()
-    found.nodes = read_nodes(nodes)
+    swarm.nodes = read_nodes(nodes)
     known = read_networks(networks)
-    found.services = read_services(services, known)
-    used = {name for one in found.services.values() for name in one.get("networks", ())}
-    found.networks = {
+    swarm.services = read_services(services, known)
+    used = {name for one in swarm.services.values() for name in one.get("networks", ())}
+    swarm.networks = {
         name: words for name, words in sorted(known.values(), key=lambda pair: pair[0]) if name in used
     }
-    found.namespaces = read_namespaces(services)
-    found.running = read_running(client.tasks(), services)
+    swarm.namespaces = read_namespaces(services)
+    swarm.running = read_running(client.tasks(), services)
 
 
 def _look(engine: Engine) -> None:

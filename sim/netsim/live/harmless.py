@@ -33,11 +33,11 @@ def routing_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
 
 def addresses(pairs: Iterable[tuple[str, str]], known: frozenset[str]) -> list[tuple[str, str]]:
     """Of variables or options, the addresses of services that stand in them, without users, passwords and paths."""
-    found = []
+    named = []
     for key, text in pairs:
         for host, port in hosts_in(text, key):
             plain = host.lower().rstrip(".")
             if plain.removeprefix("tasks.") in known:
-                found.append((key, f"tcp://{plain}" + (f":{port}" if port else "")))
+                named.append((key, f"tcp://{plain}" + (f":{port}" if port else "")))
                 break
-    return found
+    return named

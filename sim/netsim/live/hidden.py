@@ -75,15 +75,15 @@ def _named(words: Mapping[str, Any], names: _Names) -> dict[str, Any]:
 
 
 def _service(words: Mapping[str, Any], names: _Names, hosts: Mapping[str, str]) -> dict[str, Any]:
-    found = dict(words)
+    renamed = dict(words)
     image = words.get("image", "")
-    found["image"] = known_image(image) or names.of("image", image)
-    found["networks"] = {_network(name, names): None for name in words.get("networks", {})}
-    found["environment"] = {
+    renamed["image"] = known_image(image) or names.of("image", image)
+    renamed["networks"] = {_network(name, names): None for name in words.get("networks", {})}
+    renamed["environment"] = {
         names.of("VARIABLE", key): _address(text, hosts) for key, text in words.get("environment", {}).items()
     }
-    found["command"] = [_address(text, hosts) for text in words.get("command", ())]
-    found["volumes"] = [
+    renamed["command"] = [_address(text, hosts) for text in words.get("command", ())]
+    renamed["volumes"] = [
         {**one, "source": names.of("volume", one["source"]), "target": "/data"}
         for one in words.get("volumes", ())
     ]
@@ -99,8 +99,8 @@ def _service(words: Mapping[str, Any], names: _Names, hosts: Mapping[str, str]) 
             {"spread": _constraint(one["spread"], names)} for one in placement.get("preferences", ())
         ]
         deploy["placement"] = {key: value for key, value in placement.items() if value}
-    found["deploy"] = deploy
-    return {key: value for key, value in found.items() if value}
+    renamed["deploy"] = deploy
+    return {key: value for key, value in renamed.items() if value}
 
 
 def _address(text: str, hosts: Mapping[str, str]) -> str:

@@ -46,48 +46,48 @@ def import_swarm(
     files = [os.fspath(one) for one in env_files]
     stack = read_beside([os.fspath(one) for one in sources], files) if sources else as_stack(swarm)
     plain = import_read(stack, load=known, env_files=files)
-    found = plain.sketch
-    found.nodes, remarks = machines_of(swarm)
-    found.guesses = [
+    sketch = plain.sketch
+    sketch.nodes, remarks = machines_of(swarm)
+    sketch.guesses = [
         replace(guess, why=guess.why.replace("no stack file says", "no engine says"))
-        for guess in found.guesses
+        for guess in sketch.guesses
         if not guess.path.startswith("nodes.")
     ]
     plain.notes = [note for note in plain.notes if note.code != "NEEDS_LABEL"]  # the nodes' labels are known
-    found.remarks = [*swarm.missing, *remarks, *found.remarks]
+    sketch.remarks = [*swarm.missing, *remarks, *sketch.remarks]
     engine = engine_of(swarm)
     if is_known(engine):
-        found.swarm = {"engine": engine}
+        sketch.swarm = {"engine": engine}
     else:
-        found.remarks.append(f"the swarm runs Docker Engine {engine}, which netsim does not know")
+        sketch.remarks.append(f"the swarm runs Docker Engine {engine}, which netsim does not know")
     names = {
         full: plain.names.get(short, short)
         for full, short in short_names(swarm, list(swarm.services)).items()
     }
     uses = {names[full]: (full, use) for full, use in use_of_services(swarm).items() if full in names}
     if traffic is not None:
-        put_traffic(found, traffic, load)
-    put_costs(found, swarm, uses, load is not None, traffic)
+        put_traffic(sketch, traffic, load)
+    put_costs(sketch, swarm, uses, load is not None, traffic)
     if traffic is not None:
         put_times(
-            found, traffic, {names[full]: cores for full, cores in _limits(swarm).items() if full in names}
+            sketch, traffic, {names[full]: cores for full, cores in _limits(swarm).items() if full in names}
         )
     for full, count in swarm.running.items():
         deployed = swarm.services[full].get("deploy", {}).get("replicas")
-        if not count and deployed and names[full] in found.services:
-            found.services[names[full]]["replicas"] = 0
-            found.remarks.append(f"no task of {names[full]} ran, so it has none here")
+        if not count and deployed and names[full] in sketch.services:
+            sketch.services[names[full]]["replicas"] = 0
+            sketch.remarks.append(f"no task of {names[full]} ran, so it has none here")
     if not sources:
-        found.services = {
-            name: {**plain.services[name], **found.services.get(name, {})} for name in plain.services
-        } | {name: words for name, words in found.services.items() if name not in plain.services}
-        found.networks = dict(plain.networks)
-        found.calls = {name: [replace(one, line=0) for one in calls] for name, calls in found.calls.items()}
+        sketch.services = {
+            name: {**plain.services[name], **sketch.services.get(name, {})} for name in plain.services
+        } | {name: words for name, words in sketch.services.items() if name not in plain.services}
+        sketch.networks = dict(plain.networks)
+        sketch.calls = {name: [replace(one, line=0) for one in calls] for name, calls in sketch.calls.items()}
         plain.notes = [replace(note, line=0) for note in plain.notes]
     return ImportedSwarm(
         stack,
         plain.graph,
-        found,
+        sketch,
         plain.notes,
         tuple(files),
         plain.names,
@@ -101,9 +101,9 @@ def import_swarm(
 
 def _limits(swarm: Swarm) -> dict[str, float]:
     """Cores that a task of a service may use, where that is limited."""
-    found = {}
+    limits = {}
     for full, words in swarm.services.items():
         cores = words.get("deploy", {}).get("resources", {}).get("limits", {}).get("cpus")
         if cores:
-            found[full] = float(cores)
-    return found
+            limits[full] = float(cores)
+    return limits

@@ -30,9 +30,9 @@ def machines_of(swarm: Swarm) -> tuple[dict[str, dict[str, object]], list[str]]:
         key = (node.role, node.cores, node.memory, release(node.engine), kernel_of(node), labels)
         groups.setdefault(key, []).append(node)
     newest = engine_of(swarm)
-    found: dict[str, dict[str, object]] = {}
+    by_name: dict[str, dict[str, object]] = {}
     for (role, cores, memory, engine, kernel, given), nodes in groups.items():
-        same = sum(one.startswith(str(role)) for one in found)
+        same = sum(one.startswith(str(role)) for one in by_name)
         name = f"{role}-{_letters(same)}" if same else str(role)
         words: dict[str, object] = {"count": len(nodes)}
         if role == "manager":
@@ -50,8 +50,8 @@ def machines_of(swarm: Swarm) -> tuple[dict[str, dict[str, object]], list[str]]:
             words["engine_labels"] = dict(given)  # type: ignore[call-overload]
         if engine != newest and is_known(str(engine)):
             words["engine"] = engine
-        found[name] = words
-    return found, remarks
+        by_name[name] = words
+    return by_name, remarks
 
 
 def release(version: str) -> str:
@@ -85,8 +85,8 @@ def _letters(number: int) -> str:
 
 def _labels(nodes: list[dict[str, str]]) -> dict[str, object]:
     """One value for all, or one for each node."""
-    found: dict[str, object] = {}
+    common: dict[str, object] = {}
     for key in sorted({key for labels in nodes for key in labels}):
         values = [labels.get(key, "") for labels in nodes]
-        found[key] = values[0] if len(set(values)) == 1 else values
-    return found
+        common[key] = values[0] if len(set(values)) == 1 else values
+    return common

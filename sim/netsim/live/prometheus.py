@@ -35,19 +35,19 @@ def add_from_prometheus(swarm: Swarm, url: str, seconds: float, patience: float 
     seen = {box.name for box in swarm.containers if len(box.looks) > 1}
     hosts = {node.id: node.hostname for node in swarm.nodes}
     labels: dict[str, dict[str, str]] = {}
-    found = {kind: _asked(url, metric, seconds, patience, labels) for kind, metric in _METRICS.items()}
-    if not found["cpu"]:
+    series = {kind: _asked(url, metric, seconds, patience, labels) for kind, metric in _METRICS.items()}
+    if not series["cpu"]:
         raise LiveError(
             f"{url} has no {_METRICS['cpu']} of any service: does it scrape cAdvisor on the nodes?"
         )
-    swarm.containers = [box for box in swarm.containers if box.name in seen or box.name not in found["cpu"]]
+    swarm.containers = [box for box in swarm.containers if box.name in seen or box.name not in series["cpu"]]
     added = 0
-    for name, cpu in sorted(found["cpu"].items()):
+    for name, cpu in sorted(series["cpu"].items()):
         said = labels[name]
         if name in seen or len(cpu) < 2:
             continue
         times = sorted(cpu)
-        rest = {kind: _at(samples.get(name, {}), times) for kind, samples in found.items()}
+        rest = {kind: _at(samples.get(name, {}), times) for kind, samples in series.items()}
         received, sent = (
             np.maximum(0, rest[way] - HEADERS * rest[f"{way} packets"]) for way in ("received", "sent")
         )
@@ -81,10 +81,10 @@ def requests_counted(url: str, counter: str, seconds: float, patience: float = 3
         if any(about["metric"].get(label, "").startswith("5") for label in _STATUS):
             errors += float(risen[-1])
     hint = "a counter tells neither sizes of answers nor how long they take: an access log does"
-    found = np.diff(np.concatenate([[0.0], np.cumsum(counts)]).round()).astype(int).tolist()
+    arrivals = np.diff(np.concatenate([[0.0], np.cumsum(counts)]).round()).astype(int).tolist()
     return Traffic(
         "prometheus",
-        sum(found),
+        sum(arrivals),
         0,
         0,
         round(errors),
@@ -92,7 +92,7 @@ def requests_counted(url: str, counter: str, seconds: float, patience: float = 3
         0,
         start=float(edges[0]),
         step=step,
-        counts=found,
+        counts=arrivals,
         hints=[hint],
     )
 
@@ -101,14 +101,14 @@ def _asked(
     url: str, metric: str, seconds: float, patience: float, labels: dict[str, dict[str, str]]
 ) -> Samples:
     """Samples by time, of each container: those of its processors or interfaces together."""
-    found: Samples = {}
+    samples: Samples = {}
     for series in _series(url, f'{metric}{{{_LABEL}service_name!=""}}', seconds, patience):
         about = series["metric"]
         labels.setdefault(about["name"], about)
-        mine = found.setdefault(about["name"], {})
+        mine = samples.setdefault(about["name"], {})
         for at, value in series["values"]:
             mine[float(at)] = mine.get(float(at), 0.0) + float(value)
-    return found
+    return samples
 
 
 def _series(url: str, selector: str, seconds: float, patience: float) -> list[dict[str, Any]]:

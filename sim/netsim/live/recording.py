@@ -31,10 +31,10 @@ class Recording:
 
     def texts(self) -> dict[str, str]:
         """The files, by name."""
-        found = {SWARM: _text(self.swarm.to_dict())}
+        files = {SWARM: _text(self.swarm.to_dict())}
         if self.traffic is not None:
-            found[REQUESTS] = _text(self.traffic.to_dict())
-        return found
+            files[REQUESTS] = _text(self.traffic.to_dict())
+        return files
 
 
 def is_recording(path: str | os.PathLike[str]) -> bool:
@@ -57,10 +57,10 @@ def read_recording(path: str | os.PathLike[str]) -> Recording:
 
 
 def _read(path: Path) -> dict[str, Any]:
-    found = legible_lines(json.loads(path.read_text(encoding="utf-8")))
-    if found.pop("netsim-recording") != VERSION:
+    data = legible_lines(json.loads(path.read_text(encoding="utf-8")))
+    if data.pop("netsim-recording") != VERSION:
         raise ValueError("another version")
-    return dict(found)
+    return dict(data)
 
 
 def _text(data: dict[str, Any]) -> str:

@@ -6,10 +6,10 @@ from netsim.logs.traffic import Traffic
 from netsim.stack.sketch import Sketch
 
 
-def put_traffic(found: Sketch, traffic: Traffic, load: float | None = None) -> None:
+def put_traffic(sketch: Sketch, traffic: Traffic, load: float | None = None) -> None:
     """Tell where the rate of all users is from, and put in what an answer's size is. ``load``: a rate that somebody said, which counts."""
     rate, when = traffic.busiest()
-    for name, words in found.load.items():
+    for name, words in sketch.load.items():
         if words["from"] != "outside":
             continue
         if traffic.size:
@@ -19,10 +19,10 @@ def put_traffic(found: Sketch, traffic: Traffic, load: float | None = None) -> N
             words["connection"] = "new" if each < 2 else {"pool": 1000, "requests": each}
         if load is None and rate:
             path = f"load.{name}.arrivals"
-            found.measured[path] = (
+            sketch.measured[path] = (
                 f"measured: {traffic.requests:,} requests {traffic.origin}, at the rate of {when}"
             )
     if not rate:
-        found.remarks.append(
+        sketch.remarks.append(
             "no file says how many requests come in a second, so the load is not known from it"
         )

@@ -21,23 +21,23 @@ PERIOD_S = 0.1
 LEAST, MOST = 0.05, 3.0
 
 
-def put_times(found: Sketch, traffic: Traffic, limits: Mapping[str, float]) -> None:
+def put_times(sketch: Sketch, traffic: Traffic, limits: Mapping[str, float]) -> None:
     """Make work at all services behind the only entrance differ as the log's times do, and let the entrance wait for what processor time does not
     explain. Goes by the quieter half of the log, where requests hardly wait for each other. Nothing changes without such times, nor by those that clients
     saw: nobody knows how long their way was. ``limits``: cores that a task may use, by service."""
-    users = [words for words in found.load.values() if words["from"] == "outside"]
+    users = [words for words in sketch.load.values() if words["from"] == "outside"]
     times = traffic.quiet
     if traffic.clients:
-        found.remarks.append(
+        sketch.remarks.append(
             "clients saw how long answers take, so what services wait for beside processor time is not known"
         )
         return
     if times is None or len(users) != 1 or not 0 < times["p50"] < times["p99"]:
         return
-    entrance, rates = str(users[0]["to"]).partition(":")[0], requests_at(found)
+    entrance, rates = str(users[0]["to"]).partition(":")[0], requests_at(sketch)
     means = {}
     for name in rates:
-        work: Any = found.services.get(name, {}).get("work") or {}
+        work: Any = sketch.services.get(name, {}).get("work") or {}
         if "exponential" in work.get("cpu", ()):
             means[name] = work["cpu"]["exponential"]["mean"]
     if entrance not in means:
@@ -45,12 +45,12 @@ def put_times(found: Sketch, traffic: Traffic, limits: Mapping[str, float]) -> N
     costs = [parse_duration(mean) / PS_PER_S * rates[name] / rates[entrance] for name, mean in means.items()]
     differ, waits_s, waits_differ = fit(costs, times, [limits.get(name, 1.0) for name in means])
     for name, mean in means.items():
-        found.services[name]["work"] = {"cpu": {"lognormal": {"mean": mean, "cv": differ}}}
-        _rename(found, f"services.{name}.work.cpu.")
+        sketch.services[name]["work"] = {"cpu": {"lognormal": {"mean": mean, "cv": differ}}}
+        _rename(sketch, f"services.{name}.work.cpu.")
     if waits_s > 0:
         waits = {"lognormal": {"mean": duration(waits_s), "cv": waits_differ}}
-        found.services[entrance]["work"]["wait"] = waits  # type: ignore[index]
-        found.remarks.append(
+        sketch.services[entrance]["work"]["wait"] = waits  # type: ignore[index]
+        sketch.remarks.append(
             f"answers take {duration(waits_s)} more than processor time in quiet moments, which {entrance} waits here"
         )
 
@@ -105,11 +105,12 @@ def limited(work: Any, begin: Any, cores: float) -> Any:
     return np.where(work <= first, work, left + periods * PERIOD_S + rest)
 
 
-def _rename(found: Sketch, path: str) -> None:
+def _rename(sketch: Sketch, path: str) -> None:
     """What is said of a mean is now said of another distribution's."""
     old, new = f"{path}exponential.mean", f"{path}lognormal.mean"
-    found.guesses = [
-        Guess(new, one.value, one.low, one.high, one.why) if one.path == old else one for one in found.guesses
+    sketch.guesses = [
+        Guess(new, one.value, one.low, one.high, one.why) if one.path == old else one
+        for one in sketch.guesses
     ]
-    if old in found.measured:
-        found.measured[new] = found.measured.pop(old)
+    if old in sketch.measured:
+        sketch.measured[new] = sketch.measured.pop(old)

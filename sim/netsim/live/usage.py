@@ -53,16 +53,16 @@ def use_of(box: Container) -> Use | None:
 
 
 def _summed(boxes: Iterable[Container]) -> Use | None:
-    found = [use for box in boxes if (use := use_of(box)) is not None]
-    if not found:
+    uses = [use for box in boxes if (use := use_of(box)) is not None]
+    if not uses:
         return None
     return Use(
-        sum(one.cores for one in found),
-        sum(one.received_per_s for one in found),
-        sum(one.sent_per_s for one in found),
-        sum(one.memory for one in found),
-        max(one.seconds for one in found),
-        len(found),
+        sum(one.cores for one in uses),
+        sum(one.received_per_s for one in uses),
+        sum(one.sent_per_s for one in uses),
+        sum(one.memory for one in uses),
+        max(one.seconds for one in uses),
+        len(uses),
     )
 
 
@@ -74,9 +74,9 @@ def _grouped(swarm: Swarm, key: Callable[[Container], str]) -> dict[str, Use]:
 
 def use_of_services(swarm: Swarm) -> dict[str, Use]:
     """By full name; where only some tasks were seen, the others are taken to use as much."""
-    found = _grouped(swarm, lambda box: box.service)
+    groups = _grouped(swarm, lambda box: box.service)
     return {
-        name: use.times(max(1.0, swarm.running.get(name, 0) / use.containers)) for name, use in found.items()
+        name: use.times(max(1.0, swarm.running.get(name, 0) / use.containers)) for name, use in groups.items()
     }
 
 

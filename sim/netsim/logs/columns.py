@@ -56,8 +56,8 @@ class _Seconds(dict[bytes, float]):
             0 if len(zone) != 5 else (int(zone[1:3]) * 60 + int(zone[3:])) * (-60 if zone[:1] == b"-" else 60)
         )
         hour, minute, second = int(clock[:2]), int(clock[3:5]), int(clock[6:8])
-        found = self[text] = float(timegm((year, month, day, hour, minute, second)) - ahead)
-        return found
+        seconds = self[text] = float(timegm((year, month, day, hour, minute, second)) - ahead)
+        return seconds
 
 
 class Routes(dict[bytes, int]):
@@ -71,10 +71,10 @@ class Routes(dict[bytes, int]):
         text = path.decode("utf-8", "replace")
         text = re.sub(r"^[a-z]+://[^/]*", "", text) or "/"
         name = "/".join("*" if _OWN.fullmatch(part) else part for part in text.split("/")[:6])
-        found = self.names.setdefault(name if len(self.names) < MOST_ROUTES else "/*", len(self.names))
+        number = self.names.setdefault(name if len(self.names) < MOST_ROUTES else "/*", len(self.names))
         if len(self) < 50 * MOST_ROUTES:
-            self[path] = found
-        return found
+            self[path] = number
+        return number
 
 
 class Reader:
@@ -118,13 +118,13 @@ class Reader:
         first = float(self.form.units.get("nth") or 0)  # programs count from 0 or from 1
         opened = numbers(fields["nth"]) <= first if "nth" in fields else np.zeros(count, np.bool_)
         arrival = self._arrival(fields, total, count)
-        found = Columns(arrival, total, backend, queue, size, status, routes, left, stream, opened)
+        columns = Columns(arrival, total, backend, queue, size, status, routes, left, stream, opened)
         asked = each(fields["path"], bool, np.bool_)
         if self.form.program == "squid":  # a connection without a request
             asked &= np.array(fields["method"], dtype="S8") != b"-"
         if not asked.all():
-            found = Columns(*(getattr(found, name)[asked] for name in Columns.__slots__))
-        return found
+            columns = Columns(*(getattr(columns, name)[asked] for name in Columns.__slots__))
+        return columns
 
     def _times(self, fields: dict[str, Sequence[bytes]], name: str, count: int) -> Floats:
         if name not in fields:
@@ -132,8 +132,8 @@ class Reader:
         unit = self.form.units[name]
         if unit == "list" and not isinstance(fields[name], np.ndarray):
             return np.array([_sum(text) for text in fields[name]])
-        found = numbers(fields[name]) * _UNITS.get(unit, 1.0)
-        return np.where(found < 0, np.nan, found)
+        times = numbers(fields[name]) * _UNITS.get(unit, 1.0)
+        return np.where(times < 0, np.nan, times)
 
     def _arrival(self, fields: dict[str, Sequence[bytes]], total: Floats, count: int) -> Floats:
         """The request's start: stamps of its end less the time that it took, where the log has both."""
@@ -143,16 +143,16 @@ class Reader:
             return np.full(count, np.nan)
         texts, unit = fields["at"], self.form.units["at"]
         if unit == "s":
-            found = numbers(texts)
+            times = numbers(texts)
         elif unit == "clf":
-            found = each(texts, self.seconds.__getitem__, np.float64)
+            times = each(texts, self.seconds.__getitem__, np.float64)
         elif unit == "haproxy":
-            found = np.array([self.seconds[text[:20]] + float(text[20:] or 0) for text in texts])
+            times = np.array([self.seconds[text[:20]] + float(text[20:] or 0) for text in texts])
         else:
-            found = np.array([self._iso(text) for text in texts])
+            times = np.array([self._iso(text) for text in texts])
         if self.facts["stamp"] == "end":
-            found = found - np.nan_to_num(total)
-        return found
+            times = times - np.nan_to_num(total)
+        return times
 
     def _iso(self, text: bytes) -> float:
         match = re.match(rb"([^.Z+]{19})(\.\d+)?(.*)", text)
@@ -166,11 +166,11 @@ def numbers(texts: Sequence[bytes]) -> Floats:
     """NaN for - and nothing."""
     if isinstance(texts, np.ndarray):
         return texts
-    found = np.array(texts, dtype="S")
-    if found.dtype.itemsize < 3:
-        found = found.astype("S3")
-    found[(found == b"-") | (found == b"")] = b"nan"
-    return found.astype(np.float64)
+    column = np.array(texts, dtype="S")
+    if column.dtype.itemsize < 3:
+        column = column.astype("S3")
+    column[(column == b"-") | (column == b"")] = b"nan"
+    return column.astype(np.float64)
 
 
 def _sum(text: bytes) -> float:

@@ -43,8 +43,8 @@ class Format:
     @property
     def facts(self) -> dict[str, Any]:
         """What is known of the program."""
-        found: dict[str, Any] = programs()[self.program]
-        return found
+        facts: dict[str, Any] = programs()[self.program]
+        return facts
 
 
 @cache
@@ -69,20 +69,20 @@ def read_format(program: str, text: str) -> Format:
     literals = [" +".join(re.escape(part) for part in one.split(" ")) for one in tokens.split(text)]
     last = max(k for k, kind in enumerate(kinds) if kind)
     units: dict[str, str] = {}
-    found = ["^", literals[0]]
+    pieces = ["^", literals[0]]
     for said, kind, literal in zip(given[: last + 1], kinds, literals[1:], strict=False):
         name, _, unit = kind.partition(" ")
         if said.startswith("at ") and not kind:
-            found.append(re.sub(r"\?P<[^>]*>", "?:", _TEXTS.get(said, _NUMBER).format("other")) + literal)
+            pieces.append(re.sub(r"\?P<[^>]*>", "?:", _TEXTS.get(said, _NUMBER).format("other")) + literal)
         elif not kind:
-            found.append(_up_to(literal))
+            pieces.append(_up_to(literal))
         elif name == "request":
-            found.append(_REQUEST + literal)
+            pieces.append(_REQUEST + literal)
             units |= {"method": "", "path": ""}
         else:
-            found.append(_TEXTS.get(kind, _NUMBER).format(name) + literal)
+            pieces.append(_TEXTS.get(kind, _NUMBER).format(name) + literal)
             units[name] = unit
-    return Format(program, text, units, re.compile("".join(found).encode() + rb"[^\n]*", re.MULTILINE))
+    return Format(program, text, units, re.compile("".join(pieces).encode() + rb"[^\n]*", re.MULTILINE))
 
 
 def _up_to(literal: str) -> str:
@@ -115,18 +115,20 @@ def _chosen(kinds: list[str]) -> list[str]:
 @cache
 def usual_formats() -> tuple[Format, ...]:
     """Those that programs write without settings, those with more fields first."""
-    found = [
+    formats = [
         read_format(program, name)
         for program, facts in programs().items()
         if "token" in facts
         for name in facts["formats"]
     ]
     alike = {"at", "method", "path", "status", "size"}
-    found = [one for one in found if one.program == "any" or "at" not in one.units or set(one.units) - alike]
-    found += [
+    formats = [
+        one for one in formats if one.program == "any" or "at" not in one.units or set(one.units) - alike
+    ]
+    formats += [
         by_paths(program) for program, facts in programs().items() if "json" in facts and "file" not in facts
     ]
-    return tuple(sorted(found, key=lambda one: -len(one.units)))
+    return tuple(sorted(formats, key=lambda one: -len(one.units)))
 
 
 def by_paths(program: str) -> Format:

@@ -13,7 +13,7 @@ def fields_of(objects: Iterable[Any], form: Format) -> tuple[dict[str, Sequence[
     ways = [(path.split("."), kind.partition(" ")[0]) for path, kind in form.paths.items()]
     needed = [path.split(".") for path in form.facts["known_by"]]
     only = (form.facts.get("only") or {}).items()
-    found: dict[str, list[bytes]] = {name: [] for _, name in ways}
+    fields: dict[str, list[bytes]] = {name: [] for _, name in ways}
     others = 0
     for said in objects:
         if any(at(said, [path]) != wanted for path, wanted in only):
@@ -24,8 +24,8 @@ def fields_of(objects: Iterable[Any], form: Format) -> tuple[dict[str, Sequence[
         for path, name in ways:
             value = at(said, path)
             text = "" if value is None else str(value)
-            found[name].append((text.partition("?")[0] if name == "path" else text).encode())
-    return found if found["path"] else {}, others  # type: ignore[return-value]
+            fields[name].append((text.partition("?")[0] if name == "path" else text).encode())
+    return fields if fields["path"] else {}, others  # type: ignore[return-value]
 
 
 def at(said: Any, path: Sequence[str]) -> Any:

@@ -63,9 +63,9 @@ def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
         with _opened(path) as file:
             blocks = _blocks(file)
             first = next(blocks, b"")
-            found = _asked(form, first) if form else recognise(first, os.fspath(path))
+            forms = _asked(form, first) if form else recognise(first, os.fspath(path))
             large = os.path.getsize(path) > LARGE
-            for part in _parts(chain([first], blocks), found, usable_cores() if large else 1):
+            for part in _parts(chain([first], blocks), forms, usable_cores() if large else 1):
                 lines, matched = lines + part.lines, matched + part.matched
                 if part.columns is not None:
                     own = np.array([names.setdefault(name, len(names)) for name in part.routes], np.int64)
@@ -76,9 +76,9 @@ def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
             f"cannot read {path}: {(getattr(error, 'strerror', None) or str(error)).lower()}"
         ) from None
     if not parts:
-        raise LogError(f"{path}: none of {lines} lines is one of {found.program}: {found.name}")
+        raise LogError(f"{path}: none of {lines} lines is one of {forms.program}: {forms.name}")
     joined = Columns(*(np.concatenate([getattr(one, name) for one in parts]) for name in Columns.__slots__))
-    return Log(found, joined, legible_lines(list(names)), lines, lines - matched)
+    return Log(forms, joined, legible_lines(list(names)), lines, lines - matched)
 
 
 def _parts(blocks: Iterable[bytes], form: Format, cores: int) -> Iterator[_Part]:
@@ -126,8 +126,8 @@ def _asked(form: str, first: bytes) -> Format:
     facts = programs().get(program) or {}
     if text or not facts.get("formats"):
         return read_format(program, text)
-    found = [read_format(program, name) for name in facts["formats"]]
-    return max(found, key=lambda one: len(next(iter(_fields(first[:FIRST], one)[0].values()), ())))
+    formats = [read_format(program, name) for name in facts["formats"]]
+    return max(formats, key=lambda one: len(next(iter(_fields(first[:FIRST], one)[0].values()), ())))
 
 
 def _opened(path: str | os.PathLike[str]) -> BinaryIO | gzip.GzipFile:
@@ -163,9 +163,9 @@ def _fields(block: bytes, form: Format, quick: bool = False) -> tuple[dict[str, 
     columns = split(block, form) if quick else None
     if columns is not None:
         return columns, lines
-    found = form.pattern.findall(block)
+    rows = form.pattern.findall(block)
     names = list(form.pattern.groupindex)
-    return dict(zip(names, zip(*found, strict=True), strict=True)) if found else {}, lines
+    return dict(zip(names, zip(*rows, strict=True), strict=True)) if rows else {}, lines
 
 
 def _objects(block: bytes) -> Iterator[Any]:

@@ -63,10 +63,10 @@ def _har(path: Path) -> Traffic:
     entries = json.loads(path.read_text(encoding="utf-8-sig"))["log"]["entries"]
     hosts = [_host(one) for one in entries]
     own = [one for one, host in zip(entries, hosts, strict=True) if host == hosts[0] and not _kept(one)]
-    found = _requests("har", map(_with_size, own), len(own))
+    log = _requests("har", map(_with_size, own), len(own))
     if len(own) < len(entries):
-        found.hints.append(f"{len(entries) - len(own)} requests are left out, which others answered")
-    return replace(found, start=0.0, step=1.0, counts=[], quiet=None)
+        log.hints.append(f"{len(entries) - len(own)} requests are left out, which others answered")
+    return replace(log, start=0.0, step=1.0, counts=[], quiet=None)
 
 
 def _host(entry: Any) -> str:

@@ -53,15 +53,15 @@ def _places(program: str, text: str) -> tuple[int, dict[str, int]] | None:
     """How many columns a format has, and where each kind stands; None where a field is not alone between blanks or quotes."""
     facts = programs()[program]
     token = re.compile(facts["token"])
-    count, found = 0, dict[str, int]()
+    count, places = 0, dict[str, int]()
     for part in re.findall(r'"[^"]*"|\S+', text):
         kind = facts["fields"].get(part.strip('[]"'), "")
         if kind in _OTHERS or (not kind and any(one in facts["fields"] for one in token.findall(part))):
             return None
         if kind:
-            found.setdefault(kind, count)
+            places.setdefault(kind, count)
         count += 2 if kind == "at clf" and part[0] != '"' else 1
-    return count, found
+    return count, places
 
 
 def split(block: bytes, form: Format) -> dict[str, Any] | None:
@@ -86,10 +86,10 @@ def split(block: bytes, form: Format) -> dict[str, Any] | None:
     table = _read(block, count, types)
     if table is None or len(table) != block.count(b"\n") + (not block.endswith(b"\n")):
         return None
-    found: dict[str, Any] = {}
+    fields: dict[str, Any] = {}
     for place, kind in columns.items():
         if kind not in _TEXTS:
-            found[kinds[kind]] = table[place].to_numpy()
+            fields[kinds[kind]] = table[place].to_numpy()
             continue
         texts = _texts(table[place])
         if "" in table[place].cat.categories:  # a line that was cut
@@ -106,8 +106,8 @@ def split(block: bytes, form: Format) -> dict[str, Any] | None:
             texts = Repeated([b"" if one is None else one[1] for one in asked], texts.codes)
         elif kind == "path":
             texts = Repeated([_PATH.match(one)[0] for one in texts.texts], texts.codes)  # type: ignore[index]
-        found[kinds[kind]] = texts
-    return found
+        fields[kinds[kind]] = texts
+    return fields
 
 
 def _read(block: bytes, count: int, types: dict[int, Any]) -> Any:

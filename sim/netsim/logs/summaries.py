@@ -34,17 +34,17 @@ def k6_summary(path: Path) -> Traffic:
     )
     latency = _latency(times, _K6)
     received = known.get("data_received", {}).get("count")
-    found = _summary("k6", count, _failed(known.get("http_req_failed", {})), seconds, latency)
-    found.size = _digits(received / count) if received and count else None
-    found.hints += [
+    traffic = _summary("k6", count, _failed(known.get("http_req_failed", {})), seconds, latency)
+    traffic.size = _digits(received / count) if received and count else None
+    traffic.hints += [
         "a summary does not tell when requests came, so use of processors at that time cannot be divided by them: switch on --out json",
         "sizes of answers are with their headers, and without routes",
     ]
     if "p99" not in (latency or {}):
-        found.hints.append(
+        traffic.hints.append(
             "this summary does not tell p99: switch on --summary-trend-stats 'avg,med,p(90),p(99)'"
         )
-    return found
+    return traffic
 
 
 def _metrics(data: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
@@ -72,16 +72,16 @@ def locust(path: Path) -> Traffic:
         names, last, before = {name: both[1:] for name, both in _LOCUST.items()}, told[-1], "Total "
         seconds = float(told[-1]["Timestamp"]) - float(told[0]["Timestamp"])
     count, failed = (int(last[f"{before}{what} Count"]) for what in ("Request", "Failure"))
-    found = _summary("locust", count, failed, seconds, _latency(last, names))
-    found.size = _digits(float(last[f"{before}Average Content Size"]))
+    traffic = _summary("locust", count, failed, seconds, _latency(last, names))
+    traffic.size = _digits(float(last[f"{before}Average Content Size"]))
     if told:
-        found.start, found.step, found.counts = _over_time(told)
+        traffic.start, traffic.step, traffic.counts = _over_time(told)
     else:
-        found.hints.append(f"when requests came is told by {stem}_history.csv, which is not beside it")
+        traffic.hints.append(f"when requests came is told by {stem}_history.csv, which is not beside it")
     if whole is None:
-        found.hints.append(f"p90, p99 and routes are told by {stem}.csv, which is not beside it")
-    found.routes = _routes([one for one in stats if one is not whole], names, count)
-    return found
+        traffic.hints.append(f"p90, p99 and routes are told by {stem}.csv, which is not beside it")
+    traffic.routes = _routes([one for one in stats if one is not whole], names, count)
+    return traffic
 
 
 def _routes(
@@ -91,7 +91,7 @@ def _routes(
     routes, asked = Routes(), [int(one["Request Count"]) for one in rows]
     numbers = [routes[one["Name"].partition("?")[0].encode()] for one in rows]
     told = without_rare_parts(list(routes.names), np.bincount(numbers, asked, len(routes.names)))
-    found: dict[str, dict[str, Any]] = {}
+    by_route: dict[str, dict[str, Any]] = {}
     for one, number, times in zip(rows, numbers, asked, strict=True):
         share, errors, size = times / count, int(one["Failure Count"]), float(one["Average Content Size"])
         route = {
@@ -100,7 +100,7 @@ def _routes(
             "latency": _latency(one, names),
             "errors": errors,
         }
-        before = found.get(told[number])
+        before = by_route.get(told[number])
         if before is not None:
             both = round(before["share"] + share, 5)
             size = (before["share"] * before["size"] + share * size) / both if both else 0.0
@@ -110,8 +110,8 @@ def _routes(
                 "latency": None,
                 "errors": before["errors"] + errors,
             }
-        found[told[number]] = route
-    return dict(sorted(found.items(), key=lambda one: -one[1]["share"])[:TOLD])
+        by_route[told[number]] = route
+    return dict(sorted(by_route.items(), key=lambda one: -one[1]["share"])[:TOLD])
 
 
 def _rows(path: Path) -> list[dict[str, str]]:
@@ -145,8 +145,8 @@ def _summary(
 
 def _latency(told: Mapping[str, Any], names: Mapping[str, Sequence[str]]) -> dict[str, float] | None:
     """What is known of mean and quantiles (s)."""
-    found = {name: next((told[one] for one in said if one in told), None) for name, said in names.items()}
-    return {name: _digits(float(ms) / 1000) for name, ms in found.items() if ms not in (None, "N/A")} or None
+    values = {name: next((told[one] for one in said if one in told), None) for name, said in names.items()}
+    return {name: _digits(float(ms) / 1000) for name, ms in values.items() if ms not in (None, "N/A")} or None
 
 
 def _digits(value: float) -> float:

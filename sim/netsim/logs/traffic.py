@@ -95,7 +95,7 @@ def traffic_of(log: Log) -> Traffic:
     """The summary of a log."""
     columns = log.columns
     plain = ~columns.stream & ~columns.left
-    found = Traffic(
+    traffic = Traffic(
         log.form.program,
         len(columns.status),
         log.lines,
@@ -113,12 +113,14 @@ def traffic_of(log: Log) -> Traffic:
     known = columns.arrival[~np.isnan(columns.arrival)]
     if len(known):
         first, last = float(np.floor(known.min())), float(known.max())
-        found.start, found.step = first, float(max(1, np.ceil((last - first + 1) / MOST_STEPS)))
-        counts = np.bincount(((known - first) // found.step).astype(np.int64))
-        found.counts = counts.tolist()
-        found.quiet = quantiles(columns.total[plain & _in_quiet(columns.arrival, first, found.step, counts)])
-    found.routes = _routes(columns, log.routes, plain)
-    return found
+        traffic.start, traffic.step = first, float(max(1, np.ceil((last - first + 1) / MOST_STEPS)))
+        counts = np.bincount(((known - first) // traffic.step).astype(np.int64))
+        traffic.counts = counts.tolist()
+        traffic.quiet = quantiles(
+            columns.total[plain & _in_quiet(columns.arrival, first, traffic.step, counts)]
+        )
+    traffic.routes = _routes(columns, log.routes, plain)
+    return traffic
 
 
 def _in_quiet(arrival: Any, first: float, step: float, counts: Any) -> Any:
@@ -132,16 +134,16 @@ def _routes(columns: Columns, names: list[str], plain: Any) -> dict[str, dict[st
     numbers = {name: k for k, name in enumerate(dict.fromkeys(told))}
     route = np.array([numbers[name] for name in told])[columns.route]
     counts, kept = np.bincount(route, minlength=len(numbers)), list(numbers)
-    found = {}
+    routes = {}
     for k in np.argsort(-counts, kind="stable")[:TOLD]:
         mine = route == k
-        found[kept[k]] = {
+        routes[kept[k]] = {
             "share": round(float(counts[k] / counts.sum()), 5),
             "size": _mean(columns.size[mine & plain]),
             "latency": quantiles(columns.total[mine & plain]),
             "errors": int((columns.status[mine] >= 500).sum()),
         }
-    return found
+    return routes
 
 
 def without_rare_parts(names: list[str], counts: Any) -> list[str]:
@@ -161,16 +163,16 @@ def without_rare_parts(names: list[str], counts: Any) -> list[str]:
 def hints(form: Format) -> list[str]:
     """What a format does not tell, each with the field to switch on."""
     on, units, stamp = form.facts.get("switch_on") or {}, form.units, form.facts["stamp"]
-    found = []
+    missing = []
     if not resolution(form) < 1 or (stamp == "end" and "total" not in units):
-        found.append(("arrival", "when exactly a request arrived"))
+        missing.append(("arrival", "when exactly a request arrived"))
     if "total" not in units and not form.facts.get("works"):
-        found.append(("total", "how long it took"))
+        missing.append(("total", "how long it took"))
     if "backend" not in units and "connect" not in units and "total" in units and not form.facts.get("works"):
-        found.append(("backend", "how much of that was the back end"))
+        missing.append(("backend", "how much of that was the back end"))
     if "left" in on:
-        found.append(("left", "whether the client gave up"))
-    told = [f"this log does not tell {what}: switch on {on[key]}" for key, what in found if key in on]
+        missing.append(("left", "whether the client gave up"))
+    told = [f"this log does not tell {what}: switch on {on[key]}" for key, what in missing if key in on]
     told += [f"this does not tell {what}" for what in form.facts.get("unknown", ())]
     if units.get("at") == "haproxy":
         told.append("its stamps have no time zone, and are taken as UTC")

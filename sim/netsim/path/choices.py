@@ -45,17 +45,17 @@ def choices(model: Model, src: str, target: str) -> tuple[str, ...]:
         return (first,)
     what = deciding(model, src, target)
     if what == Deciding.NAME:
-        found: Iterable[str] = shared_networks(
+        networks: Iterable[str] = shared_networks(
             model, model.tasks[src], party_of(model, target.partition(":")[0])
         )
     elif what == Deciding.ROUTE:
-        found = _default_routes(model, src)
+        networks = _default_routes(model, src)
     elif what == Deciding.PORT and model.addresses[first].driver.publishes:
-        found = (n for n in _default_routes(model, target.partition(":")[0]) if carries_ports(model, n))
+        networks = (n for n in _default_routes(model, target.partition(":")[0]) if carries_ports(model, n))
     else:
         return (first,)
     return tuple(
-        dict.fromkeys((first, *(network for network in found if _leads(model, src, target, network))))
+        dict.fromkeys((first, *(network for network in networks if _leads(model, src, target, network))))
     )
 
 
@@ -81,12 +81,12 @@ def at_first(model: Model, container: str) -> set[str]:
 def _default_routes(model: Model, container: str) -> list[str]:
     """All that a container has, one after the other."""
     on = at_first(model, container)
-    found = [default_route(model, container, on)]
+    routes = [default_route(model, container, on)]
     for operation in sorted(model.scenario.operations, key=lambda o: o.at):
         on |= {network for name, network in (operation.connect or {}).items() if name == container}
         on -= {network for name, network in (operation.disconnect or {}).items() if name == container}
-        found.append(default_route(model, container, on))
-    return [network for network in dict.fromkeys(found) if network is not None]
+        routes.append(default_route(model, container, on))
+    return [network for network in dict.fromkeys(routes) if network is not None]
 
 
 def _leads(model: Model, src: str, target: str, network: str) -> bool:

@@ -42,9 +42,9 @@ class DnsTable:
         return max(0, room // self.record_bytes)
 
 
-def looks_up(found: Reach) -> bool:
+def looks_up(reached: Reach) -> bool:
     """Whether the address that a client asks is found by a name on the network that it goes by."""
-    return found.kind in ("vip", "direct")
+    return reached.kind in ("vip", "direct")
 
 
 @cache
@@ -88,12 +88,12 @@ class LookupCost:
     race_ppb: int = 0
 
 
-def asking(model: Model, found: Reach, src: str, target: str) -> Asking | None:
+def asking(model: Model, reached: Reach, src: str, target: str) -> Asking | None:
     """How ``src`` looks up ``target``; None if it needs no name: it asks an address or knows it from a file."""
     name = target.partition(":")[0]
-    if src == OUTSIDE or name in model.nodes or AT in target or found.kind in UNNAMED:
+    if src == OUTSIDE or name in model.nodes or AT in target or reached.kind in UNNAMED:
         return None
-    if found.kind in ("nat", "routed") and name != OUTSIDE:  # a node's process, at an address of its node
+    if reached.kind in ("nat", "routed") and name != OUTSIDE:  # a node's process, at an address of its node
         return None
     upstream = model.outside.rtt if name == OUTSIDE else 0
     if src not in model.tasks:
@@ -102,9 +102,9 @@ def asking(model: Model, found: Reach, src: str, target: str) -> Asking | None:
     named = any(model.addresses[network].driver.named for network in source.networks)
     if name == OUTSIDE:
         return Asking(source.node.name, named, upstream, dns_table().records(name), 1)
-    if not model.addresses[found.network].driver.named:
+    if not model.addresses[reached.network].driver.named:
         return None
-    over_udp, records = dns_table().records(name), records_of(found)
+    over_udp, records = dns_table().records(name), records_of(reached)
     return Asking(source.node.name, True, upstream, over_udp, records, absent_ps(model, source))
 
 
@@ -117,9 +117,9 @@ def absent_ps(model: Model, source: Task) -> int:
     return dns_table().tries * dns_table().retry_ps if silent else 0
 
 
-def records_of(found: Reach) -> int:
+def records_of(reached: Reach) -> int:
     """How many addresses a name has if all of its tasks are there."""
-    return len(found.candidates) if found.balancer is None else min(1, len(found.candidates))
+    return len(reached.candidates) if reached.balancer is None else min(1, len(reached.candidates))
 
 
 def lookup_cost(model: Model, asked: Asking, records: int | None = None) -> LookupCost:

@@ -24,71 +24,71 @@ QDISC_PACKETS = 10_240
 
 
 def request_path(
-    model: Model, found: Reach, src: str, dst: str, via: str | None, new: bool, udp: bool = False
+    model: Model, reached: Reach, src: str, dst: str, via: str | None, new: bool, udp: bool = False
 ) -> Path:
     """The way of a message from ``src`` to the chosen ``dst``; ``new``: the first packet of a connection; ``udp``: of a
     datagram."""
     source, target = _node(model, src), _node(model, dst)
-    plan = model.addresses[found.network]
+    plan = model.addresses[reached.network]
     driver, network = plan.driver, plan.spec
-    mtu = _mtu(model, found, plan, source, target, model.nodes[via] if via else None, udp)
+    mtu = _mtu(model, reached, plan, source, target, model.nodes[via] if via else None, udp)
     walk = Walk(model, mtu, plan, udp, new)
-    if found.kind == "ingress":
+    if reached.kind == "ingress":
         assert via is not None and target is not None
-        _mesh_request(walk, plan, source, _leaving(model, found, False, new), model.nodes[via], target, new)
-    elif found.kind == "host":
-        _across(walk, source, target, _leaving(model, found, False, new), driver.publish(network, new))
-    elif found.kind == "vip" and isinstance(driver, Ingress):
+        _mesh_request(walk, plan, source, _leaving(model, reached, False, new), model.nodes[via], target, new)
+    elif reached.kind == "host":
+        _across(walk, source, target, _leaving(model, reached, False, new), driver.publish(network, new))
+    elif reached.kind == "vip" and isinstance(driver, Ingress):
         assert source is not None and target is not None
-        _own_mesh_request(walk, plan, source, _leaving(model, found, True, new), target, new)
-    elif found.kind in ("vip", "direct"):
-        before = driver.balance(network, new) if found.kind == "vip" else ()
+        _own_mesh_request(walk, plan, source, _leaving(model, reached, True, new), target, new)
+    elif reached.kind in ("vip", "direct"):
+        before = driver.balance(network, new) if reached.kind == "vip" else ()
         _inside(walk, plan, source, target, before, ())
     elif source is not None and source is target:
         walk.send(
-            source, *_leaving(model, found, True, new), *_own_node(plan, found.kind, new), "ip.recv"
+            source, *_leaving(model, reached, True, new), *_own_node(plan, reached.kind, new), "ip.recv"
         ).deliver(source)
     else:
         _across(walk, source, target, driver.egress(network, new), ())
     return walk.path(walk.mss_bytes)
 
 
-def reply_path(model: Model, found: Reach, src: str, dst: str, via: str | None) -> Path:
+def reply_path(model: Model, reached: Reach, src: str, dst: str, via: str | None) -> Path:
     """The way of the answer from ``dst`` back to ``src``."""
     source, target = _node(model, src), _node(model, dst)
-    plan = model.addresses[found.network]
+    plan = model.addresses[reached.network]
     driver, network = plan.driver, plan.spec
-    mtu = _mtu(model, found, plan, target, source, model.nodes[via] if via else None)
+    mtu = _mtu(model, reached, plan, target, source, model.nodes[via] if via else None)
     walk = Walk(model, mtu, plan)
-    if found.kind == "ingress":
+    if reached.kind == "ingress":
         assert via is not None and target is not None
-        _mesh_reply(walk, plan, source, _back(model, found, False), model.nodes[via], target)
-    elif found.kind == "host":
-        _across(walk, target, source, driver.publish_reply(network), _back(model, found, False))
-    elif found.kind == "vip" and isinstance(driver, Ingress):
+        _mesh_reply(walk, plan, source, _back(model, reached, False), model.nodes[via], target)
+    elif reached.kind == "host":
+        _across(walk, target, source, driver.publish_reply(network), _back(model, reached, False))
+    elif reached.kind == "vip" and isinstance(driver, Ingress):
         assert source is not None and target is not None
-        _own_mesh_reply(walk, plan, source, _back(model, found, True), target)
-    elif found.kind in ("vip", "direct"):
-        after = driver.balance_reply(network) if found.kind == "vip" else ()
+        _own_mesh_reply(walk, plan, source, _back(model, reached, True), target)
+    elif reached.kind in ("vip", "direct"):
+        after = driver.balance_reply(network) if reached.kind == "vip" else ()
         _inside(walk, plan, target, source, (), after)
     elif source is not None and source is target:
-        walk.send(source, *_own_node_reply(plan, found.kind), *_back(model, found, True), "ip.recv").deliver(
-            source
-        )
+        walk.send(
+            source, *_own_node_reply(plan, reached.kind), *_back(model, reached, True), "ip.recv"
+        ).deliver(source)
     else:
         _across(walk, target, source, (), driver.egress_reply(network))
     return walk.path(walk.mss_bytes)
 
 
-def _leaving(model: Model, found: Reach, own: bool, new: bool) -> tuple[str, ...]:
+def _leaving(model: Model, reached: Reach, own: bool, new: bool) -> tuple[str, ...]:
     """From a container to the port of a node, which is its ``own`` or behind the card: nothing from a node or the outside."""
-    plan = model.addresses[found.leaves]
+    plan = model.addresses[reached.leaves]
     return plan.driver.to_host(plan.spec, new) if own else plan.driver.egress(plan.spec, new)
 
 
-def _back(model: Model, found: Reach, own: bool) -> tuple[str, ...]:
+def _back(model: Model, reached: Reach, own: bool) -> tuple[str, ...]:
     """The same on the way back."""
-    plan = model.addresses[found.leaves]
+    plan = model.addresses[reached.leaves]
     return plan.driver.from_host(plan.spec, False) if own else plan.driver.egress_reply(plan.spec)
 
 
@@ -227,7 +227,7 @@ def _node(model: Model, name: str) -> Node | None:
 
 def _mtu(
     model: Model,
-    found: Reach,
+    reached: Reach,
     plan: NetworkPlan,
     sender: Node | None,
     receiver: Node | None,
@@ -239,16 +239,16 @@ def _mtu(
     What is routed to the card meets the card's MTU too, and learns of it from its own host (RFC 1191). So does what
     is put into a tunnel that tells its senders: then it is the card of the node where the tunnel begins.
     """
-    own = found.kind == "direct" and plan.driver.name == HOST and sender is receiver
-    if found.kind == "loopback" or own:  # lo takes 65,536 bytes, which is more than a unit of TCP has
+    own = reached.kind == "direct" and plan.driver.name == HOST and sender is receiver
+    if reached.kind == "loopback" or own:  # lo takes 65,536 bytes, which is more than a unit of TCP has
         return tcp_table().unit_bytes + TCP_BYTES
     driver, network = plan.driver, plan.spec
     nodes = [node for node in (sender, receiver, via) if node is not None]
     mtus = [driver.mtu(network, node.nic.mtu) for node in nodes]
-    if found.kind in ("nat", "routed", "host"):
+    if reached.kind in ("nat", "routed", "host"):
         mtus += [node.nic.mtu for node in nodes]
-    if found.leaves != HOST and sender is not None:
-        out = model.addresses[found.leaves]
+    if reached.leaves != HOST and sender is not None:
+        out = model.addresses[reached.leaves]
         mtus.append(out.driver.mtu(out.spec, sender.nic.mtu))
     if via is not None:
         mtus.append(via.nic.mtu)
@@ -264,7 +264,7 @@ def _mtu(
 
 def link_specs(model: Model) -> dict[str, LinkSpec]:
     """Every LINK station. A cloud's caps hold for each direction of a card by itself."""
-    found: dict[str, LinkSpec] = {}
+    specs: dict[str, LinkSpec] = {}
     cards: dict[int, tuple[LinkSpec, LinkSpec]] = {}  # those of a group are one object
     for node in model.nodes.values():
         if id(node.nic) not in cards:
@@ -274,16 +274,16 @@ def link_specs(model: Model) -> dict[str, LinkSpec]:
             )
         sends, receives = cards[id(node.nic)]
         # One after the other, as who spreads over them counts on.
-        found |= dict.fromkeys(node.tx_stations, sends) | dict.fromkeys(node.switch_stations, receives)
+        specs |= dict.fromkeys(node.tx_stations, sends) | dict.fromkeys(node.switch_stations, receives)
         for names in (node.tx_stations, node.switch_stations) if node.nic.bond is not None else ():
-            found |= {name: replace(found[name], cable=cable) for cable, name in enumerate(names, 1)}
+            specs |= {name: replace(specs[name], cable=cable) for cable, name in enumerate(names, 1)}
     for name, spec in model.scenario.hypervisors.items():
         if spec.nic is not None:
-            found[card_station(name, spec.nic)] = _sending(spec.nic)
-            found[f"switch/{name}"] = replace(_capped(spec.nic), buffer_bytes=model.fabric.buffer)
-    found |= {name: LinkSpec(rate, buffer) for name, rate, buffer in fabric_ports(model)}
-    found[f"switch/{OUTSIDE}"] = LinkSpec(None)
-    return found
+            specs[card_station(name, spec.nic)] = _sending(spec.nic)
+            specs[f"switch/{name}"] = replace(_capped(spec.nic), buffer_bytes=model.fabric.buffer)
+    specs |= {name: LinkSpec(rate, buffer) for name, rate, buffer in fabric_ports(model)}
+    specs[f"switch/{OUTSIDE}"] = LinkSpec(None)
+    return specs
 
 
 def _capped(nic: Nic) -> LinkSpec:

@@ -178,12 +178,12 @@ class _Reader:
 
     def kernel(self, base: Mapping[str, float], given: object) -> Mapping[str, float]:
         """Version and settings; those that are not given are the base's."""
-        found = dict(base)
+        values = dict(base)
         if self.known(("kernel",), given, tuple(RANGES)):
             assert isinstance(given, dict)
             for name, value in sorted(given.items(), key=lambda one: one[0] != "version"):
                 if name == "version":
-                    found = in_version(found, self.version(value))
+                    values = in_version(values, self.version(value))
                 elif name in RANGES:
                     low, most = RANGES[name]
                     number = self.number(("kernel", name), value, most)
@@ -191,8 +191,8 @@ class _Reader:
                         self.wrong(
                             ("kernel", name), "OUT_OF_RANGE", f"a number from {low:g} to {most:g}", value
                         )
-                    found[name] = number
-        return found
+                    values[name] = number
+        return values
 
     def version(self, value: object) -> Version:
         """As the file has it: to YAML 5.10 is the number 5.1."""

@@ -51,8 +51,8 @@ def reach(model: Model, src: str, target: str, by: str | None = None) -> Reach:
     """How ``target`` (``web:8080``, ``web:8080@node-2``, ``db``, ``db.1``, a container, a node, ``outside``) is reached from
     ``src`` (``outside``, a task, a container or a node). ``by``: the network to use, where there are several
     (`netsim.path.choices`): one in common, or that of a container's default route. Raises `ReachError`."""
-    found = _reach(model, src, target, by)
-    return found if by is None else replace(found, by=by)
+    reached = _reach(model, src, target, by)
+    return reached if by is None else replace(reached, by=by)
 
 
 def _reach(model: Model, src: str, target: str, by: str | None) -> Reach:
@@ -109,13 +109,13 @@ def _from_outside(model: Model, name: str, port: str, by: str | None = None) -> 
         raise ReachError("from outside to outside there is nothing of the swarm")
     _exists(model, name)
     tasks = [model.tasks[name]] if name in model.tasks else model.party_tasks(name)
-    found = _published(model, name, port)
-    if found is not None and found.mode == "ingress":
+    reached = _published(model, name, port)
+    if reached is not None and reached.mode == "ingress":
         return Reach("ingress", "ipvs", _newest_first(tasks), model.entry_nodes(), model.mesh)
-    if found is not None and not tasks:  # nobody has the port
+    if reached is not None and not tasks:  # nobody has the port
         return Reach("host", None, (), (), HOST)
-    network = _door(model, tasks, by) if found is not None else _exposed(model, tasks)
-    if found is None and network is None:
+    network = _door(model, tasks, by) if reached is not None else _exposed(model, tasks)
+    if reached is None and network is None:
         known = ", ".join(f"{name}:{p.published}" for p in model.ports_of(name))
         raise ReachError(f"{name} publishes {known or 'no port'}, so it cannot be reached from outside so")
     if network is None:
@@ -133,10 +133,10 @@ def _from_outside(model: Model, name: str, port: str, by: str | None = None) -> 
     )
 
 
-def stands_for_node(model: Model, found: Reach) -> bool:
+def stands_for_node(model: Model, reached: Reach) -> bool:
     """Whether a target is asked at an address of its node, whose kernel answers with RST when nobody has the port."""
-    publishes = found.network != HOST and model.addresses[found.network].driver.publishes
-    return found.kind in ("host", "own", "proxy") and (found.network == HOST or publishes)
+    publishes = reached.network != HOST and model.addresses[reached.network].driver.publishes
+    return reached.kind in ("host", "own", "proxy") and (reached.network == HOST or publishes)
 
 
 def _published(model: Model, party: str, port: str) -> PublishedPort | None:
@@ -185,12 +185,12 @@ def _from_node(model: Model, src: str, name: str, port: str) -> Reach:
     _exists(model, name)
     tasks = [model.tasks[name]] if name in model.tasks else model.party_tasks(name)
     here = [task for task in tasks if task.node.name == src]
-    found = _published(model, name, port) if port else None
-    if found is not None and found.mode == "ingress":
+    reached = _published(model, name, port) if port else None
+    if reached is not None and reached.mode == "ingress":
         return _node_to_mesh(model, tasks)
     if here:
-        return _node_to_own(model, src, here) if found is None else _node_to_published(model, here)
-    network = _door(model, tasks) if found is not None else _exposed(model, tasks)
+        return _node_to_own(model, src, here) if reached is None else _node_to_published(model, here)
+    network = _door(model, tasks) if reached is not None else _exposed(model, tasks)
     if network is not None:
         return Reach("host", None, tuple(task.name for task in tasks), (), network)
     where = tasks[0].node.name if tasks else "no node"
@@ -282,8 +282,8 @@ def _to_hosted(model: Model, source: Task, name: str, tasks: list[Task], by: str
     if len(tasks) > 1:
         raise ReachError(f"{name} runs on {len(tasks)} nodes, each with an address of its own: name one task")
     (task,) = tasks
-    found = _to_underlay(model, source, task.node.name, by)
-    return Reach(found.kind, None, (task.name,), (), found.network)
+    reached = _to_underlay(model, source, task.node.name, by)
+    return Reach(reached.kind, None, (task.name,), (), reached.network)
 
 
 def _inside(model: Model, source: Task, name: str, by_vip: bool, by: str | None) -> Reach:
@@ -346,8 +346,8 @@ def _networks_of(model: Model, name: str) -> set[str]:
     """Of a task, or of a service as it is from the start and as updates make its tasks."""
     if name in model.tasks:
         return set(model.tasks[name].networks)
-    found = {network for task in model.party_tasks(name) for network in task.networks}
-    return found | set(model.scenario.services[name].networks if name in model.scenario.services else ())
+    networks = {network for task in model.party_tasks(name) for network in task.networks}
+    return networks | set(model.scenario.services[name].networks if name in model.scenario.services else ())
 
 
 def _newest_first(tasks: list[Task]) -> tuple[str, ...]:

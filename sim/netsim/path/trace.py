@@ -26,31 +26,31 @@ def trace(model: Model, src: str, dst: str, payload_bytes: int = PAYLOAD_BYTES) 
         if not tasks:
             raise ReachError(f"{src} has no task")
         src = tasks[0].name
-    found = reach(model, src, dst)
-    if not found.candidates:
+    reached = reach(model, src, dst)
+    if not reached.candidates:
         raise ReachError(f"{dst} has no task that could answer")
-    via = found.vias[0] if found.vias else None
-    target = found.candidates[0]
+    via = reached.vias[0] if reached.vias else None
+    target = reached.candidates[0]
     links = link_specs(model)
-    request = _lines(links, request_path(model, found, src, target, via, False), payload_bytes)
-    reply = _lines(links, reply_path(model, found, src, target, via), payload_bytes)
+    request = _lines(links, request_path(model, reached, src, target, via, False), payload_bytes)
+    reply = _lines(links, reply_path(model, reached, src, target, via), payload_bytes)
     return {
         "from": src,
         "to": dst,
         "answered_by": target,
         "entered_by": via,
-        "kind": found.kind,
+        "kind": reached.kind,
         "payload_bytes": payload_bytes,
-        "lookup": _lookup(model, found, src, dst),
+        "lookup": _lookup(model, reached, src, dst),
         "request": request,
         "reply": reply,
         "total_ns": round(sum(line["ns"] for line in request + reply), 3),
     }
 
 
-def _lookup(model: Model, found: Reach, src: str, dst: str) -> list[dict[str, Any]]:
+def _lookup(model: Model, reached: Reach, src: str, dst: str) -> list[dict[str, Any]]:
     """What a new connection waits for before it knows the address; not part of the total."""
-    asked = asking(model, found, src, dst)
+    asked = asking(model, reached, src, dst)
     if asked is None:
         return []
     cost = lookup_cost(model, asked)

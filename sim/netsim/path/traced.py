@@ -54,5 +54,5 @@ def trace(
     ``source``: outside, a task, a service, a container or a node; ``target``: the same, or ``service:port``. Raises
     `ScenarioError`, and `ReachError` where there is no way.
     """
-    found = scenario if isinstance(scenario, Scenario) else load(scenario, overrides)
-    return Trace(way.trace(build_model(found), source, target, payload_bytes))
+    parsed = scenario if isinstance(scenario, Scenario) else load(scenario, overrides)
+    return Trace(way.trace(build_model(parsed), source, target, payload_bytes))

@@ -115,14 +115,14 @@ def answer(result: Result) -> Answer:
 
 
 def _answer(result: Result) -> Answer:
-    found = result.data.get("answer")
+    said = result.data.get("answer")
     count = result.data["manifest"]["replications"]
     ends_s = (result.data.get("setup") or {}).get("duration_s", math.inf)
     faults = [fault(row, count, ends_s) for row in _worst_first(result)]
-    if found is None:
+    if said is None:
         return Answer("Not searched", "plain", UNSEARCHED, faults=faults)
-    advised = [advice(result, one) for one in found["advice"]]
-    if (lost := found.get("node_loss")) is not None:
+    advised = [advice(result, one) for one in said["advice"]]
+    if (lost := said.get("node_loss")) is not None:
         there = ", ".join(services_on(result, lost["node"]))
         told = fault(lost, 1, _LOSS_ENDS_S)
         if empty := comes_back_empty(result, lost["node"]):
@@ -130,31 +130,31 @@ def _answer(result: Result) -> Answer:
         faults.append(replace(told, what=f"if {lost['node']} dies{f' ({there})' if there else ''}"))
         if lost.get("remedy"):
             advised.insert(0, _against_its_death(result, lost))
-    word, look = ("About", "plain") if found.get("load_guessed") else VERDICTS[found["verdict"]]
-    if found["verdict"] == "idle" and found.get("workload"):
+    word, look = ("About", "plain") if said.get("load_guessed") else VERDICTS[said["verdict"]]
+    if said["verdict"] == "idle" and said.get("workload"):
         word = "Not searched"  # somebody asked, and nothing was tried without the faults
-    more, between = capacity(found["capacity"])
-    if span := guessed_span(found):  # times an invented load would say nothing
+    more, between = capacity(said["capacity"])
+    if span := guessed_span(said):  # times an invented load would say nothing
         more, between = f"between {span}", ""
-    limit = ((found["capacity"] or {}).get("cause") or {}).get("text", "")
-    effects = {cause["text"]: cause.get("effect") or "" for cause in found["causes"]}
+    limit = ((said["capacity"] or {}).get("cause") or {}).get("text", "")
+    effects = {cause["text"]: cause.get("effect") or "" for cause in said["causes"]}
     for row in result.data["failovers"]:
         effects.pop((row.get("cause") or {}).get("text"), None)  # told with the fault
-    changes = tuple(f"with {one['text'].partition(': ')[0]} " for one in found["advice"])
+    changes = tuple(f"with {one['text'].partition(': ')[0]} " for one in said["advice"])
     effects = {text: "" if effect.startswith(changes) else effect for text, effect in effects.items()}
     return Answer(
-        word, look, headline(found), more, between, limit,
+        word, look, headline(said), more, between, limit,
         relieved=effects.pop(limit, ""),
         wrong=list(effects.items()),
         advice=advised,
         faults=faults,
-        guesses=[one["text"] for one in found.get("guesses", ())],
+        guesses=[one["text"] for one in said.get("guesses", ())],
     )  # fmt: skip
 
 
-def capacity(found: Mapping[str, Any] | None) -> tuple[str, str]:
+def capacity(limit: Mapping[str, Any] | None) -> tuple[str, str]:
     """``2.3 times this load`` and the interval; a search that found no end says how far it went; empty without one."""
-    factor = (found or {}).get("factor") or {}
+    factor = (limit or {}).get("factor") or {}
     value, low, high = (factor.get(end) for end in ("value", "low", "high"))
     if value is None and low is not None:
         return f"more than {times(low)} times this load", ""
@@ -164,18 +164,18 @@ def capacity(found: Mapping[str, Any] | None) -> tuple[str, str]:
     return f"{times(value)} times this load", between
 
 
-def advice(result: Result, found: Mapping[str, Any]) -> Advice:
+def advice(result: Result, proposal: Mapping[str, Any]) -> Advice:
     """One tried change in words, with the numbers that it moves."""
-    calm = " in normal times" if result.data["failovers"] and "outcome" not in found["before"] else ""
-    before = _numbers(found["before"], result.price_per_h, calm)
-    after = _numbers(found["after"], found.get("price_per_h"), calm)
+    calm = " in normal times" if result.data["failovers"] and "outcome" not in proposal["before"] else ""
+    before = _numbers(proposal["before"], result.price_per_h, calm)
+    after = _numbers(proposal["after"], proposal.get("price_per_h"), calm)
     effects = [
         Effect(key, before[key][1], after[key][1], after[key][0] > before[key][0])
         for key in before
         if after.get(key, before[key])[1] != before[key][1]
     ]
     # The text goes on with the effects, as a terminal shows it: CHANGE: EFFECTS.
-    return Advice(found["text"].partition(": ")[0], effects, _again(result, found["set"]))
+    return Advice(proposal["text"].partition(": ")[0], effects, _again(result, proposal["set"]))
 
 
 def _numbers(

@@ -43,9 +43,9 @@ class Place:
 
 def group_of(result: Result, node: str) -> Mapping[str, Any] | None:
     """The node's group in ``setup``: nodes are called like their group, with ``-N`` if it has several."""
-    groups = {found["group"]: found for found in result.data.get("setup", {}).get("nodes", [])}
-    found: Mapping[str, Any] | None = groups.get(node) or groups.get(node.rpartition("-")[0])
-    return found
+    groups = {group["group"]: group for group in result.data.get("setup", {}).get("nodes", [])}
+    group: Mapping[str, Any] | None = groups.get(node) or groups.get(node.rpartition("-")[0])
+    return group
 
 
 def places(result: Result, most: int = MOST_PLACES) -> list[Place]:
@@ -59,9 +59,9 @@ def places(result: Result, most: int = MOST_PLACES) -> list[Place]:
         if station["kind"] == "workers":
             owner = station_text(result, name)
         alike.setdefault((station["kind"], owner), []).append(name)
-    found = [_busiest_of(result, names) for names in alike.values()]
-    found.sort(key=lambda place: (-place.utilisation, place.words))
-    return [place for place in found[:most] if place.utilisation >= IDLE] or found[:1]
+    busiest = [_busiest_of(result, names) for names in alike.values()]
+    busiest.sort(key=lambda place: (-place.utilisation, place.words))
+    return [place for place in busiest[:most] if place.utilisation >= IDLE] or busiest[:1]
 
 
 def _busiest_of(result: Result, names: list[str]) -> Place:
@@ -83,9 +83,9 @@ def busiest_node(result: Result) -> str:
 def node_rows(result: Result) -> list[tuple[str, float | None, float | None, float | None, int, int]]:
     """(node, cores, sending, receiving (%), tasks, peak of conntrack entries), in the order of the scenario."""
     rows = []
-    for name, found in result.data["nodes"].items():
-        cores, sending, receiving = (_percent(found[key]["value"]) for key, _ in RESOURCES)
-        rows.append((name, cores, sending, receiving, found["tasks"], found["conntrack_peak"]))
+    for name, numbers in result.data["nodes"].items():
+        cores, sending, receiving = (_percent(numbers[key]["value"]) for key, _ in RESOURCES)
+        rows.append((name, cores, sending, receiving, numbers["tasks"], numbers["conntrack_peak"]))
     return rows
 
 
@@ -96,7 +96,7 @@ def _percent(share: float | None) -> float | None:
 def heatmap(result: Result, most: int = MOST_COLUMNS) -> list[Column]:
     """At most about ``most`` columns: nodes of one group, busiest first, share a column where there are too many."""
     nodes = result.data["nodes"]
-    values = {name: tuple(found[key]["value"] for key, _ in RESOURCES) for name, found in nodes.items()}
+    values = {name: tuple(numbers[key]["value"] for key, _ in RESOURCES) for name, numbers in nodes.items()}
     if len(nodes) <= most:
         return [Column(name, 1, shares) for name, shares in values.items()]
     size = -(-len(nodes) // most)

@@ -32,34 +32,36 @@ _BOTH = (
 )
 
 
-def render(found: Comparison) -> str:
+def render(comparison: Comparison) -> str:
     """The page as text."""
     names = [
-        name for name in found.results[0].data["workloads"] if name in found.results[1].data["workloads"]
+        name
+        for name in comparison.results[0].data["workloads"]
+        if name in comparison.results[1].data["workloads"]
     ]
-    drawn = {"changes": (changes_chart(found), changes_figure(found))}
+    drawn = {"changes": (changes_chart(comparison), changes_figure(comparison))}
     for k, name in enumerate(names[:MOST_WORKLOADS]):
-        drawn[f"spread-{k}"] = (spread_chart(found, name), spread_figure(found, name))
-        drawn[f"stages-{k}"] = (stages_chart(found, name), stages_figure(found, name))
+        drawn[f"spread-{k}"] = (spread_chart(comparison, name), spread_figure(comparison, name))
+        drawn[f"stages-{k}"] = (stages_chart(comparison, name), stages_figure(comparison, name))
     charts = {key: chart for key, (chart, _) in drawn.items()}
     return rendered(
         "compare.html.j2",
-        found=found,
-        verdict=verdict_text(found),
-        counts={word: sum(one.verdict == word for one in found.differences) for word in _LOOKS},
-        inputs=input_rows(found),
-        both=list(both(found)),
+        found=comparison,
+        verdict=verdict_text(comparison),
+        counts={word: sum(one.verdict == word for one in comparison.differences) for word in _LOOKS},
+        inputs=input_rows(comparison),
+        both=list(both(comparison)),
         workloads=[(name, f"spread-{k}", f"stages-{k}") for k, name in enumerate(names[:MOST_WORKLOADS])],
         left_out=max(0, len(names) - MOST_WORKLOADS),
         charts=charts,
         figures=embedded({key: figure for key, (_, figure) in drawn.items()}),
-        warnings=found.notes,
+        warnings=comparison.notes,
     )
 
 
-def both(found: Comparison) -> Iterator[tuple[str, ...]]:
+def both(comparison: Comparison) -> Iterator[tuple[str, ...]]:
     """Main numbers of both sides with their intervals, a row for each."""
-    a, b = (result.data for result in found.results)
+    a, b = (result.data for result in comparison.results)
     for name in a["workloads"]:
         if name in b["workloads"]:
             sides = [data["workloads"][name] for data in (a, b)]
@@ -67,7 +69,7 @@ def both(found: Comparison) -> Iterator[tuple[str, ...]]:
                 label = f"{name} {key or room.rpartition('_')[0].removesuffix('_per')}"
                 yield label, *(with_interval(side[room][key] if key else side[room], unit) for side in sides)
             yield f"{name} failed", *(_failed(side) for side in sides)
-    yield "busiest place", *(_busiest(result) for result in found.results)
+    yield "busiest place", *(_busiest(result) for result in comparison.results)
     yield "its utilisation", *(with_interval(data["bottleneck"]["utilisation"], "share") for data in (a, b))
 
 
@@ -80,23 +82,25 @@ def _failed(side: Mapping[str, Any]) -> str:
     return f"{side['failed']:,} of {side['sent']:,}" if side["sent"] else "-"
 
 
-def changes_chart(found: Comparison) -> Chart:
+def changes_chart(comparison: Comparison) -> Chart:
     """All differences."""
-    columns = ("verdict", "number", found.a, found.b, "change", "95 %")
-    worse, better = (sum(one.verdict == word for one in found.differences) for word in ("worse", "better"))
-    told = f"{len(found.differences)} numbers: {worse} worse and {better} better beyond doubt and by over 1 %"
+    columns = ("verdict", "number", comparison.a, comparison.b, "change", "95 %")
+    worse, better = (
+        sum(one.verdict == word for one in comparison.differences) for word in ("worse", "better")
+    )
+    told = f"{len(comparison.differences)} numbers: {worse} worse and {better} better beyond doubt and by over 1 %"
     return Chart("What changed", f"{told}; the rest is the same, unclear, or no matter of better and worse.", columns,
-                 [row_text(one) for one in found.differences])  # fmt: skip
+                 [row_text(one) for one in comparison.differences])  # fmt: skip
 
 
-def shown(found: Comparison) -> list[Difference]:
+def shown(comparison: Comparison) -> list[Difference]:
     """The most important differences that have a share to draw."""
-    return [one for one in found.differences if one.change.relative.value is not None][:MOST_BARS]
+    return [one for one in comparison.differences if one.change.relative.value is not None][:MOST_BARS]
 
 
-def changes_figure(found: Comparison) -> Drawing:
+def changes_figure(comparison: Comparison) -> Drawing:
     """The change of each number as a share of A's, with its interval."""
-    rows = shown(found)[::-1]
+    rows = shown(comparison)[::-1]
     drawn = Drawing()
     for verdict, (colour, symbol) in _LOOKS.items():
         some = [one for one in rows if one.verdict == verdict]
@@ -124,9 +128,9 @@ def changes_figure(found: Comparison) -> Drawing:
     return styled(drawn, 130 + 26 * len(rows))
 
 
-def spread_chart(found: Comparison, name: str) -> Chart:
+def spread_chart(comparison: Comparison, name: str) -> Chart:
     """How latency is spread in both."""
-    sides = [result.data["workloads"][name] for result in found.results]
+    sides = [result.data["workloads"][name] for result in comparison.results]
     rows = [
         (side, step.low_s * 1000, step.high_s * 1000, step.count, step.slower)
         for side, data in zip("AB", sides, strict=True)
@@ -138,10 +142,10 @@ def spread_chart(found: Comparison, name: str) -> Chart:
     return Chart(f"{name}: how latency is spread", reading, columns, rows)
 
 
-def spread_figure(found: Comparison, name: str) -> Drawing:
+def spread_figure(comparison: Comparison, name: str) -> Drawing:
     """The share of requests that took longer, in both (log axes)."""
     drawn = Drawing()
-    for k, (side, result) in enumerate(zip("AB", found.results, strict=True)):
+    for k, (side, result) in enumerate(zip("AB", comparison.results, strict=True)):
         steps = [step for step in spread(result.data["workloads"][name]) if step.slower > 0]
         if steps:
             drawn.add("scatter",
@@ -154,23 +158,23 @@ def spread_figure(found: Comparison, name: str) -> Drawing:
     return styled(drawn, 300)
 
 
-def _stages(found: Comparison, name: str) -> list[tuple[str, float, float]]:
+def _stages(comparison: Comparison, name: str) -> list[tuple[str, float, float]]:
     """Stage, and what it has of p99 in A and in B (s), the largest first."""
     sides = [
         {
             part.meaning or part.stage: part.seconds
             for part in parts(result.data["workloads"][name]["attribution"].get("p99", {}))
         }
-        for result in found.results
+        for result in comparison.results
     ]
     names = dict.fromkeys(stage for side in sides for stage in side)
     rows = [(stage, sides[0].get(stage, 0.0), sides[1].get(stage, 0.0)) for stage in names]
     return sorted(rows, key=lambda row: -max(row[1:]))
 
 
-def stages_chart(found: Comparison, name: str) -> Chart:
+def stages_chart(comparison: Comparison, name: str) -> Chart:
     """p99 by stage in both."""
-    rows = [(stage, a * 1000, b * 1000, (b - a) * 1000) for stage, a, b in _stages(found, name)]
+    rows = [(stage, a * 1000, b * 1000, (b - a) * 1000) for stage, a, b in _stages(comparison, name)]
     reading = "Nothing is known of the stages."
     if rows:
         stage, a, b, more = max(rows, key=lambda row: abs(row[3]))
@@ -178,9 +182,9 @@ def stages_chart(found: Comparison, name: str) -> Chart:
     return Chart(f"{name}: p99 by stage", reading, ("stage", "A (ms)", "B (ms)", "change (ms)"), rows)
 
 
-def stages_figure(found: Comparison, name: str) -> Drawing:
+def stages_figure(comparison: Comparison, name: str) -> Drawing:
     """p99 by stage, a bar for each side."""
-    rows = _stages(found, name)[:10]
+    rows = _stages(comparison, name)[:10]
     drawn = Drawing()
     if not rows:
         return drawn

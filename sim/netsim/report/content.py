@@ -35,7 +35,7 @@ _ORDER = ("fail", "inconclusive", "pass")
 
 def charts(result: Result) -> dict[str, Chart]:
     """The drawings of a report by key; the same keys name their figures."""
-    found = {
+    by_key = {
         "curve": curve_chart(result),
         "spread": spread_chart(result),
         "latency": percentiles_chart(result),
@@ -47,11 +47,11 @@ def charts(result: Result) -> dict[str, Chart]:
         "topology": topology_chart(result),
     }
     for k, way in enumerate(ways(result)):
-        found[f"way-{k}"] = way_chart(result, way)
+        by_key[f"way-{k}"] = way_chart(result, way)
     for k, (name, workload) in enumerate(result.data["workloads"].items()):
         if k < MOST_WORKLOADS:
-            found[f"attribution-{k}"] = waterfall_chart(name, workload)
-    return found
+            by_key[f"attribution-{k}"] = waterfall_chart(name, workload)
+    return by_key
 
 
 def page(result: Result) -> dict[str, Any]:
@@ -77,7 +77,7 @@ def page(result: Result) -> dict[str, Any]:
         "victim": busiest_node(result),
         "charts": charts(result),
         "curve_of": (data.get("answer") or {}).get("workload"),
-        "cards": [_card(name, found, colours[name]) for name, found in data["workloads"].items()],
+        "cards": [_card(name, load, colours[name]) for name, load in data["workloads"].items()],
         "expectations": judged,
         "marks": [f"{duration(mark.t_s)}: {mark.text}" for mark in happened[:MOST_MARKS]],
         "marks_left_out": max(0, len(happened) - MOST_MARKS),
@@ -102,12 +102,12 @@ def page(result: Result) -> dict[str, Any]:
 def felt_text(workloads: Mapping[str, Any]) -> str:
     """What users felt, workload by workload, in a line."""
     told = []
-    for name, found in workloads.items():
-        half = found["latency_s"]["p50"]["value"]
+    for name, numbers in workloads.items():
+        half = numbers["latency_s"]["p50"]["value"]
         done = "nothing is answered" if half is None else f"half is answered within {duration(half)}"
-        if "speed_bps" in found:
-            done = with_interval(found["speed_bps"], "bit/s")
-        told.append(f"{name}: {done}, {error_share(found) if found['failed'] else 'none'} fail")
+        if "speed_bps" in numbers:
+            done = with_interval(numbers["speed_bps"], "bit/s")
+        told.append(f"{name}: {done}, {error_share(numbers) if numbers['failed'] else 'none'} fail")
     more = len(told) - _MOST_TOLD
     return "; ".join(told[:_MOST_TOLD]) + (f"; and {more} more" if more > 0 else "") + "."
 
@@ -120,31 +120,31 @@ def _risk_text(count: int) -> str:
     )
 
 
-def _ends(found: Mapping[str, float | None], unit: str) -> tuple[str, str]:
+def _ends(estimate: Mapping[str, float | None], unit: str) -> tuple[str, str]:
     """A number and its interval, to stand below each other."""
-    low, high = found["low"], found["high"]
+    low, high = estimate["low"], estimate["high"]
     between = (
         ""
         if low is None or high is None or low == high
         else f"{quantity(low, unit)} to {quantity(high, unit)}"
     )
-    return quantity(found["value"], unit), between
+    return quantity(estimate["value"], unit), between
 
 
-def _card(name: str, found: Mapping[str, Any], colour: str) -> dict[str, Any]:
-    latency = found["latency_s"]
-    ended = found["completed"] + found["failed"]
+def _card(name: str, numbers: Mapping[str, Any], colour: str) -> dict[str, Any]:
+    latency = numbers["latency_s"]
+    ended = numbers["completed"] + numbers["failed"]
     return {
         "name": name,
         "colour": colour,
-        "offered": quantity(found["offered_per_s"]["value"], "/s"),
-        "numbers": [_ends(found["speed_bps"], "bit/s") if "speed_bps" in found else _ends(found["throughput_per_s"], "/s"), _ends(latency["p50"], "s"), _ends(latency["p99"], "s")],
-        "goodput": _ends(found["goodput_bps"], "bit/s"),
-        "error_share": error_share(found),
-        "outage": _ends(found["outage_s"], "s"),
+        "offered": quantity(numbers["offered_per_s"]["value"], "/s"),
+        "numbers": [_ends(numbers["speed_bps"], "bit/s") if "speed_bps" in numbers else _ends(numbers["throughput_per_s"], "/s"), _ends(latency["p50"], "s"), _ends(latency["p99"], "s")],
+        "goodput": _ends(numbers["goodput_bps"], "bit/s"),
+        "error_share": error_share(numbers),
+        "outage": _ends(numbers["outage_s"], "s"),
         "quantiles": [{"label": label, "number": _ends(latency[key], "s")} for key, label in QUANTILES],
         "errors": [
             {"meaning": error_text(cause) or cause, "count": f"{n:,}", "share": quantity(n / ended, "share")}
-            for cause, n in sorted(found["errors"].items(), key=lambda item: (-item[1], item[0]))
+            for cause, n in sorted(numbers["errors"].items(), key=lambda item: (-item[1], item[0]))
         ],
     }  # fmt: skip

@@ -27,8 +27,8 @@ def points(result: Result) -> list[dict[str, Any]]:
 
 def limit(result: Result) -> dict[str, float | None]:
     """The capacity as a factor on this load, with its interval; empty where it was not found."""
-    found = (result.data.get("answer") or {}).get("capacity") or {}
-    factor: dict[str, float | None] = found.get("factor") or {}
+    capacity = (result.data.get("answer") or {}).get("capacity") or {}
+    factor: dict[str, float | None] = capacity.get("factor") or {}
     return factor if factor.get("value") is not None else {}
 
 
@@ -53,10 +53,10 @@ def _percent(share: float | None) -> float | None:
 
 
 def _reading(result: Result) -> str:
-    found = points(result)
-    if not found:
+    marks = points(result)
+    if not marks:
         return "No other load was tried."
-    last = found[-1]
+    last = marks[-1]
     late = "" if last["p99_s"] is None else f" with a p99 of {duration(last['p99_s'])}"
     where = (
         "At the most that was tried"
@@ -75,25 +75,25 @@ def _ms(seconds: float | None) -> float | None:
 
 def curve(result: Result) -> Drawing:
     """Latency (ms, log), requests per second and failures (%) over the load."""
-    found, load = points(result), axis(result)
-    if not found:
+    dots, load = points(result), axis(result)
+    if not dots:
         return styled(Drawing(), 120)
     drawn = stacked(_HEIGHTS, 0.09, _TITLES)
-    x = [p["factor"] * load.per_factor for p in found]
+    x = [p["factor"] * load.per_factor for p in dots]
     colour = workload_colours(result.data["workloads"]).get(result.data["answer"].get("workload"), SUM)
     looks = (
-        (1, "p50", [_ms(p["p50_s"]) for p in found], colour, "dot", "%{y:.3g} ms"),
-        (1, "p99", [_ms(p["p99_s"]) for p in found], colour, "solid", "%{y:.3g} ms"),
-        (2, "asked", [p["offered_per_s"] for p in found], WHISKER, "dot", "%{y:.4g}/s"),
-        (2, "answered", [p["throughput_per_s"] for p in found], colour, "solid", "%{y:.4g}/s"),
-        (3, "failing", [_percent(p["errors"]) for p in found], FAILS, "solid", "%{y:.3g} %"),
+        (1, "p50", [_ms(p["p50_s"]) for p in dots], colour, "dot", "%{y:.3g} ms"),
+        (1, "p99", [_ms(p["p99_s"]) for p in dots], colour, "solid", "%{y:.3g} ms"),
+        (2, "asked", [p["offered_per_s"] for p in dots], WHISKER, "dot", "%{y:.4g}/s"),
+        (2, "answered", [p["throughput_per_s"] for p in dots], colour, "solid", "%{y:.4g}/s"),
+        (3, "failing", [_percent(p["errors"]) for p in dots], FAILS, "solid", "%{y:.3g} %"),
     )
     for row, name, y, ink, dash, shown in looks:
         drawn.add("scatter",
             x=x, y=y, name=name, mode="lines+markers", line={"color": ink, "dash": dash, "width": 2}, marker={"size": 5},
             hovertemplate=f"{name}: {shown} at %{{x:.3g}} {load.title}<extra></extra>", row=row,
         )  # fmt: skip
-    late = [_ms(p[key]) or 0.0 for p in found for key in ("p50_s", "p99_s") if p[key]]
+    late = [_ms(p[key]) or 0.0 for p in dots for key in ("p50_s", "p99_s") if p[key]]
     _add_expected(drawn, result, late)
     wide = x[-1] > _WIDE * x[0] > 0
     _mark(drawn, result, x[0] if wide else None)
@@ -102,7 +102,7 @@ def curve(result: Result) -> Drawing:
     drawn.update_yaxes(row=1, **time_axis([one / 1000 for one in late], 1000, 5))
     drawn.update_yaxes(row=2, rangemode="tozero", nticks=4)
     drawn.update_yaxes(
-        row=3, range=[0, max(2.0, 110 * max(p["errors"] or 0 for p in found))], ticksuffix=" %", nticks=3
+        row=3, range=[0, max(2.0, 110 * max(p["errors"] or 0 for p in dots))], ticksuffix=" %", nticks=3
     )
     styled(drawn, sum(_HEIGHTS) + 110)
     drawn.update_layout(showlegend=False, margin={"t": 44, "b": 44})
@@ -144,12 +144,12 @@ def _mark(drawn: Drawing, result: Result, least: float | None) -> None:
     """Lines through all three drawings: now, unless nobody knows how much that is, and the limit with its interval. ``least``: where a
     logarithmic axis begins, on which there is no place for a limit of 0."""
     load = axis(result)
-    found = {end: None if at is None else at * load.per_factor for end, at in limit(result).items()}
-    value = found.get("value")
+    ends = {end: None if at is None else at * load.per_factor for end, at in limit(result).items()}
+    value = ends.get("value")
     if least is not None and value == 0:
         value = None
     if value is not None:
-        low, high = (value if found.get(end) is None else found[end] or 0.0 for end in ("low", "high"))
+        low, high = (value if ends.get(end) is None else ends[end] or 0.0 for end in ("low", "high"))
         low = max(low, least or 0.0)
         drawn.add_band(low, high, fillcolor=LIMIT, opacity=0.18, line={"width": 0})
     for x, text, colour in ((None if load.guessed else 1.0, "now", WHISKER), (value, "limit", LIMIT)):

@@ -26,9 +26,9 @@ class Part:
     waiting: bool
 
 
-def parts(found: Mapping[str, Ends]) -> list[Part]:
+def parts(attribution: Mapping[str, Ends]) -> list[Part]:
     """The stages of an attribution, the longest first, the small ones together at the end."""
-    seconds = {stage: estimate["value"] or 0.0 for stage, estimate in found.items()}
+    seconds = {stage: estimate["value"] or 0.0 for stage, estimate in attribution.items()}
     total = sum(seconds.values())
     if total <= 0:
         return []
@@ -41,8 +41,8 @@ def parts(found: Mapping[str, Ends]) -> list[Part]:
     return shown
 
 
-def error_share(found: Mapping[str, Any]) -> str:
+def error_share(numbers: Mapping[str, Any]) -> str:
     """Failed requests over those whose end is known."""
-    ended = found["completed"] + found["failed"]
-    share = found.get("error_share", {"value": found["failed"] / ended if ended else None})
+    ended = numbers["completed"] + numbers["failed"]
+    share = numbers.get("error_share", {"value": numbers["failed"] / ended if ended else None})
     return quantity(share["value"], "share")

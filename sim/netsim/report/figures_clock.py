@@ -18,15 +18,15 @@ _FELT_PX = 130
 def clock(result: Result) -> Drawing:
     """A bar from each fault to each thing that follows it (s), with intervals; a tick for each node that has dropped the
     rows of what is gone; above them the share of requests that fail."""
-    found = phases(result)
-    faults = list(dict.fromkeys((p.fault, p.at_s) for p in found))[:MOST_FAILOVERS]
+    stages = phases(result)
+    faults = list(dict.fromkeys((p.fault, p.at_s) for p in stages))[:MOST_FAILOVERS]
     if not faults:
         return styled(Drawing(), 110)
     bars: dict[int, Phase] = {}
     ticks: dict[int, View] = {}
     texts: list[str] = []
     for k, fault in enumerate(faults, 1):
-        for p in (p for p in found if (p.fault, p.at_s) == fault):
+        for p in (p for p in stages if (p.fault, p.at_s) == fault):
             bars[len(texts)] = p
             texts.append(f"{k}. {duration(p.seconds)}: {p.what}")
         for v in (v for v in views(result) if (v.fault, v.at_s) == fault):
@@ -52,23 +52,23 @@ def clock(result: Result) -> Drawing:
 
 
 def _add_bars(drawn: Drawing, bars: Mapping[int, Phase], below: int) -> None:
-    found = bars.values()
+    shown = bars.values()
     drawn.add(
         "bar",
         y=list(bars),
-        x=[p.seconds for p in found],
-        base=[p.at_s for p in found],
+        x=[p.seconds for p in shown],
+        base=[p.at_s for p in shown],
         orientation="h",
-        marker={"color": [FAILS if p.felt else SUM for p in found]},
+        marker={"color": [FAILS if p.felt else SUM for p in shown]},
         error_x={
             "type": "data",
-            "array": [0.0 if p.high is None else p.high - p.seconds for p in found],
-            "arrayminus": [0.0 if p.low is None else p.seconds - p.low for p in found],
+            "array": [0.0 if p.high is None else p.high - p.seconds for p in shown],
+            "arrayminus": [0.0 if p.low is None else p.seconds - p.low for p in shown],
             "color": WHISKER,
             "thickness": 1.4,
             "width": 4,
         },
-        customdata=[f"{escape(p.fault)}: {p.what} after {duration(p.seconds)}" for p in found],
+        customdata=[f"{escape(p.fault)}: {p.what} after {duration(p.seconds)}" for p in shown],
         hovertemplate="%{customdata}<extra></extra>",
         row=below,
     )

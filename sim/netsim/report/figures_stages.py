@@ -24,11 +24,11 @@ def spread(result: Result) -> Drawing:
     """The share of requests that took longer (log) than a latency (ms, log)."""
     drawn = Drawing()
     colours = workload_colours(result.data["workloads"])
-    for k, (name, found) in enumerate(list(result.data["workloads"].items())[:MOST_LINES]):
-        steps = [step for step in steps_of(found) if step.slower > 0]
+    for k, (name, load) in enumerate(list(result.data["workloads"].items())[:MOST_LINES]):
+        steps = [step for step in steps_of(load) if step.slower > 0]
         if not steps:
             continue
-        first = steps_of(found)[0]
+        first = steps_of(load)[0]
         drawn.add(
             "scatter",
             x=[first.low_s * 1000, *(step.high_s * 1000 for step in steps)],
@@ -53,8 +53,8 @@ def spread(result: Result) -> Drawing:
             )
     late = [
         step.high_s
-        for found in result.data["workloads"].values()
-        for step in steps_of(found)
+        for load in result.data["workloads"].values()
+        for step in steps_of(load)
         if step.slower > 0
     ]
     drawn.update_xaxes(title={"text": "latency (logarithmic)"}, **time_axis(late, 1000))
@@ -64,10 +64,10 @@ def spread(result: Result) -> Drawing:
 
 def attribution(result: Result, workload: str | None = None) -> Drawing:
     """p99 and p50 of a workload (the one with most completed requests) as waterfalls (ms); hatched is waiting."""
-    found = result.data["workloads"]
-    name = workload or max(found, key=lambda one: found[one]["completed"], default=None)
-    falls = {key: waterfall(found[name], key) for key in ("p99", "p50")} if name is not None else {}
-    colour = workload_colours(found).get(name or "", OTHER)
+    workloads = result.data["workloads"]
+    name = workload or max(workloads, key=lambda one: workloads[one]["completed"], default=None)
+    falls = {key: waterfall(workloads[name], key) for key in ("p99", "p50")} if name is not None else {}
+    colour = workload_colours(workloads).get(name or "", OTHER)
     falls = {key: shown for key, shown in falls.items() if shown}
     if not falls:
         return styled(Drawing(), 120)
@@ -107,16 +107,16 @@ def _text(part: Part) -> str:
     return f"{duration(part.seconds)} ({part.share:.0%}): {part.meaning or part.stage}"
 
 
-def way(result: Result, found: Mapping[str, Any]) -> Drawing:
+def way(result: Result, path: Mapping[str, Any]) -> Drawing:
     """The steps of a request's way in their order (us, log), in the colour of its workload; hatched on the way back."""
-    shown = [step for step in steps(found) if step.ns > 0]
+    shown = [step for step in steps(path) if step.ns > 0]
     drawn = Drawing()
     if not shown:
         return styled(drawn, 100)
     drawn.add("bar",
         y=list(range(len(shown))), x=[step.ns / 1000 for step in shown], orientation="h",
         marker={
-            "color": workload_colours(result.data["workloads"]).get(found["workload"], OTHER),
+            "color": workload_colours(result.data["workloads"]).get(path["workload"], OTHER),
             "pattern": {"shape": ["/" if step.way == "back" else "" for step in shown]},
         },
         customdata=[", ".join(step.stages) for step in shown],

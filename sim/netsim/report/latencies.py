@@ -33,9 +33,9 @@ class Fall:
     begin_s: float
 
 
-def spread(found: Mapping[str, Any]) -> list[Step]:
+def spread(numbers: Mapping[str, Any]) -> list[Step]:
     """The steps of a workload's ``latency_histogram`` from short to long; none in results of earlier versions."""
-    histogram = found.get("latency_histogram") or {"low_s": [], "high_s": [], "counts": []}
+    histogram = numbers.get("latency_histogram") or {"low_s": [], "high_s": [], "counts": []}
     left = total = sum(histogram["counts"])
     steps = []
     for low, high, count in zip(histogram["low_s"], histogram["high_s"], histogram["counts"], strict=True):
@@ -44,10 +44,10 @@ def spread(found: Mapping[str, Any]) -> list[Step]:
     return steps
 
 
-def waterfall(found: Mapping[str, Any], key: str) -> list[Fall]:
+def waterfall(numbers: Mapping[str, Any], key: str) -> list[Fall]:
     """The stages of ``attribution.KEY``, the longest first, one after the other."""
     falls, begin = [], 0.0
-    for part in parts(found["attribution"].get(key, {})):
+    for part in parts(numbers["attribution"].get(key, {})):
         falls.append(Fall(part, begin))
         begin += part.seconds
     return falls
@@ -57,8 +57,8 @@ def spread_chart(result: Result) -> Chart:
     """How many requests took how long."""
     rows = [
         (name, step.low_s * 1000, step.high_s * 1000, step.count, step.slower)
-        for name, found in result.data["workloads"].items()
-        for step in spread(found)
+        for name, load in result.data["workloads"].items()
+        for step in spread(load)
     ]
     columns = ("workload", "from (ms)", "to (ms)", "requests", "share slower than that")
     return Chart("How latency is spread", _spread_reading(result), columns, rows)
@@ -66,9 +66,9 @@ def spread_chart(result: Result) -> Chart:
 
 def _spread_reading(result: Result) -> str:
     known = {
-        name: (found["latency_s"]["p50"]["value"], found["latency_s"]["p99"]["value"])
-        for name, found in result.data["workloads"].items()
-        if found["latency_s"]["p50"]["value"] and found["latency_s"]["p99"]["value"]
+        name: (load["latency_s"]["p50"]["value"], load["latency_s"]["p99"]["value"])
+        for name, load in result.data["workloads"].items()
+        if load["latency_s"]["p50"]["value"] and load["latency_s"]["p99"]["value"]
     }
     if not known:
         return "Too few requests completed to tell how latency is spread."
@@ -99,7 +99,7 @@ def percentiles_chart(result: Result) -> Chart:
     return Chart("Latency over time", reading, ("time (s)", "workload", "p50 (ms)", "p99 (ms)"), rows)
 
 
-def waterfall_chart(name: str, found: Mapping[str, Any]) -> Chart:
+def waterfall_chart(name: str, numbers: Mapping[str, Any]) -> Chart:
     """p50 and p99 of one workload, stage by stage."""
     rows = [
         (
@@ -111,22 +111,22 @@ def waterfall_chart(name: str, found: Mapping[str, Any]) -> Chart:
             fall.part.share * 100,
         )
         for key in ("p99", "p50")
-        for fall in waterfall(found, key)
+        for fall in waterfall(numbers, key)
     ]
     columns = ("of", "stage", "what happens", "begins at (ms)", "takes (ms)", "share (%)")
-    return Chart(f"Where the time of {name} goes", waterfall_reading(found), columns, rows)
+    return Chart(f"Where the time of {name} goes", waterfall_reading(numbers), columns, rows)
 
 
-def waterfall_reading(found: Mapping[str, Any]) -> str:
+def waterfall_reading(numbers: Mapping[str, Any]) -> str:
     """``42 % of the p99 is waiting for a core; ...``."""
     told = []
     for key in ("p99", "p50"):
-        shown = [fall.part for fall in waterfall(found, key) if fall.part.stage != OTHER]
+        shown = [fall.part for fall in waterfall(numbers, key) if fall.part.stage != OTHER]
         if not shown:
             continue
         first = shown[0]
         told.append(f"{quantity(first.share, 'share')} of the {key} is {first.meaning or first.stage}")
     if not told:
         return "No request completed, so there is nothing to take apart."
-    waiting = sum(fall.part.share for fall in waterfall(found, "p99") if fall.part.waiting)
+    waiting = sum(fall.part.share for fall in waterfall(numbers, "p99") if fall.part.waiting)
     return f"{'; '.join(told)}. Waiting of all kinds makes up {quantity(waiting, 'share')} of the p99."

@@ -64,11 +64,11 @@ class View:
 
 def marks(result: Result) -> list[Mark]:
     """Faults and operations of the first replication in order of time, each once."""
-    found = [Mark(row["at_s"], row["fault"]) for row in result.data.get("failovers", [])]
+    events = [Mark(row["at_s"], row["fault"]) for row in result.data.get("failovers", [])]
     for event in result.data.get("timeline", []):
         if event["what"] in CAUSES:
-            found.append(Mark(event["t_s"], str(event["who"] or event["detail"])))
-    once = {(round(mark.t_s, 3), mark.text): mark for mark in found}
+            events.append(Mark(event["t_s"], str(event["who"] or event["detail"])))
+    once = {(round(mark.t_s, 3), mark.text): mark for mark in events}
     return sorted(once.values(), key=lambda mark: (mark.t_s, mark.text))
 
 
@@ -100,16 +100,16 @@ def failing(result: Result) -> list[tuple[float, float]]:
         total = sums.setdefault(row.t_s, [0.0, 0.0])
         total[0] += row.failed_per_s
         total[1] += row.failed_per_s + row.completed_per_s
-    found = [(t, failed / ended if ended else 0.0) for t, (failed, ended) in sorted(sums.items())]
-    return found if any(share for _, share in found) else []
+    shares = [(t, failed / ended if ended else 0.0) for t, (failed, ended) in sorted(sums.items())]
+    return shares if any(share for _, share in shares) else []
 
 
 def errors(result: Result) -> list[tuple[float, str, str, float]]:
     """(start of slice (s), workload, cause, failed requests that started in it, per second), mean of replications."""
     replications = result.data["manifest"]["replications"]
     rows = []
-    for name, found in result.data["workloads"].items():
-        by_time: Mapping[str, Any] = found.get("errors_over_time") or {"counts": {}}
+    for name, load in result.data["workloads"].items():
+        by_time: Mapping[str, Any] = load.get("errors_over_time") or {"counts": {}}
         for cause, counts in by_time["counts"].items():
             width = by_time["slice_s"]
             rows += [(k * width, name, cause, n / (width * replications)) for k, n in enumerate(counts)]
@@ -124,9 +124,9 @@ def throughput_chart(result: Result) -> Chart:
     ]
     columns = ("time (s)", "workload", "started (1/s)", "completed (1/s)", "failed (1/s)")
     told = [
-        f"{name} asked {quantity(found['offered_per_s']['value'], '/s')} and got "
-        f"{quantity(found['throughput_per_s']['value'], '/s')}"
-        for name, found in list(result.data["workloads"].items())[:4]
+        f"{name} asked {quantity(load['offered_per_s']['value'], '/s')} and got "
+        f"{quantity(load['throughput_per_s']['value'], '/s')}"
+        for name, load in list(result.data["workloads"].items())[:4]
     ]
     more = len(result.data["workloads"]) - len(told)
     reading = "; ".join(told) + (f"; and {more} more" if more > 0 else "") + "."
@@ -138,8 +138,8 @@ def errors_chart(result: Result) -> Chart:
     rows = errors(result)
     columns = ("time (s)", "workload", "cause", "failed (1/s)")
     totals: dict[str, int] = {}
-    for found in result.data["workloads"].values():
-        for cause, n in found["errors"].items():
+    for load in result.data["workloads"].values():
+        for cause, n in load["errors"].items():
             totals[cause] = totals.get(cause, 0) + n
     if not totals:
         return Chart("Errors by cause", "No request failed.", columns, rows)

@@ -33,12 +33,12 @@ _HYPHENED = re.compile(r"(?<![^\s(])[\w.]+-[\w.-]{1,24}(?![^\s),:;])")
 
 def render(result: Result) -> str:
     """The report as text. Equal results give equal reports."""
-    found = page(result)
+    content = page(result)
     return rendered(
         "report.html.j2",
         result.data["manifest"]["versions"]["netsim"],
-        **found,
-        figures=_figures(result, found["charts"]),
+        **content,
+        figures=_figures(result, content["charts"]),
     )
 
 
@@ -64,15 +64,15 @@ def write_report(directory: str | os.PathLike[str], out: str | os.PathLike[str] 
 def _figures(result: Result, charts: Iterable[str]) -> dict[str, dict[str, Any]]:
     """Each chart's figure, those of workloads by their number."""
     workloads = list(result.data["workloads"])
-    found: dict[str, Drawing] = {}
+    drawings: dict[str, Drawing] = {}
     for key in charts:
         if key.startswith("attribution-"):
-            found[key] = attribution(result, workloads[int(key.removeprefix("attribution-"))])
+            drawings[key] = attribution(result, workloads[int(key.removeprefix("attribution-"))])
         elif key.startswith("way-"):
-            found[key] = way(result, ways(result)[int(key.removeprefix("way-"))])
+            drawings[key] = way(result, ways(result)[int(key.removeprefix("way-"))])
         elif key in FIGURES:
-            found[key] = figure(result, key)
-    return embedded(found)
+            drawings[key] = figure(result, key)
+    return embedded(drawings)
 
 
 def embedded(figures: Mapping[str, Drawing]) -> dict[str, dict[str, Any]]:

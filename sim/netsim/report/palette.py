@@ -46,17 +46,17 @@ def series_colour(k: int) -> str:
 def stage_colours(stages: Iterable[str]) -> dict[str, str]:
     """A colour for each stage, in order of appearance; ``other`` is grey and last."""
     names = list(dict.fromkeys(stages))
-    found: dict[str, str] = {}
+    colours: dict[str, str] = {}
     waiting = service = 0
     for name in names:
         if name == "other":
             continue
         if name.startswith("queue:"):
-            found[name] = _WAITING[waiting % len(_WAITING)]
+            colours[name] = _WAITING[waiting % len(_WAITING)]
             waiting += 1
         else:
-            found[name] = _SERVICE[service % len(_SERVICE)]
+            colours[name] = _SERVICE[service % len(_SERVICE)]
             service += 1
     if "other" in names:
-        found["other"] = OTHER
-    return found
+        colours["other"] = OTHER
+    return colours

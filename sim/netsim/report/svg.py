@@ -23,15 +23,15 @@ LEGEND_COLUMNS = 2
 def latency_svg(result: Result, workload: str | None = None) -> str:
     """Quantiles of one workload with intervals, p50 and p99 taken apart by stage. Without a name: the
     workload with most completed requests."""
-    found = result.data["workloads"]
-    done = [name for name in found if found[name]["completed"]]
+    workloads = result.data["workloads"]
+    done = [name for name in workloads if workloads[name]["completed"]]
     if workload is None and done:
-        workload = max(done, key=lambda name: found[name]["completed"])
+        workload = max(done, key=lambda name: workloads[name]["completed"])
     if workload is None or workload not in done:
         return _svg(_empty(result.name, "No request completed."))
-    if all(found[workload]["latency_s"][key]["value"] is None for key in SHOWN):
+    if all(workloads[workload]["latency_s"][key]["value"] is None for key in SHOWN):
         return _svg(_empty(result.name, "Too few requests completed for a quantile."))
-    return _svg(_picture(result, workload, found[workload]))
+    return _svg(_picture(result, workload, workloads[workload]))
 
 
 def _svg(context: dict[str, Any]) -> str:
@@ -48,9 +48,9 @@ def _empty(name: str, why: str) -> dict[str, Any]:
             "legend": [], "top": TOP, "axis_y": TOP, "left": LEFT}  # fmt: skip
 
 
-def _picture(result: Result, workload: str, found: dict[str, Any]) -> dict[str, Any]:
-    latency = found["latency_s"]
-    apart = {key: parts(found["attribution"][key]) for key in TAKEN_APART}
+def _picture(result: Result, workload: str, numbers: dict[str, Any]) -> dict[str, Any]:
+    latency = numbers["latency_s"]
+    apart = {key: parts(numbers["attribution"][key]) for key in TAKEN_APART}
     colours = stage_colours(part.stage for key in reversed(TAKEN_APART) for part in apart[key])
     known = [key for key in SHOWN if latency[key]["value"] is not None]
     most = max(x for key in known for x in (latency[key]["value"], latency[key]["high"]) if x is not None)
@@ -82,7 +82,7 @@ def _picture(result: Result, workload: str, found: dict[str, Any]) -> dict[str, 
         if bottleneck["station"]
         else ""
     )
-    offered = quantity(found["offered_per_s"]["value"], "/s")
+    offered = quantity(numbers["offered_per_s"]["value"], "/s")
     return {
         "height": axis_y + 46 + 20 * math.ceil(len(legend) / LEGEND_COLUMNS),
         "title": f"{result.name}: latency of {workload}, and where it comes from",

@@ -61,10 +61,10 @@ def band(share: float) -> int:
 def groups(result: Result) -> list[Group]:
     """The groups of nodes in the order of the scenario."""
     members: dict[str, list[Machine]] = {}
-    for name, found in result.data["nodes"].items():
+    for name, numbers in result.data["nodes"].items():
         of = group_of(result, name)
-        cpu = found["cpu"]["value"] or 0.0
-        link = max(found["nic_tx"]["value"] or 0.0, found["nic_rx"]["value"] or 0.0)
+        cpu = numbers["cpu"]["value"] or 0.0
+        link = max(numbers["nic_tx"]["value"] or 0.0, numbers["nic_rx"]["value"] or 0.0)
         members.setdefault(of["group"] if of else name, []).append(Machine(name, cpu, link, band(cpu)))
     placed = _services(result)
     setup = result.data.get("setup", {})
@@ -100,7 +100,7 @@ def _group(
 
 def _services(result: Result) -> dict[str, dict[str, int]]:
     """Tasks by group and service: each task has a worker pool on its node."""
-    found: dict[str, dict[str, int]] = {}
+    by_group: dict[str, dict[str, int]] = {}
     services = {service["name"] for service in result.data.get("setup", {}).get("services", [])}
     for name, station in result.stations_all.items():
         if station["kind"] != "workers":
@@ -108,9 +108,9 @@ def _services(result: Result) -> dict[str, dict[str, int]]:
         task = name.removesuffix("/workers")
         party = task.rpartition(".")[0] if task.rpartition(".")[0] in services else task
         of = group_of(result, station["node"])
-        counts = found.setdefault(of["group"] if of else station["node"], {})
+        counts = by_group.setdefault(of["group"] if of else station["node"], {})
         counts[party] = counts.get(party, 0) + 1
-    return found
+    return by_group
 
 
 def networks(result: Result) -> list[dict[str, Any]]:
@@ -120,11 +120,11 @@ def networks(result: Result) -> list[dict[str, Any]]:
 
 def topology_chart(result: Result) -> Chart:
     """Groups and their links."""
-    found = groups(result)
+    node_groups = groups(result)
     rows = [
         (g.name, g.what, g.count, None if g.busiest is None else g.busiest.cpu * 100, g.link * 100, g.link_node,
          ", ".join(g.networks), ", ".join(f"{n} × {name}" for name, n in g.services))
-        for g in found
+        for g in node_groups
     ]  # fmt: skip
     columns = (
         "group",
@@ -136,12 +136,12 @@ def topology_chart(result: Result) -> Chart:
         "networks",
         "tasks",
     )
-    if not found:
+    if not node_groups:
         return Chart("The network", "There are no nodes.", columns, rows)
-    worst = max(found, key=lambda g: g.link)
-    nodes = sum(g.count for g in found)
+    worst = max(node_groups, key=lambda g: g.link)
+    nodes = sum(g.count for g in node_groups)
     reading = (
-        f"{nodes} node{'' if nodes == 1 else 's'} in {len(found)} group{'' if len(found) == 1 else 's'} on one switch, "
+        f"{nodes} node{'' if nodes == 1 else 's'} in {len(node_groups)} group{'' if len(node_groups) == 1 else 's'} on one switch, "
         f"{len(networks(result)) or 'no'} networks in use; the busiest link is that of {worst.link_node} "
         f"({worst.link * 100:.3g} %)."
     )

@@ -16,22 +16,22 @@ from netsim.results.verifying import FEW_CORES, Row, Verification
 FURTHEST = 1.5
 
 
-def render(found: Verification) -> str:
+def render(verified: Verification) -> str:
     """The page as text."""
     return rendered(
         "verify.html.j2",
-        found=found,
+        found=verified,
         few=FEW_CORES,
-        both=[(row.what, row.texts[3], *row.texts[1:3], interval_text(row)) for row in found.rows],
-        charts={"errors": errors_chart(found)},
-        figures=embedded({"errors": errors_figure(found)}),
-        warnings=[found.load] if found.load_factor is None else [],
+        both=[(row.what, row.texts[3], *row.texts[1:3], interval_text(row)) for row in verified.rows],
+        charts={"errors": errors_chart(verified)},
+        figures=embedded({"errors": errors_figure(verified)}),
+        warnings=[verified.load] if verified.load_factor is None else [],
     )
 
 
-def errors_chart(found: Verification) -> Chart:
+def errors_chart(verified: Verification) -> Chart:
     """All numbers."""
-    judged = [row for row in found.rows if row.judged]
+    judged = [row for row in verified.rows if row.judged]
     reading = "Nothing was large enough to be judged."
     if judged:
         most = max(judged, key=lambda row: abs(row.error))
@@ -39,17 +39,19 @@ def errors_chart(found: Verification) -> Chart:
             f"{most.what} is furthest off: the model says {most.texts[1]}, measured were {most.texts[2]}."
         )
     columns = ("number", "unit", "model", "measured", "error (%)", "explained best by")
-    rows = [(row.what, row.unit, row.model, row.measured, 100 * row.error, row.guess) for row in found.rows]
+    rows = [
+        (row.what, row.unit, row.model, row.measured, 100 * row.error, row.guess) for row in verified.rows
+    ]
     return Chart("How far the model is off", reading, columns, rows)
 
 
-def errors_figure(found: Verification) -> Drawing:
+def errors_figure(verified: Verification) -> Drawing:
     """The error of each number with the interval of the model, and how much would pass."""
-    rows = [row for row in found.rows if row.judged][::-1]
+    rows = [row for row in verified.rows if row.judged][::-1]
     drawn = Drawing()
     for name, some, colour, symbol in (
-        ("passes", [row for row in rows if row not in found.wrong], series_colour(0), "circle"),
-        ("too far off", found.wrong, FAILS, "diamond"),
+        ("passes", [row for row in rows if row not in verified.wrong], series_colour(0), "circle"),
+        ("too far off", verified.wrong, FAILS, "diamond"),
     ):
         if some:
             ends = [[abs(end - _drawn(row.error)) for end in _ends(row)] for row in some]
@@ -62,7 +64,7 @@ def errors_figure(found: Verification) -> Drawing:
                 hovertemplate="%{y}: %{x:+.3g} % (%{customdata})<extra></extra>",
             )  # fmt: skip
     drawn.add_band(
-        -100 * found.within, 100 * found.within, fillcolor="rgba(0,158,115,0.10)", line={"width": 0}
+        -100 * verified.within, 100 * verified.within, fillcolor="rgba(0,158,115,0.10)", line={"width": 0}
     )
     drawn.add_vline(x=0, line={"color": WHISKER, "width": 1})
     drawn.update_yaxes(categoryorder="array", categoryarray=[escape(row.what) for row in rows])

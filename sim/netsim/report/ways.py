@@ -26,11 +26,11 @@ class Step:
     ns: float
 
 
-def steps(found: Mapping[str, Any]) -> list[Step]:
+def steps(path: Mapping[str, Any]) -> list[Step]:
     """The steps of one of a result's ``paths``."""
     made: list[Step] = []
     for key, way in (("request", "there"), ("reply", "back")):
-        for stage, node, station, ns in found[key]:
+        for stage, node, station, ns in path[key]:
             where = node if station == "-" else station
             last = made[-1] if made else None
             if last is not None and (last.way, last.where) == (way, where):
@@ -50,30 +50,30 @@ def ways(result: Result) -> list[Mapping[str, Any]]:
     return list(result.data.get("paths", []))
 
 
-def way_chart(result: Result, found: Mapping[str, Any]) -> Chart:
+def way_chart(result: Result, path: Mapping[str, Any]) -> Chart:
     """Every stage of one way."""
     rows = [
         (way, node if station == "-" else station_text(result, station), ns / 1000, stage, stage_text(stage))
         for key, way in (("request", "there"), ("reply", "back"))
-        for stage, node, station, ns in found[key]
+        for stage, node, station, ns in path[key]
     ]
     columns = ("way", "where", "time (µs)", "stage", "what happens")
-    return Chart(way_title(found), way_reading(found), columns, rows)
+    return Chart(way_title(path), way_reading(path), columns, rows)
 
 
-def way_title(found: Mapping[str, Any]) -> str:
+def way_title(path: Mapping[str, Any]) -> str:
     """Whose way it is."""
-    return f"From {found['from']} to {found['to']}"
+    return f"From {path['from']} to {path['to']}"
 
 
-def way_reading(found: Mapping[str, Any]) -> str:
+def way_reading(path: Mapping[str, Any]) -> str:
     """One sentence: who answers, how long it takes, and what takes longest."""
     by_stage: dict[str, float] = {}
     for key in ("request", "reply"):
-        for stage, _, _, ns in found[key]:
+        for stage, _, _, ns in path[key]:
             by_stage[stage] = by_stage.get(stage, 0.0) + ns
-    entered = f", entering at {found['entered_by']}" if found["entered_by"] else ""
-    text = f"{found['answered_by']} answers{entered}: {duration(found['total_ns'] / NS_PER_S)} there and back when nobody waits"
+    entered = f", entering at {path['entered_by']}" if path["entered_by"] else ""
+    text = f"{path['answered_by']} answers{entered}: {duration(path['total_ns'] / NS_PER_S)} there and back when nobody waits"
     inner = {stage: ns for stage, ns in by_stage.items() if stage != "outside"}
     if inner:
         longest = max(inner, key=lambda stage: inner[stage])

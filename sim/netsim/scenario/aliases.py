@@ -29,25 +29,27 @@ WITHOUT = ("bridge", "host", "none")
 
 def by_own_names(scenario: Scenario) -> tuple[Scenario, list[Finding]]:
     """The scenario with own names for aliases in all that calls and loads ask for, and what is wrong with aliases."""
-    found = _Aliases(scenario)
-    problems = [*found.clashes(), *found.updates()]
-    if not found.known:
+    aliases = _Aliases(scenario)
+    problems = [*aliases.clashes(), *aliases.updates()]
+    if not aliases.known:
         return scenario, problems
     services = {
         name: spec.model_copy(
             update={
-                "calls": found.calls(("services", name), name, spec.calls, problems),
-                "routes": found.routes(name, spec.routes, problems),
+                "calls": aliases.calls(("services", name), name, spec.calls, problems),
+                "routes": aliases.routes(name, spec.routes, problems),
             }
         )
         for name, spec in scenario.services.items()
     }
     containers = {
-        name: spec.model_copy(update={"calls": found.calls(("containers", name), name, spec.calls, problems)})
+        name: spec.model_copy(
+            update={"calls": aliases.calls(("containers", name), name, spec.calls, problems)}
+        )
         for name, spec in scenario.containers.items()
     }
     load = {
-        name: found.asked(("load", name, "to"), load.from_, load, problems)
+        name: aliases.asked(("load", name, "to"), load.from_, load, problems)
         for name, load in scenario.load.items()
     }
     new = scenario.model_copy(update={"services": services, "containers": containers, "load": load})
@@ -109,7 +111,7 @@ class _Aliases:
                 given = isinstance(new, dict) and any(
                     isinstance(settings, dict) and "aliases" in settings for settings in new.values()
                 )
-                had = any(party == name for found in self.known.values() for _, party in found)
+                had = any(party == name for owners in self.known.values() for _, party in owners)
                 if given or (new is not None and had):
                     path = ("operations", i, "update", name, "networks")
                     what, help = f"an update of networks of {name} beside aliases", "leave out the aliases"

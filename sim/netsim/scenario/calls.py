@@ -25,11 +25,11 @@ def party_of(scenario: Scenario, target: str, source: str = "") -> str:
     first without either. Any other name is given back without its port."""
     name, _, port = target.partition(":")
     if name == LOCALHOST:
-        found = publishers(scenario, port)
+        parties = publishers(scenario, port)
         here = [
-            one for one in found if one in scenario.containers and scenario.containers[one].node == source
+            one for one in parties if one in scenario.containers and scenario.containers[one].node == source
         ]
-        return next(iter([*here, *(one for one in found if one in scenario.services), *found]), name)
+        return next(iter([*here, *(one for one in parties if one in scenario.services), *parties]), name)
     short = name.removeprefix(TASKS)
     if name not in scenario.services and short in scenario.services:
         return short
@@ -55,15 +55,15 @@ def at_node(scenario: Scenario, target: str, protocol: str = "tcp") -> str | Non
     ):
         return None
     specs = scenario.parties
-    found = [
+    owners = [
         (one.mode == "host", name)
         for name, spec in specs.items()
         for one in spec.ports
         if str(one.published) == port and one.protocol == protocol
         and (name not in scenario.containers or scenario.containers[name].node == node)
     ]  # fmt: skip
-    here = [name for _, name in found if name in scenario.containers]
-    return next(iter([*here, *(name for _, name in sorted(found, key=lambda one: one[0]))]), None)
+    here = [name for _, name in owners if name in scenario.containers]
+    return next(iter([*here, *(name for _, name in sorted(owners, key=lambda one: one[0]))]), None)
 
 
 def as_asked(target: str) -> str:
@@ -107,15 +107,15 @@ def served(spec: Service | Container) -> tuple[Served, ...]:
         return (Served("", 1.0, work.cpu, work.wait, 0, spec.calls),)
     left = max(0.0, 1 - sum(route.share or 0.0 for route in routes.values()))
     without = sum(route.share is None for route in routes.values())
-    found, first = [], len(spec.calls)
+    ways, first = [], len(spec.calls)
     for name, route in routes.items():
         share = left / without if route.share is None else route.share
         own = route.calls is not None
         calls = spec.calls if route.calls is None else route.calls
         cpu, wait = route.work.cpu or work.cpu, route.work.wait or work.wait
-        found.append(Served(name, share, cpu, wait, first if own else 0, calls))
+        ways.append(Served(name, share, cpu, wait, first if own else 0, calls))
         first += len(calls) if own else 0
-    return tuple(found)
+    return tuple(ways)
 
 
 def written_calls(spec: Service | Container) -> Iterator[tuple[PathTuple, Call]]:
@@ -220,8 +220,8 @@ class Course:
             most = len(scenario.services) + len(scenario.containers)
             rounds = self._rounds(dict(self._asks(first, route)), most)
         self.times: dict[_Served, float] = {}
-        for found in rounds:
-            for who, times in found.items():
+        for group in rounds:
+            for who, times in group.items():
                 self.times[who] = self.times.get(who, 0.0) + times
 
     def _visit(self, party: str) -> None:
@@ -277,14 +277,14 @@ class Course:
 
     def asked(self) -> dict[str, float]:
         """How many requests each service and container gets; callers stand before whom they call."""
-        found = dict.fromkeys(self.order, 0.0)
+        rates = dict.fromkeys(self.order, 0.0)
         for (party, _), times in self.times.items():
-            found[party] += times
-        return found
+            rates[party] += times
+        return rates
 
     def made(self) -> list[Made]:
         """All calls that are written at them, each with how often it is made."""
-        found = []
+        calls = []
         for party in self.order:
             spec = spec_of(self.scenario, party)
             for place, (path, call) in enumerate(written_calls(spec) if spec is not None else ()):
@@ -293,8 +293,8 @@ class Course:
                     for k, one in enumerate(self._served[party])
                     if one.first <= place < one.first + len(one.calls)
                 )
-                found.append(Made(party, path, call, times * call.per_request))
-        return found
+                calls.append(Made(party, path, call, times * call.per_request))
+        return calls
 
     def work_ps(self) -> float:
         """Processor time and waiting of all that is asked, one after the other."""

@@ -49,7 +49,9 @@ def check_calls(finder: Finder) -> None:
                 check_route(finder, (room, name, *way), target, call.route)
                 shares_network(finder, path, name, target)
     edges = _edges(finder, parties, known)
-    sure = {who: [(to, path) for to, share, _, path in found if share >= 1] for who, found in edges.items()}
+    sure = {
+        who: [(to, path) for to, share, _, path in targets if share >= 1] for who, targets in edges.items()
+    }
     told = False
     for cycle, path in _cycles(sure):
         told = True
@@ -109,7 +111,7 @@ def _edges(finder: Finder, parties: dict[str, Service | Container], known: set[i
         room = "services" if name in scenario.services else "containers"
         ways = list(written_calls(party))
         for k, one in enumerate(served(party)):
-            found = edges.setdefault((name, k), [])
+            targets = edges.setdefault((name, k), [])
             for i, call in enumerate(one.calls):
                 if not call.wait or id(call) not in known:
                     continue
@@ -119,7 +121,7 @@ def _edges(finder: Finder, parties: dict[str, Service | Container], known: set[i
                     share = asked.share if call.route is None else float(asked.route == call.route)
                     if share:
                         path: PathTuple = (room, name, *ways[one.first + i][0], "to")
-                        found.append(((target, j), share * call.share, call.count, path))
+                        targets.append(((target, j), share * call.share, call.count, path))
     return edges
 
 

@@ -83,10 +83,10 @@ def _words(finder: Finder, path: PathTuple, words: dict[str, Any]) -> None:
     try:
         Service.model_validate(words)
     except ValidationError as error:
-        for found in error.errors(include_url=False):
-            at = tuple(part for part in found["loc"] if isinstance(part, (str, int)))
+        for detail in error.errors(include_url=False):
+            at = tuple(part for part in detail["loc"] if isinstance(part, (str, int)))
             known = [field.alias or name for name, field in Service.model_fields.items()]
-            if found["type"] == "extra_forbidden" and len(at) == 1:
+            if detail["type"] == "extra_forbidden" and len(at) == 1:
                 finder.add(
                     (*path, *at),
                     "UNKNOWN_KEY",
@@ -96,10 +96,10 @@ def _words(finder: Finder, path: PathTuple, words: dict[str, Any]) -> None:
                     of_key=True,
                 )
             else:
-                context = found.get("ctx", {})
+                context = detail.get("ctx", {})
                 finder.add(
                     (*path, *at),
                     str(context.get("code", "BAD_VALUE")),
                     str(context.get("expected", "a valid value")),
-                    show(found.get("input")),
+                    show(detail.get("input")),
                 )

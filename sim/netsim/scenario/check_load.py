@@ -70,11 +70,15 @@ def _datagrams(finder: Finder, path: PathTuple, load: Load) -> None:
 def _protocol(finder: Finder, path: PathTuple, load: Load, party: Service | Container) -> None:
     """A port that is published for the other protocol does not answer."""
     wanted, port = "tcp" if load.datagram is None else "udp", load.to.partition(":")[2]
-    found = {p.protocol for p in party.ports if port in ("", str(p.published))}
-    if found and wanted not in found:
+    protocols = {p.protocol for p in party.ports if port in ("", str(p.published))}
+    if protocols and wanted not in protocols:
         help = "write protocol: udp" if wanted == "udp" else "a load of datagrams has datagram: 1200B"
         finder.add(
-            path, "NOT_PUBLISHED", f"a port that is published for {wanted}", f"{load.to}/{min(found)}", help
+            path,
+            "NOT_PUBLISHED",
+            f"a port that is published for {wanted}",
+            f"{load.to}/{min(protocols)}",
+            help,
         )
 
 

@@ -37,9 +37,9 @@ def page() -> str:
     rooms = schema["$defs"]
     parts = [INTRO, "## The file\n", *_table(schema, rooms)]
     for name in sorted(rooms):
-        found = _object(rooms[name])
-        if found is not None:
-            parts += [f"\n## {name}\n", f"{found.get('description', '')}\n", *_table(found, rooms)]
+        described = _object(rooms[name])
+        if described is not None:
+            parts += [f"\n## {name}\n", f"{described.get('description', '')}\n", *_table(described, rooms)]
     return "\n".join(parts).rstrip() + "\n"
 
 
@@ -51,12 +51,12 @@ def _object(schema: dict[str, Any]) -> dict[str, Any] | None:
 
 def _table(schema: dict[str, Any], rooms: dict[str, Any]) -> list[str]:
     lines = ["| word | what | default | meaning |", "|---|---|---|---|"]
-    for word, found in schema["properties"].items():
-        default = "**needed**" if word in schema.get("required", ()) else _default(found)
-        meaning = found.get("description") or rooms.get(found.get("$ref", "").rpartition("/")[2], {}).get(
+    for word, field in schema["properties"].items():
+        default = "**needed**" if word in schema.get("required", ()) else _default(field)
+        meaning = field.get("description") or rooms.get(field.get("$ref", "").rpartition("/")[2], {}).get(
             "description", ""
         )
-        lines.append(f"| `{word}` | {_kind(found)} | {default} | {_cell(meaning)} |")
+        lines.append(f"| `{word}` | {_kind(field)} | {default} | {_cell(meaning)} |")
     return lines
 
 
@@ -64,47 +64,49 @@ def _cell(text: str) -> str:
     return " ".join(text.split()).replace("|", "\\|")
 
 
-def _kind(found: dict[str, Any]) -> str:
+def _kind(schema: dict[str, Any]) -> str:
     """What may be written, in a few words."""
-    if "$ref" in found:
-        return _link(found["$ref"])
-    if "anyOf" in found:
-        forms = [_kind(form) for form in found["anyOf"] if form.get("type") != "null"]
+    if "$ref" in schema:
+        return _link(schema["$ref"])
+    if "anyOf" in schema:
+        forms = [_kind(form) for form in schema["anyOf"] if form.get("type") != "null"]
         return " or ".join(dict.fromkeys(forms))
-    if "enum" in found:
-        return ", ".join(f"`{value}`" for value in found["enum"])
-    if "const" in found:
-        return f"`{found['const']}`"
-    kind = found.get("type")
+    if "enum" in schema:
+        return ", ".join(f"`{value}`" for value in schema["enum"])
+    if "const" in schema:
+        return f"`{schema['const']}`"
+    kind = schema.get("type")
     if isinstance(kind, list):
-        return " or ".join(dict.fromkeys(_kind({**found, "type": one}) for one in kind if one != "null"))
+        return " or ".join(dict.fromkeys(_kind({**schema, "type": one}) for one in kind if one != "null"))
     if kind == "array":
-        return f"list of {_kind(found.get('items', {}))}"
+        return f"list of {_kind(schema.get('items', {}))}"
     if kind == "object":
-        return _mapping(found)
+        return _mapping(schema)
     if kind == "integer":
-        return f"whole number{_bounds(found)}"
+        return f"whole number{_bounds(schema)}"
     if kind == "number":
-        return f"number{_bounds(found)}"
+        return f"number{_bounds(schema)}"
     if kind == "boolean":
         return "true or false"
-    return next((text for part, text in _PATTERNS if part in found.get("pattern", "")), "text")
+    return next((text for part, text in _PATTERNS if part in schema.get("pattern", "")), "text")
 
 
-def _mapping(found: dict[str, Any]) -> str:
-    inner = found.get("patternProperties") or ({"": found["additionalProperties"]} if _typed(found) else {})
+def _mapping(schema: dict[str, Any]) -> str:
+    inner = schema.get("patternProperties") or (
+        {"": schema["additionalProperties"]} if _typed(schema) else {}
+    )
     values = " or ".join(dict.fromkeys(_kind(form) for form in inner.values()))
-    if found.get("properties"):
-        return "mapping of " + ", ".join(f"`{word}`" for word in found["properties"])
+    if schema.get("properties"):
+        return "mapping of " + ", ".join(f"`{word}`" for word in schema["properties"])
     return f"mapping of names to {values}" if values else "mapping"
 
 
-def _typed(found: dict[str, Any]) -> bool:
-    return isinstance(found.get("additionalProperties"), dict)
+def _typed(schema: dict[str, Any]) -> bool:
+    return isinstance(schema.get("additionalProperties"), dict)
 
 
-def _bounds(found: dict[str, Any]) -> str:
-    low, high = found.get("minimum"), found.get("maximum")
+def _bounds(schema: dict[str, Any]) -> str:
+    low, high = schema.get("minimum"), schema.get("maximum")
     if low is None and high is None:
         return ""
     if high is None:
@@ -117,10 +119,10 @@ def _link(reference: str) -> str:
     return f"[{name}](#{name.lower()})"
 
 
-def _default(found: dict[str, Any]) -> str:
+def _default(schema: dict[str, Any]) -> str:
     """The default as a scenario would say it; a dash for none, for nothing, and for what has its own table."""
-    value, kind = found.get("default"), _kind(found)
-    if value is None or value in ([], {}, "") or "$ref" in found:
+    value, kind = schema.get("default"), _kind(schema)
+    if value is None or value in ([], {}, "") or "$ref" in schema:
         return "-"
     if isinstance(value, dict):
         return "-" if value.get("kind") != "constant" else f"`{format_duration(value['mean'])}`"

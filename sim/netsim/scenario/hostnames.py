@@ -39,10 +39,10 @@ def by_node_names(tree: Node) -> None:
 def _values(node: Node, place: tuple[str | None, ...]) -> Iterator[tuple[str, Node]]:
     """The values at a place, each with its last key."""
     key, *rest = place
-    found = node.value
-    if isinstance(found, dict):
-        below = [(name, entry.value) for name, entry in found.items() if key in (None, name)]
+    inner = node.value
+    if isinstance(inner, dict):
+        below = [(name, entry.value) for name, entry in inner.items() if key in (None, name)]
     else:
-        below = [("", one) for one in found] if isinstance(found, list) and key is None else []
+        below = [("", one) for one in inner] if isinstance(inner, list) and key is None else []
     for name, one in below:
         yield from _values(one, tuple(rest)) if rest else [(name, one)]

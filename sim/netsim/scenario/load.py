@@ -89,9 +89,9 @@ def loads(
     if known is not None:
         known, wrong = by_own_names(at_brokers(known))
         known = on_default_network(known)
-        for found in ([_problem(tree, *one) for one in wrong], check(known, tree)):
+        for batch in ([_problem(tree, *one) for one in wrong], check(known, tree)):
             told = {(p.file, p.line, p.col) for p in problems}
-            heard = (p for p in found if scenario is not None or p.code in NAMES)
+            heard = (p for p in batch if scenario is not None or p.code in NAMES)
             problems += [p for p in heard if (p.file, p.line, p.col) not in told]
     if problems:
         raise ScenarioError(_in_order(problems, file))
@@ -116,7 +116,7 @@ def _validate(tree: Node, problems: list[Problem]) -> Scenario | None:
     try:
         scenario = Scenario.model_validate(plain)
     except ValidationError as error:
-        problems += [_translate(tree, dict(found)) for found in error.errors(include_url=False)]
+        problems += [_translate(tree, dict(one)) for one in error.errors(include_url=False)]
         return None
     if scenario.warmup is None:
         scenario = scenario.model_copy(update={"warmup": max(5 * PS_PER_S, scenario.duration // 10)})
@@ -127,9 +127,9 @@ def _name_kernels(tree: Node) -> None:
     """To YAML 5.10 and 5.1 are one number, and not one kernel."""
     nodes = tree.child("nodes")
     for group in nodes.value if nodes is not None and isinstance(nodes.value, dict) else ():
-        found = _at(tree, ("nodes", group, "kernel"))
-        if found is not None and found.text and isinstance(found.value, int | float):
-            found.value = found.text
+        kernel = _at(tree, ("nodes", group, "kernel"))
+        if kernel is not None and kernel.text and isinstance(kernel.value, int | float):
+            kernel.value = kernel.text
 
 
 def _name_releases(scenario: Scenario, tree: Node) -> None:

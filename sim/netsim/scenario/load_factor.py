@@ -31,12 +31,12 @@ def with_load(scenario: Scenario, factor: float, only: Collection[str] | None = 
         problems += _too_much(scenario, name, loads[name], factor)
     if problems:
         raise ScenarioError(problems)
-    found = scenario.model_copy(update={"load": loads})
+    scaled = scenario.model_copy(update={"load": loads})
     if only is None:
-        found._overrides = replace(scenario.overrides, load=scenario.overrides.load * factor)
+        scaled._overrides = replace(scenario.overrides, load=scenario.overrides.load * factor)
         text = f"{scenario.sha256}\n--load {factor:g}x"
-        found._sha256 = hashlib.sha256(text.encode()).hexdigest()
-    return found
+        scaled._sha256 = hashlib.sha256(text.encode()).hexdigest()
+    return scaled
 
 
 def _times(load: Load, factor: float) -> Load:
@@ -53,7 +53,7 @@ def _times(load: Load, factor: float) -> Load:
 
 def _too_much(scenario: Scenario, name: str, load: Load, factor: float) -> list[Problem]:
     rate = 0.0 if load.arrivals is None else max(rate for _, rate in load.arrivals.points)
-    found = []
+    problems = []
     for key, most, amount, unit in (
         ("arrivals", MAX_PER_S, rate, "/s"),
         ("users", MAX_USERS, load.users or 0, " users"),
@@ -64,9 +64,9 @@ def _too_much(scenario: Scenario, name: str, load: Load, factor: float) -> list[
             line, col = scenario.line_of(("load", name, key))
             text = f"{amount:.16g}{unit} with {factor:g} times the load"
             file = scenario.source or "<text>"
-            found.append(
+            problems.append(
                 Problem(
                     file, line, col, "OUT_OF_RANGE", f"load.{name}.{key}", f"at most {most:.16g}{unit}", text
                 )
             )
-    return found
+    return problems

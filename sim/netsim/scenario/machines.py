@@ -54,16 +54,16 @@ def catalogue() -> dict[str, dict[str, Fact]]:
 
 def filled(words: Mapping[Any, Any], facts: Mapping[str, Fact]) -> dict[Any, Any]:
     """The words of a group of nodes with those of its machine below them."""
-    found = {
+    values = {
         word: facts[word].value for word in ("cores", "processor", "memory", "price") if word in facts
     } | dict(words)
-    nic = found.get("nic")
+    nic = values.get("nic")
     if nic is None or isinstance(nic, dict):
         card = {word: facts[word].value for word in ("rate", "offloads") if word in facts}
         if "baseline" in facts:
             card["burst"] = {word: facts[word].value for word in ("baseline", "credit")}
-        found["nic"] = card | (nic or {})
-    return found
+        values["nic"] = card | (nic or {})
+    return values
 
 
 def page() -> str:

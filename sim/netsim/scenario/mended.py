@@ -28,8 +28,8 @@ def mended(plain: Any, way: Callable[[Mapping[str, Any]], PathTuple]) -> Scenari
         try:
             return Scenario.model_validate(plain)
         except ValidationError as error:
-            for found in error.errors(include_url=False):
-                if "[key]" in found["loc"] or not _left_out(plain, way(found)):
+            for flaw in error.errors(include_url=False):
+                if "[key]" in flaw["loc"] or not _left_out(plain, way(flaw)):
                     return None
     return None
 

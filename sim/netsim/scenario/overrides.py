@@ -21,17 +21,17 @@ class Overrides:
     load: float = 1.0
 
     @classmethod
-    def of(cls, found: Overrides | Mapping[str, object] | None) -> Overrides:
+    def of(cls, given: Overrides | Mapping[str, object] | None) -> Overrides:
         """A mapping is what is to be set."""
-        return found if isinstance(found, Overrides) else cls(found or {})
+        return given if isinstance(given, Overrides) else cls(given or {})
 
     def first(self, keys: Collection[str]) -> tuple[Overrides, Overrides]:
         """Those whose paths begin with one of these keys, and the others."""
 
-        def part(found: Mapping[str, object], wanted: bool) -> dict[str, object]:
+        def part(given: Mapping[str, object], wanted: bool) -> dict[str, object]:
             return {
                 path: value
-                for path, value in found.items()
+                for path, value in given.items()
                 if (re.split(r"[.\[]", path)[0] in keys) == wanted
             }
 
@@ -82,11 +82,11 @@ def _plain(value: Any) -> Any:
 
 
 def _texts(values: Mapping[str, object], option: str, problems: list[Problem]) -> dict[str, str]:
-    found = {}
+    texts = {}
     for path, value in values.items():
         try:
-            found[path] = as_text(written_at(path, value))
+            texts[path] = as_text(written_at(path, value))
         except (TypeError, ValueError) as error:
             expected = "a text, a number, true or false, a list or a mapping"
             problems.append(Problem(f"{option} {path}", 0, 0, "WRONG_TYPE", path, expected, str(error)))
-    return found
+    return texts

@@ -83,22 +83,22 @@ class _Change:
         """The keys and indices that the path stands for; None if there is no such place, which is told."""
         way: PathTuple = ()
         node: Node | None = self.tree
-        found: tuple[str | int, list[str]] | None
+        step: tuple[str | int, list[str]] | None
         while parts:
             if node is not None and isinstance(node.value, list):
                 number = _index(parts[0], len(node.value) + self.new)
                 if number is None:
                     self._refuse("an index of the list", f"{parts[0]} in a list of {len(node.value)}")
                     return None
-                found = number, parts[1:]
+                step = number, parts[1:]
             elif node is None or node.value is None or isinstance(node.value, dict):
-                found = self._key(node, way, parts)
+                step = self._key(node, way, parts)
             else:
                 self._refuse(f"a mapping before {parts[0]}", show(node.plain()))
                 return None
-            if found is None:
+            if step is None:
                 return None
-            key, parts = found
+            key, parts = step
             way, node = (*way, key), node and node.child(key)
         return way
 

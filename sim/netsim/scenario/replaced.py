@@ -24,25 +24,25 @@ def replaced(scenario: Scenario, values: Mapping[PathTuple, Any]) -> Scenario:
 
 def values_along(scenario: Scenario, path: PathTuple) -> Iterator[Any]:
     """What the scenario holds at each step of a path. Raises ``KeyError`` for one that there is not."""
-    found: Any = scenario
+    value: Any = scenario
     for part in path:
-        found = getattr(found, _name(found, part)) if isinstance(found, BaseModel) else found[part]
-        yield found
+        value = getattr(value, _name(value, part)) if isinstance(value, BaseModel) else value[part]
+        yield value
 
 
-def _name(found: BaseModel, part: str | int) -> str:
-    return {field.alias or name: name for name, field in type(found).model_fields.items()}[str(part)]
+def _name(model: BaseModel, part: str | int) -> str:
+    return {field.alias or name: name for name, field in type(model).model_fields.items()}[str(part)]
 
 
-def _put(found: Any, path: PathTuple, value: Any) -> Any:
+def _put(holder: Any, path: PathTuple, value: Any) -> Any:
     if not path:
         return value
     first, rest = path[0], path[1:]
-    if isinstance(found, BaseModel):
-        name = _name(found, first)
-        return found.model_copy(update={name: _put(getattr(found, name), rest, value)})
-    if isinstance(found, Mapping):
-        return {**found, first: _put(found[first], rest, value)}
-    if isinstance(found, tuple):
-        return tuple(_put(one, rest, value) if k == first else one for k, one in enumerate(found))
-    return dataclasses.replace(found, **{str(first): _put(getattr(found, str(first)), rest, value)})
+    if isinstance(holder, BaseModel):
+        name = _name(holder, first)
+        return holder.model_copy(update={name: _put(getattr(holder, name), rest, value)})
+    if isinstance(holder, Mapping):
+        return {**holder, first: _put(holder[first], rest, value)}
+    if isinstance(holder, tuple):
+        return tuple(_put(one, rest, value) if k == first else one for k, one in enumerate(holder))
+    return dataclasses.replace(holder, **{str(first): _put(getattr(holder, str(first)), rest, value)})

@@ -185,16 +185,16 @@ class Scenario(Strict):
     def _fills(self) -> bool:
         """Whether processes may take more memory than there is: surely not if all that ever run have room on the smallest node."""
         parties = [(spec, 1 if spec.is_global else spec.replicas) for spec in self.services.values()]
-        found: list[tuple[Service | Container, int]] = [
+        filling: list[tuple[Service | Container, int]] = [
             *parties,
             *((one, 1) for one in self.containers.values()),
         ]
         large = [
             spec.memory.request > 0 or spec.memory.base > (spec.resources.limits.memory or float("inf"))
-            for spec, _ in found
+            for spec, _ in filling
         ]
         sizes = [group.memory for group in self.nodes.values() if group.memory is not None]
-        asked = sum(spec.memory.base * count for spec, count in found)
+        asked = sum(spec.memory.base * count for spec, count in filling)
         return any(large) or asked > min(sizes, default=float("inf"))
 
     @property
@@ -231,8 +231,8 @@ class Scenario(Strict):
 
     def label_values(self, key: str) -> list[str]:
         """All values that nodes have of a label, in the order of the file."""
-        found = (spec.label(key, i) for spec in self.nodes.values() for i in range(spec.count))
-        return list(dict.fromkeys(value for value in found if value is not None))
+        values = (spec.label(key, i) for spec in self.nodes.values() for i in range(spec.count))
+        return list(dict.fromkeys(value for value in values if value is not None))
 
     def store_nodes(self) -> list[str]:
         """The nodes that the key-value store runs on; none with swarm mode."""

@@ -54,14 +54,14 @@ def _attachment(name: Any, settings: Any) -> Any:
         if word not in _WORDS:
             help = instead("Attachment", word) or suggest(word, _WORDS, "keys")
             raise fail("UNKNOWN_KEY", "a known key", found=str(word), help=help, at=(name,))
-    found = Attachment(name)
+    attached = Attachment(name)
     if "ipv4_address" in settings:
-        found.ipv4_address = _address(name, settings["ipv4_address"])
+        attached.ipv4_address = _address(name, settings["ipv4_address"])
     if "gw_priority" in settings:
-        found.gw_priority = _priority(name, settings["gw_priority"])
+        attached.gw_priority = _priority(name, settings["gw_priority"])
     if "aliases" in settings:
-        found.aliases = _aliases(name, settings["aliases"])
-    return found
+        attached.aliases = _aliases(name, settings["aliases"])
+    return attached
 
 
 def _aliases(name: str, value: Any) -> tuple[str, ...]:

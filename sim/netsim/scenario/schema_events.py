@@ -18,13 +18,13 @@ def _one_verb(value: Any, verbs: tuple[str, ...], other: set[str], example: str)
     """Exactly one verb has to be there."""
     if not isinstance(value, dict):
         raise fail("WRONG_TYPE", f"a mapping like {example}")
-    found = [verb for verb in verbs if verb in value]
-    if len(found) == 1:
-        if value[found[0]] is None:
-            raise fail("WRONG_TYPE", f"a value for {found[0]}, as in {example}", at=(found[0],))
+    given = [verb for verb in verbs if verb in value]
+    if len(given) == 1:
+        if value[given[0]] is None:
+            raise fail("WRONG_TYPE", f"a value for {given[0]}, as in {example}", at=(given[0],))
         return value
-    if found:
-        raise fail("BAD_VALUE", "one verb", found=" and ".join(found))
+    if given:
+        raise fail("BAD_VALUE", "one verb", found=" and ".join(given))
     unknown = [key for key in value if key not in other]
     close = nearest(unknown[0], verbs) if unknown else None
     raise fail(
@@ -83,7 +83,7 @@ class Operation(Event):
 
     def new_networks(self) -> list[tuple[str, tuple[str, ...]]]:
         """Services whose networks an update changes, and what they are then, as far as it is a list or a mapping."""
-        found = [
+        changes = [
             (name, words["networks"]) for name, words in (self.update or {}).items() if "networks" in words
         ]
-        return [(name, tuple(map(str, new))) for name, new in found if isinstance(new, (list, dict))]
+        return [(name, tuple(map(str, new))) for name, new in changes if isinstance(new, (list, dict))]

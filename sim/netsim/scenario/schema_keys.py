@@ -32,19 +32,19 @@ def described(path: PathTuple) -> str | None:
 
 def model_at(path: PathTuple) -> type[BaseModel] | None:
     """The model that describes the value at a path."""
-    found: Any = Scenario
+    model: Any = Scenario
     for part in path:
-        if isinstance(found, _Items):
-            found = found.model
-        elif isinstance(found, type) and issubclass(found, BaseModel):
-            fields = {field.alias or name: field for name, field in found.model_fields.items()}
+        if isinstance(model, _Items):
+            model = model.model
+        elif isinstance(model, type) and issubclass(model, BaseModel):
+            fields = {field.alias or name: field for name, field in model.model_fields.items()}
             if part not in fields:
                 return None
             field = fields[str(part)]
-            found = _model_in(field.annotation, field.metadata)
-        if found is None:
+            model = _model_in(field.annotation, field.metadata)
+        if model is None:
             return None
-    return found if isinstance(found, type) else None
+    return model if isinstance(model, type) else None
 
 
 def _model_in(annotation: Any, metadata: Sequence[Any] = ()) -> Any:
@@ -56,9 +56,9 @@ def _model_in(annotation: Any, metadata: Sequence[Any] = ()) -> Any:
         return annotation
     inner = getattr(annotation, "__metadata__", ())
     for argument in get_args(annotation):
-        found = _model_in(argument, inner)
-        if found is not None:
-            return _Items(found) if _holds_many(annotation) else found
+        model = _model_in(argument, inner)
+        if model is not None:
+            return _Items(model) if _holds_many(annotation) else model
     return None
 
 

@@ -153,10 +153,10 @@ def linux_version(value: Any) -> str:
     """A version of Linux, as somebody writes it. Raises ``UnitError``."""
     expected = "a version of Linux, like 6.1 or 5.10"
     # What distributions add behind it: 6.1.0-28-amd64, 6.6.51+rpt-rpi-v8, 5.15.167.4-microsoft-standard-WSL2, 4.4.302+
-    found = re.fullmatch(r"(\d+(?:\.\d+){0,2})(?:\.\d\S*|[+_-]\S*)?", str(value), re.ASCII)
-    if isinstance(value, bool) or not found:
+    match = re.fullmatch(r"(\d+(?:\.\d+){0,2})(?:\.\d\S*|[+_-]\S*)?", str(value), re.ASCII)
+    if isinstance(value, bool) or not match:
         raise UnitError("BAD_VALUE", expected)
-    parts = found[1].split(".")
+    parts = match[1].split(".")
     if not OLDEST <= int(parts[0]) < 100:
         raise UnitError("OUT_OF_RANGE", f"{expected}, from {OLDEST}.0 on")
     known = len(parts) == 3 and int(parts[2])  # distributions have a 0 there, and then their own: 6.1.0-28

@@ -57,8 +57,8 @@ def _text(name: str) -> str:
 @cache
 def program(name: str) -> dict[str, Any]:
     """What is known of a program."""
-    found: dict[str, Any] = yaml.load(_text(name), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
-    return found
+    habits: dict[str, Any] = yaml.load(_text(name), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+    return habits
 
 
 @cache
@@ -90,15 +90,15 @@ def _of(scenario: Scenario, party: str, spec: Spec, taken: list[Habits]) -> Spec
     if name is None or name == UNKNOWN:
         return spec
     known = program(name)
-    found = {word: fact for word, fact in known.items() if "." in word}
+    habits = {word: fact for word, fact in known.items() if "." in word}
     if "alpine" in spec.image.name:  # musl takes addresses as they come
-        found.pop("calls.dns", None)
+        habits.pop("calls.dns", None)
     new, values = spec, list[Habit]()
     for group, model in (("image", Image), ("work", Work)):
         part = getattr(spec, group)
         given = {
             word.partition(".")[2]: fact
-            for word, fact in found.items()
+            for word, fact in habits.items()
             if word.startswith(f"{group}.")
             and word.partition(".")[2] not in part.model_fields_set
             and (word != "work.connections" or _pools_are_written(scenario, party))
@@ -107,7 +107,7 @@ def _of(scenario: Scenario, party: str, spec: Spec, taken: list[Habits]) -> Spec
             update = {key: _value(scenario, party, model, key, fact) for key, fact in given.items()}
             new = new.model_copy(update={group: part.model_copy(update=update)})
             values += [habit(f"{group}.{key}", fact) for key, fact in given.items()]
-    asks = {word.partition(".")[2]: fact for word, fact in found.items() if word.startswith("calls.")}
+    asks = {word.partition(".")[2]: fact for word, fact in habits.items() if word.startswith("calls.")}
     if asks:
         new, used = _with_calls(scenario, new, asks)
         values += [habit(f"calls.{key}", asks[key]) for key in asks if key in used]

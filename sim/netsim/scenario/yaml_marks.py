@@ -175,9 +175,9 @@ def parse(
     if quick is not None and "\t" not in text:  # it takes tabs
         told: list[Problem] = []
         with suppress(_Elsewhere, ScenarioError, yaml.YAMLError, ValueError, OverflowError):
-            found = _Builder(file, told, at, dialect).build(_alike(quick(text)))
+            tree = _Builder(file, told, at, dialect).build(_alike(quick(text)))
             problems += told
-            return found
+            return tree
     return parse_slowly(text, file, problems, at, dialect)  # its words for what is wrong are the better ones
 
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from netsim.stack.files import Stack
-from netsim.stack.graph import Found
+from netsim.stack.graph import StackCall
 from netsim.stack.images import role_of
 from netsim.stack.service import Port, StackService
 
@@ -29,12 +29,12 @@ class Entrance:
 
 
 @dataclass(slots=True)
-class Ways:
+class CallTree:
     """``entrances``, and the calls that requests from there lead to, without circles. ``circles``: what was left out for that."""
 
     entrances: list[Entrance]
-    calls: dict[str, list[Found]] = field(default_factory=dict)
-    circles: list[Found] = field(default_factory=list)
+    calls: dict[str, list[StackCall]] = field(default_factory=dict)
+    circles: list[StackCall] = field(default_factory=list)
 
     @property
     def asked(self) -> list[str]:
@@ -42,7 +42,7 @@ class Ways:
         return list(self.calls)
 
 
-def find_ways(stack: Stack, graph: Sequence[Found]) -> Ways:
+def call_tree(stack: Stack, graph: Sequence[StackCall]) -> CallTree:
     """Entrances and calls of a stack."""
     running = {name for name, service in stack.services.items() if service.count or "global" in service.mode}
     calls = [
@@ -52,27 +52,27 @@ def find_ways(stack: Stack, graph: Sequence[Found]) -> Ways:
         and {call.source, call.to} <= running
         and stack.shared_networks(call.source, call.to)
     ]
-    found = Ways(_entrances(stack, calls, running))
-    for entrance in found.entrances:
-        _follow(entrance.service, calls, found, [])
-    return found
+    tree = CallTree(_entrances(stack, calls, running))
+    for entrance in tree.entrances:
+        _follow(entrance.service, calls, tree, [])
+    return tree
 
 
-def _follow(name: str, calls: Sequence[Found], found: Ways, behind: list[str]) -> None:
-    if name in found.calls:
+def _follow(name: str, calls: Sequence[StackCall], tree: CallTree, behind: list[str]) -> None:
+    if name in tree.calls:
         return
-    found.calls[name] = []
+    tree.calls[name] = []
     for call in calls:
         if call.source != name:
             continue
         if call.to in (*behind, name):
-            found.circles.append(call)
+            tree.circles.append(call)
             continue
-        found.calls[name].append(call)
-        _follow(call.to, calls, found, [*behind, name])
+        tree.calls[name].append(call)
+        _follow(call.to, calls, tree, [*behind, name])
 
 
-def _entrances(stack: Stack, calls: Sequence[Found], running: set[str]) -> list[Entrance]:
+def _entrances(stack: Stack, calls: Sequence[StackCall], running: set[str]) -> list[Entrance]:
     services = {name: service for name, service in stack.services.items() if name in running}
     called = {call.to for call in calls}
     ported = [
@@ -84,10 +84,10 @@ def _entrances(stack: Stack, calls: Sequence[Found], running: set[str]) -> list[
     if first:
         return first
     for reach in (_labelled, _shown):
-        found = [
+        entrances = [
             one for name, service in services.items() if (one := reach(stack, name, service)) is not None
         ]
-        outer = [one for one in found if one.service not in called] or found
+        outer = [one for one in entrances if one.service not in called] or entrances
         if outer:
             return outer
     workers = [one for one in services if role_of(services[one]) == "app" and one not in called]

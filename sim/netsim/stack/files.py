@@ -91,10 +91,10 @@ class Stack:
     def _network(self, name: str) -> dict[str, Any]:
         said: Any = self.sections["networks"][name].value.plain()
         said = said if isinstance(said, dict) else {}
-        found = {key: value for key, value in said.items() if key not in ("external", "labels") and value}
+        words = {key: value for key, value in said.items() if key not in ("external", "labels") and value}
         if self.is_external("networks", name):
-            found |= {"name": self.outer_name("networks", name), "external": True}
-        return found
+            words |= {"name": self.outer_name("networks", name), "external": True}
+        return words
 
 
 def read_stack(paths: Sequence[str], variables: Mapping[str, str] | None = None) -> Stack:
@@ -117,10 +117,10 @@ def read_texts(texts: Sequence[tuple[str, str]], variables: Mapping[str, str] | 
         tree = _tree(file, text, notes)
         said = tree.child("version")
         written = written or ("" if said is None else as_text(said.value))
-        found = _version(tree)
-        if version not in (None, found):
-            notes.refuse(tree, f"version mismatched between two composefiles : {version} and {found}")
-        version = version or found
+        declared = _version(tree)
+        if version not in (None, declared):
+            notes.refuse(tree, f"version mismatched between two composefiles : {version} and {declared}")
+        version = version or declared
         _forbidden(tree, notes)
         tree = known.replaced(tree)
         _refused_words(tree, version, notes)
@@ -134,9 +134,9 @@ def read_texts(texts: Sequence[tuple[str, str]], variables: Mapping[str, str] | 
         for section in SECTIONS:
             sections[section] |= items(tree.child(section))
     known.tell_unset(normal.folder)
-    found_services = {name: StackService(name, entry) for name, entry in services.items()}
+    by_name = {name: StackService(name, entry) for name, entry in services.items()}
     return Stack(
-        tuple(file for file, _ in texts), found_services, sections, tuple(notes.found), known.unset, written,
+        tuple(file for file, _ in texts), by_name, sections, tuple(notes.found), known.unset, written,
         known.unset_at, known.required,
     )  # fmt: skip
 

@@ -10,7 +10,7 @@ from netsim.scenario.units import UnitError
 from netsim.stack.addresses import hosts_in
 from netsim.stack.deploying import EMPTY_SECRET, empty_secrets, refused_later, will_not_deploy
 from netsim.stack.files import Stack
-from netsim.stack.graph import Found, names_of
+from netsim.stack.graph import StackCall, names_of
 from netsim.stack.images import STORES, WATCHERS, keeps_data, product_of, role_of
 from netsim.stack.notes import REFUSED, Note
 from netsim.stack.service import Mount, StackService
@@ -49,16 +49,16 @@ _MANAGING = (
 )
 
 
-def all_notes(stack: Stack, calls: Sequence[Found], notes: Sequence[Note]) -> list[Note]:
+def all_notes(stack: Stack, calls: Sequence[StackCall], notes: Sequence[Note]) -> list[Note]:
     """What was noted while a stack was read, and what can go wrong; what keeps it from being deployed comes first."""
-    found = list(dict.fromkeys([*notes, *refused_later(stack), *findings(stack, calls)]))
+    every = list(dict.fromkeys([*notes, *refused_later(stack), *findings(stack, calls)]))
     first = {REFUSED: 0, EMPTY_SECRET: 1, "NEEDED_BEFORE": 2}
-    return [*will_not_deploy(stack, found), *sorted(found, key=lambda note: first.get(note.code, 3))]
+    return [*will_not_deploy(stack, every), *sorted(every, key=lambda note: first.get(note.code, 3))]
 
 
-def findings(stack: Stack, calls: Sequence[Found]) -> list[Note]:
+def findings(stack: Stack, calls: Sequence[StackCall]) -> list[Note]:
     """What can go wrong once it is deployed, the worst first."""
-    found = [
+    notes = [
         *empty_secrets(stack),
         *_never_healthy(stack),
         *_unmet(stack),
@@ -75,7 +75,7 @@ def findings(stack: Stack, calls: Sequence[Found]) -> list[Note]:
         *_folders(stack),
         *_outer(stack),
     ]
-    return list(dict.fromkeys(found))
+    return list(dict.fromkeys(notes))
 
 
 def fixed_place(service: StackService) -> str | None:
@@ -88,14 +88,14 @@ def fixed_place(service: StackService) -> str | None:
 
 def constraints(service: StackService) -> list[tuple[str, str, str, int]]:
     """Key, operator, value and line of each that swarmkit takes."""
-    found = []
+    rules = []
     for node in service.texts("deploy", "placement", "constraints"):
         try:
             key, operator, value = read_constraint(node.value).split(" ", 2)
         except UnitError:
             continue
-        found.append((key, operator, value, node.line))
-    return found
+        rules.append((key, operator, value, node.line))
+    return rules
 
 
 def _note(code: str, service: StackService, line: int, text: str, help: str = "") -> Note:
@@ -134,15 +134,15 @@ def _unmet(stack: Stack) -> Iterator[Note]:
                 yield _note("NO_NODE", service, line, text, f"write {key} == x86_64")
             elif key.startswith(("node.labels.", "engine.labels.")):
                 labels.setdefault((key, value), []).append((service, line))
-    for (key, value), found in labels.items():
-        names = several([service.name for service, _ in found])
-        text = f"{names} stay{'s' if len(found) == 1 else ''} pending until a node has {key} == {value}"
+    for (key, value), askers in labels.items():
+        names = several([service.name for service, _ in askers])
+        text = f"{names} stay{'s' if len(askers) == 1 else ''} pending until a node has {key} == {value}"
         label = key.partition("labels.")[2]
         help = f"run docker node update --label-add {label}={value} NODE" if key.startswith("node.") else ""
-        yield _note("NEEDS_LABEL", *found[0], text, help)
+        yield _note("NEEDS_LABEL", *askers[0], text, help)
 
 
-def _cut_off(stack: Stack, calls: Sequence[Found]) -> Iterator[Note]:
+def _cut_off(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Note]:
     for call in calls:
         if call.sure == "written" and not stack.shared_networks(call.source, call.to):
             mine = ", ".join(stack.services[call.source].networks)
@@ -186,13 +186,13 @@ def _shared_volumes(stack: Stack) -> Iterator[Note]:
         for mount in service.mounts:
             if mount.kind == "volume" and mount.source and _on_one_disk(stack, mount):
                 users.setdefault(mount.source, []).append((service, mount))
-    for volume, found in users.items():
-        names = list(dict.fromkeys(service.name for service, _ in found))
-        places = {fixed_place(service) for service, _ in found}
+    for volume, mounts in users.items():
+        names = list(dict.fromkeys(service.name for service, _ in mounts))
+        places = {fixed_place(service) for service, _ in mounts}
         if len(names) > 1 and (None in places or len(places) > 1):
             text = f"{several(names)} share the volume {volume}, but on two nodes it is two disks: each sees only its own files"
             help = "pin them to one node, or use storage that all nodes reach"
-            yield _note("SHARED_VOLUME", found[0][0], found[0][1].node.line, text, help)
+            yield _note("SHARED_VOLUME", mounts[0][0], mounts[0][1].node.line, text, help)
 
 
 def _updates(stack: Stack) -> Iterator[Note]:
@@ -315,10 +315,10 @@ def _finds_its_own(stack: Stack, service: StackService) -> bool:
     names = names_of(stack)
     said = [*service.pairs("environment").values(), *service.texts("command"), *service.texts("entrypoint")]
     text = " ".join(str(node.value) for node in said)
-    found = {names.get(host.lower().removeprefix("tasks.")) for host, _ in hosts_in(text)}
+    named = {names.get(host.lower().removeprefix("tasks.")) for host, _ in hosts_in(text)}
     own = re.compile(rf"(?<![\w.-]){re.escape(service.name)}(?![\w-])")
     members = [str(node.value) for key, node in service.pairs("environment").items() if _MEMBERS.search(key)]
-    return service.name in found or f"tasks.{service.name}" in text or any(map(own.search, members))
+    return service.name in named or f"tasks.{service.name}" in text or any(map(own.search, members))
 
 
 def _single(stack: Stack) -> Iterator[Note]:
@@ -379,19 +379,19 @@ def _sockets(stack: Stack) -> Iterator[Note]:
 
 def _folders(stack: Stack) -> Iterator[Note]:
     """Folders beside the stack file are on the machine that deploys, not on the nodes."""
-    found = [
+    mounts = [
         (service, mount)
         for service in stack.services.values()
         for mount in service.mounts
         if mount.kind == "bind" and mount.source.startswith(".") and not fixed_place(service)
     ]
-    if found:
-        names = several(list(dict.fromkeys(service.name for service, _ in found)))
-        text = f"{names}: folders like {found[0][1].source} have to be on every node, docker stack copies none, and a task without them fails"
+    if mounts:
+        names = several(list(dict.fromkeys(service.name for service, _ in mounts)))
+        text = f"{names}: folders like {mounts[0][1].source} have to be on every node, docker stack copies none, and a task without them fails"
         yield _note(
             "FOLDER_ON_NODES",
-            found[0][0],
-            found[0][1].node.line,
+            mounts[0][0],
+            mounts[0][1].node.line,
             text,
             "use configs, or keep the service on one node",
         )

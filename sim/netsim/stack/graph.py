@@ -33,7 +33,7 @@ _TRAEFIK = re.compile(r"traefik\.(enable$|http\.|tcp\.|udp\.|frontend|port|backe
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class StackCall:
     """One service calls another. ``sure``: written, judged, or a guess; ``why``: the text that shows it. ``kind``: request, queue, or
     background, which is no part of an answer."""
 
@@ -53,7 +53,7 @@ class Graph:
 
     stack: Stack
     roles: dict[str, str]
-    found: dict[tuple[str, str], Found] = field(default_factory=dict)
+    found: dict[tuple[str, str], StackCall] = field(default_factory=dict)
 
     def add(
         self, source: str, to: str, node: Node | tuple[str, int], why: str, sure: str, port: int | None = None
@@ -63,7 +63,7 @@ class Graph:
             return
         file, line = node if isinstance(node, tuple) else (node.file, node.line)
         shown = re.sub(r"(://[^:/@\s]*:)[^@\s]*@", r"\1***@", " ".join(why.split()))
-        self.found[source, to] = Found(
+        self.found[source, to] = StackCall(
             source, to, shown[:160], file, line, sure, self._kind(source, to), port
         )
 
@@ -90,7 +90,7 @@ class Graph:
         return [to for source, to in self.found if source == name]
 
 
-def call_graph(stack: Stack) -> list[Found]:
+def call_graph(stack: Stack) -> list[StackCall]:
     """All calls, in the order of the files."""
     graph = Graph(stack, {name: role_of(service) for name, service in stack.services.items()})
     _written(graph)
@@ -102,7 +102,7 @@ def call_graph(stack: Stack) -> list[Found]:
 
 def names_of(stack: Stack) -> dict[str, str]:
     """Everything that a service may be called by, with its own name."""
-    found: dict[str, str] = {}
+    owners: dict[str, str] = {}
     for name, service in stack.services.items():
         names = [service.text("container_name"), service.text("hostname")]
         for network in service.networks.values():
@@ -113,8 +113,8 @@ def names_of(stack: Stack) -> dict[str, str]:
             ]
         for one in names:
             if one and "{{" not in one:
-                found.setdefault(one.lower(), name)
-    return found | {name.lower(): name for name in stack.services}
+                owners.setdefault(one.lower(), name)
+    return owners | {name.lower(): name for name in stack.services}
 
 
 def _meant(names: dict[str, str], host: str) -> str | None:
@@ -148,10 +148,10 @@ def _stored(service: StackService) -> set[str]:
         " ".join(str(node.value) for word in ("entrypoint", "command") for node in service.texts(word)),
     )
     used = [line for line in lines if "$" in line]
-    found = {name for line in used for name in _USED.findall(line) if _STORES.search(line)}
+    stores = {name for line in used for name in _USED.findall(line) if _STORES.search(line)}
     asked = {name for line in used for name in _USED.findall(line) if not _STORES.search(line)}
-    everything = set(service.pairs("environment")) if found and not asked else set()
-    return (found | everything) - asked
+    everything = set(service.pairs("environment")) if stores and not asked else set()
+    return (stores | everything) - asked
 
 
 def _texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, Node]]:

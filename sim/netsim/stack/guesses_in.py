@@ -32,7 +32,7 @@ def guesses_in(text: str, tree: Node) -> tuple[Guessed, ...]:
     places: dict[int, list[tuple[PathTuple, str]]] = {}
     for path, node in _leaves(tree, ()):
         places.setdefault(node.line, []).append((path, str(node.value)))
-    found = []
+    guesses = []
     for number, line in enumerate(text.splitlines(), 1):
         match = _COMMENT.match(line)
         if match is None:
@@ -41,8 +41,8 @@ def guesses_in(text: str, tree: Node) -> tuple[Guessed, ...]:
         here = places.get(number if match[1].strip() else number + 1, ())
         path = next((path for path, said in here if said == value), ())
         if path:
-            found.append(Guessed(path, value, low or value, high or value, why))
-    return tuple(found)
+            guesses.append(Guessed(path, value, low or value, high or value, why))
+    return tuple(guesses)
 
 
 def said(tree: Node, path: PathTuple) -> str | None:
@@ -69,15 +69,15 @@ def with_guesses(scenario: Scenario, values: Mapping[Guessed, str]) -> Scenario 
     from netsim.scenario.replaced import replaced
     from netsim.scenario.units import UnitError, parse_duration
 
-    found: dict[PathTuple, Any] = {}
+    by_path: dict[PathTuple, Any] = {}
     for guess, text in values.items():
         # A distribution is kept as one value with its mean, whatever its kind.
         path = tuple(part for part in guess.path if part not in ("exponential", "lognormal"))
         try:
-            found[path] = int(text) if text.isdigit() else parse_duration(text)
+            by_path[path] = int(text) if text.isdigit() else parse_duration(text)
         except UnitError:
             return None
     try:
-        return replaced(scenario, found)
+        return replaced(scenario, by_path)
     except (KeyError, AttributeError, TypeError):
         return None

@@ -69,9 +69,9 @@ def raised_open_files(image: str) -> int | None:
 
 @cache
 def _role(image: str, name: str) -> str:
-    found, _ = _row(image)
-    if found is not None:
-        return str(found["role"])
+    known, _ = _row(image)
+    if known is not None:
+        return str(known["role"])
     for row in facts()["names"]:
         if name in row.get("whole", ()) or any(part in name for part in row.get("part", ())):
             return str(row["role"])

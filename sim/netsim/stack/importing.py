@@ -9,7 +9,7 @@ from typing import Any
 
 from netsim.stack.files import Stack
 from netsim.stack.findings import all_notes
-from netsim.stack.graph import Found, call_graph
+from netsim.stack.graph import StackCall, call_graph
 from netsim.stack.joined import read_beside
 from netsim.stack.machines import parse_nodes
 from netsim.stack.notes import Note, Notes
@@ -25,7 +25,7 @@ class Imported:
     ``alone``: there are no files to refer to."""
 
     stack: Stack
-    graph: list[Found]
+    graph: list[StackCall]
     sketch: Sketch
     notes: list[Note]
     env_files: tuple[str, ...] = ()
@@ -94,9 +94,9 @@ def import_read(
         {name: entry.value.plain() for name, entry in part.items()}
         for part in (translation.services(), translation.networks())
     )
-    found = sketch(stack, translation, graph, size, load)
+    sketched = sketch(stack, translation, graph, size, load)
     told = all_notes(stack, graph, notes.found)
-    return Imported(stack, graph, found, told, tuple(env_files), translation.names, services, networks)
+    return Imported(stack, graph, sketched, told, tuple(env_files), translation.names, services, networks)
 
 
 def guessed(path: str) -> str:

@@ -92,11 +92,11 @@ def stack_of(scenario: Scenario) -> Stack | None:
 
 def variables(files: list[str]) -> dict[str, str]:
     """Those of the environment, and of files where it has none."""
-    found: dict[str, str] = {}
+    values: dict[str, str] = {}
     for path in files:
         read_text(path)  # a file that is not there is told
-        found |= env_file(path, os.environ)
-    return found | dict(os.environ)
+        values |= env_file(path, os.environ)
+    return values | dict(os.environ)
 
 
 def read_beside(files: list[str], env_files: list[str]) -> Stack:
@@ -106,17 +106,17 @@ def read_beside(files: list[str], env_files: list[str]) -> Stack:
 
 def _names(tree: Node, word: str) -> list[str]:
     node = tree.child(word)
-    found = [] if node is None else listed(node) or [node]
-    return [one.value for one in found if isinstance(one.value, str) and one.value]
+    nodes = [] if node is None else listed(node) or [node]
+    return [one.value for one in nodes if isinstance(one.value, str) and one.value]
 
 
-def _add(tree: Node, section: str, found: dict[str, Entry], notes: Notes) -> None:
+def _add(tree: Node, section: str, entries: dict[str, Entry], notes: Notes) -> None:
     assert isinstance(tree.value, dict)
     own = tree.value.get(section)
     if own is None or own.value.value is None:
-        tree.value[section] = Entry(1, 1, Node(tree.file, 1, 1, found))
+        tree.value[section] = Entry(1, 1, Node(tree.file, 1, 1, entries))
     elif isinstance(own.value.value, dict):
-        merged = _merged(found, own.value.value, (section,), notes)
+        merged = _merged(entries, own.value.value, (section,), notes)
         tree.value[section] = replace(own, value=replace(own.value, value=merged))
 
 
@@ -124,20 +124,20 @@ def _merged(
     base: dict[str, Entry], own: dict[str, Entry], path: tuple[str, ...], notes: Notes
 ) -> dict[str, Entry]:
     """The stack's words under the scenario's."""
-    found = dict(base)
+    entries = dict(base)
     for name, entry in own.items():
         first, here = base.get(name), (*path, name)
         if first is None:
-            found[name] = entry
+            entries[name] = entry
         elif isinstance(first.value.value, dict) and (
             entry.value.value is None or isinstance(entry.value.value, dict)
         ):
             below = _merged(first.value.value, items(entry.value), here, notes)
-            found[name] = replace(entry, value=replace(entry.value, value=below))
+            entries[name] = replace(entry, value=replace(entry.value, value=below))
         else:
-            found[name] = entry
+            entries[name] = entry
             if first.value.plain() != entry.value.plain():
                 text = f"{show_path(here)}: {show(entry.value.plain())} here counts, not {show(first.value.plain())}"
                 place = f" of {os.path.basename(first.value.file)}, line {first.value.line}"
                 notes.add(OVERRIDDEN, (entry.value.file, entry.line), text + place)
-    return found
+    return entries

@@ -39,7 +39,7 @@ def machines_for(stack: Stack, size: tuple[int, int] | None) -> Machines:
     why = [] if size else ["a small swarm"]
     hosts = list(
         dict.fromkeys(
-            v for found in rules.values() for k, op, v, _ in found if (k, op) == ("node.hostname", "==")
+            v for wants in rules.values() for k, op, v, _ in wants if (k, op) == ("node.hostname", "==")
         )
     )
     if size is None:
@@ -51,7 +51,7 @@ def machines_for(stack: Stack, size: tuple[int, int] | None) -> Machines:
             cores = math.ceil(most)
             why.append(f"a task reserves {most:g} cores")
     workers = any(
-        (k, op, v) == ("node.role", "==", "worker") for found in rules.values() for k, op, v, _ in found
+        (k, op, v) == ("node.role", "==", "worker") for wants in rules.values() for k, op, v, _ in wants
     )
     if workers and size is None and count < 5:
         count, why = 5, [*why, "the stack wants workers beside managers"]
@@ -62,8 +62,8 @@ def machines_for(stack: Stack, size: tuple[int, int] | None) -> Machines:
             words["labels"] = labels
         engines = {
             k.removeprefix("engine.labels."): v
-            for found in rules.values()
-            for k, _, v, _ in found
+            for wants in rules.values()
+            for k, _, v, _ in wants
             if k.startswith("engine.labels.")
         }
         if engines:
@@ -74,15 +74,15 @@ def machines_for(stack: Stack, size: tuple[int, int] | None) -> Machines:
 
 def _needs(services: list[StackService], hosts: list[str], cores: int) -> list[tuple[str, int]]:
     """Why there have to be so many nodes."""
-    found = [(f"{len(hosts)} hosts are named in constraints", len(hosts))]
+    needs = [(f"{len(hosts)} hosts are named in constraints", len(hosts))]
     for one in services:
         most = one.text("deploy", "placement", "max_replicas_per_node")
         if most.isdigit() and int(most):
-            found.append((f"{one.name} has at most {most} tasks on a node", math.ceil(one.count / int(most))))
+            needs.append((f"{one.name} has at most {most} tasks on a node", math.ceil(one.count / int(most))))
         if any(port.mode == "host" and port.published for port in one.ports) and "global" not in one.mode:
-            found.append((f"each task of {one.name} takes a port of its node", one.count))
+            needs.append((f"each task of {one.name} takes a port of its node", one.count))
     reserved = sum(_reserved(one) * one.count for one in services)
-    return [*found, (f"tasks reserve {reserved:g} cores", math.ceil(reserved / cores * 1.25))]
+    return [*needs, (f"tasks reserve {reserved:g} cores", math.ceil(reserved / cores * 1.25))]
 
 
 def _reserved(service: StackService) -> float:
@@ -97,9 +97,9 @@ def _groups(
     managers = (1 if count < 5 else 3) if workers else min(count, 7)
     working = {
         v
-        for found in rules.values()
-        if any(v == "worker" for _, _, v, _ in found)
-        for k, _, v, _ in found
+        for wants in rules.values()
+        if any(v == "worker" for _, _, v, _ in wants)
+        for k, _, v, _ in wants
         if k == "node.hostname"
     }
     groups: dict[str, dict[str, object]] = {}
@@ -130,13 +130,13 @@ def _labels(
                 if value not in values.setdefault(label, []):
                     values[label].append(value)
                 stores[label] = stores.get(label, True) and role_of(one) in STORES
-    found: dict[str, object] = {}
+    labels: dict[str, object] = {}
     for label, said in values.items():
         if len(said) > 1:
-            found[label] = said[:count]
+            labels[label] = said[:count]
         else:
-            found[label] = [said[0], *["other"] * (count - 1)] if stores[label] and count > 1 else said[0]
-    return found
+            labels[label] = [said[0], *["other"] * (count - 1)] if stores[label] and count > 1 else said[0]
+    return labels
 
 
 def _impossible(rules: list[tuple[str, str, str, int]], workers: bool) -> bool:

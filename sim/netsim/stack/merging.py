@@ -27,11 +27,11 @@ _ZERO = re.compile(r"(0+(\.0*)?(ns|us|µs|ms|s|m|h)?)+")
 
 def merged_services(base: dict[str, Entry], over: dict[str, Entry]) -> dict[str, Entry]:
     """Services of two files, in one form each."""
-    found = dict(base)
+    services = dict(base)
     for name, entry in over.items():
         first = base.get(name)
-        found[name] = entry if first is None else replace(entry, value=_service(first.value, entry.value))
-    return dict(sorted(found.items()))
+        services[name] = entry if first is None else replace(entry, value=_service(first.value, entry.value))
+    return dict(sorted(services.items()))
 
 
 def _service(base: Node, over: Node) -> Node:
@@ -39,18 +39,18 @@ def _service(base: Node, over: Node) -> Node:
 
 
 def _words(base: Node, over: Node, name: str = "") -> dict[str, Entry]:
-    found = dict(items(base))
+    words = dict(items(base))
     for key, entry in items(over).items():
-        first = found.get(key)
-        found[key] = (
+        first = words.get(key)
+        words[key] = (
             entry if first is None else replace(entry, value=_value(key, first.value, entry.value, name))
         )
-        if first is not None and found[key].value is first.value:
-            found[key] = first
+        if first is not None and words[key].value is first.value:
+            words[key] = first
     for key, word in _BY.items():
-        if not name and key in found and key in items(base) and key not in items(over):
-            found[key] = replace(found[key], value=_joined(found[key].value, at(over, []), word))
-    return found
+        if not name and key in words and key in items(base) and key not in items(over):
+            words[key] = replace(words[key], value=_joined(words[key].value, at(over, []), word))
+    return words
 
 
 def _value(key: str, base: Node, over: Node, inside: str) -> Node:
@@ -77,9 +77,9 @@ def _driver(logging: Node) -> object:
 
 def _joined(base: Node, over: Node, word: str) -> Node:
     """Entries by one of their words. Published ports are told apart by the number alone, so 53/udp replaces 53/tcp."""
-    found: dict[str, Node] = {}
+    by_key: dict[str, Node] = {}
     for one in (*listed(base), *listed(over)):
         key = one.child(word)
-        found[str((key.value if key is not None else None) or 0)] = one
-    order = sorted(found, key=lambda key: (int(key) if word == "published" and key.isdigit() else 0, key))
-    return at(over if over.value else base, [found[key] for key in order])
+        by_key[str((key.value if key is not None else None) or 0)] = one
+    order = sorted(by_key, key=lambda key: (int(key) if word == "published" and key.isdigit() else 0, key))
+    return at(over if over.value else base, [by_key[key] for key in order])

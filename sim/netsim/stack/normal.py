@@ -63,25 +63,25 @@ class Normal:
             "deploy": self._deploy,
             "healthcheck": _healthcheck,
         }
-        found = {
+        words = {
             key: replace(entry, value=ways[key](entry.value)) if key in ways else entry
             for key, entry in items(node).items()
             if entry.value.value is not None
         }
-        environment = self._environment(found.get("env_file"), found.get("environment"))
+        environment = self._environment(words.get("env_file"), words.get("environment"))
         if environment is not None:
-            found["environment"] = environment
-        return at(node, found)
+            words["environment"] = environment
+        return at(node, words)
 
     def _ports(self, node: Node) -> Node:
-        found = []
+        entries = []
         for one in listed(node):
             if isinstance(one.value, dict):
                 given = one.value.get("published")
                 if given is not None and isinstance(given.value.value, str) and given.value.value.isdigit():
                     given = replace(given, value=at(given.value, int(given.value.value)))
                     one = at(one, {**one.value, "published": given})
-                found.append(one)
+                entries.append(one)
                 continue
             ports = parse_ports(as_text(one.value))
             if isinstance(ports, str):
@@ -91,17 +91,17 @@ class Normal:
                 self.notes.ignore(
                     one, text, "a firewall can close it, or a port in mode host on a node of its own"
                 )
-            found += [
+            entries += [
                 mapping(
                     one,
                     {"mode": "ingress", "target": p.target, "published": p.published, "protocol": p.protocol},
                 )
                 for p in ports.ports
             ]
-        return at(node, found)
+        return at(node, entries)
 
     def _volumes(self, node: Node) -> Node:
-        found = []
+        volumes = []
         for one in listed(node):
             if isinstance(one.value, str):
                 parts = _parts(one.value)
@@ -110,8 +110,8 @@ class Normal:
                     self.notes.refuse(one, f"invalid volume {one.value!r}: {why}", "write SOURCE:TARGET:ro")
                     continue
                 one = _volume(one, parts)
-            found.append(one)
-        return at(node, found)
+            volumes.append(one)
+        return at(node, volumes)
 
     def _command(self, node: Node) -> Node:
         if isinstance(node.value, list):
@@ -126,46 +126,46 @@ class Normal:
         return at(node, [at(node, word) for word in words])
 
     def _deploy(self, node: Node) -> Node:
-        found = dict(items(node))
-        if "labels" in found:
-            found["labels"] = replace(found["labels"], value=_labels(found["labels"].value))
+        words = dict(items(node))
+        if "labels" in words:
+            words["labels"] = replace(words["labels"], value=_labels(words["labels"].value))
         resources = dict(items(node.child("resources")))
         for part in ("limits", "reservations"):
             given = node.child("resources") and node.child("resources").child(part)  # type: ignore[union-attr]
             if given is not None:
                 resources[part] = replace(resources[part], value=self._amount(given))
         if resources:
-            found["resources"] = replace(found["resources"], value=at(found["resources"].value, resources))
-        return at(node, found)
+            words["resources"] = replace(words["resources"], value=at(words["resources"].value, resources))
+        return at(node, words)
 
     def _amount(self, node: Node) -> Node:
         """Memory in bytes."""
-        found = dict(items(node))
+        words = dict(items(node))
         for key, entry in items(node).items():
             if key == "memory":
                 size = memory(as_text(entry.value.value))
                 if size is None:
                     text = f"memory: invalid suffix or number in {as_text(entry.value.value)}"
                     self.notes.refuse(entry.value, text, "write 512M or 1G")
-                    del found[key]
+                    del words[key]
                 else:
-                    found[key] = replace(entry, value=at(entry.value, str(size)))
+                    words[key] = replace(entry, value=at(entry.value, str(size)))
             elif key == "cpus":
-                found[key] = replace(entry, value=at(entry.value, as_text(entry.value.value)))
-        return at(node, found)
+                words[key] = replace(entry, value=at(entry.value, as_text(entry.value.value)))
+        return at(node, words)
 
     def _environment(self, files: Entry | None, given: Entry | None) -> Entry | None:
         """Variables of the container: those of files first, then its own; without a value, the one of the shell."""
-        found: dict[str, Entry] = {}
+        entries: dict[str, Entry] = {}
         for one in () if files is None else listed(files.value) or [files.value]:
-            found |= self._of_file(one)
+            entries |= self._of_file(one)
         for name, entry in items(None if given is None else given.value).items():
             value = entry.value
             if value.value in (None, "") and name in self.values:
                 value = at(value, self.values[name])
-            found[name] = replace(entry, value=value)
+            entries[name] = replace(entry, value=value)
         first = given or files
-        return None if first is None else replace(first, value=at(first.value, found))
+        return None if first is None else replace(first, value=at(first.value, entries))
 
     def _of_file(self, name: Node) -> dict[str, Entry]:
         path = os.path.join(self.folder, os.path.expanduser(str(name.value)))
@@ -174,7 +174,7 @@ class Normal:
         except ScenarioError:
             self.notes.refuse(name, f"env_file {name.value}: no such file", "its variables are missing here")
             return {}
-        found = {}
+        entries = {}
         for line, said in enumerate(text.splitlines(), 1):
             variable, equals, value = said.lstrip().partition("=")
             if not variable or variable.startswith("#"):
@@ -182,34 +182,34 @@ class Normal:
             if not equals and variable not in self.values:
                 continue
             node = Node(path, line, 1, value if equals else self.values[variable])
-            found[variable] = Entry(line, 1, node)
-        return found
+            entries[variable] = Entry(line, 1, node)
+        return entries
 
 
 def pairs(node: Node) -> Node:
     """A mapping of texts from one, or from a list of ``KEY=VALUE``."""
-    found: dict[str, Entry] = {}
+    entries: dict[str, Entry] = {}
     if isinstance(node.value, dict):
         for key, entry in node.value.items():
             value = entry.value
             if not isinstance(value.value, (dict, list, type(None))):
                 value = at(value, as_text(value.value))
-            found[key] = replace(entry, value=value)
-        return at(node, found)
+            entries[key] = replace(entry, value=value)
+        return at(node, entries)
     for one in listed(node):
         if isinstance(one.value, dict):  # - KEY: VALUE, which the client refuses
-            found |= items(pairs(one))
+            entries |= items(pairs(one))
             continue
         key, equals, after = as_text(one.value).partition("=")
-        found[key] = Entry(one.line, one.col, at(one, after if equals else None))
-    return at(node, found)
+        entries[key] = Entry(one.line, one.col, at(one, after if equals else None))
+    return at(node, entries)
 
 
 def _labels(node: Node) -> Node:
     """One without a value has an empty one."""
-    found = pairs(node)
-    empty = {k: replace(e, value=at(e.value, "")) for k, e in items(found).items() if e.value.value is None}
-    return at(found, {**items(found), **empty})
+    entries = pairs(node)
+    empty = {k: replace(e, value=at(e.value, "")) for k, e in items(entries).items() if e.value.value is None}
+    return at(entries, {**items(entries), **empty})
 
 
 def _networks(node: Node) -> Node:

@@ -39,7 +39,7 @@ class Override:
 
 def override_of(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> Override:
     """What advice as in ``result.json`` changes of a stack; the text is empty if nothing of it is a stack's to say."""
-    found: dict[str, Any] = {}
+    override: dict[str, Any] = {}
     why, left = [], []
     for one in advice:
         said = {path: _place(stack, path) for path in one["set"]}
@@ -49,18 +49,20 @@ def override_of(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> Override:
         why.append(" ".join(str(one["text"]).split()))
         for path, place in said.items():
             assert place is not None
-            below = found
+            below = override
             for part in place[:-1]:
                 below = below.setdefault(part, {})
             below[place[-1]] = _value(place[-1], one["set"][path])
-    if not found:
+    if not override:
         return Override("", tuple(left))
     head = [
         f"# docker stack deploy -c {' -c '.join(_shown(file) for file in stack.files)} -c THIS_FILE STACK",
         *(f"# Tried: {text}" for text in why),
         *([f'version: "{stack.version}"'] if stack.version else []),  # two files of one stack need the same
     ]
-    body = yaml.safe_dump({"services": found}, sort_keys=False, default_flow_style=False, allow_unicode=True)
+    body = yaml.safe_dump(
+        {"services": override}, sort_keys=False, default_flow_style=False, allow_unicode=True
+    )
     return Override("\n".join(head) + "\n" + body, tuple(left))
 
 

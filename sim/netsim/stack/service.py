@@ -90,26 +90,26 @@ class StackService:
     @property
     def ports(self) -> tuple[Port, ...]:
         """Published ports."""
-        found = []
+        parsed = []
         for node in listed(self.at("ports")):
             words = {key: entry.value.value for key, entry in items(node).items()}
             target, published = words.get("target"), words.get("published")
             if isinstance(target, int):
                 outer = published if isinstance(published, int) and published else None
                 mode, protocol = str(words.get("mode") or "ingress"), str(words.get("protocol") or "tcp")
-                found.append(Port(target, outer, protocol, mode, node))
-        return tuple(found)
+                parsed.append(Port(target, outer, protocol, mode, node))
+        return tuple(parsed)
 
     @property
     def mounts(self) -> tuple[Mount, ...]:
         """Volumes and folders."""
-        found = []
+        parsed = []
         for node in listed(self.at("volumes")):
             words = {key: str(entry.value.value or "") for key, entry in items(node).items()}
-            found.append(
+            parsed.append(
                 Mount(words.get("type", "volume"), words.get("source", ""), words.get("target", ""), node)
             )
-        return tuple(found)
+        return tuple(parsed)
 
     @property
     def networks(self) -> dict[str, Entry]:

@@ -10,9 +10,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from netsim.scenario.units import format_duration, parse_duration
-from netsim.stack.entrances import Entrance, Ways, find_ways
+from netsim.stack.entrances import CallTree, Entrance, call_tree
 from netsim.stack.files import Stack
-from netsim.stack.graph import Found
+from netsim.stack.graph import StackCall
 from netsim.stack.images import facts, role_of
 from netsim.stack.machines import machines_for
 from netsim.stack.translate import Translation, network_name
@@ -53,7 +53,7 @@ class Sketch:
 
     nodes: dict[str, dict[str, object]]
     services: dict[str, dict[str, object]] = field(default_factory=dict)
-    calls: dict[str, list[Found]] = field(default_factory=dict)
+    calls: dict[str, list[StackCall]] = field(default_factory=dict)
     load: dict[str, dict[str, object]] = field(default_factory=dict)
     guesses: list[Guess] = field(default_factory=list)
     remarks: list[str] = field(default_factory=list)
@@ -65,87 +65,87 @@ class Sketch:
 def sketch(
     stack: Stack,
     translation: Translation,
-    graph: Sequence[Found],
+    graph: Sequence[StackCall],
     size: tuple[int, int] | None = None,
     load: float | None = None,
 ) -> Sketch:
     """Guess the rest of a scenario. ``size``: nodes and cores of each; ``load``: requests per second of all users."""
     machines = machines_for(stack, size)
-    found = Sketch(machines.groups)
+    draft = Sketch(machines.groups)
     why = "; ".join(["no stack file says which machines there are", *machines.why])
     for group, words in machines.groups.items() if size is None else ():
         count, cores = str(words["count"]), str(words["cores"])
-        found.guesses.append(Guess(f"nodes.{group}.count", count, count, count, why))
-        found.guesses.append(Guess(f"nodes.{group}.cores", cores, "2", str(max(16, int(cores))), why))
-    ways = find_ways(stack, graph)
-    _services(found, stack, translation, ways)
+        draft.guesses.append(Guess(f"nodes.{group}.count", count, count, count, why))
+        draft.guesses.append(Guess(f"nodes.{group}.cores", cores, "2", str(max(16, int(cores))), why))
+    ways = call_tree(stack, graph)
+    _services(draft, stack, translation, ways)
     for name in machines.lost:
-        found.services.setdefault(translation.names[name], {})["replicas"] = 0
-        found.remarks.append(f"{name} runs nowhere: no node can meet its constraints")
+        draft.services.setdefault(translation.names[name], {})["replicas"] = 0
+        draft.remarks.append(f"{name} runs nowhere: no node can meet its constraints")
     models = any(role_of(stack.services[name]) == "model" for name in ways.calls)
-    _load(found, stack, translation, ways, load, LOAD_OF_MODELS if models else USUAL_LOAD)
+    _load(draft, stack, translation, ways, load, LOAD_OF_MODELS if models else USUAL_LOAD)
     if models:
-        for words in found.load.values():
+        for words in draft.load.values():
             words["timeout"] = OF_MODELS
-    _remarks(found, stack, ways)
-    return found
+    _remarks(draft, stack, ways)
+    return draft
 
 
-def _services(found: Sketch, stack: Stack, translation: Translation, ways: Ways) -> None:
+def _services(draft: Sketch, stack: Stack, translation: Translation, ways: CallTree) -> None:
     """What requests cost at each service that gets some, and whom it calls for them."""
     for name, service in stack.services.items():
-        words = found.services.setdefault(translation.names[name], {})
+        words = draft.services.setdefault(translation.names[name], {})
         if name in ways.calls and not any(one.alone and one.service == name for one in ways.entrances):
             role = role_of(service)
             low, value, high = facts()["roles"][role]["cpu"]
             words["work"] = {"cpu": {"exponential": {"mean": value}}}
             path = f"services.{translation.names[name]}.work.cpu.exponential.mean"
             why = f"processor time of a request at {facts()['roles'][role]['what']}"
-            found.guesses.append(Guess(path, value, low, high, why))
+            draft.guesses.append(Guess(path, value, low, high, why))
             calls = [replace(call, to=translation.names[call.to]) for call in ways.calls[name]]
             if len(calls) < 2 or role != "proxy":
-                found.calls[translation.names[name]] = calls
+                draft.calls[translation.names[name]] = calls
             else:
-                words["routes"] = _routes(found, name, [call.to for call in calls])
+                words["routes"] = _routes(draft, name, [call.to for call in calls])
         if service.mode.endswith("-job"):
             words["image"] = {"run": "30s"}
             path = f"services.{translation.names[name]}.image.run"
-            found.guesses.append(Guess(path, "30s", "1s", "1h", "how long a task of this job runs"))
+            draft.guesses.append(Guess(path, "30s", "1s", "1h", "how long a task of this job runs"))
 
 
 def _load(
-    found: Sketch, stack: Stack, translation: Translation, ways: Ways, load: float | None, usual: float
+    draft: Sketch, stack: Stack, translation: Translation, ways: CallTree, load: float | None, usual: float
 ) -> None:
     """Users at each entrance."""
     if not ways.entrances:
         return
     if ways.entrances[0].alone:
-        _by_themselves(found, translation, ways, load, usual)
+        _by_themselves(draft, translation, ways, load, usual)
         return
     outer = [one for one in ways.entrances if one.port is None]
     rate = (load or usual) / (1 if outer else len(ways.entrances))
     why = "" if load else "no stack file says how many users there are"
     entrances = ways.entrances
     if outer:
-        _outer_proxy(found, stack, translation, outer)
+        _outer_proxy(draft, stack, translation, outer)
         first = outer[0]
         entrances = [Entrance(OUTER, 80, first.line, f"{first.service}: {first.why}")]
     for entrance in entrances:
         name = "users" if len(entrances) == 1 else f"users-of-{translation.names[entrance.service]}"
         target = translation.names.get(entrance.service, entrance.service)
-        _workload(found, name, "outside", f"{target}:{entrance.port}", rate, why and f"{why}; {entrance.why}")
+        _workload(draft, name, "outside", f"{target}:{entrance.port}", rate, why and f"{why}; {entrance.why}")
 
 
-def _routes(found: Sketch, proxy: str, targets: Sequence[str]) -> dict[str, object]:
+def _routes(draft: Sketch, proxy: str, targets: Sequence[str]) -> dict[str, object]:
     """A proxy with several services behind it asks one of them for each request: equal parts, since no file says which."""
-    found.remarks.append(
+    draft.remarks.append(
         f"which part of the requests at {proxy} is for which service no file says: equal parts are taken (share: 70% in a route says another one)"
     )
     return {f"/{target}": {"calls": [{"to": target}]} for target in targets}
 
 
 def _by_themselves(
-    found: Sketch, translation: Translation, ways: Ways, load: float | None, usual: float
+    draft: Sketch, translation: Translation, ways: CallTree, load: float | None, usual: float
 ) -> None:
     """Workers that nobody asks: each asks others, together as often as users would."""
     pairs = [(one.service, call.to) for one in ways.entrances for call in ways.calls[one.service]]
@@ -153,7 +153,7 @@ def _by_themselves(
         name = f"{translation.names[source]}-to-{translation.names[target]}"
         why = f"how often {source} asks {target} no file says"
         _workload(
-            found,
+            draft,
             name,
             translation.names[source],
             translation.names[target],
@@ -162,9 +162,9 @@ def _by_themselves(
         )
 
 
-def _workload(found: Sketch, name: str, source: str, target: str, rate: float, why: str) -> None:
+def _workload(draft: Sketch, name: str, source: str, target: str, rate: float, why: str) -> None:
     value = f"{rate:.4g}/s"
-    found.load[name] = {
+    draft.load[name] = {
         "from": source,
         "to": target,
         "arrivals": value,
@@ -172,11 +172,11 @@ def _workload(found: Sketch, name: str, source: str, target: str, rate: float, w
         "timeout": PATIENCE,
     }
     if why:
-        found.guesses.append(Guess(f"load.{name}.arrivals", value, value, value, why))
+        draft.guesses.append(Guess(f"load.{name}.arrivals", value, value, value, why))
 
 
 def _outer_proxy(
-    found: Sketch, stack: Stack, translation: Translation, entrances: Sequence[Entrance]
+    draft: Sketch, stack: Stack, translation: Translation, entrances: Sequence[Entrance]
 ) -> None:
     """The proxy of another stack, which brings users over a network that both are on."""
     networks: list[str] = []
@@ -195,13 +195,13 @@ def _outer_proxy(
         "work": {"cpu": {"exponential": {"mean": value}}},
     }
     if len(entrances) > 1:
-        words["routes"] = _routes(found, OUTER, [translation.names[one.service] for one in entrances])
-    found.services[OUTER] = words
+        words["routes"] = _routes(draft, OUTER, [translation.names[one.service] for one in entrances])
+    draft.services[OUTER] = words
     path = f"services.{OUTER}.work.cpu.exponential.mean"
-    found.guesses.append(Guess(path, value, low, high, "processor time of a request at a proxy"))
+    draft.guesses.append(Guess(path, value, low, high, "processor time of a request at a proxy"))
     if len(entrances) == 1:
         first = entrances[0]
-        call = Found(
+        call = StackCall(
             OUTER,
             translation.names[first.service],
             first.why,
@@ -210,18 +210,18 @@ def _outer_proxy(
             "judged",
             "request",
         )
-        found.calls[OUTER] = [call]
+        draft.calls[OUTER] = [call]
 
 
-def _remarks(found: Sketch, stack: Stack, ways: Ways) -> None:
+def _remarks(draft: Sketch, stack: Stack, ways: CallTree) -> None:
     for call in ways.circles:
-        found.remarks.append(
+        draft.remarks.append(
             f"{call.source} also calls {call.to} ({place_of(call.file, call.line)}), a circle that is left out here"
         )
     idle = [name for name, service in stack.services.items() if name not in ways.calls and service.count]
     if idle and ways.entrances:
         names = ", ".join(idle[:8]) + (" ..." if len(idle) > 8 else "")
-        found.remarks.append(
+        draft.remarks.append(
             f"no user's request leads to {names}: what they do by themselves takes no time here"
         )
 

@@ -165,23 +165,23 @@ class Translation:
     def _resources(self, service: StackService) -> Iterator[tuple[str, Entry]]:
         for part in ("limits", "reservations"):
             given = service.at("deploy", "resources", part)
-            found: dict[str, Entry] = {}
+            words: dict[str, Entry] = {}
             for word, entry in items(given).items():
                 text = as_text(entry.value.value)
                 if word == "cpus" and not re.fullmatch(r"[0-9]*\.?[0-9]+", text):
                     what = f"the engines refuse {text} processors of {service.name}"
                     self.notes.refuse(entry.value, what, 'write a number of cores, like "0.5"')
                 elif word == "cpus" and float(text):
-                    found[word] = replace(entry, value=at(entry.value, float(text)))
+                    words[word] = replace(entry, value=at(entry.value, float(text)))
                 elif word == "memory" and int(text):
-                    found[word] = replace(entry, value=at(entry.value, f"{text}b"))
+                    words[word] = replace(entry, value=at(entry.value, f"{text}b"))
                 elif word == "pids" and text not in ("", "0"):
-                    found[word] = entry
+                    words[word] = entry
                 elif word in ("devices", "generic_resources"):
                     what = f"{service.name} asks for devices: which nodes have them no file says, so it is placed as if all had"
                     self.notes.add("DEVICES", (entry.value.file, entry.line), what)
-            if found and given is not None:
-                yield part, Entry(given.line, given.col, at(given, found))
+            if words and given is not None:
+                yield part, Entry(given.line, given.col, at(given, words))
 
     def _policies(self, service: StackService) -> Iterator[tuple[str, Entry]]:
         """What happens when tasks end, are replaced, or are unwell."""
@@ -193,16 +193,16 @@ class Translation:
         for word in ("update_config", "rollback_config"):
             node = service.at("deploy", word)
             if node is not None:
-                found = {key: entry for key, entry in _filled(node).items() if key in _UPDATE}
-                yield word, Entry(node.line, node.col, at(node, found))
+                words = {key: entry for key, entry in _filled(node).items() if key in _UPDATE}
+                yield word, Entry(node.line, node.col, at(node, words))
         check = service.at("healthcheck")
         if check is not None:
-            found = {key: entry for key, entry in _filled(check).items() if key != "test"}
+            words = {key: entry for key, entry in _filled(check).items() if key != "test"}
             test = [as_text(node.value) for node in service.texts("healthcheck", "test")]
             if test[:1] == ["NONE"]:
-                found = {"disable": Entry(check.line, check.col, at(check, True))}
-            if test or found:
-                yield "healthcheck", Entry(check.line, check.col, at(check, found))
+                words = {"disable": Entry(check.line, check.col, at(check, True))}
+            if test or words:
+                yield "healthcheck", Entry(check.line, check.col, at(check, words))
         grace = service.at("stop_grace_period")
         if grace is not None and grace.value is not None:
             yield "stop_grace_period", Entry(grace.line, grace.col, grace)
@@ -216,24 +216,24 @@ class Translation:
             text = f"restart: no at {service.name} is left out: the swarm replaces every task that ends"
             self.notes.ignore(node, text, "write deploy.restart_policy.condition: none")
         elif name == "on-failure":
-            found = {"condition": Entry(node.line, node.col, at(node, "on-failure"))}
+            words = {"condition": Entry(node.line, node.col, at(node, "on-failure"))}
             if most.isdigit():
-                found["max_attempts"] = Entry(node.line, node.col, at(node, int(most)))
-            yield "restart_policy", Entry(node.line, node.col, at(node, found))
+                words["max_attempts"] = Entry(node.line, node.col, at(node, int(most)))
+            yield "restart_policy", Entry(node.line, node.col, at(node, words))
 
     def networks(self) -> dict[str, Entry]:
         """The networks that services use, by name."""
-        found: dict[str, Entry] = {}
+        entries: dict[str, Entry] = {}
         for service in self.stack.services.values():
             for name, given in service.networks.items():
                 external = self.stack.is_external("networks", name)
                 if external and self.stack.outer_name("networks", name) in OF_NODES:
                     continue
-                if network_name(name) not in found:
+                if network_name(name) not in entries:
                     entry = self.stack.sections["networks"].get(name) or given
                     words = dict(self._network(name, entry.value))
-                    found[network_name(name)] = replace(entry, value=at(entry.value, words))
-        return found
+                    entries[network_name(name)] = replace(entry, value=at(entry.value, words))
+        return entries
 
     def _network(self, name: str, node: Node) -> Iterator[tuple[str, Entry]]:
         said = {key: entry.value for key, entry in items(node).items()}
@@ -256,9 +256,9 @@ class Translation:
             yield "mtu", replace(mtu, value=at(mtu.value, int(as_text(mtu.value.value))))
         for config in listed((said.get("ipam") or node).child("config")):
             subnet = config.child("subnet")
-            found = _subnet(as_text(subnet.value)) if subnet is not None else None
-            if subnet is not None and found:
-                yield "subnet", Entry(subnet.line, subnet.col, at(subnet, found))
+            block = _subnet(as_text(subnet.value)) if subnet is not None else None
+            if subnet is not None and block:
+                yield "subnet", Entry(subnet.line, subnet.col, at(subnet, block))
                 return
 
 
@@ -275,13 +275,13 @@ def _filled(node: Node) -> dict[str, Entry]:
 
 def network_name(name: str) -> str:
     """A network's name here: Docker allows dots."""
-    found = (_LATIN.sub("-", name).strip("-_") or "network")[:60]
-    return f"{found}-net" if found in (*OF_NODES, "ingress", "docker_gwbridge") else found
+    plain = (_LATIN.sub("-", name).strip("-_") or "network")[:60]
+    return f"{plain}-net" if plain in (*OF_NODES, "ingress", "docker_gwbridge") else plain
 
 
 def _subnet(text: str) -> str | None:
     try:
-        found = IPv4Network(text, strict=False)
+        subnet = IPv4Network(text, strict=False)
     except ValueError:
         return None
-    return str(found) if "/" in text and found.prefixlen <= 30 else None
+    return str(subnet) if "/" in text and subnet.prefixlen <= 30 else None

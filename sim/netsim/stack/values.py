@@ -73,12 +73,12 @@ def _time(text: str) -> str | None:
         offset = timedelta(hours=int(hours), minutes=int(minutes))
         zone = timezone(-offset if match[9][0] == "-" else offset)
     try:
-        found = datetime(*(int(match[k] or 0) for k in (1, 2, 3, 5, 6, 7)), tzinfo=zone)  # type: ignore[misc,arg-type]
+        moment = datetime(*(int(match[k] or 0) for k in (1, 2, 3, 5, 6, 7)), tzinfo=zone)  # type: ignore[misc,arg-type]
     except ValueError:
         return None
     fraction = (match[8] or "").rstrip("0").rstrip(".")
-    shown = f"{found:%z}"
-    return f"{found:%Y-%m-%d %H:%M:%S}{fraction} {shown} {'UTC' if zone is UTC else shown}"
+    shown = f"{moment:%z}"
+    return f"{moment:%Y-%m-%d %H:%M:%S}{fraction} {shown} {'UTC' if zone is UTC else shown}"
 
 
 def as_text(value: object) -> str:

@@ -78,11 +78,11 @@ class Variables:
             if not name:
                 wrong[:] = [f"invalid interpolation format for {dotted(path)}"]
                 return ""
-            found, missing = self._value(name, node)
+            filled, missing = self._value(name, node)
             if name in self.unset:
                 self.unset_at.setdefault(name, []).append(path)
             wrong[:] = [missing] if missing else []
-            return found
+            return filled
 
         text = _VARIABLE.sub(value, str(node.value))
         if wrong and wrong[0].startswith("invalid"):
@@ -96,8 +96,8 @@ class Variables:
     def _value(self, said: str, node: Node) -> tuple[str, str]:
         """The value of what stands behind the $, and what is wrong if it has to have one."""
         for sign in (":-", "-", ":?", "?"):
-            name, found, rest = said.partition(sign)
-            if not found:
+            name, sign_there, rest = said.partition(sign)
+            if not sign_there:
                 continue
             value = self.values.get(name)
             if value is not None and (value or ":" not in sign):
@@ -138,17 +138,17 @@ def _empty(names: Sequence[str]) -> str:
 
 def env_file(path: str, values: Mapping[str, str]) -> dict[str, str]:
     """Variables of a file with lines NAME=VALUE, without quotes and ``export``; none without such a file."""
-    found = dict[str, str]()
+    variables = dict[str, str]()
     try:
         lines = read_text(path).splitlines()
     except ScenarioError:
-        return found
+        return variables
     for line in lines:
         name, equals, value = line.strip().removeprefix("export ").partition("=")
         if equals and not name.startswith("#"):
             quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "'\""
-            found[name.strip()] = value[1:-1] if quoted else value.partition(" #")[0].strip()
-    return found
+            variables[name.strip()] = value[1:-1] if quoted else value.partition(" #")[0].strip()
+    return variables
 
 
 @cache

@@ -56,12 +56,12 @@ class Wrong:
 @cache
 def kinds(text: str) -> tuple[Kind, ...]:
     """The kinds that a text like ``string | list of mount @3.2`` names."""
-    found = []
+    parsed = []
     for one in text.split(" | "):
         match = _KIND.fullmatch(one)
         assert match is not None
-        found.append(Kind(match[2], match[1] or "", number_of(match[3] or "3.0")))
-    return tuple(found)
+        parsed.append(Kind(match[2], match[1] or "", number_of(match[3] or "3.0")))
+    return tuple(parsed)
 
 
 def number_of(version: str) -> tuple[int, ...]:
@@ -71,8 +71,8 @@ def number_of(version: str) -> tuple[int, ...]:
 
 def wrong_words(tree: Node, version: str) -> list[Wrong]:
     """All that the client could refuse; first what it tells: the place with most dots, of those a wrong type."""
-    found = list(_Check(number_of(version)).value(tree, "file", ()))
-    return sorted(found, key=lambda one: (-one.message.partition(" ")[0].count("."), not one.typed))
+    notes = list(_Check(number_of(version)).value(tree, "file", ()))
+    return sorted(notes, key=lambda one: (-one.message.partition(" ")[0].count("."), not one.typed))
 
 
 @dataclass(slots=True)

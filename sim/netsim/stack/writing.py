@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from netsim.stack.graph import Found
+from netsim.stack.graph import StackCall
 from netsim.stack.sketch import Sketch, place_of
 
 _PLAIN = re.compile(r"[A-Za-z_./][\w./@%+-]*(?: [\w./@%+-]+)*|\d[\w./%]*")
@@ -46,33 +46,33 @@ def flow(value: object) -> str:
     return json.dumps(value)
 
 
-def blocks(found: Sketch, files: Sequence[str], env_files: Sequence[str]) -> list[Block]:
+def blocks(draft: Sketch, files: Sequence[str], env_files: Sequence[str]) -> list[Block]:
     """The scenario that a sketch describes. ``files``: the stack files as the scenario names them; without any, it stands for itself."""
-    guesses = found.measured | {guess.path: guess.comment for guess in found.guesses}
+    guesses = draft.measured | {guess.path: guess.comment for guess in draft.guesses}
     beside = f"# Beside {' and '.join(files)}, where services and networks stand: here is only what no stack file says."
     head = [
         beside if files else "# What runs in a swarm, as its engines told it.",
         "# Each guess says how far the real value may be; replace those that matter by what you know or measure.",
-        *(f"# {remark[:1].upper()}{remark[1:]}." for remark in found.remarks),
+        *(f"# {remark[:1].upper()}{remark[1:]}." for remark in draft.remarks),
         "netsim: 1",
         f"name: {flow(_name(files[0]) if files else 'swarm')}",
         *([f"stack: {flow(files[0] if len(files) == 1 else list(files))}"] if files else []),
         *([f"env_file: {flow(list(env_files))}"] if env_files else []),
         "duration: 20s",
         "replications: 3",
-        *([f"swarm: {flow(found.swarm)}"] if found.swarm else []),
+        *([f"swarm: {flow(draft.swarm)}"] if draft.swarm else []),
     ]
-    parts = [Block("", tuple(head)), Block("nodes", tuple(_nodes(found, guesses)))]
-    if found.networks:
-        lines = [f"  {flow(name)}: {flow(words)}" for name, words in found.networks.items()]
+    parts = [Block("", tuple(head)), Block("nodes", tuple(_nodes(draft, guesses)))]
+    if draft.networks:
+        lines = [f"  {flow(name)}: {flow(words)}" for name, words in draft.networks.items()]
         parts.append(Block("networks", ("networks:", *lines)))
-    for name, words in found.services.items():
-        lines = list(_service(name, words, found.calls.get(name, ()), guesses))
+    for name, words in draft.services.items():
+        lines = list(_service(name, words, draft.calls.get(name, ()), guesses))
         if lines:
             parts.append(Block(f"services.{name}", tuple(lines)))
-    if found.load:
+    if draft.load:
         lines = ["load:"]
-        for name, words in found.load.items():
+        for name, words in draft.load.items():
             lines.append(_line(f"  {flow(name)}: {flow(words)}", guesses.get(f"load.{name}.arrivals")))
         parts.append(Block("load", tuple(lines)))
     return parts
@@ -84,14 +84,14 @@ def _name(file: str) -> str:
     return re.sub(r"[^A-Za-z0-9-]+", "-", stem)[:63].strip("-") or "stack"
 
 
-def _nodes(found: Sketch, guesses: Mapping[str, str]) -> Iterator[str]:
+def _nodes(draft: Sketch, guesses: Mapping[str, str]) -> Iterator[str]:
     yield "nodes:"
-    for name, words in found.nodes.items():
+    for name, words in draft.nodes.items():
         yield _line(f"  {flow(name)}: {flow(words)}", guesses.get(f"nodes.{name}.cores"))
 
 
 def _service(
-    name: str, words: Mapping[str, object], calls: Sequence[Found], guesses: Mapping[str, str]
+    name: str, words: Mapping[str, object], calls: Sequence[StackCall], guesses: Mapping[str, str]
 ) -> Iterator[str]:
     if not words and not calls:
         return
@@ -173,13 +173,13 @@ def again(new: Sequence[Block], text: str) -> tuple[str, list[str]]:
     old, marks = read_blocks(text)
     there = {part.name: part for part in old}
     kept: list[str] = []
-    found: list[Block] = []
+    merged: list[Block] = []
     for part in new:
         before = there.pop(part.name, None)
         if before is None or before.mark == marks.get(part.name or "head"):
-            found.append(part)
+            merged.append(part)
         else:
-            found.append(before)
+            merged.append(before)
             kept.append(part.name or "head")
     gone = {name: mark for name, mark in marks.items() if name not in {part.name or "head" for part in new}}
     mine = [
@@ -188,11 +188,11 @@ def again(new: Sequence[Block], text: str) -> tuple[str, list[str]]:
         if part.mark != gone.get(part.name) and any(map(str.strip, part.lines))
     ]
     kept += [part.name for part in mine]
-    services = [part for part in [*found, *mine] if part.name.startswith("services")]
+    services = [part for part in [*merged, *mine] if part.name.startswith("services")]
     others = [part for part in mine if part not in services]
     before_services = [
-        part for part in found if part not in services and part.name in ("", "nodes", "networks")
+        part for part in merged if part not in services and part.name in ("", "nodes", "networks")
     ]
-    after = [part for part in found if part not in services and part not in before_services]
+    after = [part for part in merged if part not in services and part not in before_services]
     parts = [*before_services, *services, *after, *others]
     return text_of(parts, {name: marks.get(name, "0") for name in kept}), kept

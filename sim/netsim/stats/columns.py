@@ -82,45 +82,45 @@ def _sum(rows: Floats) -> Floats:
         added = new - total
         lost += (total - (new - added)) + (row - added)
         total = new
-    found: Floats = total + lost
-    return found
+    sums: Floats = total + lost
+    return sums
 
 
 def across(samples: Floats) -> Estimates:
     """See `netsim.stats.intervals.across`; a row for each replication."""
     known = np.isfinite(samples)
     counts = known.sum(axis=0)
-    found = unknown(samples.shape[1], NOTHING)
+    estimates = unknown(samples.shape[1], NOTHING)
     for count in sorted({*counts[counts > 0].tolist()}):
         columns = np.flatnonzero(counts == count)
         rows = samples[:, columns].T[known[:, columns].T].reshape(len(columns), count).T
         mean = _sum(rows) / count
-        found = _with(found, columns, mean, None if count == 1 else _half_width(rows, mean), ALONE)
-    return found
+        estimates = _with(estimates, columns, mean, None if count == 1 else _half_width(rows, mean), ALONE)
+    return estimates
 
 
 def batch_means(values: Floats, batches: Floats) -> Estimates:
     """See `netsim.stats.intervals.batch_means`; a row for each batch, all of them known."""
-    found = unknown(len(values), FEW_BATCHES)
-    found.value = values.copy()
+    estimates = unknown(len(values), FEW_BATCHES)
+    estimates.value = values.copy()
     if len(batches) < MIN_BATCHES:
-        return found
+        return estimates
     joined = np.array([_sum(some) / len(some) for some in map(batches.__getitem__, neighbours(len(batches)))])
     alone, together = ~_dependent(batches), ~_dependent(joined)
-    found.reason[:] = REASONS.index(DEPENDENT)
+    estimates.reason[:] = REASONS.index(DEPENDENT)
     for columns, rows in ((np.flatnonzero(alone), batches), (np.flatnonzero(~alone & together), joined)):
         rows = rows[:, columns]
         half = _half_width(rows, _sum(rows) / len(rows))
-        found = _with(found, columns, values[columns], half, None)
-    return found
+        estimates = _with(estimates, columns, values[columns], half, None)
+    return estimates
 
 
 def _with(
-    found: Estimates, columns: Ints, mean: Floats, half: Floats | None, reason: str | None
+    estimates: Estimates, columns: Ints, mean: Floats, half: Floats | None, reason: str | None
 ) -> Estimates:
     """The same with what is known of some columns. ``reason``: why they have no interval."""
-    value, reasons = found.value.copy(), found.reason.copy()
-    low, high = found.low.copy(), found.high.copy()
+    value, reasons = estimates.value.copy(), estimates.reason.copy()
+    low, high = estimates.low.copy(), estimates.high.copy()
     value[columns], reasons[columns] = mean, REASONS.index(reason if half is None else None)
     if half is not None:
         low[columns], high[columns] = mean - half, mean + half
@@ -128,12 +128,12 @@ def _with(
 
 
 def _half_width(rows: Floats, mean: Floats) -> Floats:
-    found: Floats = np.sqrt(_sum((rows - mean) ** 2) / (len(rows) - 1)) * spreads(len(rows))
-    return found
+    half: Floats = np.sqrt(_sum((rows - mean) ** 2) / (len(rows) - 1)) * spreads(len(rows))
+    return half
 
 
 def _dependent(rows: Floats) -> npt.NDArray[np.bool_]:
     """See `netsim.stats.intervals.dependent`."""
     squares, steps = _sum((rows - _sum(rows) / len(rows)) ** 2), _sum(np.diff(rows, axis=0) ** 2)
-    found: npt.NDArray[np.bool_] = steps < squares * fewest_steps(len(rows))
-    return found
+    mask: npt.NDArray[np.bool_] = steps < squares * fewest_steps(len(rows))
+    return mask

@@ -92,8 +92,8 @@ def _moments(values: Sequence[float]) -> tuple[float, float]:
 def holm(chances: Sequence[float]) -> list[float]:
     """The p values with Holm's adjustment for many questions at once (Scandinavian Journal of Statistics 6, 1979)."""
     order = sorted(range(len(chances)), key=lambda k: chances[k])
-    found, worst = [0.0] * len(chances), 0.0
+    adjusted, worst = [0.0] * len(chances), 0.0
     for place, k in enumerate(order):
         worst = max(worst, min(1.0, (len(chances) - place) * chances[k]))
-        found[k] = worst
-    return found
+        adjusted[k] = worst
+    return adjusted

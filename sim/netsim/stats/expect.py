@@ -155,7 +155,7 @@ def satisfies(value: float, op: str, limit: float) -> bool:
 
 def verdict(statuses: Iterable[Status]) -> Status:
     """Of all together: fail if one fails, else inconclusive if one is, else pass."""
-    found = set(statuses)
-    if "fail" in found:
+    distinct = set(statuses)
+    if "fail" in distinct:
         return "fail"
-    return "inconclusive" if "inconclusive" in found else "pass"
+    return "inconclusive" if "inconclusive" in distinct else "pass"

@@ -24,16 +24,16 @@ Samples = Mapping[str, Sequence[float | None]]
 
 def half_width(samples: Sequence[float | None]) -> float | None:
     """Half the 95 % interval as a share of the mean; None where nothing is known, or the mean is 0."""
-    found = across(samples)
-    if found.value is None or found.low is None or found.high is None or found.value == 0:
+    estimate = across(samples)
+    if estimate.value is None or estimate.low is None or estimate.high is None or estimate.value == 0:
         return None
-    return (found.high - found.low) / 2 / abs(found.value)
+    return (estimate.high - estimate.low) / 2 / abs(estimate.value)
 
 
 def widest(samples: Samples) -> tuple[str, float] | None:
     """The number that is known least, and half its interval as a share of it; None if nothing can be known."""
-    found = {path: half for path, values in samples.items() if (half := half_width(values)) is not None}
-    return max(found.items(), key=lambda item: item[1]) if found else None
+    halves = {path: half for path, values in samples.items() if (half := half_width(values)) is not None}
+    return max(halves.items(), key=lambda item: item[1]) if halves else None
 
 
 def next_total(done: int, half: float, precision: float) -> int:

@@ -77,12 +77,12 @@ def _error_within(series: Sequence[float], cut: int) -> float:
 
 def _same_in_all(replications: Sequence[Sequence[float]], cut: int) -> bool:
     """Whether front and rest differ alike in the replications: a t test, which knows no dependence in time."""
-    found = [
+    gaps = [
         math.fsum(series[:cut]) / cut - math.fsum(series[cut:]) / (len(series) - cut)
         for series in replications
     ]
-    mean = math.fsum(found) / len(found)
-    variance = math.fsum((x - mean) ** 2 for x in found) / (len(found) - 1)
+    mean = math.fsum(gaps) / len(gaps)
+    variance = math.fsum((x - mean) ** 2 for x in gaps) / (len(gaps) - 1)
     if variance == 0:
         return mean != 0
-    return abs(mean) > t_quantile(ALIKE, len(found) - 1) * math.sqrt(variance / len(found))
+    return abs(mean) > t_quantile(ALIKE, len(gaps) - 1) * math.sqrt(variance / len(gaps))

@@ -149,7 +149,7 @@ def ordered(values: Sequence[str]) -> list[str]:
 
 def responses(sweep: Sweep) -> list[Response]:
     """Every drawn metric against every varied path that has at most 50 different values, in the order of the sweep."""
-    found = []
+    series = []
     for metric in drawn_metrics(sweep):
         for path in sweep.varied:
             groups: dict[str, list[float]] = {}
@@ -161,13 +161,13 @@ def responses(sweep: Sweep) -> list[Response]:
                 keys = ordered(list(groups))
                 means = [sum(groups[k]) / len(groups[k]) for k in keys]
                 least, greatest = [min(groups[k]) for k in keys], [max(groups[k]) for k in keys]
-                found.append(Response(path, metric, keys, means, least, greatest))
-    return found
+                series.append(Response(path, metric, keys, means, least, greatest))
+    return series
 
 
 def curves(sweep: Sweep) -> list[Curve]:
     """Latency against load where a workload's load is varied over at least three values; none if too many of them."""
-    found: list[Curve] = []
+    lines: list[Curve] = []
     for path in sweep.varied:
         parts = path.split(".")
         if len(parts) != 3 or parts[0] != "load" or parts[2] not in ("arrivals", "users"):
@@ -184,8 +184,8 @@ def curves(sweep: Sweep) -> list[Curve]:
                 groups.setdefault(fixed, []).append(point)
         long = {fixed: points for fixed, points in groups.items() if len(points) >= 3}
         if len(long) <= MOST_CURVES:
-            found += [_curve(parts[1], path, fixed, points) for fixed, points in long.items()]
-    return found
+            lines += [_curve(parts[1], path, fixed, points) for fixed, points in long.items()]
+    return lines
 
 
 def _curve(workload: str, path: str, fixed: str, points: list[Point]) -> Curve:
@@ -205,24 +205,24 @@ def _curve(workload: str, path: str, fixed: str, points: list[Point]) -> Curve:
     )
 
 
-def curve_reading(found: Sequence[Curve]) -> str:
+def curve_reading(lines: Sequence[Curve]) -> str:
     """One sentence on where the knees are."""
     told = []
-    for curve in found:
+    for curve in lines:
         if curve.knee is not None:
             load, where = curve.loads[curve.knee], f" ({curve.fixed})" if curve.fixed else ""
             at = f"{load:g} users" if curve.unit == "users" else quantity(load, "/s")
             told.append(f"at about {at}{where}, where p99 is {quantity(curve.p99[curve.knee], 's')}")
     if not told:
         return "There is no knee within the loads tried: vary the load further, or in smaller steps."
-    rest = "" if len(told) == len(found) else "; the other curves have none within the loads tried"
+    rest = "" if len(told) == len(lines) else "; the other curves have none within the loads tried"
     return f"The knee is {'; '.join(told)}{rest}. Beyond it latency grows faster than what is carried."
 
 
 def maps(sweep: Sweep) -> list[Map]:
     """The first p99, or the first drawn metric, over pairs of varied paths; none for designs that share no values."""
     metrics = drawn_metrics(sweep)
-    found: list[Map] = []
+    grids: list[Map] = []
     for x, y in combinations(sweep.varied, 2):
         xs, ys = (ordered([point.values[path] for point in ran(sweep)]) for path in (x, y))
         if not metrics or not 1 < len(xs) <= MOST_VALUES or not 1 < len(ys) <= MOST_VALUES:
@@ -235,26 +235,26 @@ def maps(sweep: Sweep) -> list[Map]:
             if value is not None:
                 cells.setdefault((point.values[x], point.values[y]), []).append(value)
         rows = [[_mean(cells.get((a, b))) for a in xs] for b in ys]
-        found.append(Map(x, y, metrics[0], xs, ys, rows))
-    return found[:MOST_MAPS]
+        grids.append(Map(x, y, metrics[0], xs, ys, rows))
+    return grids[:MOST_MAPS]
 
 
 def _mean(values: list[float] | None) -> float | None:
     return sum(values) / len(values) if values else None
 
 
-def map_reading(found: Map) -> str:
+def map_reading(grid: Map) -> str:
     """One sentence."""
     cells = [
         (value, a, b)
-        for b, row in zip(found.ys, found.rows, strict=True)
-        for a, value in zip(found.xs, row, strict=True)
+        for b, row in zip(grid.ys, grid.rows, strict=True)
+        for a, value in zip(grid.xs, row, strict=True)
         if value is not None
     ]
     (low, la, lb), (high, ha, hb) = min(cells), max(cells)
     return (
-        f"{found.metric} goes from {shown(found.metric, low)} ({found.x} {la}, {found.y} {lb}) to "
-        f"{shown(found.metric, high)} ({found.x} {ha}, {found.y} {hb})."
+        f"{grid.metric} goes from {shown(grid.metric, low)} ({grid.x} {la}, {grid.y} {lb}) to "
+        f"{shown(grid.metric, high)} ({grid.x} {ha}, {grid.y} {hb})."
     )
 
 
@@ -282,13 +282,13 @@ def _beats(one: tuple[float, float], other: tuple[float, float]) -> bool:
     return one[0] <= other[0] and one[1] <= other[1] and one != other
 
 
-def front_reading(found: Front) -> str:
+def front_reading(pareto: Front) -> str:
     """One sentence."""
-    best = sorted(c.number for c in found.candidates if c.best)
+    best = sorted(c.number for c in pareto.candidates if c.best)
     listed = ", ".join(map(str, best[:12])) + (f" and {len(best) - 12} more" if len(best) > 12 else "")
-    what = "more is carried" if found.more else "less is paid"
+    what = "more is carried" if pareto.more else "less is paid"
     many = "Point" if len(best) == 1 else "Points"
-    return f"{many} {listed} of {len(found.candidates)} cannot be beaten: wherever {what}, {found.gain} is greater."
+    return f"{many} {listed} of {len(pareto.candidates)} cannot be beaten: wherever {what}, {pareto.gain} is greater."
 
 
 def answer(sweep: Sweep) -> str:
@@ -313,11 +313,11 @@ def answer(sweep: Sweep) -> str:
     if not met:
         return f"None of {len(points)} points surely holds{undecided}."
     counted = f"{len(met)} of {len(points)} points carry their load and meet all expectations{undecided}"
-    found = sizes(sweep)
-    if not found:
+    bought = sizes(sweep)
+    if not bought:
         return f"{counted}. Give the node groups a price to see which of them is cheapest."
-    if len(found) == 1:
-        cheaper = open_text(found[0])
+    if len(bought) == 1:
+        cheaper = open_text(bought[0])
         rest = f"; cheaper, but undecided: {cheaper}" if cheaper else ""
-        return f"{counted}; the cheapest is {chosen_text(found[0])}{rest}."
+        return f"{counted}; the cheapest is {chosen_text(bought[0])}{rest}."
     return f"{counted}. The cheapest for each load:"

@@ -46,7 +46,7 @@ class Constraint:
             pattern = rf"(?<![\w.-]){re.escape(path)}(?![\w.-])"
             bare = re.sub(pattern, name.ljust(len(path), " "), bare)
             self._paths[name] = path
-        bare = _QUANTITY.sub(lambda found: _plain(found, text), bare)
+        bare = _QUANTITY.sub(lambda match: _plain(match, text), bare)
         try:
             self._tree = ast.parse(bare, mode="eval").body
         except SyntaxError as error:
@@ -106,10 +106,10 @@ class Constraint:
         return True
 
 
-def _plain(found: re.Match[str], text: str) -> str:
-    number = size(found[0])
+def _plain(match: re.Match[str], text: str) -> str:
+    number = size(match[0])
     if number is None:
-        raise ConstraintError("a number with a known unit", found[0], text.find(found[0]) + 1)
+        raise ConstraintError("a number with a known unit", match[0], text.find(match[0]) + 1)
     return f"({number!r})"
 
 

@@ -37,30 +37,30 @@ def _times(values: Sequence[float | None], factor: float) -> list[float | None]:
     return [None if value is None else value * factor for value in values]
 
 
-def response(found: Response) -> Drawing:
+def response(series: Response) -> Drawing:
     """A line of means in a band from the least to the greatest."""
-    factor, unit = _scaled(found.metric)
-    numbers = [size(value) for value in found.values]
+    factor, unit = _scaled(series.metric)
+    numbers = [size(value) for value in series.values]
     plain = all(number is not None for number in numbers)
-    x: list[Any] = [escape(value) for value in found.values]
+    x: list[Any] = [escape(value) for value in series.values]
     drawn = Drawing()
     edges: dict[str, Any] = {"mode": "lines", "line": {"width": 0}, "hoverinfo": "skip", "showlegend": False}
-    drawn.add("scatter", x=x, y=_times(found.greatest, factor), **edges)
-    drawn.add("scatter", x=x, y=_times(found.least, factor), fill="tonexty", fillcolor=_BAND, **edges)
+    drawn.add("scatter", x=x, y=_times(series.greatest, factor), **edges)
+    drawn.add("scatter", x=x, y=_times(series.least, factor), fill="tonexty", fillcolor=_BAND, **edges)
     drawn.add("scatter",
-        x=x, y=_times(found.mean, factor), mode="lines+markers" if plain else "markers", name="mean",
+        x=x, y=_times(series.mean, factor), mode="lines+markers" if plain else "markers", name="mean",
         line={"color": series_colour(0), "width": 2}, hovertemplate="%{x}: %{y:.4g}<extra></extra>",
     )  # fmt: skip
-    drawn.update_xaxes(title={"text": escape(found.path)}, type="category")
-    drawn.update_yaxes(title={"text": escape(found.metric) + unit}, rangemode="tozero")
+    drawn.update_xaxes(title={"text": escape(series.path)}, type="category")
+    drawn.update_yaxes(title={"text": escape(series.metric) + unit}, rangemode="tozero")
     drawn.update_layout(showlegend=False)
     return styled(drawn, 280)
 
 
-def load_curves(found: Sequence[Curve]) -> Drawing:
+def load_curves(curves: Sequence[Curve]) -> Drawing:
     """p99 (with its interval) and p50 against load, a cross at each knee."""
     drawn = Drawing()
-    for k, curve in enumerate(found):
+    for k, curve in enumerate(curves):
         colour, name = series_colour(k), escape(shortened(curve.fixed or curve.workload, 40))
         line = {"color": colour, "width": 2}
         ends = [
@@ -84,47 +84,47 @@ def load_curves(found: Sequence[Curve]) -> Drawing:
                 marker={"symbol": "x", "size": 14, "color": colour, "line": {"width": 1, "color": "white"}},
                 hovertemplate="knee at %{x:g}<extra></extra>",
             )  # fmt: skip
-    units = dict.fromkeys(curve.unit for curve in found)
+    units = dict.fromkeys(curve.unit for curve in curves)
     drawn.update_xaxes(title={"text": f"load ({', '.join(units)})"}, rangemode="tozero")
     drawn.update_yaxes(title={"text": "latency (ms, log)"}, type="log", dtick="D2")
-    return styled(drawn, 340 + 16 * len(found))
+    return styled(drawn, 340 + 16 * len(curves))
 
 
-def heat(found: Map) -> Drawing:
+def heat(grid: Map) -> Drawing:
     """A metric over two varied paths; numbers stand in the cells."""
-    factor, unit = _scaled(found.metric)
-    rows = [_times(row, factor) for row in found.rows]
-    numbered = len(found.xs) * len(found.ys) <= _MOST_NUMBERED
+    factor, unit = _scaled(grid.metric)
+    rows = [_times(row, factor) for row in grid.rows]
+    numbered = len(grid.xs) * len(grid.ys) <= _MOST_NUMBERED
     drawn = Drawing()
     drawn.add(
-        "heatmap", z=rows, x=[escape(x) for x in found.xs], y=[escape(y) for y in found.ys], colorscale=_SCALE, xgap=2, ygap=2,
+        "heatmap", z=rows, x=[escape(x) for x in grid.xs], y=[escape(y) for y in grid.ys], colorscale=_SCALE, xgap=2, ygap=2,
             colorbar={"title": {"text": unit.strip(" ()") or "value"}, "thickness": 12},
             texttemplate="%{z:,.3~r}" if numbered else "", hovertemplate="%{x}, %{y}: %{z:.4g}<extra></extra>",
     )  # fmt: skip
-    drawn.update_xaxes(title={"text": escape(found.x)}, type="category")
-    drawn.update_yaxes(title={"text": escape(found.y)}, type="category")
-    return styled(drawn, 150 + 30 * len(found.ys))
+    drawn.update_xaxes(title={"text": escape(grid.x)}, type="category")
+    drawn.update_yaxes(title={"text": escape(grid.y)}, type="category")
+    return styled(drawn, 150 + 30 * len(grid.ys))
 
 
-def pareto(found: Front) -> Drawing:
+def pareto(front: Front) -> Drawing:
     """All points by two metrics; those that cannot be beaten are joined."""
-    (fx, ux), (fy, uy) = _scaled(found.cost), _scaled(found.gain)
+    (fx, ux), (fy, uy) = _scaled(front.cost), _scaled(front.gain)
     drawn = Drawing()
-    for met in dict.fromkeys(c.met for c in found.candidates):
-        some = [c for c in found.candidates if c.met == met]
+    for met in dict.fromkeys(c.met for c in front.candidates):
+        some = [c for c in front.candidates if c.met == met]
         drawn.add("scatter",
             x=[c.cost * fx for c in some], y=[c.gain * fy for c in some], mode="markers", name=_WORDS[met],
             marker={"symbol": _SIGNS[met], "size": 10, "color": series_colour(list(_SIGNS).index(met))},
             customdata=[c.number for c in some],
             hovertemplate="point %{customdata}: %{x:.4g}, %{y:.4g}<extra></extra>",
         )  # fmt: skip
-    best = sorted((c for c in found.candidates if c.best), key=lambda c: c.cost)
+    best = sorted((c for c in front.candidates if c.best), key=lambda c: c.cost)
     drawn.add("scatter",
         x=[c.cost * fx for c in best], y=[c.gain * fy for c in best], mode="lines", name="cannot be beaten",
-        line={"color": WHISKER, "width": 2, "shape": "hv" if not found.more else "vh"}, hoverinfo="skip",
+        line={"color": WHISKER, "width": 2, "shape": "hv" if not front.more else "vh"}, hoverinfo="skip",
     )  # fmt: skip
-    drawn.update_xaxes(title={"text": escape(found.cost.replace("price_per_h", "price per hour")) + ux})
-    drawn.update_yaxes(title={"text": escape(found.gain) + uy}, rangemode="tozero")
+    drawn.update_xaxes(title={"text": escape(front.cost.replace("price_per_h", "price per hour")) + ux})
+    drawn.update_yaxes(title={"text": escape(front.gain) + uy}, rangemode="tozero")
     return styled(drawn, 340)
 
 
@@ -212,9 +212,9 @@ def _metrics(sweep: Sweep, points: list[Point]) -> Iterator[_Axis]:
             yield _Axis(_short_path(metric), numbers, [shown(metric, value) for value in values])
 
 
-def influence(found: Mapping[str, Any]) -> Drawing:
+def influence(analysis: Mapping[str, Any]) -> Drawing:
     """What each field does to the metric, the most important on top, with intervals."""
-    rows, sobol = found["fields"][::-1], found["method"] == "sobol"
+    rows, sobol = analysis["fields"][::-1], analysis["method"] == "sobol"
     main, key = (
         ("share of the variance, in total", "total")
         if sobol

@@ -43,18 +43,18 @@ def render(sweep: Sweep) -> str:
 
 def _sizes(sweep: Sweep) -> Chart | None:
     """What to buy for each load, where several were tried."""
-    found = sizes(sweep)
-    if len(found) < 2 or not any(one.point for one in found):
+    sized = sizes(sweep)
+    if len(sized) < 2 or not any(one.point for one in sized):
         return None
-    head, *rows = sizes_table(found)
+    head, *rows = sizes_table(sized)
     return Chart("The cheapest size for each load", "", head, rows)
 
 
 def _load(sweep: Sweep) -> Iterable[Drawn]:
     """Latency against load, one drawing for each workload whose load is varied."""
-    found = data.curves(sweep)
-    for path in dict.fromkeys(curve.path for curve in found):
-        some = [curve for curve in found if curve.path == path]
+    curves = data.curves(sweep)
+    for path in dict.fromkeys(curve.path for curve in curves):
+        some = [curve for curve in curves if curve.path == path]
         rows = [
             (curve.fixed or "-", load, p50, p99, low, high, "knee" if k == curve.knee else "")
             for curve in some
@@ -90,16 +90,16 @@ def _trade(sweep: Sweep) -> Iterable[Drawn]:
             Chart("Which points are worth a look", data.front_reading(front), columns, listed),
             figures.pareto(front),
         )
-    for found in data.maps(sweep):
+    for grid in data.maps(sweep):
         cells = [
             (x, y, value)
-            for y, row in zip(found.ys, found.rows, strict=True)
-            for x, value in zip(found.xs, row, strict=True)
+            for y, row in zip(grid.ys, grid.rows, strict=True)
+            for x, value in zip(grid.xs, row, strict=True)
         ]
-        title = f"{found.metric} by {found.x} and {found.y}"
+        title = f"{grid.metric} by {grid.x} and {grid.y}"
         yield (
-            Chart(title, data.map_reading(found), (found.x, found.y, found.metric), cells),
-            figures.heat(found),
+            Chart(title, data.map_reading(grid), (grid.x, grid.y, grid.metric), cells),
+            figures.heat(grid),
         )
     side_by_side = figures.parallel(sweep)
     if len(side_by_side.data):
@@ -109,12 +109,12 @@ def _trade(sweep: Sweep) -> Iterable[Drawn]:
 
 
 def _responses(sweep: Sweep) -> Iterable[Drawn]:
-    for found in data.responses(sweep):
-        columns = (found.path, f"mean of {found.metric}", "least", "greatest")
-        rows = list(zip(found.values, found.mean, found.least, found.greatest, strict=True))
+    for series in data.responses(sweep):
+        columns = (series.path, f"mean of {series.metric}", "least", "greatest")
+        rows = list(zip(series.values, series.mean, series.least, series.greatest, strict=True))
         yield (
-            Chart(f"{found.metric} by {found.path}", found.reading(), columns, rows),
-            figures.response(found),
+            Chart(f"{series.metric} by {series.path}", series.reading(), columns, rows),
+            figures.response(series),
         )
 
 

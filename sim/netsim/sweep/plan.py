@@ -183,24 +183,24 @@ def plan(
     ):
         planner = _Planner(file, base, asked, bench, n_plus, on_point)
         question = {"max_load": max_load, "min_nodes": min_nodes, "n_plus": n_plus}
-        found = Plan(scenario.name, scenario.sha256, question, asked, "inconclusive", tolerance=tolerance)
+        answer = Plan(scenario.name, scenario.sha256, question, asked, "inconclusive", tolerance=tolerance)
         if max_load is not None:
-            planner.max_load(scenario, max_load, found)
+            planner.max_load(scenario, max_load, answer)
         elif min_nodes is not None:
-            planner.min_nodes(scenario, min_nodes, found)
+            planner.min_nodes(scenario, min_nodes, answer)
         else:
-            planner.holds(found)
-        found.interrupted = flag.is_set()
-    if found.interrupted:
-        found.status = "inconclusive"
-        found.notes.append("Interrupted: the interval is as far as the search had come.")
+            planner.holds(answer)
+        answer.interrupted = flag.is_set()
+    if answer.interrupted:
+        answer.status = "inconclusive"
+        answer.notes.append("Interrupted: the interval is as far as the search had come.")
     if growth is not None:
-        found.growth = remaining(found, *growth)
-    found.manifest = {
+        answer.growth = remaining(answer, *growth)
+    answer.manifest = {
         "seed": used, "engine": resolved, "replications": bench.replications, "events": bench.visits,
-        "wall_s": time.perf_counter() - began, "level_of_a_look": LEVEL_OF_A_LOOK, "interrupted": found.interrupted,
+        "wall_s": time.perf_counter() - began, "level_of_a_look": LEVEL_OF_A_LOOK, "interrupted": answer.interrupted,
     }  # fmt: skip
-    return found
+    return answer
 
 
 class _Planner:
@@ -250,43 +250,43 @@ class _Planner:
         self.points.append(Point(at, worst))
         return worst.look(at if self.by_load else None)
 
-    def search(self, found: Plan, space: Space, start: float, change: Callable[[float], Scenario]) -> Edge:
+    def search(self, answer: Plan, space: Space, start: float, change: Callable[[float], Scenario]) -> Edge:
         """Search along one axis; fills the plan with all but the answer."""
 
         def look(x: float) -> Look:
-            unit = found.unit if found.unit.startswith("/") else f" {found.unit}"
+            unit = answer.unit if answer.unit.startswith("/") else f" {answer.unit}"
             return self.look(x, lambda: change(x), f"{x:.5g}{unit}")
 
         edge = find_edge(look, space, start, MOST_POINTS, self.bench.stop)
-        found.points = sorted(self.points, key=lambda point: point.at or 0.0)
-        found.contradictions = edge.contradictions
-        found.limit = next((p for p in self.points if p.at == edge.bad), None)
+        answer.points = sorted(self.points, key=lambda point: point.at or 0.0)
+        answer.contradictions = edge.contradictions
+        answer.limit = next((p for p in self.points if p.at == edge.bad), None)
         if edge.contradictions:
             good, bad = edge.contradictions[0]
             text = f"It holds at {good:.5g} and fails at {bad:.5g}: the answer is not an edge between better and worse."
-            found.notes.append(text)
-        found.status = "found" if edge.ending == "found" and not edge.contradictions else "inconclusive"
+            answer.notes.append(text)
+        answer.status = "found" if edge.ending == "found" and not edge.contradictions else "inconclusive"
         if edge.ending == "wide" and edge.bad is not None and edge.good is not None:
-            found.notes.append(
-                f"Replications up to {self.bench.looks[-1]} do not know it to {found.tolerance:.2g}: "
+            answer.notes.append(
+                f"Replications up to {self.bench.looks[-1]} do not know it to {answer.tolerance:.2g}: "
                 "allow more (--max-replications), or longer runs."
             )
         undecided = next(
             (p.outcome.reason for p in self.points if p.outcome.side == "open" and p.outcome.reason), None
         )
         if undecided:
-            found.notes.append(f"Undecided: {undecided}.")
+            answer.notes.append(f"Undecided: {undecided}.")
         if self.n_plus:
-            found.notes.append(REMOVED)
+            answer.notes.append(REMOVED)
         return edge
 
-    def max_load(self, scenario: Scenario, name: str, found: Plan) -> None:
+    def max_load(self, scenario: Scenario, name: str, answer: Plan) -> None:
         """The most load of a workload."""
-        present, found.unit = present_load(scenario, name)
-        found.present = present
-        whole = found.unit == "users"
+        present, answer.unit = present_load(scenario, name)
+        answer.present = present
+        whole = answer.unit == "users"
         low, high = (1.0, 1e6) if whole else (present / MOST_FACTOR, min(present * MOST_FACTOR, 1e9))
-        space = Space(low, high, True, whole, found.tolerance)
+        space = Space(low, high, True, whole, answer.tolerance)
         calm, self.by_load = steady(scenario), True
         span = None if whole else Span.of(calm, LEAST_REQUESTS)
 
@@ -294,20 +294,20 @@ class _Planner:
             more = with_load(calm, x / present, {name})
             return more if span is None else span.cut(more, x / present)
 
-        edge = self.search(found, space, present, change)
+        edge = self.search(answer, space, present, change)
         # What is told is a load that was carried: between the ends nobody knows whether it would be in a longer run.
-        found.value = None if edge.value is None else edge.good
-        found.low, found.high = edge.good, edge.bad
+        answer.value = None if edge.value is None else edge.good
+        answer.low, answer.high = edge.good, edge.bad
         if edge.ending == "all bad":
-            found.status = "impossible"
-            found.notes.append(f"Even {low:.5g} {found.unit.lstrip('/')} are too much.")
+            answer.status = "impossible"
+            answer.notes.append(f"Even {low:.5g} {answer.unit.lstrip('/')} are too much.")
         if edge.ending == "all good":
-            found.notes.append(f"It holds at {high:.5g} as well, which is as far as the search goes.")
+            answer.notes.append(f"It holds at {high:.5g} as well, which is as far as the search goes.")
         cost = scenario.price_per_h
-        if cost is not None and not whole and found.value:
-            found.price = {"per_h": cost, "per_million_requests": cost / (found.value * 3600) * 1e6}
+        if cost is not None and not whole and answer.value:
+            answer.price = {"per_h": cost, "per_million_requests": cost / (answer.value * 3600) * 1e6}
 
-    def min_nodes(self, scenario: Scenario, group: str, found: Plan) -> None:
+    def min_nodes(self, scenario: Scenario, group: str, answer: Plan) -> None:
         """The fewest nodes of a group."""
         if group not in scenario.nodes:
             from netsim.scenario.problems import suggest
@@ -317,34 +317,34 @@ class _Planner:
                 f"expected the name of a group of nodes, got --min-nodes {group}"
                 + (f" ({help})" if help else "")
             )
-        present, found.unit = scenario.nodes[group].count, "nodes"
-        found.present = present
+        present, answer.unit = scenario.nodes[group].count, "nodes"
+        answer.present = present
         space = Space(1, min(present * 64, 10_000), False, True, 0.0)
         path = f"nodes.{group}.count"
         edge = self.search(
-            found, space, present, lambda x: load_scenario(self.file, self.base.but({path: round(x)}))
+            answer, space, present, lambda x: load_scenario(self.file, self.base.but({path: round(x)}))
         )
-        found.value = found.high = edge.good
-        found.low = None if edge.good is None else 1.0 if edge.bad is None else edge.bad + 1
+        answer.value = answer.high = edge.good
+        answer.low = None if edge.good is None else 1.0 if edge.bad is None else edge.bad + 1
         if edge.ending == "all good":
-            found.status = "inconclusive" if edge.contradictions else "found"
+            answer.status = "inconclusive" if edge.contradictions else "found"
         if edge.ending == "all bad":
-            found.status, found.low = "impossible", None
-            found.notes.append(f"Even {space.high:,.0f} nodes are too few.")
+            answer.status, answer.low = "impossible", None
+            answer.notes.append(f"Even {space.high:,.0f} nodes are too few.")
             ran = [point for point in self.points if point.outcome.bottleneck is not None]
             # So many nodes are refused for reasons of their own; what was simulated tells what more of them do not cure.
-            found.limit = max(ran, key=lambda point: point.at or 0.0, default=found.limit)
+            answer.limit = max(ran, key=lambda point: point.at or 0.0, default=answer.limit)
         cost, each = scenario.price_per_h, scenario.nodes[group].price
         if cost is not None and each is not None and edge.good is not None:
-            found.price = {"per_h": cost + each * (edge.good - present), "present_per_h": cost}
+            answer.price = {"per_h": cost + each * (edge.good - present), "present_per_h": cost}
 
-    def holds(self, found: Plan) -> None:
+    def holds(self, answer: Plan) -> None:
         """Whether the scenario as it is holds with nodes gone."""
         look = self.look(None, lambda: load_scenario(self.file, self.base), "all nodes")
-        found.points, found.unit = self.points, "nodes"
-        found.status = {"good": "holds", "bad": "fails", "open": "inconclusive"}[look.side]  # type: ignore[assignment]
-        found.limit = self.points[-1]
-        found.notes.append(REMOVED)
+        answer.points, answer.unit = self.points, "nodes"
+        answer.status = {"good": "holds", "bad": "fails", "open": "inconclusive"}[look.side]  # type: ignore[assignment]
+        answer.limit = self.points[-1]
+        answer.notes.append(REMOVED)
 
 
 def _first(error: ScenarioError) -> str:
@@ -376,14 +376,14 @@ def _worse(a: Outcome, b: Outcome) -> Outcome:
     return max(a, b, key=key)
 
 
-def remaining(found: Plan, share: float, period: str) -> dict[str, Any]:
+def remaining(answer: Plan, share: float, period: str) -> dict[str, Any]:
     """Periods of compound growth by ``share`` until the present load has grown to the most load, with the interval."""
 
     def periods(load: float | None) -> float | None:
-        if load is None or not found.present:
+        if load is None or not answer.present:
             return None
-        return max(0.0, math.log(load / found.present) / math.log1p(share))
+        return max(0.0, math.log(load / answer.present) / math.log1p(share))
 
     return {
-        "share": share, "per": period, "value": periods(found.value), "low": periods(found.low), "high": periods(found.high),
+        "share": share, "per": period, "value": periods(answer.value), "low": periods(answer.low), "high": periods(answer.high),
     }  # fmt: skip

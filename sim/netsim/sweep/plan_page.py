@@ -43,10 +43,10 @@ def render(plan: Plan) -> str:
 
 def numbers(plan: Plan) -> list[dict[str, Any]]:
     """The answer, what there is now, what limits it, time and price: what is known of them."""
-    found: list[dict[str, Any]] = []
+    rows: list[dict[str, Any]] = []
 
     def add(label: str, value: str, interval: str = "", remark: str = "") -> None:
-        found.append({"label": label, "value": value, "interval": interval, "remark": remark})
+        rows.append({"label": label, "value": value, "interval": interval, "remark": remark})
 
     ends = f"{words.amount_text(plan, plan.low)} to {words.amount_text(plan, plan.high)}"
     if plan.value is not None:
@@ -85,7 +85,7 @@ def numbers(plan: Plan) -> list[dict[str, Any]]:
         )
     if plan.price is not None:
         add("Price", f"{plan.price['per_h']:.4g}/h", "", words.price_text(plan).removeprefix("Price: "))
-    return found
+    return rows
 
 
 def kept_rows(plan: Plan, k: int) -> list[tuple[float, dict[str, Any], str]]:

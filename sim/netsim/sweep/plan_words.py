@@ -14,58 +14,58 @@ if TYPE_CHECKING:
     from netsim.sweep.plan import Plan
 
 
-def is_load(found: Plan) -> bool:
+def is_load(plan: Plan) -> bool:
     """Whether the most load was asked for."""
-    return found.question["max_load"] is not None
+    return plan.question["max_load"] is not None
 
 
-def question_text(found: Plan) -> str:
+def question_text(plan: Plan) -> str:
     """What was asked."""
-    n = found.question["n_plus"]
+    n = plan.question["n_plus"]
     gone = f" with any {'node' if n == 1 else f'{n} nodes'} gone" if n else ""
-    if is_load(found):
-        return f"{found.scenario}: the most load of {found.question['max_load']}{gone}"
-    if found.question["min_nodes"] is not None:
-        return f"{found.scenario}: the fewest {found.question['min_nodes']} nodes{gone}"
-    return f"{found.scenario}: does it hold{gone}?"
+    if is_load(plan):
+        return f"{plan.scenario}: the most load of {plan.question['max_load']}{gone}"
+    if plan.question["min_nodes"] is not None:
+        return f"{plan.scenario}: the fewest {plan.question['min_nodes']} nodes{gone}"
+    return f"{plan.scenario}: does it hold{gone}?"
 
 
-def amount_text(found: Plan, value: float | None) -> str:
+def amount_text(plan: Plan, value: float | None) -> str:
     """A value of the axis that was searched, with its unit."""
     if value is None:
         return "unknown"
-    if found.unit == "/s":
+    if plan.unit == "/s":
         return f"{value:,.5g}/s" if value < 1e5 else f"{value:,.0f}/s"
-    return f"{value:,.0f} {found.unit}"
+    return f"{value:,.0f} {plan.unit}"
 
 
-def answer_text(found: Plan) -> str:
+def answer_text(plan: Plan) -> str:
     """The answer with its interval."""
     words = {"holds": "Yes, it holds.", "fails": "No, it does not hold.", "impossible": "There is none."}
-    if found.status in words:
-        return words[found.status]
-    if found.value is None:
-        if found.low is None and found.high is None:
+    if plan.status in words:
+        return words[plan.status]
+    if plan.value is None:
+        if plan.low is None and plan.high is None:
             return "Inconclusive."
         ends = [
-            (word, end) for word, end in (("at least", found.low), ("at most", found.high)) if end is not None
+            (word, end) for word, end in (("at least", plan.low), ("at most", plan.high)) if end is not None
         ]
-        between = " and ".join(f"{word} {amount_text(found, end)}" for word, end in ends)
-        return f"{'Stopped early' if found.interrupted else 'Inconclusive'}: {between}."
-    text = amount_text(found, found.value)
-    if found.low is not None and found.high is not None and found.low != found.high:
-        text += f" (95 %: {amount_text(found, found.low)} to {amount_text(found, found.high)})"
-    if found.present:
-        text += f"; that is {found.value / found.present:.3g} times what the scenario has ({amount_text(found, found.present)})"
-    return text if found.status == "found" else f"Inconclusive: about {text}"
+        between = " and ".join(f"{word} {amount_text(plan, end)}" for word, end in ends)
+        return f"{'Stopped early' if plan.interrupted else 'Inconclusive'}: {between}."
+    text = amount_text(plan, plan.value)
+    if plan.low is not None and plan.high is not None and plan.low != plan.high:
+        text += f" (95 %: {amount_text(plan, plan.low)} to {amount_text(plan, plan.high)})"
+    if plan.present:
+        text += f"; that is {plan.value / plan.present:.3g} times what the scenario has ({amount_text(plan, plan.present)})"
+    return text if plan.status == "found" else f"Inconclusive: about {text}"
 
 
-def limited_text(found: Plan) -> str:
+def limited_text(plan: Plan) -> str:
     """What fails first, where, and the busiest place there; empty if nothing does."""
-    limited = found.limited_by()
-    if limited is None or found.status == "holds":
+    limited = plan.limited_by()
+    if limited is None or plan.status == "holds":
         return ""
-    where = "" if limited["at"] is None else f" at {amount_text(found, limited['at'])}"
+    where = "" if limited["at"] is None else f" at {amount_text(plan, limited['at'])}"
     if limited["gone"]:
         where += f" with {limited['gone']} gone"
     if limited["reason"]:
@@ -81,9 +81,9 @@ def limited_text(found: Plan) -> str:
     return text
 
 
-def growth_text(found: Plan) -> str:
+def growth_text(plan: Plan) -> str:
     """How long the present load may grow; empty if that was not asked."""
-    growth = found.growth
+    growth = plan.growth
     if growth is None:
         return ""
     what = f"With {100 * growth['share']:.3g} % more each {growth['per']}"
@@ -99,9 +99,9 @@ def growth_text(found: Plan) -> str:
     return f"{what}: {growth['value']:.3g} {growth['per']}s{span}"
 
 
-def price_text(found: Plan) -> str:
+def price_text(plan: Plan) -> str:
     """What it costs; empty without prices."""
-    price = found.price
+    price = plan.price
     if price is None:
         return ""
     if "per_million_requests" in price:

@@ -19,11 +19,11 @@ def split(value: object) -> tuple[float, str] | None:
 
 def size(value: object) -> float | None:
     """What a value is in its base unit (s, bit/s, B, 1/s, share), so that 2ms < 1s; None where it is no quantity."""
-    found = split(value)
-    if found is None:
+    parts = split(value)
+    if parts is None:
         return None
-    if not found[1]:
-        return found[0]
+    if not parts[1]:
+        return parts[0]
     from netsim.scenario.units import (
         UnitError,
         parse_duration,

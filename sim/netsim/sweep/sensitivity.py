@@ -63,8 +63,8 @@ def shares(names: Sequence[str], method: str, size: int, seed: int) -> Floats:
         raise EngineError("--sensitivity needs SALib: pip install 'swarm-netsim[sensitivity]'") from None
     if method == "morris":
         return np.asarray(morris.sample(_problem(names), size, num_levels=LEVELS, seed=seed), np.float64)
-    found = sobol.sample(_problem(names), size, calc_second_order=False, seed=seed)
-    return np.asarray(found, np.float64)
+    sample = sobol.sample(_problem(names), size, calc_second_order=False, seed=seed)
+    return np.asarray(sample, np.float64)
 
 
 def influences(
@@ -75,8 +75,8 @@ def influences(
         return [Influence(name, 0.0, 0.0, 0.0, 0.0 if method == "sobol" else None) for name in names]
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # bootstrap samples without variance; SALib's own use of pandas
-        found = _analysed(names, method, points, values, seed)
-    return sorted(found, key=lambda one: -one.main)
+        analysis = _analysed(names, method, points, values, seed)
+    return sorted(analysis, key=lambda one: -one.main)
 
 
 def _analysed(
@@ -126,32 +126,32 @@ def sensitivity(
     rows = [tuple(spec.axes[name].at(float(x)) for name, x in zip(names, row, strict=True)) for row in points]
     distinct = list(dict.fromkeys(rows))
     chosen = [dict(zip(names, row, strict=True)) for row in distinct]
-    found = sweep(replace(spec, design=method, chosen=chosen), **how)
-    if found.interrupted:
-        return found
-    metric = of or next((name for name in found.columns() if name.endswith(USUAL)), None)
-    if metric is None or metric not in found.columns():
+    swept = sweep(replace(spec, design=method, chosen=chosen), **how)
+    if swept.interrupted:
+        return swept
+    metric = of or next((name for name in swept.columns() if name.endswith(USUAL)), None)
+    if metric is None or metric not in swept.columns():
         from netsim.scenario.problems import suggest
 
-        help = suggest(metric, [c for c in found.columns() if not c.endswith((".low", ".high"))], "columns")
+        help = suggest(metric, [c for c in swept.columns() if not c.endswith((".low", ".high"))], "columns")
         raise EngineError(
             f"expected a column of the table, got --of {metric}" + (f" ({help})" if help else "")
         )
-    known = {row: point.metrics.get(metric) for row, point in zip(distinct, found.points, strict=True)}
-    missing = [point for point in found.points if point.metrics.get(metric) is None]
+    known = {row: point.metrics.get(metric) for row, point in zip(distinct, swept.points, strict=True)}
+    missing = [point for point in swept.points if point.metrics.get(metric) is None]
     if missing:
         reason = missing[0].reason or f"{metric} is unknown"
         at = ", ".join(f"{path} {value}" for path, value in missing[0].values.items())
         raise EngineError(
-            f"{len(missing)} of {len(found.points)} points have no {metric}, the first with {at}: {reason}"
+            f"{len(missing)} of {len(swept.points)} points have no {metric}, the first with {at}: {reason}"
         )
     values = np.array([known[row] for row in rows], np.float64)
     told = influences(names, method, points, values, spec.seed)
-    found.sensitivity = {
+    swept.sensitivity = {
         "method": method, "of": metric, "size": used,
         "fields": [_row(one, method) for one in told],
     }  # fmt: skip
-    return found
+    return swept
 
 
 def _row(one: Influence, method: str) -> dict[str, Any]:

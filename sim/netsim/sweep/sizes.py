@@ -50,7 +50,7 @@ def sizes(sweep: Sweep) -> list[Size]:
             if cost is None:
                 return []
             groups.setdefault(tuple(point.values[path] for path in demand), []).append((cost, point))
-    found = []
+    chosen = []
     for values, points in sorted(groups.items(), key=lambda item: [(size(x) or 0.0, x) for x in item[0]]):
         ranked = sorted(points, key=lambda pair: (pair[0], pair[1].number))
         best = next(((cost, point) for cost, point in ranked if verdict(point) == "pass"), None)
@@ -59,8 +59,8 @@ def sizes(sweep: Sweep) -> list[Size]:
             if verdict(point) == "inconclusive" and (best is None or cost < best[0])
         ]  # fmt: skip
         load = dict(zip(demand, values, strict=True))
-        found.append(Size(load, best and best[1], best and best[0], cheaper))
-    return found
+        chosen.append(Size(load, best and best[1], best and best[0], cheaper))
+    return chosen
 
 
 def _cost(point: Point, choices: list[str]) -> float | None:
@@ -70,20 +70,20 @@ def _cost(point: Point, choices: list[str]) -> float | None:
     return size(point.values[choices[0]]) if len(choices) == 1 else None
 
 
-def chosen_text(found: Size) -> str:
+def chosen_text(choice: Size) -> str:
     """``nodes.worker.count 2 for 0.7/h``: what to buy for a load."""
-    if found.point is None:
+    if choice.point is None:
         return "none surely holds"
-    rest = {path: value for path, value in found.point.values.items() if path not in found.load}
-    price = f" for {found.cost:.4g}/h" if PRICE in found.point.metrics else ""
+    rest = {path: value for path, value in choice.point.values.items() if path not in choice.load}
+    price = f" for {choice.cost:.4g}/h" if PRICE in choice.point.metrics else ""
     return (values_text(rest) or "as it is") + price
 
 
-def open_text(found: Size) -> str:
+def open_text(choice: Size) -> str:
     """The cheaper points that more replications may show to hold."""
     return "; ".join(
-        values_text({path: value for path, value in point.values.items() if path not in found.load})
-        for point in found.open
+        values_text({path: value for path, value in point.values.items() if path not in choice.load})
+        for point in choice.open
     )
 
 
@@ -92,7 +92,7 @@ def values_text(values: Mapping[str, str]) -> str:
     return ", ".join(f"{path} {value}" for path, value in values.items())
 
 
-def sizes_table(found: list[Size]) -> list[tuple[str, str, str]]:
+def sizes_table(sized: list[Size]) -> list[tuple[str, str, str]]:
     """A head and a row for each load."""
-    rows = [(values_text(one.load) or "the load", chosen_text(one), open_text(one) or "-") for one in found]
+    rows = [(values_text(one.load) or "the load", chosen_text(one), open_text(one) or "-") for one in sized]
     return [("load", "cheapest that holds", "cheaper, but undecided"), *rows]

@@ -57,27 +57,27 @@ class _Reader:
             return low
         return value
 
-    def axes(self, found: object) -> dict[str, Axis]:
-        if not isinstance(found, dict) or not found:
+    def axes(self, written: object) -> dict[str, Axis]:
+        if not isinstance(written, dict) or not written:
             expected = "paths of the scenario with their values, like services.web.replicas: [10, 20]"
-            self.problem(("sweep", "vary"), "WRONG_TYPE", expected, show(found))
+            self.problem(("sweep", "vary"), "WRONG_TYPE", expected, show(written))
             return {}
         axes: dict[str, Axis] = {}
-        for path, value in found.items():
+        for path, value in written.items():
             try:
                 axes[path] = axis(written_at(path, value))
             except AxisError as error:
                 self.problem(("sweep", "vary", path), "BAD_VALUE", error.expected, error.found, error.help)
         return axes
 
-    def where(self, found: object, paths: list[str]) -> list[Constraint]:
-        texts = [found] if isinstance(found, str) else found
+    def where(self, written: object, paths: list[str]) -> list[Constraint]:
+        texts = [written] if isinstance(written, str) else written
         if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
-            self.problem(("sweep", "where"), "WRONG_TYPE", "constraints, a list of texts", show(found))
+            self.problem(("sweep", "where"), "WRONG_TYPE", "constraints, a list of texts", show(written))
             return []
         made = []
         for i, text in enumerate(texts):
-            path: PathTuple = ("sweep", "where") if isinstance(found, str) else ("sweep", "where", i)
+            path: PathTuple = ("sweep", "where") if isinstance(written, str) else ("sweep", "where", i)
             try:
                 made.append(Constraint(text, paths))
             except ConstraintError as error:
@@ -102,9 +102,9 @@ def read(path: str | os.PathLike[str]) -> SweepSpec:
 
 def _spec(reader: _Reader, plain: object, folder: Path) -> SweepSpec | None:
     if not isinstance(plain, dict) or not isinstance(plain.get("sweep"), dict):
-        found = plain.get("sweep") if isinstance(plain, dict) else plain
+        said = plain.get("sweep") if isinstance(plain, dict) else plain
         what = "sweep: {scenario: FILE, vary: {...}}"
-        reader.problem(("sweep",), "MISSING", what, show(found))
+        reader.problem(("sweep",), "MISSING", what, show(said))
         return None
     for key in plain:
         if key != "sweep":
@@ -131,11 +131,11 @@ def _spec(reader: _Reader, plain: object, folder: Path) -> SweepSpec | None:
     return SweepSpec(scenario or folder, axes, str(design), count, seed, where, again)
 
 
-def _scenario(reader: _Reader, found: object, folder: Path) -> Path | None:
-    if not isinstance(found, str):
-        reader.problem(("sweep", "scenario"), "MISSING", "the file of a scenario", show(found))
+def _scenario(reader: _Reader, written: object, folder: Path) -> Path | None:
+    if not isinstance(written, str):
+        reader.problem(("sweep", "scenario"), "MISSING", "the file of a scenario", show(written))
         return None
-    return folder / found
+    return folder / written
 
 
 def _count(reader: _Reader, words: dict[str, Any], design: str, axes: dict[str, Axis]) -> int:
@@ -170,11 +170,11 @@ def _unknown_paths(reader: _Reader, scenario: Path, axes: dict[str, Axis]) -> li
             {path: one.values[0] if isinstance(one, Listed) else one.at(0) for path, one in axes.items()},
         )
     except ScenarioError as error:
-        found = []
+        problems = []
         for problem in wrong_paths(error):
             file, line, col = reader.tree.place(("sweep", "vary", problem.path), of_key=True)
             place = show_path(("sweep", "vary", problem.path))
             help = (problem.help or "").partition("--add ")[0].strip()  # a sweep varies what is there
-            found.append(replace(problem, file=file, line=line, col=col, path=place, help=help or None))
-        return found
+            problems.append(replace(problem, file=file, line=line, col=col, path=place, help=help or None))
+        return problems
     return []

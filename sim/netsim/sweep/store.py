@@ -21,33 +21,33 @@ def folder() -> Path:
 @cache
 def sources() -> str:
     """A hash of the package: other code may give other numbers."""
-    found = hashlib.blake2b(digest_size=16)
+    digest = hashlib.blake2b(digest_size=16)
     root = Path(__file__).parents[1]
     for path in sorted(p for p in root.rglob("*") if p.suffix in (".py", ".yaml", ".json")):
-        found.update(path.relative_to(root).as_posix().encode() + b"\0" + path.read_bytes())
-    return found.hexdigest()
+        digest.update(path.relative_to(root).as_posix().encode() + b"\0" + path.read_bytes())
+    return digest.hexdigest()
 
 
 def key(scenario: Scenario, seed: int, replications: int, engine: str) -> str:
     """The hash of a point: its scenario with all defaults, the profiles that it names, how it is run, and the code."""
-    found = hashlib.blake2b(digest_size=20)
-    found.update(scenario.model_dump_json(by_alias=True).encode())
+    digest = hashlib.blake2b(digest_size=20)
+    digest.update(scenario.model_dump_json(by_alias=True).encode())
     base = Path(scenario.source).parent if scenario.source else Path()
     for name in sorted({group.profile for group in scenario.nodes.values()}):
         path = base / name
         if name.endswith((".yaml", ".yml")) and path.is_file():
-            found.update(name.encode() + b"\0" + path.read_bytes())
-    found.update(f"{seed} {replications} {engine} {sources()} {scenario.tolerant}".encode())
-    return found.hexdigest()
+            digest.update(name.encode() + b"\0" + path.read_bytes())
+    digest.update(f"{seed} {replications} {engine} {sources()} {scenario.tolerant}".encode())
+    return digest.hexdigest()
 
 
 def get(key: str) -> dict[str, Any] | None:
     """What a point gave, if it was run before."""
     try:
-        found = json.loads((folder() / key[:2] / f"{key}.json").read_text(encoding="utf-8"))
+        stored = json.loads((folder() / key[:2] / f"{key}.json").read_text(encoding="utf-8"))
     except (OSError, ValueError):
         return None
-    return found if isinstance(found, dict) else None
+    return stored if isinstance(stored, dict) else None
 
 
 def put(key: str, row: dict[str, Any]) -> bool:

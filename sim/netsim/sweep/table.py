@@ -67,19 +67,19 @@ class Sweep:
         """The table as a pandas frame; varied values become numbers where all of them are plain numbers."""
         import pandas as pd
 
-        found = pd.DataFrame(self.rows(), columns=self.columns())
+        table = pd.DataFrame(self.rows(), columns=self.columns())
         for path in self.varied:
-            numbers = pd.to_numeric(found[path], errors="coerce")
+            numbers = pd.to_numeric(table[path], errors="coerce")
             if not numbers.isna().any():
-                found[path] = numbers
-        return found
+                table[path] = numbers
+        return table
 
     def counts(self) -> dict[str, int]:
         """How many points ended how; ``cached`` of those that are ok."""
-        found: dict[str, int] = {}
+        by_status: dict[str, int] = {}
         for point in self.points:
-            found[point.status] = found.get(point.status, 0) + 1
-        return {**found, "cached": sum(p.cached for p in self.points)}
+            by_status[point.status] = by_status.get(point.status, 0) + 1
+        return {**by_status, "cached": sum(p.cached for p in self.points)}
 
     def to_dict(self) -> dict[str, Any]:
         """The content of ``sweep.json``."""
@@ -120,8 +120,8 @@ class Sweep:
 
 def verdict(point: Point) -> str:
     """Of all expectations of a point: pass, fail, inconclusive, or nothing without any."""
-    found = set(point.expectations.values())
-    return next((word for word in ("fail", "inconclusive", "pass") if word in found), "")
+    statuses = set(point.expectations.values())
+    return next((word for word in ("fail", "inconclusive", "pass") if word in statuses), "")
 
 
 def json_text(sweep: Sweep) -> str:

@@ -58,28 +58,28 @@ def losses(scenario: Scenario, count: int) -> list[Gone]:
             labels = tuple(spec.label(key, i) for key in spec.labels)
             own = name if {name, spec.hostname(group, i)} & named else ""
             classes.setdefault((group, labels, own), []).append(name)
-    found: list[Gone] = []
+    sets: list[Gone] = []
     for chosen in itertools.combinations_with_replacement(list(classes), count):
         taken = Counter(chosen)
         if all(n <= len(classes[kind]) for kind, n in taken.items()):
-            found.append(
+            sets.append(
                 Gone(tuple(name for kind, n in taken.items() for name in reversed(classes[kind][-n:])))
             )
-        if len(found) > MOST_SETS:
+        if len(sets) > MOST_SETS:
             raise EngineError(
                 f"expected at most {MOST_SETS} different sets of nodes, got more with --n-plus {count}"
             )
-    return found
+    return sets
 
 
 def _named(scenario: Scenario) -> set[str]:
     """Nodes that something in the scenario calls by name."""
-    found = {container.node for container in scenario.containers.values()}
+    names = {container.node for container in scenario.containers.values()}
     if scenario.outside.entry.nodes != "all":
-        found |= set(scenario.outside.entry.nodes)
+        names |= set(scenario.outside.entry.nodes)
     for service in scenario.services.values():
-        found |= {word for text in service.placement.constraints for word in text.split()}
-    return found
+        names |= {word for text in service.placement.constraints for word in text.split()}
+    return names
 
 
 def without(scenario: Scenario, gone: Gone) -> tuple[Scenario, str | None]:

@@ -62,10 +62,10 @@ def _carried(scenario: Scenario, result: Result) -> dict[str, str]:
     if scenario.changes or not scenario.load:
         return {}
     judged = any(".errors" in text or ".failed" in text for text in scenario.expect)
-    for name, found in result.data["workloads"].items():
+    for name, numbers in result.data["workloads"].items():
         load = scenario.load[name]
-        failing = not judged and (found["error_share"]["value"] or 0.0) >= FAILING
-        nothing = load.bulk is None and found["sent"] and not found["completed"]
+        failing = not judged and (numbers["error_share"]["value"] or 0.0) >= FAILING
+        nothing = load.bulk is None and numbers["sent"] and not numbers["completed"]
         if failing or nothing or _falls_behind(load, name, result):
             return {CARRIED: "fail"}
     return {CARRIED: "pass"}
@@ -87,36 +87,36 @@ def _falls_behind(load: Load, name: str, result: Result) -> bool:
 def metrics(data: dict[str, Any]) -> dict[str, Any]:
     """Metric path -> value: ``users.latency.p99`` with ``.low`` and ``.high``, counts, the bottleneck, the failover
     clock, what jobs and rules did, and what all nodes cost together where each group has a price."""
-    found: dict[str, Any] = {}
+    values: dict[str, Any] = {}
     for name, workload in data["workloads"].items():
         flat = {k: v for k, v in workload.items() if k not in ("attribution", "errors", "reasons")}
         for column, value in flatten(flat).items():
             if isinstance(value, (int, float)) or value is None:
-                found[f"{name}.{_path(column)}"] = value
+                values[f"{name}.{_path(column)}"] = value
     for column, value in flatten(data["bottleneck"]).items():
-        found[f"bottleneck.{_path(column)}"] = value
+        values[f"bottleneck.{_path(column)}"] = value
     for number, row in enumerate(data["failovers"], 1):
-        found |= failover_metrics(f"failover.{number}", row)
+        values |= failover_metrics(f"failover.{number}", row)
     for name, row in data.get("services", {}).items():
         for number, value in row.items():
             path = f"services.{name}.{number.removesuffix('_s')}"
-            found |= {path: value["value"], f"{path}.low": value["low"], f"{path}.high": value["high"]}
+            values |= {path: value["value"], f"{path}.low": value["low"], f"{path}.high": value["high"]}
     prices = [(group.get("price_per_h"), group["count"]) for group in data["setup"]["nodes"]]
     if all(price is not None for price, _ in prices):
-        found["price_per_h"] = sum(price * count for price, count in prices)
-    return found
+        values["price_per_h"] = sum(price * count for price, count in prices)
+    return values
 
 
 def failover_metrics(prefix: str, row: dict[str, Any]) -> dict[str, Any]:
     """Of one event: ``failover.2.node_down`` with ``.low`` and ``.high``, and ``.reached``: the share of replications
     that got so far, so that of a link which was dark for a while it is the share of false alarms."""
-    found: dict[str, Any] = {}
+    values: dict[str, Any] = {}
     for name, number in row.items():
         if isinstance(number, dict) and "samples" in number:  # views of nodes are no number
             path, samples = f"{prefix}.{name.removesuffix('_s')}", number["samples"]
-            found |= {path: number["value"], f"{path}.low": number["low"], f"{path}.high": number["high"]}
-            found[f"{path}.reached"] = sum(x is not None for x in samples) / len(samples)
-    return found
+            values |= {path: number["value"], f"{path}.low": number["low"], f"{path}.high": number["high"]}
+            values[f"{path}.reached"] = sum(x is not None for x in samples) / len(samples)
+    return values
 
 
 _WORDS = {"latency_s": "latency", "throughput_per_s": "throughput", "goodput_bps": "goodput", "outage_s": "outage",

@@ -97,9 +97,9 @@ class DriverContract:
     def test_it_refuses_with_a_place_and_a_reason(self) -> None:
         """What it refuses is told at a word that a network has, with what is expected instead."""
         for words in self.refused:
-            found = list(self.driver.refuses(self._spec(words)))
-            assert found, words
-            for refusal in found:
+            refusals = list(self.driver.refuses(self._spec(words)))
+            assert refusals, words
+            for refusal in refusals:
                 assert refusal.key and refusal.key[0] in Network.model_fields, words
                 assert refusal.code.isupper() and refusal.expected, words
 
@@ -209,8 +209,8 @@ class DriverContract:
     def test_reasons_can_be_read(self) -> None:
         """Why there is no way is a text that follows the network's name."""
         for network in self.specs():
-            found = [self.driver.barrier(network, same) for same in (True, False)]
-            for why in (*found, self.driver.host_barrier(network)):
+            reasons = [self.driver.barrier(network, same) for same in (True, False)]
+            for why in (*reasons, self.driver.host_barrier(network)):
                 assert why is None or (why and why[0].islower() and not why.endswith("."))
 
     def test_containers_reach_each_other_as_it_says(self) -> None:
@@ -267,9 +267,9 @@ def _scenario(driver: Driver, words: Mapping[str, Any]) -> str:
 
 
 def _both(model: Model, src: str, target: str) -> tuple[Path, Path]:
-    found = reach(model, src, target)
-    dst = found.candidates[0]
-    return request_path(model, found, src, dst, None, True), reply_path(model, found, src, dst, None)
+    reached = reach(model, src, target)
+    dst = reached.candidates[0]
+    return request_path(model, reached, src, dst, None, True), reply_path(model, reached, src, dst, None)
 
 
 def _translations(stages: Stages) -> list[str]:
@@ -286,8 +286,8 @@ def _whole(path: Path) -> None:
 
 def _refused(model: Model, src: str, target: str, why: str) -> None:
     try:
-        found = reach(model, src, target)
+        reached = reach(model, src, target)
     except ReachError as error:
         assert why in str(error)
     else:
-        raise AssertionError(f"{src} reaches {target} by {found}, although it {why}")
+        raise AssertionError(f"{src} reaches {target} by {reached}, although it {why}")

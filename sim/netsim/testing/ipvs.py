@@ -81,20 +81,20 @@ def _possible(worlds: list[_World]) -> list[_World]:
     after 0.2, 0.6, 1.4 s ..., and it gets through once the destination is back (ip_vs_in in
     net/netfilter/ipvs/ip_vs_core.c). A trace does not tell when that was, so any time after is possible.
     """
-    found = {world.unseen: world for world in reversed(worlds)}
-    queue = list(found.values())
+    distinct = {world.unseen: world for world in reversed(worlds)}
+    queue = list(distinct.values())
     while queue:
         world = queue.pop()
         there = world.made.counters()
         for i, number in enumerate(world.unseen):
             rest = world.unseen[:i] + world.unseen[i + 1 :]
-            if number in there and rest not in found:
+            if number in there and rest not in distinct:
                 seen = world.copy()
                 seen.made.turn(number, False)
                 seen.unseen = rest
-                found[rest] = seen
+                distinct[rest] = seen
                 queue.append(seen)
-    return list(found.values())
+    return list(distinct.values())
 
 
 def replay(trace: Trace) -> Replayed:
@@ -133,14 +133,14 @@ def _replay_timed(trace: Trace) -> Replayed:
     node, choices, matched, first = Node(trace, _flags(trace)), 0, 0, ""
     draws = bool(trace.get("sysctls", {}).get("drop_entry"))
     steps = zip(trace["ops"], trace["results"], node.run(), strict=True)
-    for step, (op, seen, found) in enumerate(steps):
+    for step, (op, seen, tables) in enumerate(steps):
         wanted = None if seen == NOBODY else seen
-        right = agree(op, wanted, found, draws)
+        right = agree(op, wanted, tables, draws)
         if op[0] == "open":
             choices += 1
             matched += right
         if not right and not first:
-            first = f"operation {step} {op}: the kernel gave {seen}, netsim {found}"
+            first = f"operation {step} {op}: the kernel gave {seen}, netsim {tables}"
     final = {int(number): tuple(row) for number, row in trace["final"].items()}
     ends = {number: row for number, row in node.counters().items() if number in final}
     if not first and not draws and final != ends:
@@ -184,14 +184,14 @@ def _command(made: Service, trace: Trace, step: int, op: list[Any]) -> None:
 def read(path: Path) -> list[Trace]:
     """The traces of a file. Raises `TraceError`."""
     try:
-        found = json.loads(path.read_text(encoding="utf-8"))
+        data = json.loads(path.read_text(encoding="utf-8"))
     except OSError as error:
         raise TraceError(f"cannot read {path}: {(error.strerror or 'an error').lower()}") from None
     except ValueError as error:
         raise TraceError(f"{path} is not JSON: {error}") from None
-    if not isinstance(found, list) or not all(isinstance(trace, dict) for trace in found):
+    if not isinstance(data, list) or not all(isinstance(trace, dict) for trace in data):
         raise TraceError(f"{path}: expected a list of traces")
-    for i, trace in enumerate(found):
+    for i, trace in enumerate(data):
         missing = [
             key for key in ("scheduler", "dests", "ops", "results", "final", "vip") if key not in trace
         ]
@@ -201,7 +201,7 @@ def read(path: Path) -> list[Trace]:
             raise TraceError(
                 f"{path}: trace {i}: expected one of {', '.join(NAMES)}, got {trace['scheduler']}"
             )
-    return found
+    return data
 
 
 def main(argv: list[str] | None = None) -> int:
@@ -211,15 +211,15 @@ def main(argv: list[str] | None = None) -> int:
     options = parser.parse_args(argv)
     try:
         traces = read(options.traces)
-        found = [replay(trace) for trace in traces]
+        replays = [replay(trace) for trace in traces]
     except TraceError as error:
         print(f"netsim: {error}", file=sys.stderr)
         return 2
-    print(f"matched {sum(r.matched for r in found)} of {sum(r.choices for r in found)} choices")
-    for i, (trace, result) in enumerate(zip(traces, found, strict=True)):
+    print(f"matched {sum(r.matched for r in replays)} of {sum(r.choices for r in replays)} choices")
+    for i, (trace, result) in enumerate(zip(traces, replays, strict=True)):
         if result.first:
             print(f"trace {i} ({trace['scheduler']}): {result.first}")
-    return 0 if all(result.same for result in found) else 1
+    return 0 if all(result.same for result in replays) else 1
 
 
 if __name__ == "__main__":

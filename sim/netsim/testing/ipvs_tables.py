@@ -114,14 +114,14 @@ class Node:
     def templates(self) -> list[list[int]]:
         """Who stays with whom, and for how many seconds still."""
         self.table.expire(self.now, self.balancer)
-        memory, found = self.table.memory, []
+        memory, rows = self.table.memory, []
         template_id = y.balancer_at(memory, self.balancer).templates.head
         while template_id >= 0:
             template = y.template_at(memory, template_id)
             number = dest_at(memory, template.dest_id).addr & 255
-            found.append([template.client & 255, number, (template.due - self.now) // PS_PER_S])
+            rows.append([template.client & 255, number, (template.due - self.now) // PS_PER_S])
             template_id = template.next
-        return sorted(found)
+        return sorted(rows)
 
     def entries(self) -> int:
         """How many connections IPVS knows."""
@@ -137,10 +137,10 @@ class Node:
         return {n: (dest.weight, dest.activeconns, dest.inactconns) for n, dest in dests.items()}
 
 
-def agree(op: list[Any], seen: Any, found: Any, draws: bool) -> bool:
+def agree(op: list[Any], seen: Any, reported: Any, draws: bool) -> bool:
     """Whether a result is that of the kernel; ``draws``: its entries are dropped at random, so their count is not asked."""
     if op[0] == "templates":
-        return [row[:2] for row in seen] == [row[:2] for row in found] and all(
-            abs(a[2] - b[2]) <= 1 for a, b in zip(seen, found, strict=True)
+        return [row[:2] for row in seen] == [row[:2] for row in reported] and all(
+            abs(a[2] - b[2]) <= 1 for a, b in zip(seen, reported, strict=True)
         )
-    return bool(seen == found or (op[0] == "entries" and draws))
+    return bool(seen == reported or (op[0] == "entries" and draws))

@@ -18,5 +18,5 @@ __all__ = ["Change", "Suspect", "connections", "cores", "delivery", "find", "lin
 
 def find(trial: Trial) -> list[Suspect]:
     """Every suspect, the fullest first."""
-    found = [one for finder in FINDERS for one in finder(trial)]
-    return sorted(found, key=lambda one: (-one.share, one.code, one.where))
+    suspected = [one for finder in FINDERS for one in finder(trial)]
+    return sorted(suspected, key=lambda one: (-one.share, one.code, one.where))

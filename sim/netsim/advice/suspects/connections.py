@@ -49,10 +49,10 @@ def pools_of_clients(trial: Trial) -> Iterator[Suspect]:
             continue
         held_ps = 0.0
         for record in trial.records:
-            found = record.workloads[name]
-            seconds, rest = (int(x) for x in found.latency[:, :2].sum(axis=0))
-            held_ps += seconds * PS_PER_S + rest - float(found.parts[:, PART["queue:connection"]].sum())
-            held_ps += int(found.fates[:, 1:-1].sum()) * (
+            counted = record.workloads[name]
+            seconds, rest = (int(x) for x in counted.latency[:, :2].sum(axis=0))
+            held_ps += seconds * PS_PER_S + rest - float(counted.parts[:, PART["queue:connection"]].sum())
+            held_ps += int(counted.fates[:, 1:-1].sum()) * (
                 load.timeout or 0
             )  # who fails had one until then, or waited for one
         share = held_ps / len(trial.records) / trial.records[0].duration_ps / load.connection.pool

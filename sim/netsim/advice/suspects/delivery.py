@@ -28,9 +28,9 @@ LONGER = (4, 16, 64)
 
 def _failed(trial: Trial, name: str, *causes: str) -> float:
     """The share of a workload's requests that ended so."""
-    found = trial.numbers.workloads[name]
-    ended = found.completed + found.failed
-    return sum(found.errors.get(cause, 0) for cause in causes) / ended if ended else 0.0
+    numbers = trial.numbers.workloads[name]
+    ended = numbers.completed + numbers.failed
+    return sum(numbers.errors.get(cause, 0) for cause in causes) / ended if ended else 0.0
 
 
 @suspects

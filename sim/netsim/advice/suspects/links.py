@@ -118,8 +118,8 @@ def receive_queues(trial: Trial) -> Iterator[Suspect]:
         tasks.setdefault(task.node.name, []).append(task)
     for group, spec in trial.scenario.nodes.items():
         nodes = [node for node in trial.model.nodes.values() if node.group == group]
-        found = ((_receiving(trial, node, tasks.get(node.name, ())), node) for node in nodes)
-        share, node = max(found, key=lambda one: one[0])
+        busiest = ((_receiving(trial, node, tasks.get(node.name, ())), node) for node in nodes)
+        share, node = max(busiest, key=lambda one: one[0])
         if not share:
             continue
         queues = min(256, spec.cores)

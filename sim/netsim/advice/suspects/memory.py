@@ -40,10 +40,10 @@ def memory_limits(trial: Trial) -> Iterator[Suspect]:
 def _at_once(trial: Trial, service: str) -> float:
     """Requests that a task works on at the same time, in the mean."""
     names = [f"{task.name}/workers" for task in trial.model.services.get(service, ())]
-    found = [
+    counts = [
         record.stations[name].busy_ps / record.duration_ps
         for record in trial.records
         for name in names
         if name in record.stations
     ]
-    return max(found, default=0.0)
+    return max(counts, default=0.0)

@@ -72,10 +72,10 @@ Finder = Callable[["Trial"], Iterator[Suspect]]
 FINDERS: list[Finder] = []
 
 
-def suspects(found: Finder) -> Finder:
+def suspects(finder: Finder) -> Finder:
     """Registers a finder; its module has to be imported by `netsim.advice.suspects`."""
-    FINDERS.append(found)
-    return found
+    FINDERS.append(finder)
+    return finder
 
 
 def odd(managers: int) -> int:

@@ -52,7 +52,7 @@ def _changes(trial: Trial, name: str, path: PathTuple, now: int, times: float) -
 @suspects
 def backlogs(trial: Trial) -> Iterator[Suspect]:
     """Connections that wait to be accepted: full where SYNs were dropped for it."""
-    if not any(found.errors.get("backlog_full") for found in trial.numbers.workloads.values()):
+    if not any(numbers.errors.get("backlog_full") for numbers in trial.numbers.workloads.values()):
         return
     for name, service in trial.scenario.services.items():
         path: PathTuple = ("services", name, "work", "backlog")

@@ -44,12 +44,12 @@ def start(flow):
 
 def root(number):
     """The integer cube root."""
-    found = int(number ** (1.0 / 3.0))
-    while found * found * found > number:
-        found -= 1
-    while (found + 1) * (found + 1) * (found + 1) <= number:
-        found += 1
-    return found
+    guess = int(number ** (1.0 / 3.0))
+    while guess * guess * guess > number:
+        guess -= 1
+    while (guess + 1) * (guess + 1) * (guess + 1) <= number:
+        guess += 1
+    return guess
 
 
 def sampled(flow, now, sent, rtt):
@@ -70,18 +70,18 @@ def hystart(flow, now, sent, rtt):
         flow.cubic.train = now
         flow.cubic.round_rtt = NEVER
         flow.cubic.samples = 0
-    found = False
+    leave = False
     if now - flow.cubic.train <= SPACING_PS:
         flow.cubic.train = now
         spread = min(MS_PS, FOUR_UNITS * flow.srtt // (2 * flow.packets))
-        found = now - flow.cubic.round > (flow.cubic.least + spread) // 2
+        leave = now - flow.cubic.round > (flow.cubic.least + spread) // 2
     flow.cubic.round_rtt = min(flow.cubic.round_rtt, rtt)
     if flow.cubic.samples < MIN_SAMPLES:
         flow.cubic.samples += 1
     else:
         slack = min(max(flow.cubic.least // 8, LEAST_DELAY_PS), MOST_DELAY_PS)
-        found = found or flow.cubic.round_rtt > flow.cubic.least + slack
-    if found:
+        leave = leave or flow.cubic.round_rtt > flow.cubic.least + slack
+    if leave:
         flow.threshold = flow.packets
 
 

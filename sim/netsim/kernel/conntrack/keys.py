@@ -99,11 +99,11 @@ def remove(tables, key, entry_id):
     j = i
     while True:
         j = (j + 1) & mask
-        found = slots[j]
-        if found == 0:
+        row_id = slots[j]
+        if row_id == 0:
             break
-        home = found >> ROW_BITS & mask
+        home = row_id >> ROW_BITS & mask
         if (j - home) & mask >= (j - i) & mask:
-            slots[i] = found
+            slots[i] = row_id
             i = j
     slots[i] = 0

@@ -24,11 +24,11 @@ def offered(tables, first, place):
 def count_offered(tables, balancer_id, places, now):
     """How many addresses an answer has; ``places``: of how many destinations."""
     changes(tables, balancer_id, now)
-    first, found = balancer_at(tables, balancer_id).dests, 0
+    first, count = balancer_at(tables, balancer_id).dests, 0
     for place in range(places):
         if offered(tables, first, place):
-            found += 1
-    return found
+            count += 1
+    return count
 
 
 def offered_place(tables, balancer_id, places, which):

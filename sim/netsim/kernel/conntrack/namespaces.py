@@ -41,10 +41,10 @@ def almost_full(namespace):
 
 def holds(tables, flow, namespace_id):
     """Whether a flow has an entry in a namespace."""
-    found, ids = False, list_at(tables, flow.namespaces)
+    held, ids = False, list_at(tables, flow.namespaces)
     for i in range(NAMESPACES):
-        found |= flow.held >> i & 1 == 1 and ids[i] == namespace_id
-    return found
+        held |= flow.held >> i & 1 == 1 and ids[i] == namespace_id
+    return held
 
 
 def early_victim(tables, namespace_id):

@@ -227,12 +227,12 @@ class FlowTable:
 
     def namespaces(self, namespaces: Sequence[int]) -> int:
         """The set of namespaces, at most four, that a path's SYNs pass; the same one for the same namespaces."""
-        found = self._sets.get(key := tuple(namespaces))
-        if found is None:
+        set_id = self._sets.get(key := tuple(namespaces))
+        if set_id is None:
             assert len(key) <= y.NAMESPACES
-            found = self._sets[key] = self._take(y.NAMESPACES)
-            self.memory[found : found + len(key)] = key
-        return found
+            set_id = self._sets[key] = self._take(y.NAMESPACES)
+            self.memory[set_id : set_id + len(key)] = key
+        return set_id
 
     def balancer(
         self, key: int, scheduler: str, flags: int, target: int, dests: Sequence[tuple[int, int]] | Ints | int, *, reuse_mode: int,

@@ -50,8 +50,8 @@ def plugged(name: str) -> Plugged:
 def cells(scheduler: str, most: int) -> int:
     """Numbers that a scheduler keeps of a service with at most so many destinations."""
     module = dispatch.MODULES[scheduler] if scheduler in dispatch.MODULES else installed()[scheduler]
-    found = getattr(module, "CELLS", 0)
-    return int(found(most) if callable(found) else found)
+    count = getattr(module, "CELLS", 0)
+    return int(count(most) if callable(count) else count)
 
 
 def begin(memory: Any, service_id: int, scheduler: str, flags: int, sched_data: int, cells: int) -> None:
@@ -68,8 +68,8 @@ def begin(memory: Any, service_id: int, scheduler: str, flags: int, sched_data: 
 
 
 def _address(call: Any) -> int:
-    found = getattr(call, "address", None)
-    return int(ctypes.cast(call, ctypes.c_void_p).value or 0) if found is None else int(found)
+    address = getattr(call, "address", None)
+    return int(ctypes.cast(call, ctypes.c_void_p).value or 0) if address is None else int(address)
 
 
 def _callable(name: str, part: str, function: FunctionType) -> tuple[Any, str]:
@@ -96,16 +96,16 @@ def _guarded(name: str, function: Callable[..., Any]) -> Callable[..., int]:
 
 def plugged_warnings(names: set[str]) -> list[str]:
     """What is to be told of the schedulers that a run used: those that are not compiled, and what their code raised."""
-    found = []
+    warnings = []
     for name in sorted(names - set(dispatch.NAMES)):
         why = plugged(name).why
         if why:
-            found.append(
+            warnings.append(
                 f"the scheduler {name} is not compiled and runs as Python code, which takes longer: {why}"
             )
         error = RAISED.pop(name, None)
         if error is not None:
-            found.append(
+            warnings.append(
                 f"the scheduler {name} failed, and nobody was chosen then: {type(error).__name__}: {error}"
             )
-    return found
+    return warnings

@@ -29,23 +29,23 @@ class SchedulerError(RuntimeError):
 @cache
 def installed() -> dict[str, Any]:
     """Schedulers of installed packages by name. Raises `SchedulerError`."""
-    found: dict[str, Any] = {}
+    loaded: dict[str, Any] = {}
     for point in entry_points(group=GROUP):
         if point.name in dispatch.NAMES:
             raise SchedulerError(
                 f"the scheduler {point.name} of {point.value} has the name of a built-in one"
             )
         try:
-            found[point.name] = point.load()
+            loaded[point.name] = point.load()
         except Exception as error:  # what somebody else's module raises is not for us to know
             raise SchedulerError(
                 f"the scheduler {point.name} of {point.value} cannot be loaded: {error}"
             ) from error
-        if not callable(getattr(found[point.name], "schedule", None)):
+        if not callable(getattr(loaded[point.name], "schedule", None)):
             raise SchedulerError(
                 f"the scheduler {point.name} of {point.value} has no schedule(tables, service, packet)"
             )
-    return found
+    return loaded
 
 
 def names() -> Iterator[str]:

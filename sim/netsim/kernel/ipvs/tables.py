@@ -58,9 +58,9 @@ class Service:
 
     def copy(self) -> Service:
         """The same tables once more."""
-        found = object.__new__(Service)
-        found.__dict__ = {**self.__dict__, "memory": self.memory.copy(), "_ids": dict(self._ids)}
-        return found
+        twin = object.__new__(Service)
+        twin.__dict__ = {**self.__dict__, "memory": self.memory.copy(), "_ids": dict(self._ids)}
+        return twin
 
     def _do(self, what: int, dest_id: int = -1, a: int = 0, b: int = 0, c: int = 0) -> int:
         return int(_call(self.memory, what, dest_id, a, b, c))
@@ -112,9 +112,9 @@ class Service:
 
     def counters(self) -> dict[int, tuple[int, int, int]]:
         """Weight, active and inactive connections of each destination in the list, the newest first."""
-        found, dest_id = {}, service_at(self.memory, SERVICE).destinations.head
+        counts, dest_id = {}, service_at(self.memory, SERVICE).destinations.head
         while dest_id >= 0:
             dest = dest_at(self.memory, dest_id)
-            found[dest.number] = dest.weight, dest.activeconns, dest.inactconns
+            counts[dest.number] = dest.weight, dest.activeconns, dest.inactconns
             dest_id = dest.next
-        return found
+        return counts

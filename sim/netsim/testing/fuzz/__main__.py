@@ -81,14 +81,14 @@ def search(
         random = Random(f"{seed} {number}")
         kind = random.choice(sorted(kinds))
         file, tree = random.choice(kinds[kind])
-        found = _tried(kind, tree, [other for _, other in kinds[kind]], random)
+        mutant = _tried(kind, tree, [other for _, other in kinds[kind]], random)
         kind = kind if number % run_each == 0 else f"{kind} read"
-        verdict = judge(kind, _text(found), file.parent)
+        verdict = judge(kind, _text(mutant), file.parent)
         counts[f"{kind} {verdict.end}"] += 1
         if verdict.end == "fault" and verdict.what not in faults:
             faults[verdict.what] = verdict
             typer.echo(f"{verdict.what}\n{verdict.detail}")
-            least = shrunk(found, lambda one: judge(kind, _text(one), file.parent).what == verdict.what)  # noqa: B023
+            least = shrunk(mutant, lambda one: judge(kind, _text(one), file.parent).what == verdict.what)  # noqa: B023
             [kept] = write_texts(out, {f"{kind.replace(' ', '-')}-{seed}-{number}.yaml": _text(least)})
             typer.echo(f"from {file}, kept as {kept}:\n{_text(least)[:MOST_SHOWN]}\n")
     told = ", ".join(f"{count} {what}" for what, count in sorted(counts.items()))
@@ -99,10 +99,10 @@ def search(
 
 
 def _tried(kind: str, tree: Any, others: list[Any], random: Random) -> Any:
-    found = mutated(tree, others, scenario_schema() if kind == "scenario" else None, random)
-    if kind == "scenario" and isinstance(found, dict):
-        _shorten(found, random)
-    return found
+    mutant = mutated(tree, others, scenario_schema() if kind == "scenario" else None, random)
+    if kind == "scenario" and isinstance(mutant, dict):
+        _shorten(mutant, random)
+    return mutant
 
 
 def _shorten(scenario: dict[str, Any], random: Random) -> None:

@@ -57,8 +57,8 @@ def judge(kind: str, text: str, folder: Path) -> Verdict:
         if not ours.poll(MOST_WAITING_S):
             process.kill()
             return Verdict("fault", "hang", f"no end after {MOST_WAITING_S:g} s")
-        found: Verdict = ours.recv()
-        return found
+        verdict: Verdict = ours.recv()
+        return verdict
     except EOFError:
         process.join()
         if process.exitcode == -SIGXCPU:
@@ -100,10 +100,10 @@ def _set_up(text: str, folder: Path) -> tuple[Scenario, Model]:
     from netsim.model.build import build_model
     from netsim.scenario.load import loads
 
-    found = loads(text, source=str(folder / "fuzzed.yaml"))
-    if any(limit.status == "exceeded" for limit in audit(build_model(found, audit=True))):
-        found.tolerate()
-    return found, build_model(found)
+    parsed = loads(text, source=str(folder / "fuzzed.yaml"))
+    if any(limit.status == "exceeded" for limit in audit(build_model(parsed, audit=True))):
+        parsed.tolerate()
+    return parsed, build_model(parsed)
 
 
 def scenario_read(text: str, folder: Path) -> Verdict:
@@ -117,15 +117,15 @@ def scenario(text: str, folder: Path) -> Verdict:
     from netsim.results.choosing import choose
     from netsim.results.run import _unfit_for_flow, run
 
-    found, model = _set_up(text, folder)
-    unfit = _unfit_for_flow(found, model)
-    visits = choose(found, model, 1, unfit).visits
+    parsed, model = _set_up(text, folder)
+    unfit = _unfit_for_flow(parsed, model)
+    visits = choose(parsed, model, 1, unfit).visits
     if visits > MOST_VISITS:
         return Verdict("too large")
     plain = ("reference",) if visits <= MOST_PLAIN_VISITS else ()
     told = {}
     for engine in ("fast", *plain) + (() if unfit else ("flow",)):
-        result = run(found, seed=7, replications=1, engine=engine, advice="none")
+        result = run(parsed, seed=7, replications=1, engine=engine, advice="none")
         told[engine] = result.data
         for wrong in impossible(result.data):
             raise Impossible(f"{engine}: {wrong}")
@@ -149,13 +149,13 @@ def stack(text: str, folder: Path) -> Verdict:
     from netsim.stack.writing import blocks, text_of
 
     name = str(folder / "docker-stack.yml")
-    found = read_texts([(name, text)], {})
-    found.reading()
-    graph = call_graph(found)
-    findings(found, graph)
-    translation = Translation(found, Notes())
+    read = read_texts([(name, text)], {})
+    read.reading()
+    graph = call_graph(read)
+    findings(read, graph)
+    translation = Translation(read, Notes())
     translation.services()
-    text_of(blocks(sketch(found, translation, graph), [name], []))
+    text_of(blocks(sketch(read, translation, graph), [name], []))
     return Verdict("answered")
 
 
@@ -190,7 +190,7 @@ KINDS: Mapping[str, Callable[[str, Path], Verdict]] = {
 }  # fmt: skip
 
 
-def _shown(found: Any) -> None:
+def _shown(value: Any) -> None:
     """All texts and pages of a result."""
     from netsim.cli.summary import summary
     from netsim.report.pages import render
@@ -200,35 +200,35 @@ def _shown(found: Any) -> None:
     from netsim.results.markdown import result_markdown
 
     for show in (summary, render, latency_svg, result_markdown, sarif_text, junit_xml):
-        show(found)
+        show(value)
 
 
 def impossible(data: Mapping[str, Any]) -> Iterator[str]:
     """What of a result cannot be, each as ``what: where and how``."""
     yield from _not_finite(data, "")
-    for name, found in data["workloads"].items():
-        if found["completed"] + found["failed"] > found["sent"]:
+    for name, numbers in data["workloads"].items():
+        if numbers["completed"] + numbers["failed"] > numbers["sent"]:
             yield f"more requests ended than were sent: {name}"
-        if sum(found["errors"].values()) != found["failed"]:
+        if sum(numbers["errors"].values()) != numbers["failed"]:
             yield f"causes of errors are not all errors: {name}"
-        known = [found["latency_s"][key]["value"] for key in QUANTILES if found["latency_s"].get(key)]
+        known = [numbers["latency_s"][key]["value"] for key in QUANTILES if numbers["latency_s"].get(key)]
         known = [value for value in known if value is not None]
         if any(a > b * (1 + 1e-9) for a, b in zip(known, known[1:], strict=False)):
             yield f"quantiles are out of order: {name} {known}"
-        if min([found["sent"], found["completed"], found["failed"], *known]) < 0:
+        if min([numbers["sent"], numbers["completed"], numbers["failed"], *known]) < 0:
             yield f"a negative number: {name}"
-        if not 0 <= (found["error_share"]["value"] or 0.0) <= 1 + 1e-9:
+        if not 0 <= (numbers["error_share"]["value"] or 0.0) <= 1 + 1e-9:
             yield f"a share of errors beyond 1: {name}"
     for name, station in data["stations"].items():
         if not 0 <= (station["utilisation"]["value"] or 0.0) <= 1 + 1e-6 or station["drops"] < 0:
             yield f"a station is used more than all the time: {name} {station['utilisation']['value']}"
 
 
-def _not_finite(found: Any, path: str) -> Iterator[str]:
-    items = found.items() if isinstance(found, dict) else enumerate(found) if isinstance(found, list) else ()
+def _not_finite(data: Any, path: str) -> Iterator[str]:
+    items = data.items() if isinstance(data, dict) else enumerate(data) if isinstance(data, list) else ()
     for key, value in items:
         yield from _not_finite(value, f"{path}.{key}")
-    if isinstance(found, float) and not math.isfinite(found):
+    if isinstance(data, float) and not math.isfinite(data):
         yield f"a number that is none: {path}"
 
 

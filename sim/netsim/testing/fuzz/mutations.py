@@ -31,27 +31,27 @@ def at(tree: Any, path: Path) -> Any:
 
 def without(tree: Any, path: Path) -> Any:
     """A copy in which one place is gone."""
-    found = copy.deepcopy(tree)
-    del at(found, path[:-1])[path[-1]]
-    return found
+    pruned = copy.deepcopy(tree)
+    del at(pruned, path[:-1])[path[-1]]
+    return pruned
 
 
 def names_in(tree: Any) -> list[str]:
     """Names that a scenario gives."""
     rooms = ("services", "containers", "nodes", "networks", "load", "hypervisors")
-    found = [name for room in rooms if isinstance(tree.get(room), dict) for name in tree[room]]
-    return [str(name) for name in found] or ["web"]
+    names = [name for room in rooms if isinstance(tree.get(room), dict) for name in tree[room]]
+    return [str(name) for name in names] or ["web"]
 
 
 def mutated(tree: Any, others: Sequence[Any], schema: Schema | None, random: Random) -> Any:
     """A changed copy of a file. ``others``: files of the same kind."""
-    found = copy.deepcopy(tree)
+    mutant = copy.deepcopy(tree)
     for _ in range(random.choice((1, 1, 1, 2, 2, 3))):
         change = random.choice(
             (_another_word, _another_word, _another_value, _another_value, _crossed, _fewer, _extreme)
         )
-        change(found, others, schema, random)
-    return found
+        change(mutant, others, schema, random)
+    return mutant
 
 
 def _another_word(tree: Any, others: Sequence[Any], schema: Schema | None, random: Random) -> None:

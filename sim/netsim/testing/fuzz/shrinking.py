@@ -22,8 +22,8 @@ def shrunk(tree: Any, fails: Callable[[Any], bool]) -> Any:
         for path in sorted(paths, key=lambda path: -sum(1 for _ in places(at(tree, path), None))):
             if time.monotonic() > end:
                 return tree
-            found = without(tree, path)
-            if fails(found):
-                tree, smaller = found, True
+            candidate = without(tree, path)
+            if fails(candidate):
+                tree, smaller = candidate, True
                 break
     return tree

@@ -69,9 +69,9 @@ def below(schema: Schema, key: str | int) -> Schema | None:
             return dict(one["items"])
         if isinstance(key, str) and key in one.get("properties", ()):
             return dict(one["properties"][key])
-        for pattern, found in one.get("patternProperties", {}).items():
+        for pattern, inner in one.get("patternProperties", {}).items():
             if isinstance(key, str) and re.search(pattern, key):
-                return dict(found)
+                return dict(inner)
     return None
 
 
@@ -104,14 +104,14 @@ def value(schema: Schema, names: list[str], random: Random, depth: int = 0) -> A
 
 def _mapping(schema: Schema, names: list[str], random: Random, depth: int) -> dict[str, Any]:
     needed, likely = schema.get("required", ()), 0.35 / (1 + depth)
-    found = {
+    words = {
         key: value(one, names, random, depth + 1)
         for key, one in schema.get("properties", {}).items()
         if key in needed or random.random() < likely
     }
     for one in schema.get("patternProperties", {}).values():
-        found[random.choice(names)] = value(one, names, random, depth + 1)
-    return found
+        words[random.choice(names)] = value(one, names, random, depth + 1)
+    return words
 
 
 def _text(schema: Schema, names: list[str], random: Random) -> str:
