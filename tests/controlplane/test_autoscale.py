@@ -13,7 +13,7 @@ from netsim.controlplane.coupling.passes import Passes
 from netsim.controlplane.managers.autoscale import Decision, wanted
 from netsim.dataplane.plane import DataPlane, drain
 from netsim.dataplane.record import RunRecord
-from netsim.flow.unfit import unsupported
+from netsim.flow.unsupported import unsupported
 from netsim.model.build import build_model
 from netsim.scenario.schema_service import Autoscale
 

@@ -19,7 +19,7 @@ from netsim.controlplane.simulate import build
 from netsim.dataplane.border import Change, What
 from netsim.dataplane.plane import DataPlane
 from netsim.dataplane.record import FATES, RequestLog, RunRecord
-from netsim.flow.unfit import unsupported
+from netsim.flow.unsupported import unsupported
 from netsim.model.build import build_model, with_later
 from netsim.results.failovers import failover_rows
 

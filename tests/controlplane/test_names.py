@@ -18,7 +18,7 @@ from netsim.controlplane.faults.entry_checks import verdicts
 from netsim.dataplane.border import Change, What
 from netsim.dataplane.plane import DataPlane
 from netsim.dataplane.record import FATES, RequestLog, RunRecord
-from netsim.flow.unfit import unsupported
+from netsim.flow.unsupported import unsupported
 from netsim.model.build import build_model
 from netsim.scenario.schema_entry import Check
 

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.results.checking import RANGES
+from netsim.results.flow_check import RANGES
 
 sys.path.insert(0, str(Path(__file__).parent))
 from generated import generated  # noqa: E402

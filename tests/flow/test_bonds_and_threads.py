@@ -12,11 +12,11 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.flow.computing import beside
+from netsim.flow.busy_threads import beside
+from netsim.flow.durations import slices_square, spread_of_turns
+from netsim.flow.hardware_threads import slower
 from netsim.flow.queues import erlang_b, later_turns
-from netsim.flow.standing import part_bytes
-from netsim.flow.threads import slower
-from netsim.flow.work import slices_square, spread_of_turns
+from netsim.flow.standing_queue import part_bytes
 from netsim.scenario.load import loads
 from netsim.scenario.schema_work import Distribution
 

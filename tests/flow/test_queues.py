@@ -11,8 +11,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim.flow.durations import cv2, slices_square, spread_of_turns
 from netsim.flow.queues import erlang_c, later_turns, periodic, shortest_queue, sliced, wait
-from netsim.flow.work import cv2, slices_square, spread_of_turns
 from netsim.scenario.schema_work import Distribution
 
 sys.path.insert(0, str(Path(__file__).parent))

@@ -7,7 +7,7 @@ import pytest
 
 from netsim.dataplane.border import NEVER_PS, Change, LinkState, What
 from netsim.dataplane.tally import E_START, W_ROW
-from netsim.flow.rates import mean_rate
+from netsim.flow.arrival_rates import mean_rate
 from netsim.flow.replay import Met, Span, inside, joined, slowed, thinned, times_of
 from netsim.scenario.schema_load import Arrivals, Load
 from netsim.scenario.schema_work import Connection

@@ -7,7 +7,7 @@ from fake_results import result
 from large import large
 
 from netsim.report.overtime import clock_chart, failing, views
-from netsim.report.ways import steps, way_chart, way_reading
+from netsim.report.request_path import steps, way_chart, way_reading
 
 
 def test_stages_at_one_place_are_one_step() -> None:

@@ -13,7 +13,7 @@ from netsim.dataplane.record import RunRecord
 from netsim.model.build import build_model
 from netsim.results.build import build_result
 from netsim.results.result import Result
-from netsim.results.settling import unsettled_ps
+from netsim.results.warmup_warnings import unsettled_ps
 from netsim.scenario.load import loads
 from netsim.scenario.schema import Scenario
 

@@ -9,8 +9,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from netsim.results.answer_lines import answer_lines, expectation_lines
-from netsim.results.checking import check_table
 from netsim.results.failovers import failover_table
+from netsim.results.flow_check import check_table
 from netsim.results.queues import queue_lines
 from netsim.results.result import Result
 from netsim.results.services import service_lines

@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 import numpy as np
 
+from netsim.flow.durations import draws
 from netsim.flow.queues import Floats
-from netsim.flow.work import draws
 from netsim.runtime.compiled import entry
 from netsim.scenario.schema_work import Distribution
 

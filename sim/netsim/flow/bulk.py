@@ -19,14 +19,14 @@ from netsim.dataplane.parts import PART
 from netsim.dataplane.record import FATES, RunRecord, StationRecord, WorkloadRecord
 from netsim.dataplane.setup.world import World
 from netsim.dataplane.tally import W_ENDED, Tally, request_rows, slice_ps
+from netsim.flow.bulk_flows import BulkFlow, opened
 from netsim.flow.constants import constants
+from netsim.flow.flow_demand import Price, Pricing, quota_of
 from netsim.flow.fluid import Transfers
-from netsim.flow.following import Left, follow
-from netsim.flow.life import Life, Sender, life, slow_start_s
-from netsim.flow.opening import Way, opened
+from netsim.flow.lifetime import Life, Sender, life, slow_start_s
+from netsim.flow.rate_changes import Left, follow
 from netsim.flow.shares import Course as Changing
-from netsim.flow.standing import Standing
-from netsim.flow.ways import Price, Pricing, quota_of
+from netsim.flow.standing_queue import Standing
 from netsim.model.entities import Model
 from netsim.picoseconds import PS_PER_S
 from netsim.scenario.schema import Scenario
@@ -49,8 +49,8 @@ class Moved:
     ``fullest``: of each station, the largest share of its capacity that is in use in a slice; ``small``: of each receive core, with
     small units."""
 
-    ways: list[Way]
-    sending: list[Way]
+    flows: list[BulkFlow]
+    sending: list[BulkFlow]
     prices: list[Price]
     stations: list[str]
     moved: Floats
@@ -69,7 +69,7 @@ def play(
     """All bulk transfers of a world, up to the last of these times, while the swarm changes. ``taken``: shares of stations that
     others have."""
     opening = opened(world, round(edges_s[-1] * PS_PER_S), changes)
-    sending = [way for way in opening.ways if way.ways is not None]
+    sending = [flow for flow in opening.flows if flow.routes is not None]
     pricing = Pricing(world, opening.rates)
     rates, busy = np.full(len(sending), np.inf), dict[str, float]()
     prices: list[Price] = []
@@ -82,16 +82,17 @@ def play(
         lives = _lives(world, sending, prices, rates, standing)
         what, order = _transfers(world, sending, prices, stations, rates, lives)
         left = Left(stations, _capacities(world, stations, taken, acks), opening.capacities)
-        flows = [
-            (_congestion(world, way), mss_of(way), price) for way, price in zip(sending, prices, strict=True)
+        senders = [
+            (_congestion(world, flow), mss_of(flow), price)
+            for flow, price in zip(sending, prices, strict=True)
         ]
-        standing = Standing(world, opening.rates, stations, flows)
+        standing = Standing(world, opening.rates, stations, senders)
         played = follow(left, what, order, lives, edges_s, standing.look)
         ends = np.where(
             np.isfinite(played.ends_s), played.ends_s, [min(each.ends_s, edges_s[-1]) for each in lives]
         )
         active = np.maximum(
-            ends - np.array([way.begun_ps for way in sending]) / PS_PER_S - _idle(lives, ends), 1e-9
+            ends - np.array([flow.begun_ps for flow in sending]) / PS_PER_S - _idle(lives, ends), 1e-9
         )
         rates = played.moved[-1] / active
         acks = _acks(prices, played.moved[-1] / edges_s[-1])
@@ -104,7 +105,7 @@ def play(
     fullest = dict(zip(stations, shares.max(axis=0, initial=0.0).tolist(), strict=True))
     small = small_units(pricing, sending, rates, busy)
     return Moved(
-        opening.ways,
+        opening.flows,
         sending,
         prices,
         stations,
@@ -119,18 +120,18 @@ def play(
     )
 
 
-def _congestion(world: World, way: Way) -> str:
-    return world.scenario.load[way.workload].connection.congestion
+def _congestion(world: World, flow: BulkFlow) -> str:
+    return world.scenario.load[flow.workload].connection.congestion
 
 
 def _lives(
-    world: World, ways: Sequence[Way], prices: Sequence[Price], rates: Floats, standing: Standing
+    world: World, flows: Sequence[BulkFlow], prices: Sequence[Price], rates: Floats, standing: Standing
 ) -> list[Life]:
     lives = []
-    for k, (way, price, rate) in enumerate(zip(ways, prices, rates, strict=True)):
+    for k, (flow, price, rate) in enumerate(zip(flows, prices, rates, strict=True)):
         queued = partial(standing.before_s, k)
         lives.append(
-            life(way, Sender(_congestion(world, way), mss_of(way), price, float(rate), world.tcp, queued))
+            life(flow, Sender(_congestion(world, flow), mss_of(flow), price, float(rate), world.tcp, queued))
         )
     return lives
 
@@ -161,11 +162,15 @@ def _seconds(prices: Sequence[Price], stations: Sequence[str], moved: Floats) ->
 
 
 def _prices(
-    pricing: Pricing, ways: Sequence[Way], before: Sequence[Price], rates: Floats, busy: Mapping[str, float]
+    pricing: Pricing,
+    flows: Sequence[BulkFlow],
+    before: Sequence[Price],
+    rates: Floats,
+    busy: Mapping[str, float],
 ) -> list[Price]:
     return [
-        pricing.price(way, min(rate, 1e18), before[k].rtt_s if before else 0.0, busy)
-        for k, (way, rate) in enumerate(zip(ways, rates, strict=True))
+        pricing.price(flow, min(rate, 1e18), before[k].rtt_s if before else 0.0, busy)
+        for k, (flow, rate) in enumerate(zip(flows, rates, strict=True))
     ]
 
 
@@ -190,7 +195,7 @@ def _capacities(
 
 def _transfers(
     world: World,
-    ways: Sequence[Way],
+    flows: Sequence[BulkFlow],
     prices: Sequence[Price],
     stations: Sequence[str],
     rates: Floats,
@@ -201,39 +206,39 @@ def _transfers(
     tcp = world.tcp
     caps = np.array([each.caps[0][1] for each in lives])
     starts = np.array([
-        way.begun_ps / PS_PER_S + price.one_way_s
-        + slow_start_s(price.rtt_s, rate, tcp.initial_window_packets * mss_of(way))
-        for way, price, rate in zip(ways, prices, np.minimum(caps, rates), strict=True)
+        flow.begun_ps / PS_PER_S + price.one_way_s
+        + slow_start_s(price.rtt_s, rate, tcp.initial_window_packets * mss_of(flow))
+        for flow, price, rate in zip(flows, prices, np.minimum(caps, rates), strict=True)
     ])  # fmt: skip
     order = np.argsort(starts, kind="stable")
     rows = [prices[k].seconds for k in order]
     transfers = Transfers(
-        starts[order], np.array([float(ways[k].size_bytes) for k in order]),
+        starts[order], np.array([float(flows[k].size_bytes) for k in order]),
         np.cumsum([0] + [len(row) for row in rows]),
         np.array([place[name] for row in rows for name in row], np.int64),
         np.array([seconds for row in rows for seconds in row.values()], np.float64),
-        np.ones(len(ways)), caps[order],
+        np.ones(len(flows)), caps[order],
     )  # fmt: skip
     return transfers, order
 
 
-def mss_of(way: Way) -> int:
+def mss_of(flow: BulkFlow) -> int:
     """Bytes of data in a packet."""
-    assert way.ways is not None
-    return way.ways.request.mss_bytes
+    assert flow.routes is not None
+    return flow.routes.request.mss_bytes
 
 
 def workload_records(moved: Moved, names: Sequence[str], tally: Tally) -> dict[str, WorkloadRecord]:
     """The bulk transfers as the other engines tell of them: every flow is a request, its bytes count as they come."""
     done, good = [0] * len(names), [0] * len(names)
     duration_ps = tally.duration_ps
-    sending = {id(way): k for k, way in enumerate(moved.sending)}
+    sending = {id(flow): k for k, flow in enumerate(moved.sending)}
     ended: list[tuple[int, int]] = []  # when, and how; -1: not yet
-    for way in moved.ways:
-        number, k = names.index(way.workload), sending.get(id(way))
+    for flow in moved.flows:
+        number, k = names.index(flow.workload), sending.get(id(flow))
         end, fate = -1, -1
-        if way.fate is not None:
-            end, fate = way.begun_ps, FATES.index(way.fate)
+        if flow.fate is not None:
+            end, fate = flow.begun_ps, FATES.index(flow.fate)
         elif k is not None:
             good[number] += round(float(moved.moved[-1, k] - moved.moved[0, k]))
             broken = moved.lives[k]
@@ -244,15 +249,15 @@ def workload_records(moved: Moved, names: Sequence[str], tally: Tally) -> dict[s
                 end, fate = round(broken.ends_s * PS_PER_S), FATES.index(broken.fate)
         ended.append((end, fate))
     ends, fates = np.array(ended, np.int64).reshape(-1, 2).T
-    begins = np.array([way.asked_ps for way in moved.ways], np.int64)
+    begins = np.array([flow.asked_ps for flow in moved.flows], np.int64)
     rows = request_rows(
-        [names.index(way.workload) for way in moved.ways], [way.number for way in moved.ways], begins, ends, fates, ends >= 0,
-        np.where(fates == 0, [way.size_bytes for way in moved.ways], 0),
+        [names.index(flow.workload) for flow in moved.flows], [flow.number for flow in moved.flows], begins, ends, fates, ends >= 0,
+        np.where(fates == 0, [flow.size_bytes for flow in moved.flows], 0),
     )  # fmt: skip
     rows[:, W_ENDED + PART["queue:tcp_window"]] = np.where(fates == 0, ends - begins, 0)
     tally.add(rows)
     records = tally.records(done, good)
-    return {way.workload: records[way.workload] for way in moved.ways}
+    return {flow.workload: records[flow.workload] for flow in moved.flows}
 
 
 def add_stations(outcome: Moved, records: dict[str, StationRecord], cores: Mapping[str, int]) -> None:
@@ -286,14 +291,14 @@ def visits(outcome: Moved) -> int:
 
 
 def small_units(
-    pricing: Pricing, ways: Sequence[Way], rates_bps: Floats, busy: Mapping[str, float]
+    pricing: Pricing, flows: Sequence[BulkFlow], rates_bps: Floats, busy: Mapping[str, float]
 ) -> dict[str, float]:
     """The shares of receive cores at these rates if units were as small as they stay after losses, when acknowledgements let go
     a few packets at a time."""
     units: dict[str, float] = {}
-    for way, rate in zip(ways, rates_bps, strict=True):
+    for flow, rate in zip(flows, rates_bps, strict=True):
         for name, seconds in pricing.price(
-            way, rate, 0.0, busy, constants().small_unit_packets
+            flow, rate, 0.0, busy, constants().small_unit_packets
         ).seconds.items():
             if is_core(name):
                 units[name] = units.get(name, 0.0) + float(rate) * seconds
@@ -310,21 +315,21 @@ def doubts(moved: Moved) -> list[str]:
     """Where the shares of TCP are known to be others than these: a sentence for each reason, with the first place."""
     told: dict[str, str] = {}
     full = {name: share for name, share in moved.fullest.items() if share > constants().full}
-    flows: dict[str, set[int]] = {}
+    crossing: dict[str, set[int]] = {}
     for k, price in enumerate(moved.prices):
         for name in price.seconds:
             if name in full:
-                flows.setdefault(name, set()).add(k)
-    for k, (way, price) in enumerate(zip(moved.sending, moved.prices, strict=True)):
-        if way.sender is not None and way.sender == way.receiver:
-            told.setdefault(WITHIN, way.sender)
+                crossing.setdefault(name, set()).add(k)
+    for k, (flow, price) in enumerate(zip(moved.sending, moved.prices, strict=True)):
+        if flow.sender is not None and flow.sender == flow.receiver:
+            told.setdefault(WITHIN, flow.sender)
         met = [name for name in price.seconds if name in full]
-        crossed = next((name for name in met if flows[name] != flows[met[0]]), None)
+        crossed = next((name for name in met if crossing[name] != crossing[met[0]]), None)
         if crossed is not None:
             told.setdefault(CROSSED, crossed)
         if moved.lives[k].waited_s > constants().waited * moved.span_s:
-            told.setdefault(TIMERS, way.receiver or way.workload)
-        behind = next((name for name in price.back if name in full and k not in flows.get(name, ())), None)
+            told.setdefault(TIMERS, flow.receiver or flow.workload)
+        behind = next((name for name in price.back if name in full and k not in crossing.get(name, ())), None)
         if behind is not None:
             told.setdefault(BEHIND, behind)
     for name in [*full, *(name for name, share in moved.small.items() if share > constants().full)]:

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 
 from netsim.dataplane.parts import PART
 from netsim.dataplane.record import StationRecord
-from netsim.flow.computing import beside
+from netsim.flow.busy_threads import beside
+from netsim.flow.durations import Turns, spread_of_turns
+from netsim.flow.hardware_threads import slower
 from netsim.flow.probe import Demand, Probe
 from netsim.flow.queues import MOST, Wait, later_turns, sliced
-from netsim.flow.threads import slower
-from netsim.flow.work import Turns, spread_of_turns
 from netsim.model.entities import Model
 from netsim.picoseconds import PS_PER_S
 from netsim.scenario.calls import Course
@@ -67,7 +67,7 @@ class Cores:
         later: tuple[float, float, float],
         rates: Mapping[str, float],
     ) -> Wait:
-        """How long threads wait for cores of which softirq has this share; see `later` and `computing`."""
+        """How long threads wait for cores of which softirq has this share; see `later` and `busy_threads`."""
         mean, slices, cores = (
             total.seconds / total.visits,
             total.short_squares / total.visits,

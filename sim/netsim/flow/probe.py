@@ -19,7 +19,7 @@ from netsim.dataplane.plane import DataPlane, advance_to, run_out, watch
 from netsim.dataplane.record import RequestLog, RunRecord, StationRecord
 from netsim.dataplane.setup.world import World
 from netsim.dataplane.tables import Connection as Connections
-from netsim.flow.watching import Watch, again_s, by_request, in_order, place_of, ring_cores, watched
+from netsim.flow.probe_counters import Watch, again_s, by_request, in_order, place_of, ring_cores, watched
 from netsim.kernel.tcp import tcp_table
 from netsim.model.entities import Model
 from netsim.picoseconds import PS_PER_S

@@ -12,7 +12,7 @@ from functools import lru_cache
 import numpy as np
 import numpy.typing as npt
 
-from netsim.flow.work import draws
+from netsim.flow.durations import draws
 from netsim.kernel.processors import QUOTA_PERIOD_PS
 from netsim.picoseconds import PS_PER_S
 from netsim.scenario.schema_work import Distribution

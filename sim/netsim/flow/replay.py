@@ -20,9 +20,9 @@ from netsim.dataplane.parts import NS, PART
 from netsim.dataplane.plane import DataPlane, run_out, watch
 from netsim.dataplane.setup.world import World
 from netsim.dataplane.tally import E_FATE, E_START, E_TRIES, E_WL, W_ENDED, W_ROW
+from netsim.flow.arrival_rates import mean_rate
 from netsim.flow.constants import constants
 from netsim.flow.probe import narrowed
-from netsim.flow.rates import mean_rate
 from netsim.flow.shares import Course
 from netsim.model.entities import Model
 from netsim.picoseconds import PS_PER_S

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from netsim.dataplane.record import RunRecord, WorkloadRecord
-from netsim.flow.rates import mean_rate
-from netsim.flow.work import cv2
+from netsim.flow.arrival_rates import mean_rate
+from netsim.flow.durations import cv2
 from netsim.model.entities import Model
 from netsim.picoseconds import PS_PER_S
 from netsim.scenario.calls import Course, party_of, routes_of, served

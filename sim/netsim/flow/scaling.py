@@ -9,8 +9,8 @@ from functools import cached_property
 import numpy as np
 
 from netsim.dataplane.plane import Looks
-from netsim.flow.drawn import arrivals
 from netsim.flow.maxmin import Floats
+from netsim.flow.sampling import arrivals
 from netsim.flow.shares import Course
 from netsim.flow.simulate import Flow, Period
 from netsim.model.entities import Model, Task

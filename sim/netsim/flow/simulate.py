@@ -11,19 +11,19 @@ import numpy.typing as npt
 from netsim.dataplane.record import RunRecord, WorkloadRecord
 from netsim.dataplane.tally import slice_ps
 from netsim.flow import bulk
-from netsim.flow.books import station_records
-from netsim.flow.closed import settled
+from netsim.flow.arrival_rates import mean_rate
+from netsim.flow.closed_loops import settled
 from netsim.flow.constants import constants
-from netsim.flow.drawn import Drawing
-from netsim.flow.moved import moved
 from netsim.flow.probe import Probe, narrowed, probe
 from netsim.flow.queues import MOST
 from netsim.flow.quota import QUOTA
-from netsim.flow.rates import mean_rate
 from netsim.flow.replay import Met, Span, replay
 from netsim.flow.routes import by_route, joined, with_specs
+from netsim.flow.sampling import Drawing
 from netsim.flow.shares import Course, Sharing, computing
+from netsim.flow.shifted_demand import moved
 from netsim.flow.solve import State, Stations
+from netsim.flow.station_records import station_records
 from netsim.model.entities import Model
 from netsim.picoseconds import PS_PER_S
 from netsim.scenario.schema import Scenario
@@ -265,11 +265,11 @@ def simulate(
     try:
         large = [load.bulk is not None for load in scenario.load.values()]
         if any(large):
-            from netsim.flow import beside
+            from netsim.flow import with_background
 
             return (
                 bulk.simulate(scenario, model, seed, replication, course) if all(large)
-                else beside.simulate(scenario, model, seed, replication, stop, course)
+                else with_background.simulate(scenario, model, seed, replication, stop, course)
             )  # fmt: skip
         split = by_route(scenario)
         if split is scenario:

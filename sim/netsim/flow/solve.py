@@ -10,13 +10,13 @@ import numpy as np
 from netsim.flow.buffers import Buffered
 from netsim.flow.constants import constants
 from netsim.flow.cores import Cores
-from netsim.flow.lossy import EVEN, Streams
+from netsim.flow.datagram_loss import EVEN, Streams
+from netsim.flow.durations import cv2, slices_square
+from netsim.flow.hardware_threads import Slower
 from netsim.flow.maxmin import Floats
 from netsim.flow.probe import Demand, Probe
 from netsim.flow.queues import NONE, Wait, evenly, wait
 from netsim.flow.quota import QUOTA, waits
-from netsim.flow.threads import Slower
-from netsim.flow.work import cv2, slices_square
 from netsim.model.entities import Model
 from netsim.picoseconds import PS_PER_S
 from netsim.scenario.calls import made_per_request, party_of, written_calls

@@ -46,7 +46,7 @@ def render(comparison: Comparison) -> str:
     charts = {key: chart for key, (chart, _) in drawn.items()}
     return rendered(
         "compare.html.j2",
-        found=comparison,
+        comparison=comparison,
         verdict=verdict_text(comparison),
         counts={word: sum(one.verdict == word for one in comparison.differences) for word in _LOOKS},
         inputs=input_rows(comparison),

@@ -11,15 +11,15 @@ from netsim.report.chart import Chart
 from netsim.report.curve import curve_chart
 from netsim.report.data import error_share
 from netsim.report.glossary import error_text
-from netsim.report.ground import credit_table, place_table
+from netsim.report.infrastructure import credit_table, place_table
 from netsim.report.latencies import MOST_WORKLOADS, percentiles_chart, spread_chart, waterfall_chart
 from netsim.report.limits import kept_text, risks
 from netsim.report.overtime import MOST_MARKS, clock_chart, errors_chart, marks, throughput_chart
 from netsim.report.palette import workload_colours
+from netsim.report.request_path import way_chart, ways
 from netsim.report.topology import BANDS, groups, networks, topology_chart
-from netsim.report.ways import way_chart, ways
-from netsim.results.checking import check_table
 from netsim.results.command import command_line
+from netsim.results.flow_check import check_table
 from netsim.results.queues import queue_lines
 from netsim.results.result import Result
 from netsim.results.services import service_lines

@@ -12,8 +12,8 @@ from netsim.report.drawing import Drawing, stacked
 from netsim.report.latencies import spread as steps_of
 from netsim.report.latencies import waterfall
 from netsim.report.palette import OTHER, workload_colours
+from netsim.report.request_path import NS_PER_S, step_text, steps
 from netsim.report.style import MOST_LINES, bars_px, label_bars, styled, time_axis
-from netsim.report.ways import NS_PER_S, step_text, steps
 from netsim.results.result import Result
 from netsim.results.text import duration
 

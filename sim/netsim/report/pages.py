@@ -18,9 +18,9 @@ from netsim.report.content import page
 from netsim.report.drawing import Drawing
 from netsim.report.figures import FIGURES, figure
 from netsim.report.figures_stages import attribution, way
+from netsim.report.request_path import ways
 from netsim.report.style import unbroken
 from netsim.report.svg import latency_svg
-from netsim.report.ways import ways
 from netsim.results.files import REPORT, load_result, write_texts
 from netsim.results.result import Result
 from netsim.runtime.cache_dir import kept

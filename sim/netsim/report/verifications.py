@@ -20,7 +20,7 @@ def render(verified: Verification) -> str:
     """The page as text."""
     return rendered(
         "verify.html.j2",
-        found=verified,
+        verified=verified,
         few=FEW_CORES,
         both=[(row.what, row.texts[3], *row.texts[1:3], interval_text(row)) for row in verified.rows],
         charts={"errors": errors_chart(verified)},

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from netsim.results.felt import FELT
+from netsim.results.user_metrics import FELT
 from netsim.scenario.expectations import Expectation
 from netsim.stats.compare import NO_BASE, Change, change
 from netsim.stats.expect import Judged, Status, judged, together

@@ -21,15 +21,15 @@ from netsim.results.judging import judge_all
 from netsim.results.numbers import numbers_of
 from netsim.results.places import place_rows
 from netsim.results.queues import queue_numbers
+from netsim.results.request_path import request_ways
 from netsim.results.result import MOST_STATIONS, SCHEMA_VERSION, Result
 from netsim.results.samples import samples, unknown
 from netsim.results.series import series
 from netsim.results.services import service_numbers
-from netsim.results.settling import settling_warnings
 from netsim.results.setup import setup
 from netsim.results.stations import StationNumbers
 from netsim.results.validity import validity
-from netsim.results.ways import request_ways
+from netsim.results.warmup_warnings import settling_warnings
 from netsim.scenario.schema import Scenario
 from netsim.stats.expect import Judged, over_replications, unit_of
 from netsim.stats.intervals import LEVEL, rounded

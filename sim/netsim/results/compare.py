@@ -11,12 +11,12 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
 from netsim.results.errors import ResultError
-from netsim.results.felt import FELT
 from netsim.results.files import REPORT, write_texts
 from netsim.results.inputs import InputChange, changed_inputs
 from netsim.results.result import Result
 from netsim.results.text import quantity, signed_share
 from netsim.results.upgrade import upgrade_lines
+from netsim.results.user_metrics import FELT
 from netsim.stats.compare import Change, change, holm
 from netsim.stats.intervals import rounded
 

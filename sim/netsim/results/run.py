@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from netsim.controlplane.coupling.control_events import SameSwarm
     from netsim.dataplane.record import RunRecord
     from netsim.model.entities import Model
-    from netsim.results.choosing import Choice
+    from netsim.results.engine_choice import Choice
     from netsim.results.result import Result
     from netsim.results.stopping import Rounds
     from netsim.scenario.schema import Scenario
@@ -91,7 +91,7 @@ def simulator(engine: str, same: SameSwarm | None = None) -> Simulator:
 def _unfit_for_flow(scenario: Scenario, model: Model) -> str | None:
     """What the flow engine cannot run of a scenario; None if nothing."""
     from netsim.audit.flows import used_up
-    from netsim.flow.unfit import unsupported
+    from netsim.flow.unsupported import unsupported
 
     exhausted = used_up(model)
     return unsupported(scenario) or (
@@ -120,7 +120,7 @@ def _chosen(engine: str, scenario: Scenario, model: Model, replications: int) ->
     """What ``auto`` chooses; None if an engine is asked for, or there is no load to choose one by."""
     if engine != "auto" or not scenario.load:
         return None
-    from netsim.results.choosing import choose
+    from netsim.results.engine_choice import choose
 
     return choose(scenario, model, replications, _unfit_for_flow(scenario, model))
 
@@ -161,9 +161,9 @@ def run(
         from netsim.advice.answer import Simulated
         from netsim.model.build import build_model
         from netsim.results.build import build_result
-        from netsim.results.checking import check as check_windows
-        from netsim.results.checking import check_warnings, refuse_unfit
         from netsim.results.command import command_of
+        from netsim.results.flow_check import check as check_windows
+        from netsim.results.flow_check import check_warnings, refuse_unfit
         from netsim.results.judging import check_stations
         from netsim.results.stations import station_names
         from netsim.results.stopping import rounds

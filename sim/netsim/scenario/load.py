@@ -18,11 +18,11 @@ from netsim.scenario.aliases import by_own_names
 from netsim.scenario.calls import by_publishers
 from netsim.scenario.check import check
 from netsim.scenario.default_network import on_default_network
-from netsim.scenario.foreign import instead
+from netsim.scenario.foreign_words import instead
 from netsim.scenario.hostnames import by_node_names
 from netsim.scenario.load_factor import with_load
-from netsim.scenario.looks import refuse_another_kind
 from netsim.scenario.mended import NAMES, mended
+from netsim.scenario.other_files import refuse_another_kind
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.paths import apply
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError, show, show_path, suggest

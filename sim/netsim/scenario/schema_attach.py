@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, WithJsonSchema
 
-from netsim.scenario.foreign import instead
+from netsim.scenario.foreign_words import instead
 from netsim.scenario.problems import show, suggest
 from netsim.scenario.schema_types import NAME_PATTERN, Name, fail
 

@@ -114,7 +114,7 @@ def scenario_read(text: str, folder: Path) -> Verdict:
 
 def scenario(text: str, folder: Path) -> Verdict:
     """Read, checked, and run on all engines that take it."""
-    from netsim.results.choosing import choose
+    from netsim.results.engine_choice import choose
     from netsim.results.run import _unfit_for_flow, run
 
     parsed, model = _set_up(text, folder)

@@ -55,7 +55,7 @@ GOOD = Condition()
 
 
 @dataclass(slots=True)
-class Way:
+class BulkFlow:
     """One flow: where it goes, from when on it sends, or at that time failed with ``fate``. ``ended_ps``: when its connection broke with
     ``broken``. ``conditions``: from when on (ps) it meets what."""
 
@@ -65,7 +65,7 @@ class Way:
     asked_ps: int
     begun_ps: int = -1
     fate: str | None = None
-    ways: Ways | None = None  # of its connection; None: it has none
+    routes: Ways | None = None  # of its connection; None: it has none
     hash: int = 0  # by which its packets are steered
     sender: str | None = None  # the nodes whose threads write and read; None: outside
     receiver: str | None = None
@@ -80,7 +80,7 @@ class Way:
 class Opened:
     """All flows of a run, and what is left of the capacity of stations (a share, where it is not all) from when on (ps)."""
 
-    ways: list[Way]
+    flows: list[BulkFlow]
     capacities: list[tuple[int, dict[str, float]]]
     rates: dict[str, int | None]  # of links, when the clock started (bit/s)
 
@@ -95,7 +95,7 @@ class _Met(NamedTuple):
 
 
 class Opening:
-    """A run in which bulk transfers open their connections. ``ways``: by workload and number."""
+    """A run in which bulk transfers open their connections. ``flows``: by workload and number."""
 
     def __init__(self, world: World) -> None:
         self.world = world
@@ -104,22 +104,22 @@ class Opening:
         self.builder = self.plane.memory.builder
         self.tasks = {row: name for name, row in self.builder.server_index.items()}
         self.workloads = sorted(world.scenario.load)
-        self.ways: dict[tuple[str, int], Way] = {}
+        self.flows: dict[tuple[str, int], BulkFlow] = {}
         self._connections: dict[tuple[str, int], int] = {}
         self._made: dict[int, Ways] = {}
         for name in self.workloads:
             load = world.scenario.load[name]
             size, flows = load.bulk or 0, load.flows
-            for flow in range(flows if self.builder.sources[name] else 0):
-                each = size // flows + (1 if flow < size % flows else 0)
-                self.ways[name, flow] = Way(name, flow, each, load.start)
+            for number in range(flows if self.builder.sources[name] else 0):
+                each = size // flows + (1 if number < size % flows else 0)
+                self.flows[name, number] = BulkFlow(name, number, each, load.start)
 
-    def _way(self, run: Row, x: int) -> Way:
+    def _flow(self, run: Row, x: int) -> BulkFlow:
         """The flow that an attempt is."""
         attempt = run.attempts[x]
         name, number = (self.workloads[attempt.kind - 1], run.requests[attempt.request].index)
         asked = self.world.scenario.load[name].start
-        return self.ways.setdefault((name, number), Way(name, number, attempt.bytes, asked))
+        return self.flows.setdefault((name, number), BulkFlow(name, number, attempt.bytes, asked))
 
     def _starts(self, start_transfer: Function) -> Function:
         """Of a transfer's data, only where they would go is noted."""
@@ -129,28 +129,28 @@ class Opening:
             if transfer.kind != Content.BULK:
                 start_transfer(run, t)
                 return
-            way, connection = (self._way(run, transfer.attempt), run.connections[transfer.connection])
+            flow, connection = (self._flow(run, transfer.attempt), run.connections[transfer.connection])
             client, network = self.builder.client_list[connection.client]
-            way.ways = self._routes(run, connection, client.reach(network), client.source)
-            way.hash, way.begun_ps = connection.hash, run.now
+            flow.routes = self._routes(run, connection, client.reach(network), client.source)
+            flow.hash, flow.begun_ps = connection.hash, run.now
             if transfer.thread >= 0:
-                way.sender, way.writer = client.node, client.source
+                flow.sender, flow.writer = client.node, client.source
             if connection.server >= 0:
-                way.reader = self.tasks[connection.server]
-                way.receiver = self.world.servers[way.reader].node
-            self._connections[way.workload, way.number] = transfer.connection
-            self._note(run, way)
+                flow.reader = self.tasks[connection.server]
+                flow.receiver = self.world.servers[flow.reader].node
+            self._connections[flow.workload, flow.number] = transfer.connection
+            self._note(run, flow)
 
         return noted
 
     def _ends(self, end_flow: Function) -> Function:
         def noted(run: Row, x: int, fate: int) -> None:
             if not run.attempts[x].over:
-                way = self._way(run, x)
-                if way.ways is None:
-                    way.fate, way.begun_ps = FATES[fate], run.now
+                flow = self._flow(run, x)
+                if flow.routes is None:
+                    flow.fate, flow.begun_ps = FATES[fate], run.now
                 else:
-                    way.broken, way.ended_ps = FATES[fate], run.now
+                    flow.broken, flow.ended_ps = FATES[fate], run.now
             end_flow(run, x, fate)
 
         return noted
@@ -167,23 +167,23 @@ class Opening:
 
     def note(self) -> None:
         """Note what all open flows meet from now on."""
-        for way in self.ways.values():
-            if way.ways is not None and way.broken is None:
-                self._note(self.plane.memory.run, way)
+        for flow in self.flows.values():
+            if flow.routes is not None and flow.broken is None:
+                self._note(self.plane.memory.run, flow)
 
-    def _note(self, run: Row, way: Way) -> None:
-        now = self._condition(run, way)
-        if not way.conditions or way.conditions[-1][1] != now:
-            way.conditions.append((run.now, now))
+    def _note(self, run: Row, flow: BulkFlow) -> None:
+        now = self._condition(run, flow)
+        if not flow.conditions or flow.conditions[-1][1] != now:
+            flow.conditions.append((run.now, now))
 
-    def _condition(self, run: Row, way: Way) -> Condition:
-        connection = run.connections[self._connections[way.workload, way.number]]
+    def _condition(self, run: Row, flow: BulkFlow) -> Condition:
+        connection = run.connections[self._connections[flow.workload, flow.number]]
         ways, holder = run.ways[connection.ways], run.entry_holder
         there, back = (self._along(run, connection, route) for route in (ways.request, ways.request_ack))
         gone, reset = connection.peer == Peer.SILENT, connection.peer == Peer.RESET
         return Condition(
             there.cut or gone or (there.away and holder < 0), reset or (there.away and holder > 0), gone, back.cut,
-            there.kept, there.delay_s, back.delay_s, self._speed(way.sender), self._speed(way.receiver),
+            there.kept, there.delay_s, back.delay_s, self._speed(flow.sender), self._speed(flow.receiver),
         )  # fmt: skip
 
     def _along(self, run: Row, connection: Row, number: int) -> _Met:
@@ -239,4 +239,4 @@ def opened(world: World, until_ps: int, changes: Sequence[Change] = ()) -> Opene
         if left != (capacities[-1][1] if capacities else {}):
             capacities.append((at, left))
     advance_to(run, until_ps)
-    return Opened(list(opening.ways.values()), capacities, dict(run.wiring.rates))
+    return Opened(list(opening.flows.values()), capacities, dict(run.wiring.rates))

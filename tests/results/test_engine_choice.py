@@ -11,7 +11,7 @@ import pytest
 import netsim
 from netsim.flow import probe
 from netsim.model.build import build_model
-from netsim.results.choosing import Choice, choose, costs
+from netsim.results.engine_choice import Choice, choose, costs
 from netsim.results.files import schema
 from netsim.scenario.load import load, loads
 from netsim.scenario.schema import Scenario

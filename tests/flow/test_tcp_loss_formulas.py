@@ -7,7 +7,7 @@ import math
 import pytest
 
 import netsim
-from netsim.flow.laws import cubic_law_packets, cubic_packets, window_packets
+from netsim.flow.tcp_loss_formulas import cubic_law_packets, cubic_packets, window_packets
 from netsim.scenario.load import loads
 
 

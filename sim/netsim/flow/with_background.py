@@ -11,10 +11,10 @@ from netsim.dataplane.tally import Tally
 from netsim.flow import bulk
 from netsim.flow.bulk import Moved
 from netsim.flow.probe import Demand
+from netsim.flow.probe_counters import ring_cores
 from netsim.flow.shares import Course
 from netsim.flow.simulate import Flow, Period
 from netsim.flow.solve import State
-from netsim.flow.watching import ring_cores
 from netsim.model.entities import Model
 from netsim.picoseconds import PS_PER_S
 from netsim.scenario.schema import Scenario

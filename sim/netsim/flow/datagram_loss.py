@@ -17,7 +17,7 @@ from netsim.dataplane.record import FATES
 from netsim.flow.buffers import buffered
 from netsim.flow.probe import Demand, Probe
 from netsim.flow.queues import MOST, NONE, Wait, shortest_queue
-from netsim.flow.standing import part_bytes
+from netsim.flow.standing_queue import part_bytes
 from netsim.kernel.udp import has_to_fit, holds, truesize_bytes
 from netsim.model.entities import Model, Task
 from netsim.picoseconds import PS_PER_S

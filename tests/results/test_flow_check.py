@@ -11,11 +11,11 @@ import pytest
 
 import netsim
 from netsim.flow import probe
-from netsim.flow.rates import mean_rate
-from netsim.flow.sample import Sampler
-from netsim.results.checking import Window, check, check_warnings, refuse_unfit, windowed, windows
+from netsim.flow.arrival_rates import mean_rate
+from netsim.flow.request_time import Sampler
 from netsim.results.errors import EngineError
 from netsim.results.files import schema
+from netsim.results.flow_check import Window, check, check_warnings, refuse_unfit, windowed, windows
 from netsim.scenario.load import loads
 from netsim.scenario.schema import Scenario
 

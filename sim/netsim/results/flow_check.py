@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any
 
 from netsim.picoseconds import PS_PER_S
 from netsim.results.errors import EngineError
-from netsim.results.felt import FELT
 from netsim.results.text import quantity, signed_share
+from netsim.results.user_metrics import FELT
 from netsim.stats.compare import change
 from netsim.stats.intervals import rounded
 

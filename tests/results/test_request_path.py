@@ -11,8 +11,8 @@ import yaml
 import netsim
 from netsim.model.build import build_model
 from netsim.results.files import schema
+from netsim.results.request_path import MOST_WAYS, request_ways
 from netsim.results.validity import WHEN, validity
-from netsim.results.ways import MOST_WAYS, request_ways
 from netsim.scenario.load import load
 
 ROOT = Path(__file__).parents[2]

@@ -23,7 +23,7 @@ from netsim.dataplane.tally import (
 from netsim.flow.constants import constants
 from netsim.flow.queues import Floats
 from netsim.flow.replay import Ints, inside
-from netsim.flow.sample import Sampler
+from netsim.flow.request_time import Sampler
 from netsim.picoseconds import PS_PER_S
 from netsim.workload.arrivals import arrival_times
 

@@ -7,7 +7,7 @@ import math
 import pytest
 
 import netsim
-from netsim.flow.standing import Held, Queue
+from netsim.flow.standing_queue import Held, Queue
 from netsim.kernel.congestion.steps import TICK_PS
 from netsim.scenario.load import loads
 

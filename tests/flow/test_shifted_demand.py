@@ -7,9 +7,9 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from netsim.flow.moved import moved
 from netsim.flow.probe import Demand, Probe, probe
 from netsim.flow.shares import Course, Sharing
+from netsim.flow.shifted_demand import moved
 from netsim.model.build import build_model
 from netsim.scenario.load import loads
 

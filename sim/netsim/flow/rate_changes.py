@@ -9,7 +9,7 @@ from typing import TypeVar
 import numpy as np
 
 from netsim.flow.fluid import Fluid, Transfers
-from netsim.flow.life import Life
+from netsim.flow.lifetime import Life
 from netsim.flow.maxmin import Floats, Ints
 from netsim.picoseconds import PS_PER_S
 

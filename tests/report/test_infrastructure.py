@@ -6,7 +6,7 @@ import pytest
 from helpers import ROOT
 
 import netsim
-from netsim.report.ground import credit_table, place_table
+from netsim.report.infrastructure import credit_table, place_table
 
 
 @pytest.mark.parametrize(("credit", "duration", "end"), [("500MB", "22s", "ran out at"), ("20GB", "5s", "")])

@@ -104,7 +104,7 @@ def rate_per_s(scenario: Scenario, model: Model, name: str) -> float:
         cards = sum(node.nic.rate for node in model.nodes.values()) / 8  # at most what all of them send
         return min(load.bulk / span, cards) / _unit_bytes(model, load)
     if load.arrivals is not None:
-        from netsim.flow.rates import mean_rate
+        from netsim.flow.arrival_rates import mean_rate
 
         return mean_rate(load.arrivals, -scenario.warmup_ps, scenario.duration)
     try:

@@ -10,9 +10,9 @@ import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from netsim.flow.laws import window_packets
-from netsim.flow.opening import GOOD, Condition, Way
-from netsim.flow.ways import Price
+from netsim.flow.bulk_flows import GOOD, BulkFlow, Condition
+from netsim.flow.flow_demand import Price
+from netsim.flow.tcp_loss_formulas import window_packets
 from netsim.kernel.tcp import TcpTable
 from netsim.picoseconds import PS_PER_S
 
@@ -81,11 +81,11 @@ def slow_start_s(rtt_s: float, rate_bps: float, first_bytes: float) -> float:
     return rtt_s * (n - 1 + 2**-n)
 
 
-def life(way: Way, sender: Sender) -> Life:
+def life(flow: BulkFlow, sender: Sender) -> Life:
     """The life of one flow that was opened."""
     course = Life()
     since = math.nan  # when it stalled
-    for at_ps, met in way.conditions or [(way.begun_ps, GOOD)]:
+    for at_ps, met in flow.conditions or [(flow.begun_ps, GOOD)]:
         at = at_ps / PS_PER_S
         waits = since == since
         goes = at
@@ -106,8 +106,8 @@ def life(way: Way, sender: Sender) -> Life:
             course.caps.append((goes, sender.cap_bps(met)))
     if since == since:
         _break(course, sender.probes_s(since)[-1], "timeout")
-    if way.broken is not None:
-        _break(course, way.ended_ps / PS_PER_S, way.broken)
+    if flow.broken is not None:
+        _break(course, flow.ended_ps / PS_PER_S, flow.broken)
     return _in_order(course)
 
 

@@ -10,10 +10,10 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.dataplane.parts import PART
-from netsim.flow.lossy import FATE
+from netsim.flow.datagram_loss import FATE
+from netsim.flow.durations import draws, turns_after_first
 from netsim.flow.queues import later_turns
 from netsim.flow.solve import State, Stations
-from netsim.flow.work import draws, turns_after_first
 from netsim.picoseconds import PS_PER_S
 from netsim.scenario.calls import Served, party_of, served
 from netsim.scenario.schema_work import Call

@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 
 from netsim.dataplane.setup.route import FRAGMENT_BYTES, MIN_FRAME_BYTES, Cost, Route, Visit
 from netsim.dataplane.setup.world import World
-from netsim.flow.opening import Way
+from netsim.flow.bulk_flows import BulkFlow
+from netsim.flow.probe_counters import place_of
 from netsim.flow.quota import QUOTA
-from netsim.flow.watching import place_of
 from netsim.kernel.congestion.steps import LARGEST, TICK_PS
 from netsim.path.stage import Context, backlog_of
 from netsim.picoseconds import PS_PER_S
@@ -63,34 +63,34 @@ class Pricing:
         self.tcp = world.tcp
 
     def price(
-        self, way: Way, rate_bps: float, rtt_s: float, busy: Mapping[str, float], most: int = LARGEST
+        self, flow: BulkFlow, rate_bps: float, rtt_s: float, busy: Mapping[str, float], most: int = LARGEST
     ) -> Price:
         """At this rate (bytes/s) and round trip; ``busy``: shares of the cores that receive work takes, by name; ``most``:
         packets of a unit."""
-        assert way.ways is not None
-        route, ack = way.ways.request, way.ways.request_ack
+        assert flow.routes is not None
+        route, ack = flow.routes.request, flow.routes.request_ack
         mss = route.mss_bytes
         whole = self.tcp.unit_bytes // mss
         packets = unit_packets(rate_bps, rtt_s, mss, min(most, whole))
-        pieces = route.pieces if way.receiver is not None else 0
+        pieces = route.pieces if flow.receiver is not None else 0
         each = min(packets, pieces) if pieces else packets
         size = each * mss
         cost = Price(unit_bytes=size)
         there, back = (
-            self._go(cost, cost.seconds, route, size, way.hash, busy),
-            self._go(cost, cost.back, ack, 0, way.hash, busy),
+            self._go(cost, cost.seconds, route, size, flow.hash, busy),
+            self._go(cost, cost.back, ack, 0, flow.hash, busy),
         )
         sends = receives = 0.0
         times = max(1, packets // each)
-        if way.sender is not None:
+        if flow.sender is not None:
             sends = (
                 _ps(route.send_cost(size)) + (times - 1) * _ps(route.send_cost(size, pieces > 0))
             ) / times
-            self._cores(cost.seconds, way.sender, sends / size)
-        if way.receiver is not None:
+            self._cores(cost.seconds, flow.sender, sends / size)
+        if flow.receiver is not None:
             receives = _ps(route.recv_cost(size, pieces > 0))
-            self._cores(cost.seconds, way.receiver, receives / size)
-        for task, took in ((way.writer, sends), (way.reader, receives)):
+            self._cores(cost.seconds, flow.receiver, receives / size)
+        for task, took in ((flow.writer, sends), (flow.reader, receives)):
             if task in self.servers and self.servers[task].quota_ps is not None:
                 self._add(cost.seconds, quota_of(task), took / size)
         cost.ends_s = sends / size / PS_PER_S, receives / size / PS_PER_S

@@ -20,9 +20,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from netsim.dataplane.setup.world import World
-from netsim.flow.laws import KEEPS, C
+from netsim.flow.flow_demand import Price
 from netsim.flow.maxmin import Floats, Ints
-from netsim.flow.ways import Price
+from netsim.flow.tcp_loss_formulas import KEEPS, C
 from netsim.kernel.congestion.steps import TICK_PS
 from netsim.picoseconds import PS_PER_S
 
@@ -101,7 +101,7 @@ class Queue:
 
 
 class Standing:
-    """The queues before all links that transfers fill, as `netsim.flow.following` goes through time. ``flows``: of each, its
+    """The queues before all links that transfers fill, as `netsim.flow.rate_changes` goes through time. ``flows``: of each, its
     congestion control, its window's limit, bytes of a packet, and its price. ``at_s``, ``delays_s``: how long what comes to a
     link stands behind transfers, by its name."""
 
@@ -116,7 +116,7 @@ class Standing:
         self._memories = {name: memory for memory in world.stations.shared for name in memory.links}
 
     def look(self, now_s: float, holds: Ints, rates_bps: Floats, moved: Floats, shares: Floats) -> None:
-        """Note the queues; see `netsim.flow.following.Look`."""
+        """Note the queues; see `netsim.flow.rate_changes.Look`."""
         held: dict[str, list[Held]] = {}
         for k in np.flatnonzero((holds >= 0) & (rates_bps > 0)).tolist():
             name = self.stations[holds[k]]
