@@ -41,13 +41,13 @@ def test_what_never_ends_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
             pass
 
     monkeypatch.setattr(judging, "KINDS", {"endless": endless})
-    monkeypatch.setattr(judging, "MOST_S", 1)
+    monkeypatch.setattr(judging, "MAX_S", 1)
     assert judge("endless", "", ROOT).detail == "no end after 1 s of processor time"
 
 
 def test_who_waits_for_ever_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(judging, "KINDS", {"asleep": lambda text, folder: time.sleep(60)})
-    monkeypatch.setattr(judging, "MOST_WAITING_S", 0.3)
+    monkeypatch.setattr(judging, "MAX_WAITING_S", 0.3)
     assert judge("asleep", "", ROOT) == Verdict("fault", "hang", "no end after 0.3 s")
 
 

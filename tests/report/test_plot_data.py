@@ -12,7 +12,7 @@ from fake_results import S, record, result
 from large import large
 
 from netsim.report.busy import heatmap, heatmap_chart, node_rows, places, places_chart
-from netsim.report.chart import MOST_ROWS, Chart
+from netsim.report.chart import MAX_ROWS, Chart
 from netsim.report.content import charts
 from netsim.report.latencies import spread, spread_chart, waterfall, waterfall_reading
 from netsim.report.overtime import clock_chart, errors, errors_chart, marks, phases
@@ -145,12 +145,12 @@ def test_bands(share: float, number: int) -> None:
 
 
 def test_csv_has_all_rows_and_the_page_the_first() -> None:
-    chart = Chart("t", "r", ("a", "b"), [(k, 0.1) for k in range(MOST_ROWS + 5)])
-    assert len(chart.shown) == MOST_ROWS
+    chart = Chart("t", "r", ("a", "b"), [(k, 0.1) for k in range(MAX_ROWS + 5)])
+    assert len(chart.shown) == MAX_ROWS
     head, _, data = chart.csv_uri.partition(",")
     assert head == "data:text/csv;base64"
     rows = list(csv.reader(io.StringIO(base64.b64decode(data).decode())))
-    assert rows[0] == ["a", "b"] and len(rows) == MOST_ROWS + 6 and rows[-1] == ["204", "0.1"]
+    assert rows[0] == ["a", "b"] and len(rows) == MAX_ROWS + 6 and rows[-1] == ["204", "0.1"]
 
 
 @pytest.mark.parametrize(

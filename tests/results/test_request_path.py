@@ -11,7 +11,7 @@ import yaml
 import netsim
 from netsim.model.build import build_model
 from netsim.results.files import schema
-from netsim.results.request_path import MOST_WAYS, request_ways
+from netsim.results.request_path import MAX_WAYS, request_ways
 from netsim.results.validity import WHEN, validity
 from netsim.scenario.load import load
 
@@ -22,7 +22,7 @@ def test_a_way_sums_up_and_calls_follow() -> None:
     model = build_model(load(ROOT / "scenarios" / "quickstart.yaml"))
     found = request_ways(model)
     assert [(way["from"], way["to"]) for way in found][:2] == [("outside", "web:8080"), ("web.1", "api")]
-    assert len(found) == len({(way["from"], way["to"]) for way in found}) <= MOST_WAYS
+    assert len(found) == len({(way["from"], way["to"]) for way in found}) <= MAX_WAYS
     for way in found:
         total = sum(ns for key in ("request", "reply") for *_, ns in way[key])
         assert total == pytest.approx(way["total_ns"], rel=1e-3)

@@ -7,7 +7,7 @@ import pytest
 from scipy.stats import binom
 
 from netsim.stats.intervals import DEPENDENT, FEW_BATCHES
-from netsim.stats.quantiles import least_for_interval, least_for_value, quantile_levels
+from netsim.stats.quantiles import min_for_interval, min_for_value, quantile_levels
 
 
 def batches(count: int, size: int, seed: int = 1) -> np.ndarray:
@@ -20,8 +20,8 @@ def batches(count: int, size: int, seed: int = 1) -> np.ndarray:
     ("p", "value", "interval"), [(0.5, 2, 20), (0.9, 10, 100), (0.99, 100, 1000), (0.999, 1000, 10_000)]
 )
 def test_how_many_requests_are_needed(p: float, value: int, interval: int) -> None:
-    assert least_for_value(p) == value
-    assert least_for_interval(p) == interval
+    assert min_for_value(p) == value
+    assert min_for_interval(p) == interval
 
 
 def test_independent_requests_get_the_ranks_of_the_binomial() -> None:

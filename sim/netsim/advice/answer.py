@@ -37,13 +37,13 @@ ROOMY = 1 / 0.7
 #: Curves are drawn through at least these shares of the capacity.
 DRAWN = (0.5, 0.8)
 #: How many suspects are relieved and how many changes are tried, by level.
-MOST_SUSPECTS = {"quick": 3, "full": 8}
-MOST_CHANGES = {"quick": 1, "full": 4}
+MAX_SUSPECTS = {"quick": 3, "full": 8}
+MAX_CHANGES = {"quick": 1, "full": 4}
 #: No trial begins after so many times the visits of the run; runs of less than some seconds count as that.
 BUDGET = {"none": 0.0, "quick": 3.0, "full": 30.0}
-LEAST_BUDGET = 3e6
+MIN_BUDGET = 3e6
 #: How many remedies are tried against each cause of a lasting outage.
-MOST_REMEDIES = {"quick": 2, "full": 4}
+MAX_REMEDIES = {"quick": 2, "full": 4}
 
 
 @dataclass(slots=True)
@@ -135,7 +135,7 @@ def answer(
     run = replace(run, engine=run.engine.replace("reference", "fast"))
     workload = leading(run.scenario, run.records)
     with Bench(run.engine.removesuffix("-swarm"), run.records[0].seed, [1], 1, stop, on_trial) as bench:
-        bench.budget = BUDGET[level] * max(LEAST_BUDGET, sum(record.visits for record in run.records))
+        bench.budget = BUDGET[level] * max(MIN_BUDGET, sum(record.visits for record in run.records))
         if workload is None:
             what = _idle(run.scenario)
             told = Answer("idle", f"{what}: how much more fits was not looked for.")
@@ -145,7 +145,7 @@ def answer(
         else:
             told = _in_normal_times(run, run.scenario, workload, level, bench)
         if level != "none" and run.failovers and not bench.spent:
-            _with_faults(run, told, bench, MOST_REMEDIES[level])
+            _with_faults(run, told, bench, MAX_REMEDIES[level])
         elif level != "none" and told.capacity is not None and not bench.spent:
             from netsim.controlplane.coupling.control_events import SameSwarm
 
@@ -188,14 +188,14 @@ def _in_normal_times(run: Simulated, scenario: Scenario, workload: str, level: L
         return Answer(*unsearched(None), workload)
     felt = Trials(bench, carrying(scenario, felt=True), capacity.span)
     told = Answer("fits", "", workload, capacity)
-    told.cause = find_cause(felt, calm, capacity, MOST_SUSPECTS[level])
+    told.cause = find_cause(felt, calm, capacity, MAX_SUSPECTS[level])
     told.verdict = _verdict(capacity, told.cause)
-    trouble = _trouble(felt, calm, capacity, told.cause, MOST_SUSPECTS[level])
+    trouble = _trouble(felt, calm, capacity, told.cause, MAX_SUSPECTS[level])
     told.causes = [] if trouble is None else [trouble.to_dict() | {"effect": trouble.effect}]
     if told.verdict != "fits" or level == "full":
         causes = {one.suspect.text: one for one in (trouble, told.cause) if one is not None}
         changes = [change for one in causes.values() for change in _large_enough(capacity, one.suspect)]
-        most = MOST_CHANGES[level] + (trouble is not None)
+        most = MAX_CHANGES[level] + (trouble is not None)
         told.advice = [
             one.to_dict() for one in try_changes(felt, kept, calm, capacity, changes, workload, count, most)
         ]

@@ -19,10 +19,10 @@ if TYPE_CHECKING:
     from netsim.scenario.schema import Scenario
 
 #: The search goes so many times up and down from the present load.
-MOST_FACTOR = 1024.0
+MAX_FACTOR = 1024.0
 #: How near the ends of the interval are, as a share.
 TOLERANCE = 0.08
-MOST_TRIALS = 9
+MAX_TRIALS = 9
 #: A table that ends so little after what trials showed is what ends it: a run that was long enough has met it.
 SOONER = 1.1
 
@@ -115,10 +115,10 @@ def find_capacity(
 
     # What a table ends is known without trials beyond it, in which each new connection would look in vain for a place.
     table = _fullest_table(usual)
-    ends = MOST_FACTOR if table is None else max(1.0, SOONER / table.share)
-    highest = min(MOST_FACTOR, trials.span.highest, ends)
-    space = Space(1 / MOST_FACTOR, highest, True, False, TOLERANCE, 4.0)
-    edge = find_edge(look, space, 1.0, MOST_TRIALS, lambda: bench.stop() or bench.spent, check=False)
+    ends = MAX_FACTOR if table is None else max(1.0, SOONER / table.share)
+    highest = min(MAX_FACTOR, trials.span.highest, ends)
+    space = Space(1 / MAX_FACTOR, highest, True, False, TOLERANCE, 4.0)
+    edge = find_edge(look, space, 1.0, MAX_TRIALS, lambda: bench.stop() or bench.spent, check=False)
     value = _told(edge, outcomes)
     low, high = edge.good, edge.bad
     if value and low is not None and high is not None:
@@ -148,7 +148,7 @@ def _with_tables(capacity: Capacity, present: Trial) -> Capacity:
     if fullest is None or capacity.value == 0:
         return capacity
     edge = 1 / fullest.share
-    later = edge > MOST_FACTOR if capacity.value is None else capacity.value * SOONER <= edge
+    later = edge > MAX_FACTOR if capacity.value is None else capacity.value * SOONER <= edge
     return (
         capacity
         if later

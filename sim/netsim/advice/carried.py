@@ -35,7 +35,7 @@ FAILS = 0.01
 WAITS = 0.6
 #: Answers as a share of requests that tell how much is carried where it is too much: above, it is the latency that fails, and below
 #: time-outs have made of a full swarm one that works for nobody.
-LEAST_SERVED, SERVED = 0.02, 0.97
+MIN_SERVED, SERVED = 0.02, 0.97
 
 
 @dataclass(slots=True)
@@ -68,7 +68,7 @@ class Outcome:
         """The load at which something is full or the worst expectation fails: queues grow as 1 / (1 - use)."""
         if self.side == "bad":
             served = 1.0 if self.trial is None else self.trial.served
-            return at * served if LEAST_SERVED < served < SERVED and self.fullest > WAITS else None
+            return at * served if MIN_SERVED < served < SERVED and self.fullest > WAITS else None
         if not 0 < self.fullest < 1:
             return None
         waits = self.distance is not None and self.fullest > WAITS
@@ -152,7 +152,7 @@ def _messages_behind(trial: Trial, name: str) -> tuple[str, float] | None:
             if made.times and made.call.publish is not None and (load == name or made.call.publish in comes):
                 comes[made.call.publish] = comes.get(made.call.publish, 0.0) + offered * made.times
     for queue, per_s in comes.items():
-        done_per_s = sum(_most_per_s(trial, consumer) for consumer in consumers_of(scenario, queue))
+        done_per_s = sum(_max_per_s(trial, consumer) for consumer in consumers_of(scenario, queue))
         more = 1 - done_per_s / per_s if per_s else 0.0
         if more > 0:
             text = f"{queue} grows: of 100 messages that come, {100 * more:.2g} are added to those that wait"
@@ -160,7 +160,7 @@ def _messages_behind(trial: Trial, name: str) -> tuple[str, float] | None:
     return None
 
 
-def _most_per_s(trial: Trial, service: str) -> float:
+def _max_per_s(trial: Trial, service: str) -> float:
     """What all workers of a service can do: by their work as it is written, or, where they wait for others, as it was."""
     spec, tasks = trial.scenario.services[service], trial.model.party_tasks(service)
     works = served(spec)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 #: A change has to carry so much more than before to be advised.
 WORTH = 1.1
 #: So many further changes go on top of one that is not enough, and so many suspects are relieved for each.
-MOST_ON_TOP, SUSPECTS_ON_TOP = 3, 2
+MAX_ON_TOP, SUSPECTS_ON_TOP = 3, 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +112,7 @@ def try_changes(
 
 def _topped_up(felt: Trials, kept: Kept, scenario: Scenario, tried: Tried, replications: int) -> Tried:
     """The change with others on top against what is full next, until the present load is carried: half of a remedy is none."""
-    for _ in range(MOST_ON_TOP):
+    for _ in range(MAX_ON_TOP):
         if tried.after.least >= 1 or felt.bench.spent:
             break
         variant = replaced(scenario, tried.change.values)

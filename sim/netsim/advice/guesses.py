@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from netsim.advice.capacity import MOST_FACTOR, Capacity, Trials
+from netsim.advice.capacity import MAX_FACTOR, Capacity, Trials
 from netsim.results.text import roughly
 from netsim.scenario.problems import PathTuple, ScenarioError, show_path
 from netsim.stack.guesses_in import with_guesses
@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 #: Each guess has to leave so much of the capacity, or it counts.
 SPARED = 0.8
 #: So many that count are searched, and told.
-MOST_DECIDING = 3
-MOST_TRIALS = 4
+MAX_DECIDING = 3
+MAX_TRIALS = 4
 #: A trial at the load tells an end that is up to so many times as far.
 NEAR = 5.0
 
@@ -92,9 +92,9 @@ def vary(trials: Trials, scenario: Scenario, capacity: Capacity, per_s: float) -
             )
             ends = (least, most) if _worse(guess) == guess.low else (most, least)
             deciding.append(Deciding(guess, ends[0] * per_s, ends[1] * per_s))
-        if len(deciding) == 2 * MOST_DECIDING or trials.bench.stop():
+        if len(deciding) == 2 * MAX_DECIDING or trials.bench.stop():
             break
-    deciding = sorted(deciding, key=lambda one: -one.ratio)[:MOST_DECIDING]
+    deciding = sorted(deciding, key=lambda one: -one.ratio)[:MAX_DECIDING]
     low = min((min(one.at_low, one.at_high) for one in deciding), default=base * per_s)
     high = max((max(one.at_low, one.at_high) for one in deciding), default=base * per_s)
     if len(deciding) > 1:
@@ -125,8 +125,8 @@ def _capacity(trials: Trials, scenario: Scenario | None, start: float) -> float:
     """Times the present load that is carried, as a trial that carries its load sees it by how much of what is fullest is in use: that is near
     enough for a range. ``start``: the load of the first."""
     factor, seen_from_below = start, None
-    highest = min(MOST_FACTOR, max(trials.span.highest, start))
-    for _ in range(MOST_TRIALS if scenario is not None else 0):
+    highest = min(MAX_FACTOR, max(trials.span.highest, start))
+    for _ in range(MAX_TRIALS if scenario is not None else 0):
         assert scenario is not None
         try:
             seen = trials.outcome(scenario, factor).look(factor)
@@ -135,7 +135,7 @@ def _capacity(trials: Trials, scenario: Scenario | None, start: float) -> float:
         if seen.side == "bad":
             if seen_from_below is not None:
                 return min(seen_from_below, factor)
-            factor = max(0.5 * (seen.edge or factor / 2), 1 / MOST_FACTOR)
+            factor = max(0.5 * (seen.edge or factor / 2), 1 / MAX_FACTOR)
         elif seen.edge is None and factor < highest:
             factor = min(4 * factor, highest)
         else:

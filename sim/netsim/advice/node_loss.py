@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 #: When it dies, and for how long the rest is watched: managers miss its heartbeats for 10 to 15 s, and new tasks start after 5 s more.
 DIES_S, WATCHED_S = 1, 25
 #: More visits than so many times those of a replication, or than this in all, are too much to find out at once.
-MOST_TIMES, MOST_VISITS = 3.0, 1e6
+MAX_TIMES, MAX_VISITS = 3.0, 1e6
 #: Where more than this share of all requests is lost, callers that wait for a dead task for ever hold what would serve the others.
 MANY = 0.2
 
@@ -38,7 +38,7 @@ def lose_a_node(
     one with them, and variants of it whose calls alone differ."""
     total_ps = (DIES_S + WATCHED_S) * PS_PER_S
     visits = usual.visits * total_ps / max(1, usual.simulated_ps)
-    if visits > max(MOST_TIMES * usual.visits, MOST_VISITS) or unserved(*answered(usual)):
+    if visits > max(MAX_TIMES * usual.visits, MAX_VISITS) or unserved(*answered(usual)):
         return None
     node = _worst(scenario, model, usual)
     if node is None:

@@ -25,9 +25,9 @@ WARM_UP = 0.25
 #: A trial is so much of a run, and has so many requests of each workload at least, and so many visits at stations (which take about a
 #: microsecond each).
 SHARE_OF_RUN = 0.1
-LEAST_REQUESTS = 150.0
-LEAST_IN_ALL = 2500.0
-LEAST_VISITS, MOST_VISITS = 1e5, 2e6
+MIN_REQUESTS = 150.0
+MIN_IN_ALL = 2500.0
+MIN_VISITS, MAX_VISITS = 1e5, 2e6
 #: A request of so many visits moves many megabytes; a trial has fewer of them, which take so many visits together.
 HEAVY, HEAVY_VISITS = 1e3, 5e5
 
@@ -81,15 +81,15 @@ class Span:
             if load.bulk is None
         }
         each = record.visits / max(1.0, sum(asked.values()))
-        visits = min(max(replications * record.visits * SHARE_OF_RUN, LEAST_VISITS), MOST_VISITS)
+        visits = min(max(replications * record.visits * SHARE_OF_RUN, MIN_VISITS), MAX_VISITS)
         per_s = {name: count / (record.duration_ps / PS_PER_S) for name, count in asked.items()}
         latency_ps = max((mean_ps(record.workloads[name]) or 0.0 for name in asked), default=0.0)
         # Where a backlog grows, latencies tell how long the run was, and no trial has to be longer.
         shortest = round(min(max(LATENCIES * latency_ps, SHORTEST_PS), max(record.duration_ps, SHORTEST_PS)))
         visits_per_s = each * sum(per_s.values())
         highest = LONGEST_VISITS / max(1.0, visits_per_s * (1 + WARM_UP) * shortest / PS_PER_S)
-        requests = max(visits / max(each, 1.0), LEAST_IN_ALL if each < HEAVY else HEAVY_VISITS / each)
-        return cls(per_s, requests, LEAST_REQUESTS, shortest, max(2.0, highest))
+        requests = max(visits / max(each, 1.0), MIN_IN_ALL if each < HEAVY else HEAVY_VISITS / each)
+        return cls(per_s, requests, MIN_REQUESTS, shortest, max(2.0, highest))
 
     def at(self, scenario: Scenario, factor: float) -> Scenario:
         """The scenario at ``factor`` times its load, as long as it takes; at its own load as long as it says, so that a change which

@@ -20,7 +20,7 @@ from typing import Literal
 LEVEL_OF_A_LOOK = 0.9875
 LOOKS = 4
 #: So many steps from one side follow what points tell of the edge; then steps of two look for it.
-MOST_TOLD = 4
+MAX_TOLD = 4
 
 Side = Literal["good", "bad", "open"]
 Ending = Literal["found", "wide", "all good", "all bad", "stopped"]
@@ -148,7 +148,7 @@ class _Search:
         """A little beyond the edge as it is seen from ``x``, and from the fourth time on each time further beyond ``x``; None where that
         is no guide."""
         edge = self.points[x].edge
-        if edge is None or self.space.whole or steps > MOST_TOLD:
+        if edge is None or self.space.whole or steps > MAX_TOLD:
             return None
         up = worse == self.space.rising
         sign = 1.0 if up else -1.0
@@ -175,7 +175,7 @@ class _Search:
         so that the bracket closes from both sides. The middle every third time, in case the distances mislead."""
         share = self.crossing(good, bad)
         edge = self.points[good].edge
-        if edge is not None and not self._better(edge, good) and len(self.points) <= 2 * MOST_TOLD:
+        if edge is not None and not self._better(edge, good) and len(self.points) <= 2 * MAX_TOLD:
             # The edge is a little short of where it seemed: back from the bad end, each time twice as far. And far enough from the
             # good one that a bad point there closes the bracket.
             whole = abs(math.log(bad / good))

@@ -216,21 +216,21 @@ def _goes_out(model: Model, task: str, to: str) -> bool:
 @rule
 def resting(model: Model) -> Iterator[Limit]:
     """IPVS forgets a connection that rests for too long; its next request is answered with a reset."""
-    most_s = timeouts_ps()["idle"] / PS_PER_S
+    max_s = timeouts_ps()["idle"] / PS_PER_S
     for name, load in model.scenario.load.items():
         connection, party = load.connection, party_of(model.scenario, load.to, load.from_)
         rate = rate_per_s(load)
         if connection.kind == "new" or load.bulk is not None or rate == 0 or not _balanced(model, load):
             continue
         rests_s = connection.pool / rate
-        if connection.idle is not None and connection.idle < most_s * PS_PER_S:
+        if connection.idle is not None and connection.idle < max_s * PS_PER_S:
             rests_s = min(rests_s, connection.idle / PS_PER_S)
         help = (
             "clients that close connections before (idle: 10min), TCP keep-alives, endpoint_mode: dnsrr or "
             "ports in mode host"
         )
-        yield Limit("ipvs-idle", f"{load.from_} to {party}", round(rests_s, 1), most_s, ("load", name), False,
-                    "seconds that a kept connection rests", help if rests_s > most_s else None)  # fmt: skip
+        yield Limit("ipvs-idle", f"{load.from_} to {party}", round(rests_s, 1), max_s, ("load", name), False,
+                    "seconds that a kept connection rests", help if rests_s > max_s else None)  # fmt: skip
 
 
 @rule

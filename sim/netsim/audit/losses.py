@@ -12,7 +12,7 @@ from netsim.model.entities import Model, Node, Task, endpoints
 from netsim.model.ranking import Ranking
 
 #: Of nodes that differ, those with most tasks are looked at, at most so many.
-MOST_NODES = 50
+MAX_NODES = 50
 
 
 def stranding(model: Model) -> set[str]:
@@ -27,7 +27,7 @@ def stranding(model: Model) -> set[str]:
 def _without_a_place(model: Model) -> Iterator[tuple[list[Node], dict[str, tuple[int, int, str]]]]:
     """Nodes with the same fate, and `_left_over` of each of them."""
     placed = {name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()}
-    for alike in _alike(model)[:MOST_NODES]:
+    for alike in _alike(model)[:MAX_NODES]:
         yield alike, _left_over(model, placed, alike[0])
 
 

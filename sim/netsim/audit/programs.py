@@ -14,7 +14,7 @@ from netsim.scenario.software import by_image, program
 USUAL_POOL = 10
 
 
-def most_connections(spec: Service | Container) -> int | None:
+def connection_limit(spec: Service | Container) -> int | None:
     """What is written, or what the program is known to take."""
     if spec.work.connections is not None:
         return spec.work.connections
@@ -30,7 +30,7 @@ def program_connections(model: Model) -> Iterator[Limit]:
     callers = scenario.parties
     for party in callers:
         spec, tasks = spec_of(scenario, party), len(model.party_tasks(party))
-        most = None if spec is None else most_connections(spec)
+        most = None if spec is None else connection_limit(spec)
         if most is None or not tasks:
             continue
         kept, asking, written = 0, 0, True

@@ -28,8 +28,8 @@ from netsim.cli.common import (
 if TYPE_CHECKING:
     from netsim.results.compare import Comparison
 
-MOST_ROWS = 20
-MOST_INPUTS = 12
+MAX_ROWS = 20
+MAX_INPUTS = 12
 
 
 class FailOn(StrEnum):
@@ -128,12 +128,12 @@ def comparison_text(comparison: Comparison) -> str:
     given = input_rows(comparison)
     inputs = "Nothing differs in what went into them."
     if given:
-        inputs = _cut(table([("input", "A", "B"), *given[:MOST_INPUTS]]), len(given) - MOST_INPUTS)
+        inputs = _cut(table([("input", "A", "B"), *given[:MAX_INPUTS]]), len(given) - MAX_INPUTS)
     if comparison.upgrade:
         inputs += "\n\nWhat the other Docker Engine changes here:\n" + "\n".join(
             f"  {line}" for line in comparison.upgrade
         )
-    judged = [one for one in comparison.differences if one.judged][:MOST_ROWS]
+    judged = [one for one in comparison.differences if one.judged][:MAX_ROWS]
     rows = table([("", "number", "A", "B", "change", ""), *map(row_text, judged)], right=(2, 3, 4))
     return f"{head}\n\n{inputs}\n\n{_cut(rows, len(comparison.differences) - len(judged))}\n\n{verdict_text(comparison)}"
 

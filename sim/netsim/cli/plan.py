@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from netsim.sweep.plan import Plan, Told
 
 _GROWTH = re.compile(r"\+?([0-9]{1,4}(?:\.[0-9]{1,6})?)\s*%\s*/\s*(day|week|month|quarter|year)")
-MOST_NOTES = 6
+MAX_NOTES = 6
 
 
 @guarded
@@ -157,7 +157,7 @@ def plan_text(plan: Plan) -> str:
               f"{manifest['engine']}, {manifest['wall_s']:.1f} s of computing"]  # fmt: skip
     if plan.value is not None and not plan.contradictions:
         lines[-1] += "; less was better and more was worse wherever looked" if words.is_load(plan) else ""
-    return "\n".join([*lines, *(f"Note: {note}" for note in plan.notes[:MOST_NOTES])])
+    return "\n".join([*lines, *(f"Note: {note}" for note in plan.notes[:MAX_NOTES])])
 
 
 @contextmanager

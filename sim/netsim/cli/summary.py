@@ -16,10 +16,10 @@ from netsim.results.result import Result
 from netsim.results.services import service_lines
 from netsim.results.text import quantity, with_interval
 
-MOST_WORKLOADS = 8
-MOST_FAILOVERS = 12
+MAX_WORKLOADS = 8
+MAX_FAILOVERS = 12
 #: Lines are as wide as the terminal, but not so wide that nobody finds the next one.
-LEAST_WIDTH, MOST_WIDTH = 60, 120
+MIN_WIDTH, MAX_WIDTH = 60, 120
 
 
 def summary(result: Result, paths: Sequence[str] = ()) -> str:
@@ -45,7 +45,7 @@ def _answer(lines: Sequence[tuple[str, str]]) -> str:
     """A word in front of each, and long lines go on below themselves."""
     if not lines:
         return ""
-    width = min(max(shutil.get_terminal_size((100, 24)).columns, LEAST_WIDTH), MOST_WIDTH)
+    width = min(max(shutil.get_terminal_size((100, 24)).columns, MIN_WIDTH), MAX_WIDTH)
     room = max(len(word) for word, _ in lines) + 2
     return "\n".join(
         textwrap.fill(text, width, initial_indent=word.ljust(room), subsequent_indent=" " * room,
@@ -99,7 +99,7 @@ def _workloads(loads: Mapping[str, Any]) -> str:
     rows = [("workload", "offered", "throughput", "p50", "p99", "failed")]
     by_route = [
         (title, numbers)
-        for name, whole in list(loads.items())[:MOST_WORKLOADS]
+        for name, whole in list(loads.items())[:MAX_WORKLOADS]
         for title, numbers in (
             (name, whole),
             *((f"  {route}", one) for route, one in routes_told(whole).items()),
@@ -116,24 +116,24 @@ def _workloads(loads: Mapping[str, Any]) -> str:
                 _failed(numbers),
             )
         )
-    return _with_rest(table(rows, right=(1,)), len(loads) - MOST_WORKLOADS)
+    return _with_rest(table(rows, right=(1,)), len(loads) - MAX_WORKLOADS)
 
 
 def routes_told(workload: Mapping[str, Any]) -> Mapping[str, Any]:
     """The routes of a workload that say more than the workload itself."""
     routes: Mapping[str, Any] = workload.get("routes", {})
-    return routes if 1 < len(routes) <= MOST_WORKLOADS else {}
+    return routes if 1 < len(routes) <= MAX_WORKLOADS else {}
 
 
 def _transfers(loads: Mapping[str, Any]) -> str:
     if not loads:
         return ""
     rows = [("transfer", "speed", "took", "failed")]
-    for name, numbers in list(loads.items())[:MOST_WORKLOADS]:
+    for name, numbers in list(loads.items())[:MAX_WORKLOADS]:
         over = numbers["took_s"]["value"] is not None
         took = with_interval(numbers["took_s"], "s") if over else "not over at the end"
         rows.append((name, with_interval(numbers["speed_bps"], "bit/s"), took, _failed(numbers)))
-    return _with_rest(table(rows), len(loads) - MOST_WORKLOADS)
+    return _with_rest(table(rows), len(loads) - MAX_WORKLOADS)
 
 
 def _failed(numbers: Mapping[str, Any]) -> str:
@@ -154,7 +154,7 @@ def _failovers(rows: Sequence[Mapping[str, Any]]) -> str:
     """The failover clock: seconds after each event, mean and range over the replications."""
     if not rows:
         return ""
-    return _with_rest(table(failover_table(rows[:MOST_FAILOVERS])), len(rows) - MOST_FAILOVERS)
+    return _with_rest(table(failover_table(rows[:MAX_FAILOVERS])), len(rows) - MAX_FAILOVERS)
 
 
 def _check(check: Mapping[str, Any] | None) -> str:

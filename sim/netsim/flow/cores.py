@@ -103,8 +103,8 @@ class Cores:
             node = self.model.nodes.get(self.known[name].node) if name in self.known else None
             if node is None or not name.startswith(f"{node.name}/{node.nic.name}.rx"):
                 continue
-            least_s = node.profile.cost("irq.moderation").fixed_ps / PS_PER_S
-            raised = 1 / (1 + total.visits * least_s)
+            min_s = node.profile.cost("irq.moderation").fixed_ps / PS_PER_S
+            raised = 1 / (1 + total.visits * min_s)
             saved = total.visits * (1 - raised) * node.profile.cost("nic.rx").poll_ps / PS_PER_S
             total.seconds = max(total.seconds - saved, total.seconds * raised)
 

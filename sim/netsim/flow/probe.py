@@ -31,16 +31,16 @@ from netsim.scenario.schema_work import LOCALHOST, Call, Connection, Distributio
 
 PROBES = 400
 FEW = 20
-LEAST_MSS = 1000  # bytes of data in a packet, at the least: windows are reckoned smaller than they are
+MIN_MSS = 1000  # bytes of data in a packet, at the least: windows are reckoned smaller than they are
 #: Connections of one pool, over all who keep such a pool, while probing. A pool used in turn meets back ends chosen in
 #: turn, so smaller pools would favour some; all are opened before the probe counts.
-MOST_CONNECTIONS = 1500
+MAX_CONNECTIONS = 1500
 FIRST_GAP_PS = PS_PER_S
-LEAST_GAP_PS = 10**9
-MOST_GAP_PS = 10 * PS_PER_S
-MOST_REST_PS = 20 * PS_PER_S  # between two datagrams of a socket: conntrack forgets a flow after 30 s
+MIN_GAP_PS = 10**9
+MAX_GAP_PS = 10 * PS_PER_S
+MAX_REST_PS = 20 * PS_PER_S  # between two datagrams of a socket: conntrack forgets a flow after 30 s
 #: Most doublings of a window that the probe waits for: from 10 packets to more than any receive window.
-MOST_DOUBLINGS = 8
+MAX_DOUBLINGS = 8
 #: Waits that a probe may have seen by accident; the formulas give them anew.
 WAITS = tuple(PART[name] for name in PART if name in (
     "queue:cpu", "queue:workers", "queue:nic_tx", "queue:nic_rx", "queue:switch",
@@ -107,7 +107,7 @@ def connection(spec: Connection, per_client_s: float, clients: int) -> Connectio
     rest_s = spec.pool / per_client_s if per_client_s > 0 else 0.0
     if spec.idle is not None and rest_s > spec.idle / PS_PER_S:
         return replace(spec, kind="new", pool=1, requests=1, idle=None)
-    return replace(spec, pool=max(1, min(spec.pool, MOST_CONNECTIONS // clients)), idle=None)
+    return replace(spec, pool=max(1, min(spec.pool, MAX_CONNECTIONS // clients)), idle=None)
 
 
 def rounds(scenario: Scenario, name: str, per_s: float) -> int:
@@ -118,11 +118,11 @@ def rounds(scenario: Scenario, name: str, per_s: float) -> int:
     calls = [call for spec in specs for _, call in written_calls(spec)]
     sizes = [load.request, load.response, *(size for call in calls for size in (call.request, call.response))]
     tcp = tcp_table()
-    doublings = math.ceil(math.log2(max(1.0, max(sizes) / (tcp.initial_window_packets * LEAST_MSS))))
+    doublings = math.ceil(math.log2(max(1.0, max(sizes) / (tcp.initial_window_packets * MIN_MSS))))
     if load.connection.kind != "pool" or load.datagram is not None:
         return 1
     had = per_s * (scenario.warmup_ps + scenario.duration / 2) / PS_PER_S / load.connection.pool
-    return max(1, min(1 + doublings, MOST_DOUBLINGS, int(had)))
+    return max(1, min(1 + doublings, MAX_DOUBLINGS, int(had)))
 
 
 def probing(scenario: Scenario, name: str, gap_ps: int, count: int, warm: bool, per_s: float) -> Scenario:
@@ -140,7 +140,7 @@ def probing(scenario: Scenario, name: str, gap_ps: int, count: int, warm: bool, 
     containers = {key: _level(spec, 1) for key, spec in scenario.containers.items()}
     first = changed.connection.pool if changed.connection.kind == "pool" else 0
     if load.datagram is not None:  # sockets, whose flows nobody forgets between two turns
-        first = max(1, min(load.flows, MOST_CONNECTIONS, MOST_REST_PS // gap_ps))
+        first = max(1, min(load.flows, MAX_CONNECTIONS, MAX_REST_PS // gap_ps))
         changed = changed.model_copy(update={"flows": first})
     there = parties(scenario, name)
     for spec, clients in [(s, _replicas(s, scenario)) for key, s in services.items() if key in there] + [
@@ -240,8 +240,8 @@ def probe(
     idle.memory.run.even = 1
     _, parts = _completed(_whole(idle).workloads[name].log)
     longest = int(parts.sum(axis=1).max()) if len(parts) else 0
-    real = round(min(PS_PER_S / rate_per_s, MOST_GAP_PS) if rate_per_s > 0 else MOST_GAP_PS)
-    gap = min(max(4 * longest, LEAST_GAP_PS, real), MOST_GAP_PS)
+    real = round(min(PS_PER_S / rate_per_s, MAX_GAP_PS) if rate_per_s > 0 else MAX_GAP_PS)
+    gap = min(max(4 * longest, MIN_GAP_PS, real), MAX_GAP_PS)
     second = probing(scenario, name, gap, PROBES, True, rate_per_s)
     world = World(second, narrowed(model, second, name), seed, replication, keep_requests=True)
     plane, seen = DataPlane(world, watch(None, stop)), watched()

@@ -21,8 +21,8 @@ PERIOD_S = QUOTA_PERIOD_PS / PS_PER_S
 #: Behind a task's name: its limit, where shares of capacities are told.
 QUOTA = "/quota"
 LEVELS = 512
-LEAST_REQUESTS, LEAST_PERIODS = 20_000, 2_000
-MOST_REQUESTS = 400_000
+MIN_REQUESTS, MIN_PERIODS = 20_000, 2_000
+MAX_REQUESTS = 400_000
 #: Beyond this share of its budget a task only falls behind, which is counted as backlog.
 MOST = 0.98
 #: Requests that are so many periods, or times of work, apart have nothing to do with each other.
@@ -38,7 +38,7 @@ def waits(cpus: float, rate_per_s: float, work: Distribution, rest_s: float) -> 
         return np.zeros(LEVELS)
     seldom = 1 / (ALONE * max(PERIOD_S, each / cpus))
     rate = min(max(rate_per_s, seldom), MOST * cpus / each)
-    count = int(min(MOST_REQUESTS, max(LEAST_REQUESTS, LEAST_PERIODS * PERIOD_S * rate)))
+    count = int(min(MAX_REQUESTS, max(MIN_REQUESTS, MIN_PERIODS * PERIOD_S * rate)))
     rng = np.random.default_rng(0)
     at = np.cumsum(rng.exponential(1 / rate, count))
     took = draws(work, rng, count) + rest_s

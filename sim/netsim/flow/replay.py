@@ -34,8 +34,8 @@ from netsim.workload.arrivals import Line
 Ints = npt.NDArray[np.int64]
 LEAD_PS = PS_PER_S // 2
 TAIL_PS = 2 * PS_PER_S
-MOST_TAIL_PS = 30 * PS_PER_S
-MOST_CYCLE_PS = 60 * PS_PER_S
+MAX_TAIL_PS = 30 * PS_PER_S
+MAX_CYCLE_PS = 60 * PS_PER_S
 NEAR = 10  # neighbours in time among which a request finds its like, where not all are replayed
 #: Parts of a request's time that only somebody has who met trouble.
 TROUBLE = [PART["retry"], PART["syn.retry"], PART["dns.retry"]]
@@ -97,10 +97,10 @@ def troubled(scenario: Scenario, changes: Sequence[Change], start_ps: int) -> li
     lead, tail = LEAD_PS, TAIL_PS
     for load in scenario.load.values():
         waits = sum(load.retries.backoff << min(k, 20) for k in range(load.retries.max))
-        tail = max(tail, min(MOST_TAIL_PS, (load.timeout or 0) * (load.retries.max + 1) + waits))
+        tail = max(tail, min(MAX_TAIL_PS, (load.timeout or 0) * (load.retries.max + 1) + waits))
         if load.connection.kind == "pool" and load.arrivals is not None and load.datagram is None:
             rate = max(rate for _, rate in load.arrivals.points)
-            cycle = min(MOST_CYCLE_PS, round(load.connection.pool / max(rate, 1e-9) * PS_PER_S))
+            cycle = min(MAX_CYCLE_PS, round(load.connection.pool / max(rate, 1e-9) * PS_PER_S))
             lead, tail = max(lead, cycle), max(tail, cycle)
     spans = slowed(changes, scenario.duration)
     for change in changes:

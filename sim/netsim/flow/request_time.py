@@ -18,7 +18,7 @@ from netsim.picoseconds import PS_PER_S
 from netsim.scenario.calls import Served, party_of, served
 from netsim.scenario.schema_work import Call
 
-MOST_ROUNDS = 64  # visits of one kind that are drawn one by one
+MAX_ROUNDS = 64  # visits of one kind that are drawn one by one
 QUEUE = {
     "cpu": "queue:cpu", "workers": "queue:workers", "nic_tx": "queue:nic_tx", "nic_rx": "queue:nic_rx",
     "switch": "queue:switch",
@@ -120,7 +120,7 @@ class Sampler:
         those = np.array([state.waits[name].each_s for name in names])
         if not those.any():
             return waits_s
-        many = max(1.0, total / MOST_ROUNDS)
+        many = max(1.0, total / MAX_ROUNDS)
         shapes = np.array([state.waits[name].shape for name in names])
         plain = bool((shapes == 1).all())
         for chosen in _visits(total / many, rng, count):

@@ -22,7 +22,7 @@ from netsim.scenario.schema import Scenario
 #: A station that transfers fill is reckoned as this busy: what waits there then is windows of data, of which no formula here knows.
 FILLED = 0.95
 #: Below one: not all of the requests around a change are known as they are.
-MOST_OF_ALL = 0.999
+MAX_OF_ALL = 0.999
 #: The last scenario without its transfers, since probes are kept by scenario.
 KEPT: list[tuple[Scenario, Scenario]] = []
 
@@ -36,7 +36,7 @@ def simulate(
     alone = None if course is None else replace(course, model=replace(course.model, scenario=rest))
     flow = Flow(rest, model, seed, replication, stop, alone)
     for met in flow.met.values():  # what was replayed met no transfers, so it tells of trouble alone
-        met.share = min(met.share, MOST_OF_ALL)
+        met.share = min(met.share, MAX_OF_ALL)
     before = {name: r.busy_by_slice_ps for name, r in flow.record().stations.items()}
     world, changes = bulk.world_of(scenario, model, seed, replication, course)
     cores = ring_cores(world.stations)

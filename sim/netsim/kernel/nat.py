@@ -8,7 +8,7 @@ from netsim.kernel.conntrack.layout import CLOSED, RESET, flow_at
 from netsim.kernel.conntrack.timers import forget
 
 #: Ports tried in the first round, and the size of the round after which it gives up.
-MOST_ATTEMPTS, LEAST_ATTEMPTS = 128, 16
+MAX_ATTEMPTS, MIN_ATTEMPTS = 128, 16
 #: Newer kernels try harder in a round's last attempts (NF_NAT_HARDER_THRESH).
 HARDER = 32
 LAST_PORT = 65_535
@@ -44,7 +44,7 @@ def choose_port(tables, space, port, evicts):
         return port
     low, high = port_range(port)
     size = high - low + 1
-    attempts = min(size, MOST_ATTEMPTS)
+    attempts = min(size, MAX_ATTEMPTS)
     while True:
         start = draw(tables, port) >> 8
         for i in range(attempts):
@@ -52,6 +52,6 @@ def choose_port(tables, space, port, evicts):
             flow_id = flow_of_tuple(tables, space, candidate)
             if flow_id < 0 or (evicts and attempts - i <= HARDER and evict(tables, flow_id, candidate)):
                 return candidate
-        if attempts >= size or attempts < LEAST_ATTEMPTS:
+        if attempts >= size or attempts < MIN_ATTEMPTS:
             return 0
         attempts //= 2

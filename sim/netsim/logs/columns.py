@@ -18,7 +18,7 @@ _UNITS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 _MONTHS = {name: k for k, name in enumerate(b"Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(), 1)}
 _OWN = re.compile(r"\d+|[0-9a-fA-F-]{16,}|(?=[^/]*\d)[\w.~=%-]{12,}|.*[@%:].*|.{40,}")
 #: Routes that are told apart (count); others count as the last one.
-MOST_ROUTES = 20_000
+MAX_ROUTES = 20_000
 
 Floats = NDArray[np.float64]
 
@@ -71,8 +71,8 @@ class Routes(dict[bytes, int]):
         text = path.decode("utf-8", "replace")
         text = re.sub(r"^[a-z]+://[^/]*", "", text) or "/"
         name = "/".join("*" if _OWN.fullmatch(part) else part for part in text.split("/")[:6])
-        number = self.names.setdefault(name if len(self.names) < MOST_ROUTES else "/*", len(self.names))
-        if len(self) < 50 * MOST_ROUTES:
+        number = self.names.setdefault(name if len(self.names) < MAX_ROUTES else "/*", len(self.names))
+        if len(self) < 50 * MAX_ROUTES:
             self[path] = number
         return number
 

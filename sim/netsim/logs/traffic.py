@@ -15,7 +15,7 @@ from netsim.logs.reading import Log
 
 HOUR = 3600.0
 #: Counts over time that are kept at most; longer logs have longer steps (count).
-MOST_STEPS = 100_000
+MAX_STEPS = 100_000
 #: Routes that are told, those with most requests (count).
 TOLD = 20
 #: A part of a path that fewer requests have is not told (count).
@@ -113,7 +113,7 @@ def traffic_of(log: Log) -> Traffic:
     known = columns.arrival[~np.isnan(columns.arrival)]
     if len(known):
         first, last = float(np.floor(known.min())), float(known.max())
-        traffic.start, traffic.step = first, float(max(1, np.ceil((last - first + 1) / MOST_STEPS)))
+        traffic.start, traffic.step = first, float(max(1, np.ceil((last - first + 1) / MAX_STEPS)))
         counts = np.bincount(((known - first) // traffic.step).astype(np.int64))
         traffic.counts = counts.tolist()
         traffic.quiet = quantiles(

@@ -46,7 +46,7 @@ UNSEARCHED = (
 _AT_THE_END_S = 1.0
 _LOSS_ENDS_S = DIES_S + WATCHED_S
 #: So many of them fit the first screen; the rest stand in a closed box below it.
-MOST_SHOWN = 3
+MAX_SHOWN = 3
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,8 +13,8 @@ from netsim.results.text import quantity, with_interval
 
 RESOURCES = (("cpu", "cores"), ("nic_tx", "sending"), ("nic_rx", "receiving"))
 #: More columns than this and the nodes of a group are drawn together, the busiest for all.
-MOST_COLUMNS = 60
-MOST_PLACES = 10
+MAX_COLUMNS = 60
+MAX_PLACES = 10
 #: Places that are less busy are not told one by one.
 IDLE = 0.01
 
@@ -48,7 +48,7 @@ def group_of(result: Result, node: str) -> Mapping[str, Any] | None:
     return group
 
 
-def places(result: Result, most: int = MOST_PLACES) -> list[Place]:
+def places(result: Result, most: int = MAX_PLACES) -> list[Place]:
     """The busiest place of each kind, service and group of nodes. Single cores are left out: their node stands for them."""
     alike: dict[tuple[str, str], list[str]] = {}
     for name, station in result.stations_all.items():
@@ -93,7 +93,7 @@ def _percent(share: float | None) -> float | None:
     return None if share is None else share * 100
 
 
-def heatmap(result: Result, most: int = MOST_COLUMNS) -> list[Column]:
+def heatmap(result: Result, most: int = MAX_COLUMNS) -> list[Column]:
     """At most about ``most`` columns: nodes of one group, busiest first, share a column where there are too many."""
     nodes = result.data["nodes"]
     values = {name: tuple(numbers[key]["value"] for key, _ in RESOURCES) for name, numbers in nodes.items()}

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from netsim.results.files import csv_text
 
 #: A page shows this many rows of a table; its CSV link has all.
-MOST_ROWS = 200
+MAX_ROWS = 200
 Cell = str | float | int | None
 
 
@@ -25,7 +25,7 @@ class Chart:
     @property
     def shown(self) -> list[list[str]]:
         """The first rows as text."""
-        return [[cell_text(cell) for cell in row] for row in self.rows[:MOST_ROWS]]
+        return [[cell_text(cell) for cell in row] for row in self.rows[:MAX_ROWS]]
 
     @property
     def csv_uri(self) -> str:

@@ -18,7 +18,7 @@ from netsim.results.compare import Comparison, Difference, input_rows, row_text,
 from netsim.results.result import Result
 from netsim.results.text import quantity, with_interval
 
-MOST_BARS, MOST_WORKLOADS = 25, 6
+MAX_BARS, MAX_WORKLOADS = 25, 6
 #: Verdict -> colour and sign.
 _LOOKS = {
     "worse": (1, "triangle-up"), "better": (2, "triangle-down"), "changed": (6, "diamond"), "unclear": (4, "circle-open"),
@@ -40,7 +40,7 @@ def render(comparison: Comparison) -> str:
         if name in comparison.results[1].data["workloads"]
     ]
     drawn = {"changes": (changes_chart(comparison), changes_figure(comparison))}
-    for k, name in enumerate(names[:MOST_WORKLOADS]):
+    for k, name in enumerate(names[:MAX_WORKLOADS]):
         drawn[f"spread-{k}"] = (spread_chart(comparison, name), spread_figure(comparison, name))
         drawn[f"stages-{k}"] = (stages_chart(comparison, name), stages_figure(comparison, name))
     charts = {key: chart for key, (chart, _) in drawn.items()}
@@ -51,8 +51,8 @@ def render(comparison: Comparison) -> str:
         counts={word: sum(one.verdict == word for one in comparison.differences) for word in _LOOKS},
         inputs=input_rows(comparison),
         both=list(both(comparison)),
-        workloads=[(name, f"spread-{k}", f"stages-{k}") for k, name in enumerate(names[:MOST_WORKLOADS])],
-        left_out=max(0, len(names) - MOST_WORKLOADS),
+        workloads=[(name, f"spread-{k}", f"stages-{k}") for k, name in enumerate(names[:MAX_WORKLOADS])],
+        left_out=max(0, len(names) - MAX_WORKLOADS),
         charts=charts,
         figures=embedded({key: figure for key, (_, figure) in drawn.items()}),
         warnings=comparison.notes,
@@ -95,7 +95,7 @@ def changes_chart(comparison: Comparison) -> Chart:
 
 def shown(comparison: Comparison) -> list[Difference]:
     """The most important differences that have a share to draw."""
-    return [one for one in comparison.differences if one.change.relative.value is not None][:MOST_BARS]
+    return [one for one in comparison.differences if one.change.relative.value is not None][:MAX_BARS]
 
 
 def changes_figure(comparison: Comparison) -> Drawing:

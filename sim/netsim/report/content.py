@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from netsim.report.answer import MOST_SHOWN, answer
+from netsim.report.answer import MAX_SHOWN, answer
 from netsim.report.busy import busiest_node, heatmap_chart, places_chart
 from netsim.report.chart import Chart
 from netsim.report.curve import curve_chart
 from netsim.report.data import error_share
 from netsim.report.glossary import error_text
 from netsim.report.infrastructure import credit_table, place_table
-from netsim.report.latencies import MOST_WORKLOADS, percentiles_chart, spread_chart, waterfall_chart
+from netsim.report.latencies import MAX_WORKLOADS, percentiles_chart, spread_chart, waterfall_chart
 from netsim.report.limits import kept_text, risks
-from netsim.report.overtime import MOST_MARKS, clock_chart, errors_chart, marks, throughput_chart
+from netsim.report.overtime import MAX_MARKS, clock_chart, errors_chart, marks, throughput_chart
 from netsim.report.palette import workload_colours
 from netsim.report.request_path import way_chart, ways
 from netsim.report.topology import BANDS, groups, networks, topology_chart
@@ -29,7 +29,7 @@ QUANTILES = (
     ("mean", "mean"), ("p50", "p50 (half)"), ("p90", "p90"), ("p95", "p95"), ("p99", "p99 (1 in 100 above)"),
     ("p999", "p99.9"), ("max", "max"),
 )  # fmt: skip
-_MOST_TOLD = 3
+_MAX_TOLD = 3
 _ORDER = ("fail", "inconclusive", "pass")
 
 
@@ -49,7 +49,7 @@ def charts(result: Result) -> dict[str, Chart]:
     for k, way in enumerate(ways(result)):
         by_key[f"way-{k}"] = way_chart(result, way)
     for k, (name, workload) in enumerate(result.data["workloads"].items()):
-        if k < MOST_WORKLOADS:
+        if k < MAX_WORKLOADS:
             by_key[f"attribution-{k}"] = waterfall_chart(name, workload)
     return by_key
 
@@ -73,14 +73,14 @@ def page(result: Result) -> dict[str, Any]:
         "sha256": data["scenario"]["sha256"],
         "setup": data.get("setup", {}),
         "answer": answer(result),
-        "most_shown": MOST_SHOWN,
+        "max_shown": MAX_SHOWN,
         "victim": busiest_node(result),
         "charts": charts(result),
         "curve_of": (data.get("answer") or {}).get("workload"),
         "cards": [_card(name, load, colours[name]) for name, load in data["workloads"].items()],
         "expectations": judged,
-        "marks": [f"{duration(mark.t_s)}: {mark.text}" for mark in happened[:MOST_MARKS]],
-        "marks_left_out": max(0, len(happened) - MOST_MARKS),
+        "marks": [f"{duration(mark.t_s)}: {mark.text}" for mark in happened[:MAX_MARKS]],
+        "marks_left_out": max(0, len(happened) - MAX_MARKS),
         "services": [*service_lines(data.get("services", {})), *queue_lines(data.get("queues", {}))],
         "groups": groups(result),
         "ways": [f"way-{k}" for k in range(len(ways(result)))],
@@ -108,8 +108,8 @@ def felt_text(workloads: Mapping[str, Any]) -> str:
         if "speed_bps" in numbers:
             done = with_interval(numbers["speed_bps"], "bit/s")
         told.append(f"{name}: {done}, {error_share(numbers) if numbers['failed'] else 'none'} fail")
-    more = len(told) - _MOST_TOLD
-    return "; ".join(told[:_MOST_TOLD]) + (f"; and {more} more" if more > 0 else "") + "."
+    more = len(told) - _MAX_TOLD
+    return "; ".join(told[:_MAX_TOLD]) + (f"; and {more} more" if more > 0 else "") + "."
 
 
 def _risk_text(count: int) -> str:

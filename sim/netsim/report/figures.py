@@ -11,9 +11,9 @@ from netsim.report.figures_busy import heatmap, stations
 from netsim.report.figures_clock import clock
 from netsim.report.figures_stages import attribution, spread
 from netsim.report.glossary import error_text
-from netsim.report.overtime import MOST_MARKS, errors, marks
+from netsim.report.overtime import MAX_MARKS, errors, marks
 from netsim.report.palette import WHISKER, cause_colour, workload_colours
-from netsim.report.style import MOST_LINES, styled
+from netsim.report.style import MAX_LINES, styled
 from netsim.results.result import Result
 
 _SHAPES = ("circle", "square", "diamond", "cross", "triangle-up", "x", "star", "hexagon")
@@ -105,14 +105,14 @@ FIGURES: dict[str, Callable[[Result], Drawing]] = {
 
 def _workloads(result: Result) -> list[str]:
     named = {row.workload for row in result.series_rows}
-    return [name for name in result.data["workloads"] if name in named][:MOST_LINES]
+    return [name for name in result.data["workloads"] if name in named][:MAX_LINES]
 
 
 def _over_time(drawn: Drawing, result: Result) -> Drawing:
     """The axis of time, and a numbered line at each fault and operation."""
     drawn.zoom_in_time(result.data["setup"]["duration_s"])
     drawn.update_xaxes(title={"text": "time at which requests start (s)"})
-    for k, mark in enumerate(marks(result)[:MOST_MARKS]):
+    for k, mark in enumerate(marks(result)[:MAX_MARKS]):
         drawn.add_vline(x=mark.t_s, line={"color": WHISKER, "width": 1.5, "dash": "dash"})
         drawn.add_annotation(
             x=mark.t_s,

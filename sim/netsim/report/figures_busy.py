@@ -13,8 +13,8 @@ from netsim.results.result import Result
 from netsim.results.text import quantity
 
 #: Up to this many columns, cells carry their number.
-_MOST_NUMBERED = 14
-_MOST_LABELLED = 30
+_MAX_NUMBERED = 14
+_MAX_LABELLED = 30
 
 
 def stations(result: Result) -> Drawing:
@@ -57,7 +57,7 @@ def heatmap(result: Result) -> Drawing:
     if any(share is not None for column in columns for share in column.shares):
         rows = zip(*(column.shares for column in columns), strict=True)
         values = [[None if share is None else share * 100 for share in row] for row in rows]
-        numbered = len(columns) <= _MOST_NUMBERED
+        numbered = len(columns) <= _MAX_NUMBERED
         drawn.add(
             "heatmap",
             z=values,
@@ -73,5 +73,5 @@ def heatmap(result: Result) -> Drawing:
             hovertemplate="%{x}, %{y}: %{z:.3g} %<extra></extra>",
         )
     drawn.update_yaxes(autorange="reversed")
-    drawn.update_xaxes(showticklabels=len(columns) <= _MOST_LABELLED, tickangle=-45)
+    drawn.update_xaxes(showticklabels=len(columns) <= _MAX_LABELLED, tickangle=-45)
     return styled(drawn, 230)

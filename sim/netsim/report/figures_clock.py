@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from html import escape
 
 from netsim.report.drawing import Drawing, stacked
-from netsim.report.overtime import MOST_FAILOVERS, Phase, View, failing, phases, views
+from netsim.report.overtime import MAX_FAILOVERS, Phase, View, failing, phases, views
 from netsim.report.palette import FAILS, SUM, WHISKER
 from netsim.report.style import bars_px, label_bars, styled
 from netsim.results.result import Result
@@ -19,7 +19,7 @@ def clock(result: Result) -> Drawing:
     """A bar from each fault to each thing that follows it (s), with intervals; a tick for each node that has dropped the
     rows of what is gone; above them the share of requests that fail."""
     stages = phases(result)
-    faults = list(dict.fromkeys((p.fault, p.at_s) for p in stages))[:MOST_FAILOVERS]
+    faults = list(dict.fromkeys((p.fault, p.at_s) for p in stages))[:MAX_FAILOVERS]
     if not faults:
         return styled(Drawing(), 110)
     bars: dict[int, Phase] = {}

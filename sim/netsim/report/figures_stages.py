@@ -13,7 +13,7 @@ from netsim.report.latencies import spread as steps_of
 from netsim.report.latencies import waterfall
 from netsim.report.palette import OTHER, workload_colours
 from netsim.report.request_path import NS_PER_S, step_text, steps
-from netsim.report.style import MOST_LINES, bars_px, label_bars, styled, time_axis
+from netsim.report.style import MAX_LINES, bars_px, label_bars, styled, time_axis
 from netsim.results.result import Result
 from netsim.results.text import duration
 
@@ -24,7 +24,7 @@ def spread(result: Result) -> Drawing:
     """The share of requests that took longer (log) than a latency (ms, log)."""
     drawn = Drawing()
     colours = workload_colours(result.data["workloads"])
-    for k, (name, load) in enumerate(list(result.data["workloads"].items())[:MOST_LINES]):
+    for k, (name, load) in enumerate(list(result.data["workloads"].items())[:MAX_LINES]):
         steps = [step for step in steps_of(load) if step.slower > 0]
         if not steps:
             continue

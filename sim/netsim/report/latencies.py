@@ -12,7 +12,7 @@ from netsim.results.result import Result
 from netsim.results.text import duration, quantity
 
 #: More workloads cannot be told apart in one drawing; tables hold all.
-MOST_WORKLOADS = 8
+MAX_WORKLOADS = 8
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from netsim.results.text import duration, quantity
 
 #: Kinds of events of the timeline that somebody or something from outside the swarm caused.
 CAUSES = ("fault", "operation", "update")
-MOST_MARKS = 12
+MAX_MARKS = 12
 #: How long users feel a fault; all else of the clock is the time until something.
 FELT = "outage_s"
 #: The failover clock, in the order in which things happen.
@@ -29,7 +29,7 @@ CLOCK = {
     "node_back_s": "the node is ready again",
     FELT: "users feel it",
 }
-MOST_FAILOVERS = 10
+MAX_FAILOVERS = 10
 
 
 @dataclass(frozen=True, slots=True)

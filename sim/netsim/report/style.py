@@ -14,9 +14,9 @@ from netsim.report.palette import GRID, INK
 from netsim.results.text import duration
 
 #: Beyond this many workloads, lines can no longer be told apart.
-MOST_LINES = 8
+MAX_LINES = 8
 #: What a line above a bar holds on a screen of 390 pixels.
-_MOST_LETTERS = 44
+_MAX_LETTERS = 44
 #: The space between a number and its unit.
 _UNITS = re.compile(r"(?<=\d) (?=(?:%|×|[nµm]?s|min|h|times|[kMGT]?i?B|[kMGT]?bit/s)(?!\w))")
 #: Round numbers for logarithmic axes.
@@ -71,7 +71,7 @@ def bars_px(texts: Sequence[str]) -> int:
 
 
 def _lines(text: str) -> list[str]:
-    return textwrap.wrap(unbroken(text), _MOST_LETTERS) if len(text) > _MOST_LETTERS else [text]
+    return textwrap.wrap(unbroken(text), _MAX_LETTERS) if len(text) > _MAX_LETTERS else [text]
 
 
 def unbroken(text: str) -> str:

@@ -12,7 +12,7 @@ from netsim.results.result import Result
 from netsim.results.setup import rate_text
 
 #: Up to this many nodes of a group are drawn one by one; more are counted by how busy they are.
-MOST_SINGLE = 24
+MAX_SINGLE = 24
 #: Bands of utilisation: upper end (share), name.
 BANDS = (
     (0.3, "below 30 %"),
@@ -86,7 +86,7 @@ def _group(
     if spec is not None:
         cores = f"{spec['cores']} core{'' if spec['cores'] == 1 else 's'}"
         what = f"{spec['role']}, {cores}, {rate_text(spec['nic_bps'])}, MTU {spec['mtu']}"
-    many = len(machines) > MOST_SINGLE
+    many = len(machines) > MAX_SINGLE
     counted = (
         [(k, text, sum(m.band == k for m in machines)) for k, (_, text) in enumerate(BANDS)] if many else []
     )

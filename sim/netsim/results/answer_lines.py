@@ -12,8 +12,8 @@ from netsim.results.text import found_text, limit_text, quantity, requests, roug
 from netsim.results.upgrade import mended_later
 from netsim.scenario.overrides import as_text
 
-MOST_CAUSES = 2
-MOST_FINDINGS = 4
+MAX_CAUSES = 2
+MAX_FINDINGS = 4
 #: Kinds of what is found in stack files that the first screen tells, in this order, and the word in front; `netsim check` tells all.
 FINDINGS = {
     "WILL_NOT_DEPLOY": "refused",
@@ -52,9 +52,9 @@ UNSEEN = (
     "encrypted-gso",
     "not-modelled.store",
 )
-MOST_ADVICE = 3
-MOST_EVENTS = 3
-MOST_EXPECTATIONS = 3
+MAX_ADVICE = 3
+MAX_EVENTS = 3
+MAX_EXPECTATIONS = 3
 
 #: What did not end well, by outcome, the worst first.
 _ENDINGS = {"never": "never whole again", "degraded": "not as before", None: "not whole as the run ends"}
@@ -145,7 +145,7 @@ def guessed_span(answer: Mapping[str, Any]) -> str:
     return f"{roughly(span['low'])} and {roughly(span['high'])}"
 
 
-def finding_lines(findings: Sequence[Mapping[str, Any]], most: int = MOST_FINDINGS) -> list[Line]:
+def finding_lines(findings: Sequence[Mapping[str, Any]], most: int = MAX_FINDINGS) -> list[Line]:
     """What is true of a stack whatever its load is: of each kind the first one, with how many more there are."""
     kinds: dict[str, list[Mapping[str, Any]]] = {}
     for one in findings:
@@ -176,7 +176,7 @@ def split_findings(result: Result) -> tuple[list[Mapping[str, Any]], list[Mappin
 
 def _causes(causes: Sequence[Mapping[str, Any]], told: str, advised: bool) -> Iterator[Line]:
     """Those that are not ``told`` already; what relieving them does stands with the advice, if there is any."""
-    for cause in [one for one in causes if one["text"] not in told][:MOST_CAUSES]:
+    for cause in [one for one in causes if one["text"] not in told][:MAX_CAUSES]:
         effect = "" if advised else cause.get("effect")
         yield "cause", f"{cause['text']}: {effect}" if effect else cause["text"]
 
@@ -184,7 +184,7 @@ def _causes(causes: Sequence[Mapping[str, Any]], told: str, advised: bool) -> It
 def _advice(advice: Sequence[Mapping[str, Any]], price_per_h: float | None, eventful: bool) -> Iterator[Line]:
     """What to change, with what that gave when it was tried, what it costs if that is not ``price_per_h`` as now, and how to try
     it again. ``eventful``: faults and operations have numbers of their own, so it is said which hold without them."""
-    for one in advice[:MOST_ADVICE]:
+    for one in advice[:MAX_ADVICE]:
         now, then = (
             None if price is None else f"{price:.4g}/h" for price in (price_per_h, one.get("price_per_h"))
         )
@@ -200,15 +200,15 @@ def _advice(advice: Sequence[Mapping[str, Any]], price_per_h: float | None, even
 def _ended_badly(rows: Sequence[Mapping[str, Any]], told: str) -> Iterator[Line]:
     """Faults and operations after which not all was well again, the worst first, and why, if that is not ``told`` already."""
     bad = [row for ending in _ENDINGS for row in rows if row.get("outcome", "recovered") == ending]
-    for row in bad[:MOST_EVENTS]:
+    for row in bad[:MAX_EVENTS]:
         why = (row.get("cause") or {}).get("text", "")
         cause = f": {why}" if why and why not in told else ""
         yield (
             "event",
             f"{row['fault']} at {quantity(row['at_s'], 's')}: {_ENDINGS[row['outcome']]}{cause}{_lost(row)}",
         )
-    if len(bad) > MOST_EVENTS:
-        more = len(bad) - MOST_EVENTS
+    if len(bad) > MAX_EVENTS:
+        more = len(bad) - MAX_EVENTS
         yield "", f"{more} more event{'s' if more > 1 else ''} did not end well: result.json, failovers"
 
 
@@ -216,7 +216,7 @@ def _ended_well(rows: Sequence[Mapping[str, Any]]) -> Iterator[Line]:
     """Those after which it was: one by one where requests were lost, most first, or somebody can do something about it; the others share a line."""
     well = [row for row in rows if row.get("outcome") == "recovered"]
     costly = [row for row in well if row.get("lost") or row.get("cause")]
-    told = sorted(costly, key=lambda row: -(row.get("lost") or 0.0))[:MOST_EVENTS]
+    told = sorted(costly, key=lambda row: -(row.get("lost") or 0.0))[:MAX_EVENTS]
     rest = [row for row in well if row not in told]
     if len(rest) == 1:
         told, rest = [*told, *rest], []
@@ -246,12 +246,12 @@ def expectation_lines(rows: Sequence[Mapping[str, Any]]) -> Iterator[Line]:
     """Those that do not hold, one by one; the others are a number."""
     held = [e for e in rows if e["status"] == "pass"]
     open_ones = sorted((e for e in rows if e["status"] != "pass"), key=lambda e: e["status"] != "fail")
-    for e in open_ones[:MOST_EXPECTATIONS]:
+    for e in open_ones[:MAX_EXPECTATIONS]:
         yield {"fail": "fails", "inconclusive": "open"}[e["status"]], f"{e['text']}: {found_text(e)}"
-    if len(open_ones) > MOST_EXPECTATIONS:
+    if len(open_ones) > MAX_EXPECTATIONS:
         yield (
             "",
-            f"{len(open_ones) - MOST_EXPECTATIONS} more do not hold or are open: result.json, expectations",
+            f"{len(open_ones) - MAX_EXPECTATIONS} more do not hold or are open: result.json, expectations",
         )
     if held and len(held) == len(rows):
         yield (

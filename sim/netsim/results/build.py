@@ -22,7 +22,7 @@ from netsim.results.numbers import numbers_of
 from netsim.results.places import place_rows
 from netsim.results.queues import queue_numbers
 from netsim.results.request_path import request_ways
-from netsim.results.result import MOST_STATIONS, SCHEMA_VERSION, Result
+from netsim.results.result import MAX_STATIONS, SCHEMA_VERSION, Result
 from netsim.results.samples import samples, unknown
 from netsim.results.series import series
 from netsim.results.services import service_numbers
@@ -59,7 +59,7 @@ def build_result(
         raise ValueError("no complete replication")
     numbers = numbers_of(model, complete)
     workloads, stations, busiest = numbers.workloads, numbers.stations, numbers.bottleneck
-    each = samples(model, workloads, stations, MOST_STATIONS)
+    each = samples(model, workloads, stations, MAX_STATIONS)
     against = Against.of(each, complete[0].seed, baseline)
     services = service_numbers(complete)
     judged = judge_all(scenario, numbers, against, len(complete))
@@ -80,7 +80,7 @@ def build_result(
             "validity": [*validity(scenario, engine), *cost_ranges(model, workloads)],
         },
         "workloads": {name: entry.to_dict() for name, entry in workloads.items()},
-        "stations": stations.to_dict(MOST_STATIONS),
+        "stations": stations.to_dict(MAX_STATIONS),
         "nodes": {name: node.to_dict() for name, node in numbers.nodes.items()},
         "bottleneck": busiest.to_dict() | _place(scenario, busiest.station, stations),
         **{key: rows for key, rows in ground.items() if rows},

@@ -30,13 +30,13 @@ EFFECT = 0.01
 #: A difference that chance may have made is worth a look from this share on.
 NOTICED = 0.1
 #: Of an input that differs, so much is shown.
-MOST_LETTERS = 48
+MAX_LETTERS = 48
 #: What everybody asks, and wants to see also where it did not change.
 ASKED = (".latency.p99", ".errors", ".throughput", ".carried")
 #: What follows from the load alone: where that differs, more of it is no merit, and only the carried share is judged.
 BY_LOAD = ("throughput_per_s", "goodput_bps")
 #: So many numbers are told that may be worse.
-MOST_DOUBTS = 3
+MAX_DOUBTS = 3
 COMPARISON = "comparison.json"
 
 Verdict = Literal["worse", "better", "changed", "unclear", "same"]
@@ -315,7 +315,7 @@ def input_rows(comparison: Comparison) -> list[tuple[str, str, str]]:
 
 
 def _short(text: str) -> str:
-    return text if len(text) <= MOST_LETTERS else f"{text[: MOST_LETTERS - 3]}..."
+    return text if len(text) <= MAX_LETTERS else f"{text[: MAX_LETTERS - 3]}..."
 
 
 def row_text(one: Difference) -> tuple[str, ...]:
@@ -341,7 +341,7 @@ def verdict_text(comparison: Comparison) -> str:
     better = [one.what for one in comparison.differences if one.verdict == "better"]
     told = f" Better beyond doubt and by more than 1 %: {_first(better, 5)}." if better else ""
     if doubts:
-        return f"Not certain with so few replications: {_first(doubts, MOST_DOUBTS)}.{told} More replications would tell."
+        return f"Not certain with so few replications: {_first(doubts, MAX_DOUBTS)}.{told} More replications would tell."
     if better:
         return f"No regression.{told}"
     unclear = sum(one.verdict == "unclear" and one.judged for one in comparison.differences)

@@ -198,10 +198,10 @@ def _stations(lines: list[dict[str, Any]]) -> int:
 
 def _asked(load: Load) -> float:
     """How many requests the flow engine's probe sends."""
-    from netsim.flow.probe import FEW, MOST_CONNECTIONS, PROBES
+    from netsim.flow.probe import FEW, MAX_CONNECTIONS, PROBES
 
     pool = load.connection.pool if load.connection.kind == "pool" else 0
-    return FEW + PROBES + 3 * min(pool, MOST_CONNECTIONS)
+    return FEW + PROBES + 3 * min(pool, MAX_CONNECTIONS)
 
 
 def _short(count: float) -> str:

@@ -15,7 +15,7 @@ from netsim.results.outcomes import Miss, became, lost, merged, misses
 from netsim.results.text import quantity
 from netsim.stats.intervals import across, rounded
 
-MOST_VIEWS = 100
+MAX_VIEWS = 100
 
 
 def failover_rows(records: Sequence[RunRecord]) -> list[dict[str, object]]:
@@ -58,10 +58,10 @@ def _has(record: RunRecord, k: int, row: Mapping[str, object]) -> bool:
 
 
 def _thinned(views: Mapping[str, float]) -> dict[str, float | None]:
-    """At most `MOST_VIEWS` nodes of a large swarm, evenly from the first to the last that knew."""
+    """At most `MAX_VIEWS` nodes of a large swarm, evenly from the first to the last that knew."""
     names = list(views)
-    step = max(1.0, (len(names) - 1) / (MOST_VIEWS - 1))
-    kept = [names[round(i * step)] for i in range(min(len(names), MOST_VIEWS))]
+    step = max(1.0, (len(names) - 1) / (MAX_VIEWS - 1))
+    kept = [names[round(i * step)] for i in range(min(len(names), MAX_VIEWS))]
     return {name: rounded(views[name]) for name in kept}
 
 

@@ -27,7 +27,7 @@ TIMESERIES = "timeseries.csv"
 STATIONS = "stations.csv"
 JUNIT = "junit.xml"
 REPORT = "report.html"
-MOST_PROBLEMS = 8
+MAX_PROBLEMS = 8
 #: Without these keys it is no result.
 _REQUIRED = ("scenario", "manifest", "workloads", "stations", "nodes", "bottleneck", "expectations")
 
@@ -155,8 +155,8 @@ def _refuse_damaged(file: Path, data: Any) -> None:
     ]
     errors += [] if errors else list(_uneven(data))
     if errors:
-        more = [f"and {len(errors) - MOST_PROBLEMS} more"] if len(errors) > MOST_PROBLEMS else []
-        lines = "\n  ".join([*errors[:MOST_PROBLEMS], *more])
+        more = [f"and {len(errors) - MAX_PROBLEMS} more"] if len(errors) > MAX_PROBLEMS else []
+        lines = "\n  ".join([*errors[:MAX_PROBLEMS], *more])
         raise ResultError(f"{file}: damaged, or not written by netsim run; run it again:\n  {lines}")
 
 

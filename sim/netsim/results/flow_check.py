@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from netsim.results.result import Result
     from netsim.scenario.schema import Scenario
 
-MOST_WINDOWS = 5
-LEAST_WINDOWS = 2  # fewer have no spread
-LEAST_WINDOW_PS = PS_PER_S
+MAX_WINDOWS = 5
+MIN_WINDOWS = 2  # fewer have no spread
+MIN_WINDOW_PS = PS_PER_S
 #: What the flow engine is held to against the fast one, as a share of the fast one's number.
 RANGES = {"throughput_per_s": 0.05, "latency_s.p50": 0.10, "latency_s.p99": 0.30}
 
@@ -66,7 +66,7 @@ def windows(scenario: Scenario, seed: int, percent: float) -> list[Window]:
     rest = scenario.duration - span
     chosen = _steady(seed, span, percent) if span else []
     if rest:
-        length = min(rest, max(LEAST_WINDOW_PS, round(rest * percent / 100)))
+        length = min(rest, max(MIN_WINDOW_PS, round(rest * percent / 100)))
         chosen.append(Window(span - round(span * length / rest), span + length, True))
     return chosen
 
@@ -75,7 +75,7 @@ def _steady(seed: int, span: int, percent: float) -> list[Window]:
     from netsim.dataplane.streams import stream_key, uniform
 
     total = span * percent / 100
-    count = max(LEAST_WINDOWS, min(MOST_WINDOWS, int(total // LEAST_WINDOW_PS)))
+    count = max(MIN_WINDOWS, min(MAX_WINDOWS, int(total // MIN_WINDOW_PS)))
     part, length = span // count, max(1, round(total / count))
     key = stream_key(seed, 0, "check", "window")
     starts = [k * part + int(uniform(key, k) * max(0, part - length)) for k in range(count)]

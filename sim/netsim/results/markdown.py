@@ -10,8 +10,8 @@ from netsim.results.compare import Comparison, input_rows, row_text, verdict_tex
 from netsim.results.result import Result
 from netsim.results.text import found_text, quantity, with_interval
 
-MOST_ROWS = 30
-MOST_POINTS = 16
+MAX_ROWS = 30
+MAX_POINTS = 16
 #: What Markdown reads as more than text (GitHub Flavored Markdown 0.29); an underscore within a word is one.
 _MARKUP = re.compile(r"[\\`*\[\]<&|~]|(?<!\w)_|_(?!\w)|(?<=:)//|(?<=www)\.")
 _BAR = "\\|"
@@ -56,11 +56,11 @@ def result_markdown(result: Result) -> str:
 def comparison_markdown(comparison: Comparison) -> str:
     """The verdict and the differences, the most important first."""
     lines = [f"## netsim: {_cell(comparison.a)} → {_cell(comparison.b)}", "", verdict_text(comparison), ""]
-    given = input_rows(comparison)[:MOST_ROWS]
+    given = input_rows(comparison)[:MAX_ROWS]
     lines += _table(("input", "A", "B"), given) if given else []
     lines += [*(f"- {_cell(line)}" for line in comparison.upgrade), ""] if comparison.upgrade else []
     lines += _answers(comparison)
-    rows = [row_text(one) for one in comparison.differences[:MOST_ROWS]]
+    rows = [row_text(one) for one in comparison.differences[:MAX_ROWS]]
     lines += _table(("", "number", "A", "B", "change", "95 %"), rows)
     lines += [f"- {_cell(note)}" for note in comparison.notes]
     return "\n".join(lines) + "\n"
@@ -97,7 +97,7 @@ def _answers(comparison: Comparison) -> list[str]:
         head = ("requests", "of", "p50", "p99", "failed")
         lines += _table(head, [
             (quantity(rate, "/s"), side, *(quantity(point[key], "s") for key in ("p50_s", "p99_s")), quantity(point["errors"], "share"))
-            for rate, side, point in sorted(points, key=lambda one: one[:2])[:MOST_POINTS]
+            for rate, side, point in sorted(points, key=lambda one: one[:2])[:MAX_POINTS]
         ])  # fmt: skip
     return lines
 

@@ -18,7 +18,7 @@ WIDTH, HEIGHT = 560, 210
 LEFT, RIGHT, TOP, BOTTOM = 62, 14, 24, 34
 #: p99, p50 and the limit; the rest is drawn in the notebook's own colour of text.
 P99, P50, LIMIT = "#0072b2", "#56b4e9", "#d55e00"
-MOST_TICKS = 5
+MAX_TICKS = 5
 
 
 def html(result: Result) -> str:
@@ -96,7 +96,7 @@ def _ticks(values: Sequence[float]) -> list[float]:
     powers = range(math.floor(math.log10(low)), math.ceil(math.log10(high)) + 1)
     ticks = [float(f"{digit}e{power}") for power in powers for digit in (1, 2, 5)]
     inside = [tick for tick in ticks if low <= tick <= high]
-    return inside[:: max(1, -(-len(inside) // MOST_TICKS))]
+    return inside[:: max(1, -(-len(inside) // MAX_TICKS))]
 
 
 def _mark(x: float, text: str, colour: str) -> str:

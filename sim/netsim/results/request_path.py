@@ -10,7 +10,7 @@ from netsim.path.paths import ReachError
 from netsim.path.trace import trace
 from netsim.scenario.calls import Course
 
-MOST_WAYS = 8
+MAX_WAYS = 8
 
 
 def request_ways(model: Model) -> list[dict[str, Any]]:
@@ -19,7 +19,7 @@ def request_ways(model: Model) -> list[dict[str, Any]]:
     paths: list[dict[str, Any]] = []
     seen: set[tuple[str, str]] = set()
     for workload, source, target, size in _asked(model):
-        if (source, target) in seen or len(paths) == MOST_WAYS:
+        if (source, target) in seen or len(paths) == MAX_WAYS:
             continue
         seen.add((source, target))
         try:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 SCHEMA_VERSION = 1
 #: ``result.json`` holds this many stations, the busiest; ``stations.csv`` holds all.
-MOST_STATIONS = 200
+MAX_STATIONS = 200
 ENDS = ("value", "low", "high")
 
 

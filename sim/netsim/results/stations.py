@@ -21,7 +21,7 @@ from netsim.stats.columns import across as across_columns
 from netsim.stats.columns import batch_means as batch_means_columns
 from netsim.stats.columns import unknown as unknown_columns
 from netsim.stats.intervals import MIN_BATCHES, NOTHING, Estimate, across
-from netsim.stats.quantiles import least_for_value
+from netsim.stats.quantiles import min_for_value
 
 Ints = npt.NDArray[np.int64]
 Floats = npt.NDArray[np.float64]
@@ -257,7 +257,7 @@ class AllStations(Mapping[str, StationNumbers]):
         """Whether every replication has visits enough to tell the 99th percentile of the waiting."""
         if self._brief:
             return [False] * len(self._names)
-        enough: list[bool] = (self._fewest_waits() >= least_for_value(0.99)).tolist()
+        enough: list[bool] = (self._fewest_waits() >= min_for_value(0.99)).tolist()
         return enough
 
     def unknown(self) -> list[tuple[str, Estimate, int]]:
@@ -334,7 +334,7 @@ def _busy_batches(table: StationTable, record: RunRecord) -> Floats:
 def _wait_p99(stands: Sequence[tuple[StationTable, int]]) -> Estimate:
     """The 99th percentile of the waiting, where every replication has visits enough to tell it."""
     waits = [int(table.column("waits")[row]) for table, row in stands]
-    fewest, least = min((count for count in waits if count), default=0), least_for_value(0.99)
+    fewest, least = min((count for count in waits if count), default=0), min_for_value(0.99)
     if fewest < least:
         text = f"fewer than {least} visits in a replication do not tell p99"
         return Estimate(reason=text if fewest else NOTHING)

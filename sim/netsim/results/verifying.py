@@ -26,7 +26,7 @@ VERIFICATION = "verification.json"
 #: Use of so little is nobody's concern, whatever share it is off by (cores).
 FEW_CORES = 0.02
 #: So many guesses are tried where something is far off, each at both ends; one explains it that leaves at most so much of the error.
-MOST_TRIED, LEFT = 6, 0.75
+MAX_TRIED, LEFT = 6, 0.75
 
 
 @dataclass(frozen=True, slots=True)
@@ -276,7 +276,7 @@ def _by_trials(
 ) -> list[Row]:
     """Each guess at both of its ends: the one that leaves least of an error explains it best."""
     best: dict[str, tuple[float, str]] = {}
-    for guess in [one for one in scenario.guesses if one.low != one.high][:MOST_TRIED]:
+    for guess in [one for one in scenario.guesses if one.low != one.high][:MAX_TRIED]:
         for end in {guess.low, guess.high} - {guess.value}:
             changed = with_guesses(scenario, {guess: end})
             try:

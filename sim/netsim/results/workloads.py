@@ -17,7 +17,7 @@ from netsim.results.over_time import errors_over_time, latency_histogram
 from netsim.results.transfers import transfer_samples
 from netsim.scenario.schema_load import Load
 from netsim.stats.intervals import ALONE, MIN_BATCHES, NOTHING, Estimate, across, batch_means
-from netsim.stats.quantiles import least_for_value, quantile_levels
+from netsim.stats.quantiles import min_for_value, quantile_levels
 
 QUANTILES = {"p50": 0.5, "p90": 0.9, "p95": 0.95, "p99": 0.99, "p999": 0.999, "max": 1.0}
 ATTRIBUTED = ("p50", "p99")
@@ -168,8 +168,7 @@ def workload_samples(parts: Sequence[WorkloadRecord], duration_ps: int) -> dict[
         ]
     for key, q in QUANTILES.items():
         samples[f"latency_s.{key}"] = [
-            _seconds(quantile_ps(part, q)) if completed(part) >= least_for_value(q) else None
-            for part in parts
+            _seconds(quantile_ps(part, q)) if completed(part) >= min_for_value(q) else None for part in parts
         ]
     return samples
 
@@ -203,7 +202,7 @@ def _latency(
         means = [_seconds(mean_ps(alone, group.start, group.stop)) for group in groups]
         estimates = {"mean": batch_means(samples["latency_s.mean"][0], means).within(0)}
     for key, q in QUANTILES.items():
-        values, least = samples[f"latency_s.{key}"], least_for_value(q)
+        values, least = samples[f"latency_s.{key}"], min_for_value(q)
         if fewest < least:
             text = (
                 f"{fewest:,} requests completed in a replication, and fewer than {least:,} do not tell {key}"

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from netsim.scenario.schema_work import Call, Distribution
 
 #: Rounds in a circle of calls after which what is left of a request is no more than a rounding error, unless it never ends.
-MOST_ROUNDS = 2000
+MAX_ROUNDS = 2000
 LEAST = 1e-9
 
 
@@ -215,7 +215,7 @@ class Course:
         self.order.reverse()
         rounds = self._rounds(dict(self._asks(first, route)))
         self.circular = len(rounds) > sum(len(one) for one in self._served.values())
-        self.endless = len(rounds) > MOST_ROUNDS
+        self.endless = len(rounds) > MAX_ROUNDS
         if self.endless:
             most = len(scenario.services) + len(scenario.containers)
             rounds = self._rounds(dict(self._asks(first, route)), most)
@@ -253,12 +253,10 @@ class Course:
             if share:
                 yield (party, k), share
 
-    def _rounds(
-        self, now: dict[_Served, float], deepest: int = MOST_ROUNDS + 1
-    ) -> list[dict[_Served, float]]:
+    def _rounds(self, now: dict[_Served, float], deepest: int = MAX_ROUNDS + 1) -> list[dict[_Served, float]]:
         """What is asked by the request itself, by that, and so on until nothing is left; ``deepest``: where calls that nobody waits for end."""
         rounds: list[dict[_Served, float]] = []
-        while now and len(rounds) <= MOST_ROUNDS:
+        while now and len(rounds) <= MAX_ROUNDS:
             rounds.append(now)
             following: dict[_Served, float] = {}
             for (party, k), times in now.items():

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from netsim.scenario.calls import LEAST, MOST_ROUNDS, party_of, served, spec_of, written_calls
+from netsim.scenario.calls import LEAST, MAX_ROUNDS, party_of, served, spec_of, written_calls
 from netsim.scenario.problems import PathTuple, suggest
 from netsim.scenario.schema_service import Container, Service
 from netsim.scenario.schema_work import TASKS, Call
@@ -128,7 +128,7 @@ def _edges(finder: Finder, parties: dict[str, Service | Container], known: set[i
 def _growing(finder: Finder, edges: Edges) -> None:
     """Circles that may end, but in the mean lead to more requests with each round."""
     now, rounds = dict.fromkeys(edges, 1.0), 0
-    while now and rounds <= MOST_ROUNDS and sum(now.values()) < 1 / LEAST:
+    while now and rounds <= MAX_ROUNDS and sum(now.values()) < 1 / LEAST:
         following: dict[Served, float] = {}
         for who, times in now.items():
             for to, share, count, _ in edges[who]:

@@ -16,7 +16,7 @@ from netsim.scenario.yaml_marks import Entry, Node, parse
 _PART = re.compile(r"\[[^\]]*\]?|[^.\[]+")
 _NULL = ("null", "~")
 #: Of larger scenarios, only so many paths are looked through for the nearest one.
-MOST_PATHS = 20_000
+MAX_PATHS = 20_000
 
 
 def wrong_paths(error: ScenarioError) -> list[Problem]:
@@ -168,7 +168,7 @@ def _leave_out(node: Node, part: str | int) -> None:
 
 def _nearest(tree: Node, path: str, way: PathTuple, parts: list[str]) -> str | None:
     """The path that was most likely meant: with the wrong part mended, else any that is like it."""
-    every = [show_path(one) for one in islice(_paths(tree, ()), MOST_PATHS)]
+    every = [show_path(one) for one in islice(_paths(tree, ()), MAX_PATHS)]
     inside = next((one for one in every if one.endswith(f".{path}")), None)
     if inside is not None:
         return inside

@@ -19,7 +19,7 @@ from netsim.scenario.schema_types import (
 from netsim.scenario.units import UnitError
 
 #: Priorities that may be given (RFC 5798, 5.2.4): 0 says that a master stops, 255 belongs to an address of one's own.
-LEAST_PRIORITY, MOST_PRIORITY, OWNER = 1, 255, 255
+MIN_PRIORITY, MAX_PRIORITY, OWNER = 1, 255, 255
 #: What a node that is not named in ``priorities`` has (keepalived.conf(5)).
 PRIORITY = 100
 
@@ -80,7 +80,7 @@ class Vrrp(Strict):
     """keepalived on the entry's nodes: a virtual address that the living one of the highest priority holds."""
 
     version: Annotated[int, whole(2, 3)] = Field(default=2, description="Of VRRP (vrrp_version): 2 or 3.")
-    priorities: dict[Name, Annotated[int, whole(LEAST_PRIORITY, MOST_PRIORITY)]] = Field(
+    priorities: dict[Name, Annotated[int, whole(MIN_PRIORITY, MAX_PRIORITY)]] = Field(
         default={},
         description=f"Priorities by node; {PRIORITY} where nothing is said, {OWNER} for the address's owner.",
     )

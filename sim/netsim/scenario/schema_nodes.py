@@ -38,7 +38,7 @@ from netsim.tables import table
 GBIT = 10**9
 US = 10**6
 #: Counted in millionths of a byte, this fits 64 bits.
-MOST_CREDIT = 4 * 2**40
+MAX_CREDIT = 4 * 2**40
 MS = 10**9
 
 OFFLOADS = (
@@ -73,7 +73,7 @@ def _machine(value: Any) -> str:
 
 def _credit(value: Any) -> int:
     size = parse_size(value)
-    if size > MOST_CREDIT:
+    if size > MAX_CREDIT:
         raise UnitError("OUT_OF_RANGE", "a credit of at most 4TiB")
     return size
 

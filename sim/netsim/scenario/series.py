@@ -19,7 +19,7 @@ from netsim.scenario.units import UnitError, parse_duration, parse_per_second
 from netsim.scenario.yaml_marks import Entry, Node, read_text
 
 #: More lines than any sensible table has: a day of seconds.
-MOST_LINES = 100_000
+MAX_LINES = 100_000
 _WORDS = ("series", "speed")
 _OF_DAY = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d(?:\.\d+)?))?")
 
@@ -93,9 +93,9 @@ def _rows(text: str, file: str) -> Iterator[tuple[int, float]]:
         if not any(cells) or (number == 1 and not any(c.isdigit() for c in "".join(cells[:2]))):
             continue
         where = f"{', '.join(cells[:3])} in line {number} of {file}"
-        if len(cells) < 2 or number > MOST_LINES:
+        if len(cells) < 2 or number > MAX_LINES:
             raise UnitError(
-                "BAD_VALUE", f"a time and a rate in each of at most {MOST_LINES:,} lines", found=where
+                "BAD_VALUE", f"a time and a rate in each of at most {MAX_LINES:,} lines", found=where
             )
         try:
             at, rate = _time(cells[0]), _rate(cells[1])

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 Spec = TypeVar("Spec", Service, Container)
 #: Of processes that finish what they serve: so many times its mean work, which holds all but 1 of 20,000 if it is exponential, and this
 #: at least (ps).
-LONGEST, LEAST_PS = 10, PS_PER_S
+LONGEST, MIN_PS = 10, PS_PER_S
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,7 +141,7 @@ def habit(word: str, fact: dict[str, Any]) -> Habit:
 def _value(scenario: Scenario, party: str, model: Any, key: str, fact: dict[str, Any]) -> Any:
     """A value as the scenario holds it."""
     if "after" in fact:
-        longest = max(LEAST_PS, round(LONGEST * Course(scenario, party).work_ps()))
+        longest = max(MIN_PS, round(LONGEST * Course(scenario, party).work_ps()))
         return longest + (Image.model_validate({"stop": fact["after"]}).stop or 0)
     if "per_core" in fact:
         return int(fact["per_core"] * max(group.cores for group in scenario.nodes.values())) + fact["more"]

@@ -21,7 +21,7 @@ from netsim.stack.service import StackService
 
 WRITTEN, JUDGED, GUESSED = "written", "judged", "guess"
 #: Settings files are looked through up to this size.
-MOST_TEXT = 500_000
+MAX_TEXT = 500_000
 _SETTINGS = re.compile(
     r"\.(conf|cfg|ya?ml|json|toml|ini|properties|env|tmpl|template|xml|js|hcl)$|Caddyfile|nginx",
     re.IGNORECASE,
@@ -174,7 +174,7 @@ def _texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, Node
             text = read_text(path)
         except ScenarioError:
             continue
-        for number, line in enumerate(text[:MOST_TEXT].splitlines(), 1):
+        for number, line in enumerate(text[:MAX_TEXT].splitlines(), 1):
             if not line.lstrip().startswith(("#", "//", ";")):
                 key, _, value = line.partition("=")
                 yield (key.strip() if value else ""), line, Node(path, number, 1, line)

@@ -33,12 +33,12 @@ REFERENCE = 0.9
 Counts = npt.NDArray[np.integer]
 
 
-def least_for_value(p: float) -> int:
+def min_for_value(p: float) -> int:
     """Requests below which the p-quantile is only the largest of them: 1,000 for p999."""
     return 1 if p >= 1 else math.ceil(1 / (1 - p) - 1e-6)
 
 
-def least_for_interval(p: float) -> int:
+def min_for_interval(p: float) -> int:
     """Independent requests for the interval of the p-quantile: ten beyond it, 1,000 for p99.
 
     No rank bounds the quantile from above at 95 % with fewer than 367 (p99); between these, a run would have to be
@@ -59,7 +59,7 @@ def quantile_levels(batches: Counts, p: float) -> tuple[float, float] | str:
     own = _independent(batches, p)
     if usual is None or own is None:
         return DEPENDENT
-    needed = least_for_interval(p)
+    needed = min_for_interval(p)
     if usual < needed:
         return (
             f"one replication of {int(batches.sum()):,} requests that tell as much as {usual:,.0f} independent ones; "

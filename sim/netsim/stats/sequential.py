@@ -16,8 +16,8 @@ from netsim.stats.intervals import across
 #: Replications before the first look.
 FIRST = 5
 #: A round at least adds this many, and at most makes so many times as many.
-LEAST_MORE = 2
-MOST_TIMES = 4
+MIN_MORE = 2
+MAX_TIMES = 4
 
 Samples = Mapping[str, Sequence[float | None]]
 
@@ -39,4 +39,4 @@ def widest(samples: Samples) -> tuple[str, float] | None:
 def next_total(done: int, half: float, precision: float) -> int:
     """How many replications there should be at the next look, if there are ``done``."""
     needed = math.ceil(done * (half / precision) ** 2)
-    return max(done + LEAST_MORE, min(needed, MOST_TIMES * done))
+    return max(done + MIN_MORE, min(needed, MAX_TIMES * done))

@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 
 #: Metrics that a page draws, the first of a kind that a sweep has.
 DRAWN = (".latency.p99", ".throughput", ".errors", "bottleneck.utilisation")
-MOST_VALUES = 50
-MOST_CURVES = 6
-MOST_MAPS = 3
+MAX_VALUES = 50
+MAX_CURVES = 6
+MAX_MAPS = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,7 +157,7 @@ def responses(sweep: Sweep) -> list[Response]:
                 value = number_of(point, metric)
                 if value is not None:
                     groups.setdefault(point.values[path], []).append(value)
-            if groups and len(groups) <= MOST_VALUES:
+            if groups and len(groups) <= MAX_VALUES:
                 keys = ordered(list(groups))
                 means = [sum(groups[k]) / len(groups[k]) for k in keys]
                 least, greatest = [min(groups[k]) for k in keys], [max(groups[k]) for k in keys]
@@ -183,7 +183,7 @@ def curves(sweep: Sweep) -> list[Curve]:
                 fixed = ", ".join(f"{other} {point.values[other]}" for other in others)
                 groups.setdefault(fixed, []).append(point)
         long = {fixed: points for fixed, points in groups.items() if len(points) >= 3}
-        if len(long) <= MOST_CURVES:
+        if len(long) <= MAX_CURVES:
             lines += [_curve(parts[1], path, fixed, points) for fixed, points in long.items()]
     return lines
 
@@ -225,7 +225,7 @@ def maps(sweep: Sweep) -> list[Map]:
     grids: list[Map] = []
     for x, y in combinations(sweep.varied, 2):
         xs, ys = (ordered([point.values[path] for point in ran(sweep)]) for path in (x, y))
-        if not metrics or not 1 < len(xs) <= MOST_VALUES or not 1 < len(ys) <= MOST_VALUES:
+        if not metrics or not 1 < len(xs) <= MAX_VALUES or not 1 < len(ys) <= MAX_VALUES:
             continue
         if len(xs) * len(ys) > 4 * len(ran(sweep)):
             continue  # a sample, not a grid
@@ -236,7 +236,7 @@ def maps(sweep: Sweep) -> list[Map]:
                 cells.setdefault((point.values[x], point.values[y]), []).append(value)
         rows = [[_mean(cells.get((a, b))) for a in xs] for b in ys]
         grids.append(Map(x, y, metrics[0], xs, ys, rows))
-    return grids[:MOST_MAPS]
+    return grids[:MAX_MAPS]
 
 
 def _mean(values: list[float] | None) -> float | None:

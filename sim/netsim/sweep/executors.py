@@ -17,7 +17,7 @@ from netsim.sweep.work import FAILED, run_point
 Job = tuple[int, tuple[Any, ...]]
 LOOK_EVERY_S = 0.2
 #: A point in whose company processes died this often is given up.
-MOST_DEATHS = 3
+MAX_DEATHS = 3
 #: A Dask scheduler that is there answers within so many seconds, even if the first packets are lost.
 ANSWERS_WITHIN_S = 5.0
 
@@ -45,7 +45,7 @@ def dask(address: str) -> Iterator[Executor]:
     except (OSError, ValueError, TimeoutError) as error:
         raise EngineError(f"no Dask scheduler at {address}: {str(error).splitlines()[0]}") from None
     try:
-        yield client.get_executor(pure=False, retries=MOST_DEATHS)
+        yield client.get_executor(pure=False, retries=MAX_DEATHS)
     finally:
         client.close()
 
@@ -70,7 +70,7 @@ def run_all(
             running = left[:window]
             for number, _ in running:
                 deaths[number] = deaths.get(number, 0) + 1
-            for job in [job for job in running if deaths[job[0]] >= MOST_DEATHS]:
+            for job in [job for job in running if deaths[job[0]] >= MAX_DEATHS]:
                 left.remove(job)
                 reason = "its process died (out of memory?)"
                 done(

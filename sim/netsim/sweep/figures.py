@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 _BAND = "rgba(0,114,178,0.22)"
 #: Dark is more, apart for the colour-blind too.
 _SCALE = [[0.0, "#e8f1f8"], [0.35, "#9ecae1"], [0.7, "#2f7ab5"], [1.0, "#08306b"]]
-_MOST_NUMBERED = 150
+_MAX_NUMBERED = 150
 #: Of parallel coordinates.
-MOST_LINES, MOST_METRICS = 300, 5
+MAX_LINES, MAX_METRICS = 300, 5
 _SIGNS = {"pass": "circle", "fail": "x", "inconclusive": "diamond", "": "circle"}
 _WORDS = {"pass": "meets all", "fail": "fails one", "inconclusive": "cannot be decided", "": "point"}
 
@@ -94,7 +94,7 @@ def heat(grid: Map) -> Drawing:
     """A metric over two varied paths; numbers stand in the cells."""
     factor, unit = _scaled(grid.metric)
     rows = [_times(row, factor) for row in grid.rows]
-    numbered = len(grid.xs) * len(grid.ys) <= _MOST_NUMBERED
+    numbered = len(grid.xs) * len(grid.ys) <= _MAX_NUMBERED
     drawn = Drawing()
     drawn.add(
         "heatmap", z=rows, x=[escape(x) for x in grid.xs], y=[escape(y) for y in grid.ys], colorscale=_SCALE, xgap=2, ygap=2,
@@ -130,7 +130,7 @@ def pareto(front: Front) -> Drawing:
 
 def parallel(sweep: Sweep) -> Drawing:
     """One line for each point over all varied paths and drawn metrics, each axis from its least to its greatest."""
-    points = ran(sweep)[:MOST_LINES]
+    points = ran(sweep)[:MAX_LINES]
     drawn = Drawing()
     if len(points) < 2:
         return drawn
@@ -205,7 +205,7 @@ def _fields(sweep: Sweep, points: list[Point]) -> Iterator[_Axis]:
 
 
 def _metrics(sweep: Sweep, points: list[Point]) -> Iterator[_Axis]:
-    for metric in drawn_metrics(sweep)[:MOST_METRICS]:
+    for metric in drawn_metrics(sweep)[:MAX_METRICS]:
         values = [number_of(point, metric) for point in points]
         if all(value is not None for value in values):
             numbers = [value or 0.0 for value in values]

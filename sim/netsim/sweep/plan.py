@@ -29,12 +29,12 @@ Told = Callable[[str, str, float | None], None]
 SCHEMA_VERSION = 1
 PLAN = "plan.json"
 TOLERANCE = 0.02
-MOST_REPLICATIONS = 40
+MAX_REPLICATIONS = 40
 #: The search goes this far from where the scenario is.
-MOST_FACTOR = 1024
-MOST_POINTS = 40
+MAX_FACTOR = 1024
+MAX_POINTS = 40
 #: A replication at any load has as many requests as the scenario's own at the present one, and at least so many.
-LEAST_REQUESTS = 5000.0
+MIN_REQUESTS = 5000.0
 REMOVED = (
     "Nodes that are gone are left out of the scenario from its beginning: the swarm has placed their tasks elsewhere. "
     "What users see while it does is not part of this answer."
@@ -146,7 +146,7 @@ def plan(
     engine: str = "auto",
     jobs: int = 1,
     tolerance: float = TOLERANCE,
-    max_replications: int = MOST_REPLICATIONS,
+    max_replications: int = MAX_REPLICATIONS,
     on_point: Told | None = None,
     on_compile: Callable[[float, float], None] | None = None,
 ) -> Plan:
@@ -257,7 +257,7 @@ class _Planner:
             unit = answer.unit if answer.unit.startswith("/") else f" {answer.unit}"
             return self.look(x, lambda: change(x), f"{x:.5g}{unit}")
 
-        edge = find_edge(look, space, start, MOST_POINTS, self.bench.stop)
+        edge = find_edge(look, space, start, MAX_POINTS, self.bench.stop)
         answer.points = sorted(self.points, key=lambda point: point.at or 0.0)
         answer.contradictions = edge.contradictions
         answer.limit = next((p for p in self.points if p.at == edge.bad), None)
@@ -285,10 +285,10 @@ class _Planner:
         present, answer.unit = present_load(scenario, name)
         answer.present = present
         whole = answer.unit == "users"
-        low, high = (1.0, 1e6) if whole else (present / MOST_FACTOR, min(present * MOST_FACTOR, 1e9))
+        low, high = (1.0, 1e6) if whole else (present / MAX_FACTOR, min(present * MAX_FACTOR, 1e9))
         space = Space(low, high, True, whole, answer.tolerance)
         calm, self.by_load = steady(scenario), True
-        span = None if whole else Span.of(calm, LEAST_REQUESTS)
+        span = None if whole else Span.of(calm, MIN_REQUESTS)
 
         def change(x: float) -> Scenario:
             more = with_load(calm, x / present, {name})

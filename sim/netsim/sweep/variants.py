@@ -13,7 +13,7 @@ from netsim.scenario.problems import suggest
 from netsim.scenario.schema import Scenario
 
 #: More sets of nodes than this are not tried one by one.
-MOST_SETS = 500
+MAX_SETS = 500
 
 
 def present_load(scenario: Scenario, name: str) -> tuple[float, str]:
@@ -65,9 +65,9 @@ def losses(scenario: Scenario, count: int) -> list[Gone]:
             sets.append(
                 Gone(tuple(name for kind, n in taken.items() for name in reversed(classes[kind][-n:])))
             )
-        if len(sets) > MOST_SETS:
+        if len(sets) > MAX_SETS:
             raise EngineError(
-                f"expected at most {MOST_SETS} different sets of nodes, got more with --n-plus {count}"
+                f"expected at most {MAX_SETS} different sets of nodes, got more with --n-plus {count}"
             )
     return sets
 

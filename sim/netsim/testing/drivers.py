@@ -34,7 +34,7 @@ ENDS = {stage for stage in STAGES if stage.partition(".")[0] in ("tcp", "udp", "
     "ip.recv", "ip.fragment", "ip.reassemble", "rps", "rps.backlog", *BESIDE,
 }  # fmt: skip
 #: ESP pads to four bytes, so an underlay packet may be a little larger than the bytes of the stages say.
-MOST_PADDING = 3
+MAX_PADDING = 3
 
 
 @contextmanager
@@ -144,7 +144,7 @@ class DriverContract:
                     put_on = sum(
                         added.get(s, 0) for s in self.driver.leave(network) if not s.startswith("vlan.")
                     )
-                    assert 0 <= outer - inner - put_on <= MOST_PADDING
+                    assert 0 <= outer - inner - put_on <= MAX_PADDING
 
     def test_the_mtu_that_is_asked_for_is_given(self) -> None:
         """The word ``mtu`` is that of the endpoints, on any card."""

@@ -21,7 +21,7 @@ from netsim.scenario.units import format_duration
 if TYPE_CHECKING:
     from netsim.advice.trial import Trial
 
-MOST_POOL = 1_000_000
+MAX_POOL = 1_000_000
 #: Connections that are kept instead of new ones.
 KEPT = 200
 RULES = (
@@ -38,7 +38,7 @@ def _larger(path: PathTuple, now: Connection, share: float, whose: str) -> Chang
 
 
 def _relieved(now: Connection) -> Connection:
-    return dataclasses.replace(now, pool=min(MOST_POOL, max(1000, now.pool * FAR_MORE)))
+    return dataclasses.replace(now, pool=min(MAX_POOL, max(1000, now.pool * FAR_MORE)))
 
 
 @suspects

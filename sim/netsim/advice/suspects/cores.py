@@ -22,9 +22,9 @@ TARGET = 0.7
 #: Nodes with more cores than this are seldom for sale, and one of them is much to lose.
 LARGEST = 64
 #: Smaller limits of processor time are not advised.
-LEAST_CPUS = 0.01
+MIN_CPUS = 0.01
 #: The scenario's language has no larger machine.
-MOST_CORES = 4096
+MAX_CORES = 4096
 
 
 @suspects
@@ -46,8 +46,8 @@ def _cores(trial: Trial, path: PathTuple, share: float, node: Node) -> Suspect:
     scenario, group = trial.scenario, str(path[1])
     if path[0] == "hypervisors":
         have = scenario.hypervisors[group].cores
-        relief: dict[PathTuple, Any] = {(*path, "cores"): min(MOST_CORES, have * FAR_MORE)}
-        more = min(MOST_CORES, _larger(have, share * trial.short / TARGET))
+        relief: dict[PathTuple, Any] = {(*path, "cores"): min(MAX_CORES, have * FAR_MORE)}
+        more = min(MAX_CORES, _larger(have, share * trial.short / TARGET))
         change = Change.to((*path, "cores"), more, f"{more} cores on the machine {group} (now {have})")
         return Suspect("cpu", group, f"the cores of {group}", share, relief, (change,))
     spec = scenario.nodes[group]
@@ -55,7 +55,7 @@ def _cores(trial: Trial, path: PathTuple, share: float, node: Node) -> Suspect:
         (*path, "cores"): min(1024, spec.cores * FAR_MORE),
         (*path, "nic", "rx_queues"): spec.rx_queues(),  # more cores would bring more of them
     }
-    asked, computes = _most_work(trial, node)
+    asked, computes = _max_work(trial, node)
     most = asked if computes is None else computes
     service = f"service {most}" if most in scenario.nodes else most  # a node group may have the same name
     whose = f"threads of {service} that always compute" if computes else service
@@ -64,7 +64,7 @@ def _cores(trial: Trial, path: PathTuple, share: float, node: Node) -> Suspect:
     return Suspect("cpu", group, text, share, relief, tuple(changes))
 
 
-def _most_work(trial: Trial, node: Node) -> tuple[str | None, str | None]:
+def _max_work(trial: Trial, node: Node) -> tuple[str | None, str | None]:
     """The service whose requests take most of a node's processors, and the one whose threads always compute there if they take more; None if
     none does."""
     work, computing = dict[str, float](), dict[str, float]()
@@ -96,8 +96,8 @@ def _limited(trial: Trial, node: Node, computes: str | None) -> Iterator[Change]
         if task.node.name == node.name
     )
     each = (node.cores - asked / TARGET) / len(_tasks(trial, computes, node))
-    if each >= LEAST_CPUS:
-        each = math.floor(each / LEAST_CPUS) * LEAST_CPUS
+    if each >= MIN_CPUS:
+        each = math.floor(each / MIN_CPUS) * MIN_CPUS
         path = ("services", computes, "resources", "limits", "cpus")
         yield Change.to(path, round(each, 2), f"a limit of {each:.3g} cpus for each task of {computes}", f'"{each:.3g}"')  # fmt: skip
 

@@ -15,8 +15,8 @@ from netsim.scenario.schema_work import NO_LIMIT
 if TYPE_CHECKING:
     from netsim.advice.trial import Trial
 
-MOST_WORKERS = 100_000
-MOST_BACKLOG = 65_535
+MAX_WORKERS = 100_000
+MAX_BACKLOG = 65_535
 
 
 @suspects
@@ -33,14 +33,14 @@ def workers(trial: Trial) -> Iterator[Suspect]:
             path: PathTuple = (room, name, "work", "workers")
             now = spec.work.workers
             yield Suspect(
-                "workers", name, f"the workers of {name}", share, {path: min(MOST_WORKERS, max(1000, now * FAR_MORE))},
+                "workers", name, f"the workers of {name}", share, {path: min(MAX_WORKERS, max(1000, now * FAR_MORE))},
                 tuple(_changes(trial, name, path, now, share * trial.short / TARGET)),
             )  # fmt: skip
 
 
 def _changes(trial: Trial, name: str, path: PathTuple, now: int, times: float) -> Iterator[Change]:
     """More workers in each task, or more tasks."""
-    more = min(MOST_WORKERS, math.ceil(now * max(times, 2.0)))
+    more = min(MAX_WORKERS, math.ceil(now * max(times, 2.0)))
     yield Change.to(path, more, f"{more} workers in each task of {name} (now {now})")
     service = trial.scenario.services.get(name)
     if service is not None and service.mode != "global":
@@ -56,14 +56,14 @@ def backlogs(trial: Trial) -> Iterator[Suspect]:
         return
     for name, service in trial.scenario.services.items():
         path: PathTuple = ("services", name, "work", "backlog")
-        more = min(MOST_BACKLOG, service.work.backlog * FAR_MORE)
+        more = min(MAX_BACKLOG, service.work.backlog * FAR_MORE)
         text = f"a listen backlog of {more} for {name} (now {service.work.backlog})"
         yield Suspect(
             "backlog",
             name,
             f"the listen backlog of {name}",
             1.0,
-            {path: MOST_BACKLOG},
+            {path: MAX_BACKLOG},
             (Change.to(path, more, text),),
             plural=False,
         )

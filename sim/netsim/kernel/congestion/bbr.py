@@ -17,8 +17,8 @@ HIGH_GAIN = UNIT * 2885 // 1000 + 1  # 2 / ln 2
 DRAIN_GAIN = UNIT * 1000 // 2885
 WINDOW_GAIN = UNIT * 2
 PHASES = 8  # gains 5/4, 3/4 and six times 1
-LEAST_WINDOW = 4  # bbr_cwnd_min_target
-LEAST_RTT_PS = 10 * 10**12  # bbr_min_rtt_win_sec
+MIN_WINDOW = 4  # bbr_cwnd_min_target
+MIN_RTT_PS = 10 * 10**12  # bbr_min_rtt_win_sec
 PROBE_RTT_PS = 200 * 10**9  # bbr_probe_rtt_mode_ms
 MARGIN = 99  # per cent: bbr_pacing_margin_percent
 INITIAL = 10  # TCP_INIT_CWND
@@ -165,7 +165,7 @@ def drain(flow, now, flying):
 
 def least_round_trip(flow, now, rtt, flying):
     """The smallest round trip; after ten seconds without a smaller one, four packets for 200 ms (bbr_update_min_rtt)."""
-    expired = flow.bbr.least != NEVER and now > flow.bbr.least_at + LEAST_RTT_PS
+    expired = flow.bbr.least != NEVER and now > flow.bbr.least_at + MIN_RTT_PS
     if rtt >= 0 and (rtt < flow.bbr.least or expired):
         flow.bbr.least = max(rtt, 1)
         flow.bbr.least_at = now
@@ -176,7 +176,7 @@ def least_round_trip(flow, now, rtt, flying):
     if flow.bbr.mode == PROBE_RTT:
         flow.bbr.limited = max(flow.bbr.delivered + flying, 1)
         if flow.bbr.done_at == NEVER:
-            if flying <= LEAST_WINDOW:
+            if flying <= MIN_WINDOW:
                 flow.bbr.done_at = now + PROBE_RTT_PS
                 flow.bbr.done_round = 0
                 flow.bbr.next_round = flow.bbr.delivered
@@ -223,9 +223,9 @@ def set_window(flow, packets, flying):
             window = min(window + packets, target)
         elif window < target or flow.bbr.delivered < INITIAL:
             window += packets
-        window = max(window, LEAST_WINDOW)
+        window = max(window, MIN_WINDOW)
     if flow.bbr.mode == PROBE_RTT:
-        window = min(window, LEAST_WINDOW)
+        window = min(window, MIN_WINDOW)
     flow.packets = window
 
 

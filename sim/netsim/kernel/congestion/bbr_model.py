@@ -14,7 +14,7 @@ HALF = 5  # bbr_extra_acked_win_rtts
 LUMP_NS = 100_000_000  # bbr_extra_acked_max_us
 TICK_NS = 976_562  # 1/1024 s: a unit holds about a millisecond of sending (sk_pacing_shift)
 LARGEST = 45  # packets of a unit
-MOST_RATE, LONGEST_NS = 1 << 32, 1 << 30  # their product fits: a packet in 4 ns, and 1.07 s
+MAX_RATE, LONGEST_NS = 1 << 32, 1 << 30  # their product fits: a packet in 4 ns, and 1.07 s
 
 
 def reset_model(flow):
@@ -45,7 +45,7 @@ def model(flow, now, packets, sent):
         flow.bbr.next_round = flow.bbr.delivered
         flow.bbr.rounds += 1
         flow.bbr.round_starts = 1
-    rate = min((flow.bbr.delivered - prior << RATE_SHIFT) // max(interval // 1000, 1), MOST_RATE)
+    rate = min((flow.bbr.delivered - prior << RATE_SHIFT) // max(interval // 1000, 1), MAX_RATE)
     if not limited or rate >= flow.bbr.best.rate:
         best_of_ten_rounds(flow, rate)
     lumps(flow, now, packets)

@@ -21,7 +21,7 @@ LOW_WINDOW = 16  # hystart_low_window
 MIN_SAMPLES = 8  # HYSTART_MIN_SAMPLES
 SPACING_PS = 2 * MS_PS  # hystart_ack_delta_us
 FOUR_UNITS = 181  # packets: hystart_ack_delay allows for four skbs of 64 KiB at twice the present rate, and 1 ms at most
-LEAST_DELAY_PS, MOST_DELAY_PS = 4 * MS_PS, 16 * MS_PS  # HYSTART_DELAY_MIN, HYSTART_DELAY_MAX
+MIN_DELAY_PS, MAX_DELAY_PS = 4 * MS_PS, 16 * MS_PS  # HYSTART_DELAY_MIN, HYSTART_DELAY_MAX
 
 
 def start(flow):
@@ -79,7 +79,7 @@ def hystart(flow, now, sent, rtt):
     if flow.cubic.samples < MIN_SAMPLES:
         flow.cubic.samples += 1
     else:
-        slack = min(max(flow.cubic.least // 8, LEAST_DELAY_PS), MOST_DELAY_PS)
+        slack = min(max(flow.cubic.least // 8, MIN_DELAY_PS), MAX_DELAY_PS)
         leave = leave or flow.cubic.round_rtt > flow.cubic.least + slack
     if leave:
         flow.threshold = flow.packets

@@ -176,10 +176,10 @@ class Window:
         """Packets that were sent then are lost, ``again`` if not for the first time, and ``flying`` still on their way."""
         _lost(self.cells, packets, flying, sent_ps, again)
 
-    def probe_due(self, heard_ps: int, packets: int, probed_ps: int, least_ps: int, alone_ps: int) -> int:
+    def probe_due(self, heard_ps: int, packets: int, probed_ps: int, min_ps: int, alone_ps: int) -> int:
         """When a tail loss probe is sent (ps), with so many packets on their way; `NEVER`: none. ``heard_ps``: of the last
-        acknowledgement; ``least_ps``, ``alone_ps``: what is added to two round trips."""
-        return int(_probe_due(self.cells, heard_ps, packets, probed_ps, least_ps, alone_ps))
+        acknowledgement; ``min_ps``, ``alone_ps``: what is added to two round trips."""
+        return int(_probe_due(self.cells, heard_ps, packets, probed_ps, min_ps, alone_ps))
 
     def probe_told(self, flying: int) -> None:
         """A probe that repaired the only loss is acknowledged, and so many packets are still on their way."""

@@ -14,8 +14,8 @@ from netsim.kernel.congestion.window import INFINITE, LOSS, NEVER, OPEN, RECOVER
 
 TICK_PS = 10**12 // 1024  # a unit holds about this long of sending (sk_pacing_shift, tcp_tso_autosize)
 LARGEST = 45  # packets of a unit of 64 KiB
-MOST_PACKETS = 48  # the same where segments are shorter: 1,348 B in an overlay over cards of 1400 B; bytes are bounded elsewhere
-MOST_UNITS = 64  # of a window
+MAX_PACKETS = 48  # the same where segments are shorter: 1,348 B in an overlay over cards of 1400 B; bytes are bounded elsewhere
+MAX_UNITS = 64  # of a window
 
 
 def begin(flow, control, packets, chance):
@@ -53,7 +53,7 @@ def unit(flow):
         return LARGEST
     packets = units(flow) if flow.control == BBR else paced(flow)
     packets += LARGEST >> min((flow.least // 1_000_000) >> 9, 60)
-    return min(max(packets, 2, flow.packets // MOST_UNITS), MOST_PACKETS)
+    return min(max(packets, 2, flow.packets // MAX_UNITS), MAX_PACKETS)
 
 
 def paced(flow):

@@ -27,7 +27,7 @@ from netsim.runtime.rows import list_at
 #: with chance 1 - exp(-1/32).
 SEEN = int(0.030766766 * (1 << 62))
 #: An open connection that lasted for so long without a packet may go (todrop_entry), with at most so many packets.
-RESTED_PS, MOST_PACKETS = 60 * PS_PER_S, 8
+RESTED_PS, MAX_PACKETS = 60 * PS_PER_S, 8
 
 
 def scan(tables):
@@ -94,7 +94,7 @@ def _seen(tables, flow):
 
 def _spared_enough(tables, packets):
     """One of n entries with n packets goes, n from 1 to 8 (todrop_entry)."""
-    if packets < 1 or packets > MOST_PACKETS:
+    if packets < 1 or packets > MAX_PACKETS:
         return False
     rates = list_at(tables, tables.rates)
     rates[packets] -= 1

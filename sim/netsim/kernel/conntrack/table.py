@@ -13,7 +13,7 @@ import numpy.typing as npt
 from netsim.kernel.conntrack import boot, datagrams, steps
 from netsim.kernel.conntrack import layout as y
 from netsim.kernel.conntrack.keys import client_key, port_key, put, tuple_key
-from netsim.kernel.conntrack.scan import MOST_PACKETS
+from netsim.kernel.conntrack.scan import MAX_PACKETS
 from netsim.kernel.conntrack.templates import drop_all, due_templates
 from netsim.kernel.ipvs import service
 from netsim.kernel.ipvs.dispatch import changed
@@ -24,7 +24,7 @@ from netsim.picoseconds import PS_PER_S
 from netsim.runtime.compiled import entry
 
 Ints = npt.NDArray[np.int64]
-MOST_CURSORS = 1 << 16
+MAX_CURSORS = 1 << 16
 FIRST_ROWS = 4096
 FIRST_CELLS = 1 << 22  # what nobody writes takes no memory, and more of them later are a copy of all
 W_FLOW, W_DEST = y.Flow.WIDTH, Destination.WIDTH
@@ -147,16 +147,14 @@ class FlowTable:
 
     def __init__(self, clients: int) -> None:
         cursors = 1
-        while cursors < min(clients, MOST_CURSORS):
+        while cursors < min(clients, MAX_CURSORS):
             cursors *= 2
         self.memory: Ints = np.zeros(FIRST_CELLS, np.int64)
         self._used = y.Tables.WIDTH + y.STATES * y.State.WIDTH
         self._chunks: list[int] = []
         self._sets: dict[tuple[int, ...], int] = {}
         self.rows = 0
-        packet, rates, first_cursor, full = map(
-            self._take, (Packet.WIDTH, MOST_PACKETS + 1, cursors, cursors)
-        )
+        packet, rates, first_cursor, full = map(self._take, (Packet.WIDTH, MAX_PACKETS + 1, cursors, cursors))
         tables = self.tables
         tables.free, tables.next, tables.scan, tables.tick = -1, y.NEVER, y.NEVER, y.NEVER
         tables.packet, tables.rates, tables.cursors, tables.cursor_mask = (

@@ -22,7 +22,7 @@ from netsim.testing.fuzz.words import scenario_schema
 from netsim.testing.smallest import SMALLEST
 
 #: Of a file that shows a fault (characters).
-MOST_SHOWN = 2000
+MAX_SHOWN = 2000
 
 
 def main(
@@ -90,7 +90,7 @@ def search(
             typer.echo(f"{verdict.what}\n{verdict.detail}")
             least = shrunk(mutant, lambda one: judge(kind, _text(one), file.parent).what == verdict.what)  # noqa: B023
             [kept] = write_texts(out, {f"{kind.replace(' ', '-')}-{seed}-{number}.yaml": _text(least)})
-            typer.echo(f"from {file}, kept as {kept}:\n{_text(least)[:MOST_SHOWN]}\n")
+            typer.echo(f"from {file}, kept as {kept}:\n{_text(least)[:MAX_SHOWN]}\n")
     told = ", ".join(f"{count} {what}" for what, count in sorted(counts.items()))
     typer.echo(
         f"{counts.total()} files in {time.monotonic() - began:.0f} s: {told}; {len(faults)} different faults"

@@ -22,11 +22,11 @@ if TYPE_CHECKING:
     from netsim.scenario.schema import Scenario
 
 #: A file may take so much processor time and so much memory beside what Python takes at its start.
-MOST_S, MOST_BYTES = 60, 4 << 30
+MAX_S, MAX_BYTES = 60, 4 << 30
 #: Who waits for something that never comes takes no processor time. Others on this machine make all slower.
-MOST_WAITING_S = 20.0 * MOST_S
+MAX_WAITING_S = 20.0 * MAX_S
 #: Larger runs are left out, and plain Python does the small ones alone: it takes a hundred times as long.
-MOST_VISITS, MOST_PLAIN_VISITS = 1e6, 5e3
+MAX_VISITS, MAX_PLAIN_VISITS = 1e6, 5e3
 #: Pages take longer than most runs: one of so many results is shown.
 SHOWN_EACH = 7
 QUANTILES = ("p50", "p90", "p95", "p99", "p999", "max")
@@ -54,15 +54,15 @@ def judge(kind: str, text: str, folder: Path) -> Verdict:
     process.start()
     theirs.close()
     try:
-        if not ours.poll(MOST_WAITING_S):
+        if not ours.poll(MAX_WAITING_S):
             process.kill()
-            return Verdict("fault", "hang", f"no end after {MOST_WAITING_S:g} s")
+            return Verdict("fault", "hang", f"no end after {MAX_WAITING_S:g} s")
         verdict: Verdict = ours.recv()
         return verdict
     except EOFError:
         process.join()
         if process.exitcode == -SIGXCPU:
-            return Verdict("fault", "hang", f"no end after {MOST_S} s of processor time")
+            return Verdict("fault", "hang", f"no end after {MAX_S} s of processor time")
         return Verdict("fault", f"died with {process.exitcode}")
     finally:
         process.join()
@@ -74,9 +74,9 @@ def _inside(told: Connection, kind: str, text: str, folder: Path) -> None:
     from netsim.results.errors import EngineError, ResultError
     from netsim.scenario.problems import ScenarioError
 
-    resource.setrlimit(resource.RLIMIT_CPU, (MOST_S, resource.getrlimit(resource.RLIMIT_CPU)[1]))
+    resource.setrlimit(resource.RLIMIT_CPU, (MAX_S, resource.getrlimit(resource.RLIMIT_CPU)[1]))
     most = resource.getrlimit(resource.RLIMIT_AS)[1]
-    resource.setrlimit(resource.RLIMIT_AS, (_mapped_bytes() + MOST_BYTES, most))
+    resource.setrlimit(resource.RLIMIT_AS, (_mapped_bytes() + MAX_BYTES, most))
     try:
         verdict = KINDS[kind](text, folder)
     except (ScenarioError, ModelError, EngineError, ResultError) as error:
@@ -120,9 +120,9 @@ def scenario(text: str, folder: Path) -> Verdict:
     parsed, model = _set_up(text, folder)
     unfit = _unfit_for_flow(parsed, model)
     visits = choose(parsed, model, 1, unfit).visits
-    if visits > MOST_VISITS:
+    if visits > MAX_VISITS:
         return Verdict("too large")
-    plain = ("reference",) if visits <= MOST_PLAIN_VISITS else ()
+    plain = ("reference",) if visits <= MAX_PLAIN_VISITS else ()
     told = {}
     for engine in ("fast", *plain) + (() if unfit else ("flow",)):
         result = run(parsed, seed=7, replications=1, engine=engine, advice="none")

@@ -9,12 +9,12 @@ from typing import Any
 from netsim.testing.fuzz.mutations import at, places, without
 
 #: For so long smaller files are tried (s).
-MOST_S = 30.0
+MAX_S = 30.0
 
 
 def shrunk(tree: Any, fails: Callable[[Any], bool]) -> Any:
     """Take away what the fault does not need, the largest parts first. ``fails``: whether a file still shows it."""
-    end = time.monotonic() + MOST_S
+    end = time.monotonic() + MAX_S
     smaller = True
     while smaller:
         smaller = False
