@@ -1,4 +1,10 @@
-"""Limits that can be checked without simulating. A new limit is a rule in a module that is imported here."""
+"""Limits that can be checked without simulating. A new limit is a rule in a module that is imported here.
+
+1. `checked` (``netsim check``) reads a scenario and builds its model.
+2. `limit.audit` gives the model to every function that is marked with `limit.rule`.
+3. Each yields a `limit.Limit` for what it counts: how much is used of how much there is. Modules are named after that: `addresses`, `ports`, `memory`, ...
+4. Rules that need the scenario's connections (`cards`, `names`, `open_files`) have them from `flows`.
+"""
 
 from netsim.audit import (
     addresses,

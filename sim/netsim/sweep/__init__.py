@@ -1,5 +1,10 @@
 """Many points of one scenario: ``netsim.sweep("sweep.yaml")`` runs them and gives one tidy table.
 
+1. `spec` reads the sweep file; `axes` makes points of what is varied, and `constraints` leaves some out.
+2. `run` looks each point up in the `store`, and gives the others to `executors`, where `work` simulates one.
+3. `table` has a row for each. `answers`, `sizes` and `sensitivity` say what they show, `figures` and `page` draw it.
+
+`plan` searches instead, over the `variants` of a scenario; `plan_words` and `plan_page` tell its answer.
 The package itself can be called, since its name is also that of the function.
 """
 
