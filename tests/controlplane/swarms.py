@@ -108,7 +108,7 @@ def until(world: Swarm, told: Callable[[], Found | None]) -> Found | None:
 def number_of(world: Swarm, number: str, fault: int) -> float | None:
     """One of a fault. The first time counts, so nothing that would come later changes it."""
     marks = world.clock.marks
-    return until(world, lambda: marks[fault].found.get(number) if len(marks) > fault else None)
+    return until(world, lambda: marks[fault].times_s.get(number) if len(marks) > fault else None)
 
 
 def seen(world: Swarm, what: str, after_s: float = -1e9) -> float | None:

@@ -37,7 +37,7 @@ def times(found: Swarm, what: str) -> list[float]:
 
 def killed_at_once(found: Swarm, count: int) -> list[float]:
     """Its process ends as soon as it runs, so often: what lies between an end and the next start."""
-    one = found.alone.found["site"]
+    one = found.alone.by_name["site"]
     found.env.run(until=0)
     for _ in range(count):
         found.alone.kill("site")
@@ -85,7 +85,7 @@ def test_when_dockerd_or_the_node_is_back(fault: str, policy: str, back: bool) -
     found = world(policy, f"{{at: 1s, {fault}: worker-1, for: 3s}}")
     found.env.run(until=60 * S)
     starts = times(found, "started again")
-    assert len(starts) == back and found.alone.found["site"].runs == back
+    assert len(starts) == back and found.alone.by_name["site"].runs == back
     if back:
         boot = 30.0 if fault == "crash" else 0.0
         assert 4 + boot < starts[0] < 4 + boot + SLACK
@@ -96,7 +96,7 @@ def test_live_restore_keeps_what_runs_and_starts_what_ended_meanwhile() -> None:
         found = world("always", "{at: 1s, kill_daemon: worker-1, for: 3s}" + killed, live=True)
         found.env.run(until=30 * S)
         again = times(found, "started again")
-        assert len(again) == starts and found.alone.found["site"].runs and all(4 < at < 5 for at in again)
+        assert len(again) == starts and found.alone.by_name["site"].runs and all(4 < at < 5 for at in again)
 
 
 ALONE = """netsim: 1

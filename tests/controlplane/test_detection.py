@@ -107,7 +107,7 @@ def test_a_longer_heartbeat_notices_later_and_cries_wolf_less() -> None:
         scenario = text(f"swarm: {{dispatcher_heartbeat: {period}s}}\n{faults}", duration="70s")
         noticed.append(np.mean(samples(scenario, "node_down_s", 15, fault=1)))
         runs = worlds(scenario, 15, gossip=False)
-        alarms.append(sum("node_down_s" in world.clock.marks[0].found for world in runs))
+        alarms.append(sum("node_down_s" in world.clock.marks[0].times_s for world in runs))
     assert alarms[0] == 15 > alarms[1] > alarms[2] == 0
     for period, mean, sd in zip((1, 5, 8), noticed, (0.9, 0.3, 0.3), strict=True):
         assert abs(mean / period - 2.5 * (1 + 1 / (12 * period**2))) < 4 * sd / 15**0.5

@@ -47,7 +47,7 @@ def test_a_task_that_recovers_in_time_is_left_alone() -> None:
     for found in worlds(text(WEB + faults, duration="40s"), 5):
         found.env.run(until=39 * S)
         assert told(found, "unhealthy") == [] and len(told(found, "healthy again")) == 2
-        assert [{"exit_seen_s", "whole_s"} & set(mark.found) for mark in found.clock.marks] == [
+        assert [{"exit_seen_s", "whole_s"} & set(mark.times_s) for mark in found.clock.marks] == [
             {"whole_s"}
         ] * 2
 
@@ -75,9 +75,9 @@ def test_a_process_that_starts_slower_than_its_checks_allow_never_runs(period: s
     world.env.run(until=89 * S)
     sick = [row for row in world.timeline if row["what"] == "unhealthy"]
     if runs:
-        assert sick == [] and 15 < world.clock.marks[0].found["replaced_s"] < 28
+        assert sick == [] and 15 < world.clock.marks[0].times_s["replaced_s"] < 28
     else:
-        assert len(sick) >= 3 and "replaced_s" not in world.clock.marks[0].found
+        assert len(sick) >= 3 and "replaced_s" not in world.clock.marks[0].times_s
 
 
 def test_no_request_is_lost_by_a_failed_check(tmp_path: Path) -> None:

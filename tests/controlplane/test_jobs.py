@@ -74,7 +74,7 @@ def test_what_fails_is_restarted_after_the_delay_and_counts_once() -> None:
     assert states(world)[State.COMPLETE] == 3 and states(world)[State.FAILED] == 1
     (began,) = times(world, "running")
     assert 5 < began < 7 and 45 < max(times(world, "complete")) < 48
-    assert 4 < float(str(world.clock.marks[0].found["replaced_s"])) < 6
+    assert 4 < float(str(world.clock.marks[0].times_s["replaced_s"])) < 6
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,7 @@ def test_an_update_runs_it_once_more() -> None:
     world = ran(job(3, "image: {run: 60s, stop: 1s}", acts))
     found = Counter((task.version, task.state) for task in world.services["job"].tasks)
     assert found[1, State.COMPLETE] == 3 and found[0, State.COMPLETE] == 0
-    assert 20 < float(str(world.clock.marks[0].found["replaced_s"])) < 23
+    assert 20 < float(str(world.clock.marks[0].times_s["replaced_s"])) < 23
 
 
 def test_a_task_that_fails_as_the_job_begins_anew_is_not_restarted() -> None:

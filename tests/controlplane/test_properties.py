@@ -146,5 +146,5 @@ def test_a_health_check_delays_running_by_its_first_interval() -> None:
     service = f"services: {{web: {{replicas: 2, {check}}}}}\n"
     world = swarm(text(service + "faults: [{at: 1s, kill_task: web.1}]", duration="30s"))
     world.env.run(until=29 * 10**12)
-    replaced = world.clock.marks[0].found["replaced_s"]
+    replaced = world.clock.marks[0].times_s["replaced_s"]
     assert 11.0 < replaced < 13.0

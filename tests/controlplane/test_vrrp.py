@@ -192,7 +192,7 @@ def test_two_masters_of_a_partition_become_one_when_it_heals() -> None:
     # The router in front believes whoever said so last.
     said = [node for _, node in found.journal.addresses if node]
     assert said == ["manager-1", "manager-2", "manager-1"]
-    assert found.clock.marks[0].found["takeover_s"] < 4
+    assert found.clock.marks[0].times_s["takeover_s"] < 4
 
 
 def test_the_highest_address_wins_between_equals_and_a_lone_holder_comes_back() -> None:

@@ -142,8 +142,8 @@ def engine(release: str) -> Engine:
 @cache
 def swarm_table() -> SwarmTable:
     """The shipped table."""
-    found = values(table("swarm.yaml"))
-    missing = {field.name for field in fields(SwarmTable)} ^ set(found)
+    constants = values(table("swarm.yaml"))
+    missing = {field.name for field in fields(SwarmTable)} ^ set(constants)
     if missing:
         raise ValueError(f"data/swarm.yaml and SwarmTable differ: {sorted(missing)}")
-    return SwarmTable(**found)
+    return SwarmTable(**constants)

@@ -15,7 +15,7 @@ from netsim.picoseconds import PS_PER_S
 if TYPE_CHECKING:
     from netsim.controlplane.swarm import Swarm
 
-MOST_WATCHED = 8
+MAX_WATCHED = 8
 
 
 @dataclass(eq=False, slots=True)
@@ -30,7 +30,7 @@ class Mark:
     counts: tuple[str, ...] = ()
     led: bool = False
     away: frozenset[int] = frozenset()  # nodes whose tasks do not count although they run there
-    found: dict[str, float] = field(default_factory=dict)
+    times_s: dict[str, float] = field(default_factory=dict)  # those of the failover that are known, by name
     down: set[int] = field(default_factory=set)
     back: set[int] = field(default_factory=set)
     removed: bool = False
@@ -47,7 +47,7 @@ class Mark:
 
     def note(self, number: str, now: int) -> None:
         """The first time counts."""
-        self.found.setdefault(number, (now - self.at) / PS_PER_S)
+        self.times_s.setdefault(number, (now - self.at) / PS_PER_S)
 
 
 class FailoverClock:
@@ -115,7 +115,7 @@ class FailoverClock:
         """A node has dropped the row of a task: does it know of all that a mark ended? Of large services, as an update
         replaces them, nobody asks."""
         for mark in self.marks:
-            watched = task in mark.tasks and not mark.struck and len(mark.tasks) <= MOST_WATCHED
+            watched = task in mark.tasks and not mark.struck and len(mark.tasks) <= MAX_WATCHED
             if watched and not any(self.swarm.journal.has(other, observer) for other in mark.tasks):
                 mark.views.setdefault(observer, self.swarm.env.now)
 
@@ -143,7 +143,7 @@ class FailoverClock:
         """Running replicas against the wanted ones, after a change of tasks."""
         now = self.swarm.env.now
         for mark in self.marks:
-            if "replaced_s" in mark.found or not mark.counts or now <= mark.at:
+            if "replaced_s" in mark.times_s or not mark.counts or now <= mark.at:
                 continue
             if all(self.complete(mark, name) for name in mark.counts):
                 mark.note("replaced_s", now)
@@ -154,20 +154,20 @@ class FailoverClock:
         if service.spec.is_job and mark.finishes:
             return self.swarm.jobs.over(service)
         gone = (mark.struck - mark.back) | mark.away
-        found = self.swarm.running(name)
+        wanted = self.swarm.running(name)
         if service.spec.is_job:
-            runs = sum(task.node not in gone and task not in mark.tasks for task in found)
+            runs = sum(task.node not in gone and task not in mark.tasks for task in wanted)
             return runs >= self.swarm.jobs.wanted(service)
         if service.spec.mode == "replicated":
-            left_out = {t for node in gone for t in self.swarm.nodes[node].tasks if t in found}
-            running = len(found) - len(left_out | {t for t in mark.tasks if t in found})
+            left_out = {t for node in gone for t in self.swarm.nodes[node].tasks if t in wanted}
+            running = len(wanted) - len(left_out | {t for t in mark.tasks if t in wanted})
             return (
                 running >= service.replicas
                 if not mark.text.startswith("scale")
                 else running == service.replicas
             )
         return not any(t.runnable and t in mark.tasks for t in service.tasks) and all(
-            any(t.slot == k for t in found) for k in self.swarm.wanted_nodes(service) - gone
+            any(t.slot == k for t in wanted) for k in self.swarm.wanted_nodes(service) - gone
         )
 
     def whole(self) -> None:
@@ -178,15 +178,15 @@ class FailoverClock:
             if (
                 mark.refused
                 or mark.waits
-                or "whole_s" in mark.found
-                or (mark.counts and "replaced_s" not in mark.found)
+                or "whole_s" in mark.times_s
+                or (mark.counts and "replaced_s" not in mark.times_s)
             ):
                 continue
             gone = self._with_rows(mark) and not (mark.removed or mark.back)
-            if not gone and (not mark.led or "leader_elected_s" in mark.found) and self.swarm.views_agree():
+            if not gone and (not mark.led or "leader_elected_s" in mark.times_s) and self.swarm.views_agree():
                 mark.note("whole_s", self.swarm.env.now)
 
     @property
     def open(self) -> bool:
         """Whether some mark waits to be whole."""
-        return any("whole_s" not in mark.found and not mark.refused for mark in self.marks)
+        return any("whole_s" not in mark.times_s and not mark.refused for mark in self.marks)

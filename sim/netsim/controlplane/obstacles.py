@@ -133,23 +133,23 @@ class Obstacles:
             else:
                 text = f"no {'other ' if allowed else ''}node meets {rules}"
             return Cause("no_suitable_node", task.service, f'{text} ("{said}")')
-        found = Counter(reason for node in up if (reason := ranking.refusal(node, spec, here)) is not None)
-        if not found:
+        refusals = Counter(reason for node in up if (reason := ranking.refusal(node, spec, here)) is not None)
+        if not refusals:
             return None
         lacking = {ranking.lacks(node, spec) for node in up}
-        wants = " and ".join(_wanted(reason, task, lacking) for reason, _ in found.most_common())
+        wants = " and ".join(_wanted(reason, task, lacking) for reason, _ in refusals.most_common())
         if task.node is not None:
             text = f"{allowed[0].name} does not have {wants}"
         else:
             text = f"no node has {wants}" + (f" and meets {rules}" if rules else "")
-        return Cause(CODES[found.most_common(1)[0][0]], task.service, f'{text} ("{said}")')
+        return Cause(CODES[refusals.most_common(1)[0][0]], task.service, f'{text} ("{said}")')
 
     def unaddressed(self, task: TaskRow) -> Cause | None:
         """Which of a task's networks has no address left for it, or for a load balancer on its node."""
-        found = self.swarm.allocator.full(task)
-        if found is None:
+        full = self.swarm.allocator.full(task)
+        if full is None:
             return None
-        network, addresses = found
+        network, addresses = full
         nodes = self.swarm.nodes
         lost = any(
             network in held and owner.node is not None and nodes[owner.node].state == "down"

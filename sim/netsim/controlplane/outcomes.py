@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 #: Causes that stay until something else happens in the scenario; what fails otherwise is tried again.
 STANDING = ("no_majority", "no_suitable_node", "no_room", "no_address", "port_taken")
-MOST_NAMED = 2
+MAX_NAMED = 2
 
 
 def outcomes(swarm: Swarm) -> list[Outcome]:
@@ -26,10 +26,10 @@ def outcomes(swarm: Swarm) -> list[Outcome]:
 
 
 def _outcome(swarm: Swarm, mark: Mark, still: bool) -> Outcome:
-    lacking = [name for name in mark.counts if "replaced_s" not in mark.found and _lacks(swarm, mark, name)]
+    lacking = [name for name in mark.counts if "replaced_s" not in mark.times_s and _lacks(swarm, mark, name)]
     missed = {*_missed(swarm, mark), *(["replaced_s"] if lacking else [])}
     state, cause = _state(swarm, mark, lacking, "leader_elected_s" in missed)
-    if state != "recovered" and "whole_s" not in mark.found:
+    if state != "recovered" and "whole_s" not in mark.times_s:
         missed.add("whole_s")
     stands = still and cause is not None and cause.code in STANDING
     return Outcome(state, cause, frozenset(missed), stands)
@@ -67,17 +67,17 @@ def _state(
 
 def _why(swarm: Swarm, mark: Mark, lacking: Sequence[str]) -> Cause | None:
     """The cause that keeps most services from being complete, with the others behind it; None if none is known."""
-    found: dict[tuple[str, str], list[tuple[str, Cause]]] = {}
+    by_cause: dict[tuple[str, str], list[tuple[str, Cause]]] = {}
     for name in lacking:
         cause = swarm.obstacles.of(name, mark.at, mark.made)
         if cause is not None:
-            found.setdefault((cause.code, cause.text), []).append((name, cause))
-    if not found:
+            by_cause.setdefault((cause.code, cause.text), []).append((name, cause))
+    if not by_cause:
         return None
-    groups = sorted(found.values(), key=len, reverse=True)
+    groups = sorted(by_cause.values(), key=len, reverse=True)
     told = [
         same[0][1].of(_never(swarm, mark, [name for name, _ in same], same[0][1].code))
-        for same in groups[:MOST_NAMED]
+        for same in groups[:MAX_NAMED]
     ]
     return Cause(told[0].code, told[0].where, "; ".join(cause.text for cause in told))
 
@@ -114,7 +114,7 @@ def _lacks(swarm: Swarm, mark: Mark, name: str) -> bool:
     have come back before anybody missed it, and then what is lacking belongs to what came later."""
     service = swarm.services[name]
     later = any(other.at > mark.at and name in other.counts for other in swarm.clock.marks)
-    if later and mark.struck and "node_down_s" not in mark.found and not _away(swarm, mark.struck):
+    if later and mark.struck and "node_down_s" not in mark.times_s and not _away(swarm, mark.struck):
         return False
     if not mark.struck:
         return not swarm.clock.complete(mark, name)
@@ -146,7 +146,7 @@ def _missed(swarm: Swarm, mark: Mark) -> Iterator[str]:
         "gossip_removed_s": _away(swarm, mark.struck - swarm.apart),
         "leader_elected_s": mark.led and swarm.raft.acting is None,
     }
-    yield from (number for number, wanted in due.items() if wanted and number not in mark.found)
+    yield from (number for number, wanted in due.items() if wanted and number not in mark.times_s)
 
 
 def _away(swarm: Swarm, nodes: frozenset[int]) -> bool:
@@ -205,9 +205,9 @@ def _still(swarm: Swarm) -> bool:
 
 def _names(names: Sequence[str]) -> str:
     """``a``, ``a and b``, ``a, b and 3 more``."""
-    if len(names) <= MOST_NAMED:
+    if len(names) <= MAX_NAMED:
         return " and ".join(names)
-    return f"{', '.join(names[:MOST_NAMED])} and {len(names) - MOST_NAMED:,} more"
+    return f"{', '.join(names[:MAX_NAMED])} and {len(names) - MAX_NAMED:,} more"
 
 
 def _were(names: Sequence[str]) -> str:

@@ -16,16 +16,16 @@ def counted(swarm: Swarm, reactions: Sequence[Reaction] = ()) -> dict[str, dict[
     """By service, as it is now. Of a job: ``completed`` and ``failed`` tasks since it last began, and ``over_s``, when
     the last one that was wanted had completed (None: not yet). With a rule: ``replicas_mean`` and ``replicas_max`` that
     were wanted in the measured period, and ``decisions``."""
-    found: dict[str, dict[str, float | None]] = {}
+    counters: dict[str, dict[str, float | None]] = {}
     for name, service in swarm.services.items():
         if service.spec.is_job:
             run = swarm.jobs.now[name]
             at = None if run.over_at is None else run.over_at / PS_PER_S
-            found[name] = {"completed": run.done, "failed": run.failed, "over_s": at}
+            counters[name] = {"completed": run.done, "failed": run.failed, "over_s": at}
         elif service.spec.autoscale is not None:
             mine = [one for one in reactions if isinstance(one, Decision) and one.service == name]
-            found[name] = _replicas(swarm.scenario.services[name].replicas, mine, swarm.scenario.duration)
-    return found
+            counters[name] = _replicas(swarm.scenario.services[name].replicas, mine, swarm.scenario.duration)
+    return counters
 
 
 def _replicas(first: int, decisions: Sequence[Decision], duration_ps: int) -> dict[str, float | None]:

@@ -9,7 +9,7 @@ from netsim.controlplane.underlay import Underlay
 from netsim.kernel.tcp import tcp_table
 
 #: No time-out of TCP is waited for that is longer: by then whoever sent has given up.
-RTO_MOST_PS = 128 * 10**11
+MAX_RTO_PS = 128 * 10**11
 
 
 class Streams:
@@ -35,6 +35,6 @@ class Streams:
         if not lost or a == b:
             return 0
         total, rto = 0, self.rto_ps + self.underlay.late(a, b) + self.underlay.late(b, a)
-        while rto < RTO_MOST_PS and self.chance.uniform(self.underlay.names[a], f"{purpose} loss") < lost:
+        while rto < MAX_RTO_PS and self.chance.uniform(self.underlay.names[a], f"{purpose} loss") < lost:
             total, rto = total + rto, 2 * rto
         return total

@@ -96,9 +96,9 @@ class Swarm:
     def _sessions(self) -> Sessions:
         return Dispatcher(self)
 
-    def restored(self, node: int, found: list[Alone]) -> list[Alone]:
+    def restored(self, node: int, containers: list[Alone]) -> list[Alone]:
         """Of containers that are to run again as a node's dockerd starts, those that do."""
-        return found
+        return containers
 
     def forces(self) -> bool:
         """Whether a container can be taken off a network though its node is dead."""

@@ -29,7 +29,7 @@ class KillTask(Kind):
 
     def strike(self, faults: Faults) -> Steps:
         target, swarm = self.kill_task or "", faults.swarm
-        if target in swarm.alone.found:
+        if target in swarm.alone.by_name:
             faults.mark(self.told)
             if not swarm.alone.kill(target):
                 swarm.log("no target", self.told)

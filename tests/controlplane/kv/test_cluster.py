@@ -189,7 +189,7 @@ operations: [{at: 40s, connect: {late: shop}}]"""
     (change,) = [c for c in world.journal.changes if c.what == What.NAME_ADD and c.subject == "late"]
     heard = [change.times_ps[world.underlay.index[f"host-{k}"]] / S for k in (1, 2, 3, 4)]
     assert heard == pytest.approx([50, 40.25, 50, 50], abs=0.05)
-    assert world.clock.marks[-1].found["whole_s"] == pytest.approx(
+    assert world.clock.marks[-1].times_s["whole_s"] == pytest.approx(
         10, abs=0.3
     )  # not before all have heard it
 

@@ -99,8 +99,8 @@ class Agents:
             guests.setdefault(node.machine, []).append(node.index)
             if node.machine not in machines:
                 machines[node.machine] = Cores(self.env, node.machine_cores, self._others(node.machine))
-        for name, found in machines.items():
-            found.busy = partial(self._busy, guests[name])
+        for name, cores in machines.items():
+            cores.busy = partial(self._busy, guests[name])
         return [machines[node.machine] for node in self.swarm.model.nodes.values()]
 
     def _busy(self, nodes: list[int], ratios: dict[int, float]) -> None:

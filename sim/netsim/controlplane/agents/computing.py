@@ -18,7 +18,7 @@ import simpy
 
 from netsim.controlplane.agents.dockerd_cpu import SharedCores
 from netsim.controlplane.agents.sharing import Job, level
-from netsim.controlplane.coupling.cpu_feedback import LEAST, Floats
+from netsim.controlplane.coupling.cpu_feedback import MIN_SHARE, Floats
 from netsim.controlplane.environment import Environment
 from netsim.dataplane.border import NEVER_PS
 from netsim.model.entities import Node
@@ -91,7 +91,7 @@ class Computing(SharedCores):
             if began < until:
                 share = float((had[last] - had[first]) / (given[last] - given[first]))
                 took += until - began
-                late += (until - began) * (1 / max(LEAST, share) - 1)
+                late += (until - began) * (1 / max(MIN_SHARE, share) - 1)
                 yield took, late
 
     def share(self) -> None:
@@ -115,5 +115,5 @@ def machines(env: Environment, nodes: Iterable[Node]) -> list[Computing]:
     guests: dict[str, dict[int, int]] = {}
     for node in nodes:
         guests.setdefault(node.machine, {})[node.index] = node.cores
-    found = {node.machine: Computing(env, node.machine_cores, guests[node.machine]) for node in nodes}
-    return [found[node.machine] for node in nodes]
+    shared = {node.machine: Computing(env, node.machine_cores, guests[node.machine]) for node in nodes}
+    return [shared[node.machine] for node in nodes]

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 #: How often is looked what requests take.
 LOOK_PS = PS_PER_S
 #: So many times at the most somebody is killed for what requests take; each costs a run from the beginning.
-MOST_KILLS = 12
+MAX_KILLS = 12
 
 
 @dataclass(eq=False, slots=True)
@@ -71,11 +71,11 @@ def victims(
         else:
             here[process.node].append((process, used))
     nodes = list(model.nodes.values())
-    for number, found in here.items():
-        node, total = nodes[number], sum(used for _, used in found)
+    for number, residents in here.items():
+        node, total = nodes[number], sum(used for _, used in residents)
         if node.memory is None:
             continue
-        for process, used in sorted(found, key=lambda one: (-one[1], -one[0].since_ps, one[0].name)):
+        for process, used in sorted(residents, key=lambda one: (-one[1], -one[0].since_ps, one[0].name)):
             if total <= node.memory:
                 break
             yield (
@@ -145,7 +145,7 @@ class Filling:
         self.model = model
         self.processes = processes
         self.settled_ps = max((one.at_ps for one in killed), default=-1)
-        self.full = len(killed) >= MOST_KILLS
+        self.full = len(killed) >= MAX_KILLS
         self._busy: dict[str, int] = {}
 
     def looks(self, duration_ps: int) -> range:
@@ -168,7 +168,7 @@ class Filling:
             taken.append((process, process.takes(at_once)))
         if at_ps <= self.settled_ps:
             return None
-        found = tuple(
+        killed = tuple(
             (process.name, why) for process, why in victims(self.model, taken, " with its requests")
         )
-        return Killed(at_ps, found) if found else None
+        return Killed(at_ps, killed) if killed else None

@@ -60,7 +60,7 @@ class Containers:
         self.swarm = swarm
         self.env = swarm.env
         self.table = swarm.table
-        self.found = {task.name: self._adopt(task) for task in swarm.model.containers.values()}
+        self.by_name = {task.name: self._adopt(task) for task in swarm.model.containers.values()}
 
     def _adopt(self, task: Task) -> Alone:
         assert isinstance(task.spec, Container)
@@ -87,16 +87,16 @@ class Containers:
 
     def on(self, node: int) -> list[Alone]:
         """Those on a node."""
-        return [one for one in self.found.values() if one.node == node]
+        return [one for one in self.by_name.values() if one.node == node]
 
     def attached(self, name: str, network: str, present: bool) -> None:
         """One joins or leaves a network."""
-        if name in self.found:
-            (self.found[name].networks.add if present else self.found[name].networks.discard)(network)
+        if name in self.by_name:
+            (self.by_name[name].networks.add if present else self.by_name[name].networks.discard)(network)
 
     def kill(self, name: str) -> bool:
         """The process of one ends with a failure, and dockerd starts it again if its policy says so. False: it does not run."""
-        one = self.found[name]
+        one = self.by_name[name]
         if not one.runs:
             return False
         self._end(one)

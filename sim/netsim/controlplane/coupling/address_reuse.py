@@ -43,10 +43,10 @@ class Tenure:
 
 def given_again(model: Model, changes: Sequence[Change], start_ps: int) -> Iterator[Change]:
     """The control plane's changes, with what the reuse of addresses makes of them."""
-    found = _Tenures(model, changes, start_ps)
+    held = _Tenures(model, changes, start_ps)
     late: dict[str, dict[str, Times]] = {}
     more: list[Change] = []
-    for network, tenures in found.shared():
+    for network, tenures in held.shared():
         for new in range(1, len(tenures)):
             own = tenures[new]
             listed = _listed(own, tenures[:new])
@@ -58,7 +58,7 @@ def given_again(model: Model, changes: Sequence[Change], start_ps: int) -> Itera
     for change in changes:
         if change.what == What.BACKEND_ADD and change.subject in late:
             networks = model.tasks[change.subject].addresses
-            yield from _added(change, networks, late[change.subject], found.rows(change.subject))
+            yield from _added(change, networks, late[change.subject], held.rows(change.subject))
         else:
             yield change
     yield from more
@@ -121,20 +121,20 @@ class _Tenures:
 
 def _listed(own: Tenure, before: Sequence[Tenure]) -> Times:
     """From when on the task has a place of its own in the lists of its service."""
-    found = own.heard
+    times = own.heard
     for old in before:
         if old.task.service == own.task.service:
-            found = np.where(old.dropped > own.heard, np.maximum(found, old.dropped), found)
-    return found
+            times = np.where(old.dropped > own.heard, np.maximum(times, old.dropped), times)
+    return times
 
 
 def _elsewhere(own: Tenure, before: Sequence[Tenure]) -> Times:
     """Until when a node has an older row of the address that leads to another node than the task's."""
-    found = np.zeros(len(own.heard), np.int64)
+    times = np.zeros(len(own.heard), np.int64)
     for old in before:
         if old.task.node.name != own.task.node.name:
-            found = np.maximum(found, old.dropped)
-    return found
+            times = np.maximum(times, old.dropped)
+    return times
 
 
 def _leads(own: Tenure, before: Sequence[Tenure]) -> Times:

@@ -11,7 +11,7 @@ import numpy as np
 from netsim.controlplane.agents.memory import Process
 from netsim.controlplane.coupling.address_reuse import given_again
 from netsim.controlplane.coupling.control_links import Load
-from netsim.controlplane.coupling.cpu_feedback import MOST_USES, Observer, Use
+from netsim.controlplane.coupling.cpu_feedback import MAX_USES, Observer, Use
 from netsim.controlplane.coupling.host_ports import local_rows, port_rows
 from netsim.controlplane.coupling.journal import Journal
 from netsim.controlplane.coupling.network_changes import moves
@@ -122,17 +122,17 @@ class SameSwarm:
     differ: as long as it knows nothing of load, it runs once."""
 
     def __init__(self) -> None:
-        self._found: Managed | None = None
+        self._first: Managed | None = None
 
     def managed(self, model: Model, seed: int, replication: int) -> Managed:
         """As `managed`, for a model of one of these scenarios."""
-        found = self._found
-        if found is None:
-            self._found = managed(model, seed, replication)
-            return self._found
+        first = self._first
+        if first is None:
+            self._first = managed(model, seed, replication)
+            return self._first
         services = model.scenario.services
-        later = [new._replace(spec=services[new.service]) for new in found.later]
-        return replace(found, model=with_later(model, later), later=later)
+        later = [new._replace(spec=services[new.service]) for new in first.later]
+        return replace(first, model=with_later(model, later), later=later)
 
 
 def simulate_flow(
@@ -151,21 +151,21 @@ def simulate_flow(
     reactions: list[Reaction] = []
     use, uses = None, 0
     while True:
-        found = managed(model, seed, replication, reactions, use=use)
-        course = Course(found.model, found.changes, frozenset(task.name for task in found.later))
+        control = managed(model, seed, replication, reactions, use=use)
+        course = Course(control.model, control.changes, frozenset(task.name for task in control.later))
         plane = look(scenario, model, seed, replication, stop, course)
         if plane is None:
             break
         cores = Observer(model, -scenario.warmup_ps)
-        watcher = Watcher(found.model, found.processes, reactions)
+        watcher = Watcher(control.model, control.processes, reactions)
         new = watcher.follow(cast(DataPlane, plane), cores.advance)
-        if uses < MOST_USES + len(reactions) and cores.delays(found.machines):
-            use, uses = cores.use(found.machines), uses + 1
+        if uses < MAX_USES + len(reactions) and cores.delays(control.machines):
+            use, uses = cores.use(control.machines), uses + 1
         elif new is None:
             break
         else:
             reactions.append(new)
-    return found.told(fluid(scenario, model, seed, replication, on_progress, stop, course))
+    return control.told(fluid(scenario, model, seed, replication, on_progress, stop, course))
 
 
 def absent(journal: Journal, now_ps: int, nodes: int) -> Iterator[Change]:

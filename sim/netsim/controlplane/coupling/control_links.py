@@ -109,7 +109,7 @@ class Load:
 
     def worst(self, lines: ControlLinks) -> tuple[int, str]:
         """The longest wait (ps), and where."""
-        steps = max((steps for _, steps, _ in self.moments), key=lambda found: int(found.max()))
+        steps = max((steps for _, steps, _ in self.moments), key=lambda waits: int(waits.max()))
         row = int(steps.argmax())
         return int(steps[row]) * self.step_ps, lines.stations[row][0]
 
@@ -180,15 +180,15 @@ class Recorder:
                 self._look(plane)
 
     def _look(self, plane: DataPlane) -> None:
-        now, found = plane.now_ps, plane.look(self.links, self.packet_bytes)
+        now, looks = plane.now_ps, plane.look(self.links, self.packet_bytes)
         # The worst of those side by side counts, since a connection keeps to one of them.
         worst = np.zeros((len(self.steps), 2), np.int64)
-        worst[self.rows] = np.maximum.reduceat(found[:, :2], self.first)
+        worst[self.rows] = np.maximum.reduceat(looks[:, :2], self.first)
         steps, full = (worst[:, 0] // self.step_ps).astype(np.int32), worst[:, 1].astype(np.int8)
         waits = bool(np.count_nonzero(steps) or np.count_nonzero(full))
         if not waits and not self.waited and not self.data:
-            self._rest(now, int((found[:, 2] - self.last).max()))
-            self.last = found[:, 2]
+            self._rest(now, int((looks[:, 2] - self.last).max()))
+            self.last = looks[:, 2]
             return
         self.gap_ps = self.tick_ps
         self.waited = waits or now % self.tick_ps > 0 or bool(np.count_nonzero(self.times_full))
@@ -197,7 +197,7 @@ class Recorder:
         if now % self.tick_ps == 0:
             tenths, self.times_full = self.times_full, np.zeros(len(full), np.int8)
             if self.data:
-                self._count(now, found[:, 2])
+                self._count(now, looks[:, 2])
         if np.count_nonzero(steps != self.steps) or np.count_nonzero(tenths != self.tenths):
             self.load.moments.append((now, steps, tenths.copy()))
         self.steps, self.tenths = steps, tenths

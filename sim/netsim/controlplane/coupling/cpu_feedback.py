@@ -35,9 +35,9 @@ NARROW = 0.05
 LATEST = 10
 #: How often what was seen is taken up at the most, besides once for each decision of a rule: the second time it tells the ends of jobs
 #: within a few percent.
-MOST_USES = 3
+MAX_USES = 3
 #: The least share that anybody gets, so that all work has an end.
-LEAST = 1e-3
+MIN_SHARE = 1e-3
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,13 +70,13 @@ class Left:
         at = self._at(now_ps)
         free = self._free[at]
         if free < NARROW:
-            free = max(LEAST, free, wanted / (wanted + self._waiting[at]))
+            free = max(MIN_SHARE, free, wanted / (wanted + self._waiting[at]))
         return min(1.0, free * self.cores / wanted)
 
     def got(self, now_ps: int, wanted: float) -> float:
         """The share that computing threads get of as many cores as they want."""
-        found = self._got[self._at(now_ps)]
-        return self.spared(now_ps, wanted) if np.isnan(found) else max(LEAST, found)
+        share = self._got[self._at(now_ps)]
+        return self.spared(now_ps, wanted) if np.isnan(share) else max(MIN_SHARE, share)
 
     def lasts(self, now_ps: int) -> float:
         """How long that is so (ps)."""
@@ -141,8 +141,8 @@ def _shares(asked: Floats, had: Floats) -> Floats:
     """What was had of what was asked in each step; where nothing was, as in the `LATEST` steps before in
     which something was, or the first ones."""
     there = np.flatnonzero(asked > 0)
-    found = np.empty(len(asked))
+    shares = np.empty(len(asked))
     for k, behind in enumerate(np.searchsorted(there, np.arange(len(asked)), side="right").tolist()):
         like = [k] if asked[k] > 0 else there[max(0, behind - LATEST) : max(behind, LATEST)]
-        found[k] = min(1.0, had[like].sum() / asked[like].sum())
-    return found
+        shares[k] = min(1.0, had[like].sum() / asked[like].sum())
+    return shares

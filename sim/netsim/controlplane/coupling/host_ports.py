@@ -48,34 +48,39 @@ def port_rows(
     }
     check, rtt_ps = model.scenario.outside.entry.check, model.scenario.outside.rtt
     until_ps, told = model.scenario.duration + DRAIN_PS, set[str]()
-    for target, found in targets.items():
+    for target, reached in targets.items():
         party = target.partition(":")[0]
-        if found.kind == "host" and found.balancer is None and party in model.services and party not in told:
+        if (
+            reached.kind == "host"
+            and reached.balancer is None
+            and party in model.services
+            and party not in told
+        ):
             told.add(party)
-            for place in places(model, found, later, changes, away, start_ps):
+            for place in places(model, reached, later, changes, away, start_ps):
                 found_out = () if check is None else verdicts(place, check, rtt_ps, start_ps, until_ps)
                 yield from _rows(place, found_out, start_ps)
 
 
 def places(
     model: Model,
-    found: Reach,
+    reached: Reach,
     later: Collection[str],
     changes: Sequence[Change],
     away: Mapping[str, Spans],
     start_ps: int,
 ) -> list[Place]:
     """All addresses that a target has at some time, in the order of its tasks."""
-    begins = dict.fromkeys(found.candidates, start_ps) | {
+    begins = dict.fromkeys(reached.candidates, start_ps) | {
         c.subject: c.at_ps for c in changes if c.what == What.TASK_LISTENS
     }
     ends: dict[str, int] = {}
     for change in changes:
         if change.what in ENDS:
             ends.setdefault(change.subject, change.at_ps)
-    by_node = stands_for_node(model, found)
+    by_node = stands_for_node(model, reached)
     result: dict[str, Place] = {}
-    for name in found.candidates:
+    for name in reached.candidates:
         node = model.tasks[name].node.name
         place = result.setdefault(node if by_node else name, Place())
         place.listed |= name not in later
@@ -116,13 +121,13 @@ def local_rows(
         if load.from_ in model.nodes and load.to.partition(":")[0] == LOCALHOST
     }
     for node, target in sorted(asking):
-        found = reach(model, node, target)
-        if found.kind != "proxy":
+        reached = reach(model, node, target)
+        if reached.kind != "proxy":
             continue
-        (place,) = places(model, found, later, changes, {}, start_ps)
+        (place,) = places(model, reached, later, changes, {}, start_ps)
         for at, name in place.tasks:
             told = np.full(len(model.nodes), NEVER_PS, np.int64)
             told[model.nodes[node].index] = at
             yield Change(
-                What.HOLDER, found.candidates[0], value=Holder.TASK, times_ps=told, network=found.network, groups=((name,),)
+                What.HOLDER, reached.candidates[0], value=Holder.TASK, times_ps=told, network=reached.network, groups=((name,),)
             )  # fmt: skip

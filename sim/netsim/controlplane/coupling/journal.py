@@ -19,7 +19,7 @@ from netsim.scenario.calls import discovers
 if TYPE_CHECKING:
     from netsim.controlplane.swarm import Swarm
 
-MOST_STOLEN = 999_999  # millionths: something is left
+MAX_STOLEN = 999_999  # millionths: something is left
 DIRECTIONS = ("sends", "receives")
 PROCESS_ENDS = (What.TASK_GONE, What.SANDBOX_GONE)
 
@@ -165,7 +165,7 @@ class Journal:
 
     def steals(self, node: int, share: float) -> None:
         """A hypervisor takes a share of the node's processor time from now on."""
-        value = min(MOST_STOLEN, round(share * 1e6))
+        value = min(MAX_STOLEN, round(share * 1e6))
         self.changes.append(
             Change(What.STEAL, self.swarm.underlay.names[node], self.swarm.env.now, value=value)
         )

@@ -24,13 +24,13 @@ def moves(model: Model, changes: Sequence[Change], now_ps: int) -> Iterator[Chan
     """All changes of networks, for what the control plane's ``changes`` say from ``now_ps`` on."""
     if not any(o.connect or o.disconnect or o.new_networks() for o in model.scenario.operations):
         return
-    found = Moves(model, changes, now_ps)
+    changing = Moves(model, changes, now_ps)
     for src, target in dict.fromkeys(_pairs(model)):
         what = deciding(model, src, target)
         if what == Deciding.NAME:
-            yield from found.by_name(src, target)
+            yield from changing.by_name(src, target)
         elif what != Deciding.FIXED:
-            yield from found.by_default_route(src, target, what)
+            yield from changing.by_default_route(src, target, what)
 
 
 def _pairs(model: Model) -> Iterator[tuple[str, str]]:

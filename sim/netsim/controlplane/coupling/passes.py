@@ -21,7 +21,7 @@ import numpy as np
 from netsim.controlplane.constants import swarm_table
 from netsim.controlplane.coupling.control_events import Managed, SameSwarm, managed
 from netsim.controlplane.coupling.control_links import ControlLinks, Load, Recorder
-from netsim.controlplane.coupling.cpu_feedback import MOST_USES, Observer, Use
+from netsim.controlplane.coupling.cpu_feedback import MAX_USES, Observer, Use
 from netsim.controlplane.gossip.traffic import at_rest
 from netsim.controlplane.managers.autoscale import Reaction, Watcher
 from netsim.dataplane.border import NEVER_PS, Change
@@ -35,7 +35,7 @@ from netsim.scenario.schema import Scenario
 from netsim.scenario.support import beside_changes
 
 #: Passes after which the last one stands, with a warning: each makes at least one more change final.
-MOST_PASSES = 12
+MAX_PASSES = 12
 
 
 def simulate(
@@ -78,23 +78,23 @@ class Passes:
         self.reactions: list[Reaction] = []
         self.load: Load | None = None
         self.use: Use | None = None
-        self.uses, self.left = 0, MOST_PASSES
+        self.uses, self.left = 0, MAX_PASSES
         self.warnings: list[str] = []
 
     def run(self) -> RunRecord:
         """Pass after pass, until the control plane does nothing else for what was seen, and nobody reacts to it any more."""
-        found = self.managed() if self.scenario.changes else self._untouched()
+        control = self.managed() if self.scenario.changes else self._untouched()
         while True:
-            plane, seen, cores, reaction = self.one_pass(found)
-            before = found
-            if not plane.stopped and self._felt(found, seen, cores):
-                found = self.managed()
-                if self._again(before, found, plane.now_ps):
+            plane, seen, cores, reaction = self.one_pass(control)
+            before = control
+            if not plane.stopped and self._felt(control, seen, cores):
+                control = self.managed()
+                if self._again(before, control, plane.now_ps):
                     continue
             if reaction is None:
-                return self._told(found, before, plane)
+                return self._told(control, before, plane)
             self.reactions.append(reaction)
-            found = self.managed()
+            control = self.managed()
 
     def managed(self) -> Managed:
         """The control plane with what is known so far."""
@@ -107,41 +107,41 @@ class Passes:
         rest = list(at_rest(self.model, self.lines, swarm_table(), self.start_ps))
         return Managed(self.model, [], rest, [], [], [], [], {})
 
-    def one_pass(self, found: Managed) -> tuple[DataPlane, Load, Observer, Reaction | None]:
+    def one_pass(self, control: Managed) -> tuple[DataPlane, Load, Observer, Reaction | None]:
         """A data plane with these changes, at the end of the measured period or where somebody reacts to it in a new way."""
-        world = World(self.scenario, found.model, self.seed, self.replication, self.keep_requests)
-        for task in found.later:
+        world = World(self.scenario, control.model, self.seed, self.replication, self.keep_requests)
+        for task in control.later:
             world.servers[task.name].listens, world.servers[task.name].awaited = False, True
         plane = self.kind(world, self.progress)
         recorder = Recorder(plane, self.lines, swarm_table(), self.pulls)
         cores, advance = Observer(self.model, self.start_ps), recorder.advance
-        if found.machines:  # else nothing starts, stops or computes: nobody would ask what cores had left
+        if control.machines:  # else nothing starts, stops or computes: nobody would ask what cores had left
             advance = partial(cores.advance, go=recorder.advance)
-        plane.apply(found.changes)
-        watcher = Watcher(found.model, found.processes, self.reactions)
+        plane.apply(control.changes)
+        watcher = Watcher(control.model, control.processes, self.reactions)
         reaction = watcher.follow(plane, advance)
         return plane, recorder.load.over(), cores, reaction
 
-    def _felt(self, found: Managed, seen: Load, cores: Observer) -> bool:
+    def _felt(self, control: Managed, seen: Load, cores: Observer) -> bool:
         """Whether the control plane would have done anything else with what was seen on links and cores; if
         so, that is known from now on. Each is kept as it was while it would change nothing, so that passes do
         not differ by noise."""
-        pulls = found.pulls
+        pulls = control.pulls
         if self.load is None:
             waited = seen.heeded or (pulls is not None and pulls.squeezed(seen))
         else:
             waited = not self.load.same(seen) or (pulls is not None and bool(pulls.spans))
-        late = self.uses < MOST_USES + len(self.reactions) and cores.delays(found.machines)
+        late = self.uses < MAX_USES + len(self.reactions) and cores.delays(control.machines)
         if waited:
             self.load = seen
         if late:
-            self.use, self.uses = cores.use(found.machines), self.uses + 1
+            self.use, self.uses = cores.use(control.machines), self.uses + 1
         return waited or late
 
-    def _again(self, before: Managed, found: Managed, until_ps: int) -> bool:
+    def _again(self, before: Managed, control: Managed, until_ps: int) -> bool:
         """Whether the data plane has to run again, since the control plane now does something else up to then. Where
         it cannot, that is told."""
-        since_ps = first_difference(before.changes, found.changes, self.start_ps, until_ps)
+        since_ps = first_difference(before.changes, control.changes, self.start_ps, until_ps)
         if since_ps is None:
             return False
         unfit = [] if self.scenario.changes else [what for _, what, _ in beside_changes(self.scenario)]
@@ -153,14 +153,14 @@ class Passes:
             )
         elif self.left <= 0:
             self.warnings.append(
-                f"after {MOST_PASSES} passes the data's load and what the swarm does about it still change one another from "
+                f"after {MAX_PASSES} passes the data's load and what the swarm does about it still change one another from "
                 f"{since_ps / PS_PER_S:.3g} s on (replication {self.replication}): what is told of later is one of several possible courses"
             )
         return not unfit and self.left > 0
 
-    def _told(self, found: Managed, base: Managed, plane: DataPlane) -> RunRecord:
-        """The record of a data plane with the changes of ``base``, and what ``found`` tells of the control plane."""
-        record = replace(found, later=base.later).told(drain(plane))
+    def _told(self, control: Managed, base: Managed, plane: DataPlane) -> RunRecord:
+        """The record of a data plane with the changes of ``base``, and what ``control`` tells of the control plane."""
+        record = replace(control, later=base.later).told(drain(plane))
         return replace(record, warnings=[*record.warnings, *self._late(), *self.warnings])
 
     def _late(self) -> Iterator[str]:

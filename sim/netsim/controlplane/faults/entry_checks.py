@@ -67,8 +67,8 @@ def entry_checks(scenario: Scenario, model: Model, changes: list[Change]) -> Ite
     check, rtt_ps, start_ps = scenario.outside.entry.check, scenario.outside.rtt, -scenario.warmup_ps
     if check is None or scenario.outside.entry.vrrp is not None:
         return
-    for name, found in away(model, changes).items():
-        node = Checked([(start_ps, NEVER_PS)], found, True)
+    for name, absences in away(model, changes).items():
+        node = Checked([(start_ps, NEVER_PS)], absences, True)
         for at, there in verdicts(node, check, rtt_ps, start_ps, scenario.duration + DRAIN_PS):
             yield Change(What.ENTRY_IN if there else What.ENTRY_OUT, name, at)
 
@@ -79,7 +79,7 @@ def away(model: Model, changes: list[Change]) -> dict[str, Spans]:
     for change in changes:
         if change.subject in own:
             own[change.subject].append(change)
-    return {name: list(outages(found)) for name, found in own.items()}
+    return {name: list(outages(told)) for name, told in own.items()}
 
 
 def outages(changes: list[Change]) -> Iterator[tuple[int, int]]:

@@ -56,10 +56,10 @@ class Faults:
     def nodes(self, fault: Kind) -> list[int]:
         """The nodes that the fault is aimed at now: one, or all with a label like ``rack=a``. Nobody fits: the timeline
         says so."""
-        found = nodes_of(self.swarm, fault.target)
-        if not found:
+        struck = nodes_of(self.swarm, fault.target)
+        if not struck:
             self.swarm.log("no target", fault.told)
-        return found
+        return struck
 
     def rack(self, name: str) -> list[int]:
         """The nodes of a rack; none where one switch joins all."""

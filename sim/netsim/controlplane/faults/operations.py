@@ -34,10 +34,10 @@ class Operations:
 
     def node(self, target: str, verb: str) -> int | None:
         """The node that is meant now; nobody fits: the timeline says so."""
-        found = node_of(self.swarm, target)
-        if found is None:
+        node = node_of(self.swarm, target)
+        if node is None:
             self.swarm.log("no target", f"{verb} {target}")
-        return found
+        return node
 
     def mark(self, text: str, struck: frozenset[int] = frozenset(), counts: tuple[str, ...] = ()) -> None:
         """The clock of an operation."""

@@ -155,7 +155,7 @@ class Power:
 
     def told(self, nodes: Iterable[int]) -> str:
         """In brackets, how many of these nodes are back and in no swarm; empty for none."""
-        found = Counter(self.kept_out[node] for node in nodes if node in self.kept_out)
+        reasons = Counter(self.kept_out[node] for node in nodes if node in self.kept_out)
         words = {LOCKED: "locked until somebody types the key", EXPIRED: "kept out by expired certificates"}
-        told = [f"{count} {'is' if count == 1 else 'are'} {words[why]}" for why, count in found.items()]
+        told = [f"{count} {'is' if count == 1 else 'are'} {words[why]}" for why, count in reasons.items()]
         return f" ({', '.join(told)})" if told else ""

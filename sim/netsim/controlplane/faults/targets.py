@@ -17,8 +17,8 @@ def nodes_of(swarm: Swarm, target: str) -> list[int]:
     """All nodes on a hypervisor or with a label (``rack=a``), or the one that a target means now."""
     if target in swarm.scenario.hypervisors or "=" in target:
         return [node.index for node in aimed_at(swarm.model, target)]
-    found = node_of(swarm, target)
-    return [] if found is None else [found]
+    one = node_of(swarm, target)
+    return [] if one is None else [one]
 
 
 def node_of(swarm: Swarm, target: str) -> int | None:

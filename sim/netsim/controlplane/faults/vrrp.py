@@ -46,8 +46,8 @@ class VrrpTable:
 @cache
 def vrrp_table() -> VrrpTable:
     """The shipped table's fixed numbers."""
-    found = values(table("keepalived.yaml"))
-    return VrrpTable(**{name: found[name] for name in VrrpTable.__slots__})
+    constants = values(table("keepalived.yaml"))
+    return VrrpTable(**{name: constants[name] for name in VrrpTable.__slots__})
 
 
 def skew_ps(words: Words, priority: int) -> int:

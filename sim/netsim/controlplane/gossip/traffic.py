@@ -62,7 +62,7 @@ def steady_bps(model: Model, table: SwarmTable) -> Floats:
         return np.zeros(count)
     tables = Tables(model, table)
     probes = BITS * (table.ping_bytes + table.ack_bytes) * PS_PER_S / table.probe_ps
-    found = np.full(count, float(probes))
+    bps = np.full(count, float(probes))
     entries = np.zeros(count)
     synced = np.zeros(count)
     for name, members in tables.nodes.items():
@@ -72,21 +72,21 @@ def steady_bps(model: Model, table: SwarmTable) -> Floats:
             synced[here] += tables.bits[name]
     state = count * table.member_state_bytes + float(entries.sum()) * table.network_entry_bytes
     exchange = BITS * (table.stream_bytes + table.stream_compression * state)
-    found += 2 * exchange * PS_PER_S / push_pull_ps(table.push_pull_ps, count)
+    bps += 2 * exchange * PS_PER_S / push_pull_ps(table.push_pull_ps, count)
     both = (
         2 * BITS * table.stream_bytes
     )  # what is asked for and what is answered are connections of their own
-    found += np.where(synced > 0, 2 * (synced + both), 0.0) * PS_PER_S / table.bulk_sync_ps
-    return found
+    bps += np.where(synced > 0, 2 * (synced + both), 0.0) * PS_PER_S / table.bulk_sync_ps
+    return bps
 
 
 def row_rates(lines: ControlLinks, sends: Floats, receives: Floats) -> Floats:
     """What passes each row of transmitters if nodes send and receive so much, each to and from all others alike."""
-    found = np.zeros(len(lines.stations))
+    passing = np.zeros(len(lines.stations))
     for (_, out, into), leaves in zip(lines.layers, lines.leaves, strict=True):
         for rows, rates in ((out, sends), (into, receives)):
-            found += np.bincount(rows, rates * leaves, len(found))
-    return found
+            passing += np.bincount(rows, rates * leaves, len(passing))
+    return passing
 
 
 def taken(lines: ControlLinks, names: list[str], row: int, rate_bps: int, at_ps: int) -> Iterator[Change]:

@@ -63,11 +63,11 @@ class Cluster(Swarm):
         unheard = any(present[node] for node in self.telling.elements())
         return agreed and not unheard and not self.addresses.mislead()
 
-    def restored(self, node: int, found: list[Alone]) -> list[Alone]:
+    def restored(self, node: int, containers: list[Alone]) -> list[Alone]:
         """Those on overlays need what a power cut may have left in disorder, and the store."""
         for container, network in self.addresses.restarted(node):
             self.journal.heard(self._number(container, f"{network} by Serf"), [node], asked=True)
-        return self.sandboxes.restored(node, found)
+        return self.sandboxes.restored(node, containers)
 
     def stays_exited(self, one: Alone, why: str) -> None:
         """The latest event that struck its host is to blame."""

@@ -76,7 +76,7 @@ class Addresses:
 
     def restarted(self, node: int) -> list[tuple[str, str]]:
         """Its dockerd begins with no rows: the containers, with their networks, that it reaches from now on."""
-        found = [
+        stale = [
             (name, network)
             for network, held in self._held.items()
             for name in held.values()
@@ -84,7 +84,7 @@ class Addresses:
         ]
         for knew in self._dead.values():
             knew.discard(node)
-        return found
+        return stale
 
 
 class Watches:
@@ -122,7 +122,7 @@ class Sandboxes:
         self.cluster = cluster
         self.barred: set[int] = set()
 
-    def restored(self, node: int, found: list[Alone]) -> list[Alone]:
+    def restored(self, node: int, containers: list[Alone]) -> list[Alone]:
         """Of containers that are to run again as dockerd starts, those that do."""
         there = [one for one in self.cluster.alone.on(node) if one.networks & self.cluster.overlays]
         why = None if self.cluster.dispatcher.reachable(node) else WITHOUT_STORE
@@ -132,6 +132,6 @@ class Sandboxes:
             why = TORN
         for one in there:
             one.torn = False
-            if why is not None and one in found:
+            if why is not None and one in containers:
                 self.cluster.stays_exited(one, why)
-        return [one for one in found if why is None or one not in there]
+        return [one for one in containers if why is None or one not in there]

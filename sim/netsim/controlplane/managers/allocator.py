@@ -89,10 +89,10 @@ class Allocator:
         """The managers know that a task has ended, or is not wanted before it has a node."""
         if task in self.waiting:
             self.waiting.remove(task)
-        found = self.held.pop(task, None)
-        if found is None:
+        addresses = self.held.pop(task, None)
+        if addresses is None:
             return
-        for name, number in found.items():
+        for name, number in addresses.items():
             self._pool((name, "")).release(number)
         if task in self._placed:
             self._placed.remove(task)
@@ -114,7 +114,7 @@ class Allocator:
 
     def enter(self, task: TaskRow) -> bool:
         """A container is started: its node gives it an address on each network of its own. False: there is none left."""
-        found = self.here[task] = {}
+        addresses = self.here[task] = {}
         for plan in self._networks(task):
             if plan.driver.scope != "swarm":
                 place = self._place(plan, task)
@@ -122,7 +122,7 @@ class Allocator:
                 if number is None:
                     self.leave(task)
                     return False
-                found[place] = number
+                addresses[place] = number
         return True
 
     def leave(self, task: TaskRow) -> None:
@@ -132,8 +132,8 @@ class Allocator:
 
     def addresses(self, task: TaskRow) -> dict[str, str]:
         """Those of a container that is being started, by network."""
-        found = {name: dotted(number) for name, number in self.held[task].items()}
-        return found | {place[0]: dotted(number) for place, number in self.here[task].items()}
+        shared = {name: dotted(number) for name, number in self.held[task].items()}
+        return shared | {place[0]: dotted(number) for place, number in self.here[task].items()}
 
     def _retry(self) -> None:
         waiting, self.waiting = self.waiting, []
@@ -147,16 +147,16 @@ class Allocator:
 
     def _allocate(self, task: TaskRow) -> bool:
         """All of its addresses on networks of the swarm, or none."""
-        found: dict[str, int] = {}
+        addresses: dict[str, int] = {}
         for plan in self._networks(task):
             if plan.driver.scope == "swarm":
                 number = self._pool((plan.name, "")).take()
                 if number is None:
-                    for name, given in found.items():
+                    for name, given in addresses.items():
                         self._pool((name, "")).release(given)
                     return False
-                found[plan.name] = number
-        self.held[task] = found
+                addresses[plan.name] = number
+        self.held[task] = addresses
         return True
 
     def _pool(self, place: Place) -> Pool:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 Act = Callable[[], None]
 Steps = Generator[simpy.Event, object, None]
-MOST_KEPT = 64  # messages in a connection that does not work: some minutes of a candidate's
+MAX_KEPT = 64  # messages in a connection that does not work: some minutes of a candidate's
 
 
 class PeerLinks:
@@ -84,7 +84,7 @@ class PeerLinks:
             kept: list[Act] = []
             self.broken[src, dst] = kept
             self.env.process(self._again(src, dst, kept))
-        if len(self.broken[src, dst]) < MOST_KEPT:
+        if len(self.broken[src, dst]) < MAX_KEPT:
             self.broken[src, dst].append(act)
 
     def _again(self, src: int, dst: int, kept: list[Act]) -> Steps:

@@ -140,11 +140,11 @@ class Raft:
     @property
     def leader(self) -> int | None:
         """The leader of the newest term that runs."""
-        found = None
+        newest = None
         for peer in self.leading:
-            if (found is None or peer.term > found.term) and self.links.runs(peer.node):
-                found = peer
-        return None if found is None else found.node
+            if (newest is None or peer.term > newest.term) and self.links.runs(peer.node):
+                newest = peer
+        return None if newest is None else newest.node
 
     def follows(self, node: int) -> int | None:
         """Whom a manager takes for the leader, to which it passes on what it is asked."""

@@ -114,9 +114,9 @@ class Scheduler:
 
     def _failing(self, service: ServiceRow, version: int) -> dict[str, int]:
         """Nodes with at least 5 failures of this version within 5 minutes, and how many."""
-        since, found = self.env.now - self.table.failure_window_ps, {}
+        since, failing = self.env.now - self.table.failure_window_ps, {}
         for (node, of), times in service.failures.items():
             recent = sum(t > since for t in times)
             if of == version and recent >= self.table.failures_to_avoid:
-                found[self.swarm.underlay.names[node]] = recent
-        return found
+                failing[self.swarm.underlay.names[node]] = recent
+        return failing

@@ -82,16 +82,16 @@ class ServiceRow:
 
     def others(self, task: TaskRow) -> bool:
         """Whether another runnable task has its slot. One that is not runnable never will be again."""
-        found = self.latest[task.slot] = [t for t in self.latest[task.slot] if t.runnable]
-        return any(t is not task for t in found)
+        runnable = self.latest[task.slot] = [t for t in self.latest[task.slot] if t.runnable]
+        return any(t is not task for t in runnable)
 
     def slots(self) -> dict[int, list[TaskRow]]:
         """Runnable tasks by slot."""
-        found: dict[int, list[TaskRow]] = {}
+        by_slot: dict[int, list[TaskRow]] = {}
         for task in self.tasks:
             if task.runnable:
-                found.setdefault(task.slot, []).append(task)
-        return found
+                by_slot.setdefault(task.slot, []).append(task)
+        return by_slot
 
     def running(self, without: Iterable[int] = ()) -> int:
         """Tasks shown as running and wanted, those on the nodes ``without`` left out."""
