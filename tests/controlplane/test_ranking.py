@@ -13,13 +13,13 @@ def test_nodes_where_a_service_failed_five_times_go_last() -> None:
     world = swarm(text("services: {web: {replicas: 5}}\n"))
     service, here = world.services["web"], world.scheduler.here["web"]
     allowed = world.scheduler.ranking.allowed(service.spec)
-    best = world.scheduler.ranking.best(allowed, allowed, service.spec, here)
+    best = world.scheduler.ranking.best(allowed, allowed, service.spec, here)[0]
     service.failures[(best.index, 0)] = [world.env.now] * 4
     assert world.scheduler._failing(service, 0) == {}
     service.failures[(best.index, 0)].append(world.env.now)
     failing = world.scheduler._failing(service, 0)
     assert failing == {best.name: 5}
-    assert world.scheduler.ranking.best(allowed, allowed, service.spec, here, failing) is not best
+    assert best not in world.scheduler.ranking.best(allowed, allowed, service.spec, here, failing)
     service.failures[(best.index, 0)] = [world.env.now - 301 * 10**12] * 9
     assert world.scheduler._failing(service, 0) == {}
 

@@ -143,7 +143,7 @@ class Ranking:
                 fitting = self.fitting(allowed, service, here)
                 if not fitting:
                     break
-                placed.append(self.best(fitting, allowed, service, here))
+                placed.append(self.best(fitting, allowed, service, here)[0])
                 self.take(placed[-1], service, here)
             return placed
         # Only the node just taken changes its rank, and one that refuses goes on refusing.
@@ -188,8 +188,8 @@ class Ranking:
         here: Mapping[str, int],
         failures: Mapping[str, int] | None = None,
         pick: Callable[[Sequence[int]], int] = first,
-    ) -> Node:
-        """The one among ``fitting`` that the ranking puts first. ``failures``: many recent ones, by node. ``pick``: which of those
+    ) -> list[Node]:
+        """Those among ``fitting`` that the ranking puts first. ``failures``: many recent ones, by node. ``pick``: which of the branches
         that are alike."""
         for depth, preference in enumerate(service.placement.preferences):
             # A branch is a value of each label so far; nodes without the label are a branch of their own.
@@ -210,7 +210,7 @@ class Ranking:
         failed = failures or {}
         ranks = [(failed.get(n.name, 0), here[n.name], self.total[n.name]) for n in fitting]
         best = min(ranks)
-        return fitting[pick([k for k, rank in enumerate(ranks) if rank == best])]
+        return [node for node, rank in zip(fitting, ranks, strict=True) if rank == best]
 
 
 def matches(node: Node, constraint: str) -> bool:

@@ -71,9 +71,10 @@ class Row:
         ]
         rest = cls.WIDTH - at + behind
         cls.VIEW = type(
-            cls.__name__, (ctypes.Structure,), {"_fields_": [*fields, ("_rest", ctypes.c_int64 * rest)]}
+            cls.__name__,
+            (ctypes.Structure,),
+            {"_fields_": [*fields, ("_rest", ctypes.c_int64 * rest)], "ROW": cls},
         )
-        cls.VIEW.ROW = cls
         for name, (place, table) in tables_of(cls).items():
             setattr(cls.VIEW, name, _TableIn(name, place, table))
 
@@ -85,12 +86,7 @@ class Row:
     @classmethod
     def array(cls, *shape: int) -> Any:
         """Rows of zeros by themselves, likewise: ``rows[k].field`` is a number, in Python ``rows["field"]`` all of them."""
-        return np.zeros(shape, _record_type(cls))
-
-
-@cache
-def _record_type(kind: type[Row]) -> Any:
-    return np.dtype((np.record, kind.DTYPE), metadata={"row": kind})
+        return np.zeros(shape, np.dtype((np.record, cls.DTYPE), metadata={"row": cls}))
 
 
 def tables_of(kind: type[Row]) -> dict[str, tuple[int, Any]]:

@@ -63,9 +63,7 @@ class Journal:
         if self._shown is not None:
             for task in tasks:
                 self.shown(task, True)
-        bound = [task.number for task in tasks if task.bound]
-        self.rows.has[bound] = True
-        self.backends[tasks[0].service] += len(bound)
+        self.backends[tasks[0].service] += sum(task.bound for task in tasks)
 
     def shown(self, task: TaskRow, running: bool) -> None:
         """The managers show a task as running and wanted from now on, or do so no more."""
@@ -100,6 +98,7 @@ class Journal:
             self._backends_at[service] = counts.ctypes.data
         self.rows.node[numbers] = [task.node for task in tasks if task.node is not None]
         self.rows.backends[numbers] = self._backends_at[service]
+        self.rows.lacks[[task.number for task in tasks if not task.bound]] = True
         for task in tasks:
             assert task.node is not None
             self._on.setdefault(task.node, []).append(task)
@@ -247,8 +246,8 @@ class Journal:
         task, now = self._rows.get(number), self.swarm.env.now
         if task is None or what == What.BACKEND_WEIGHT:
             return all(times[node] <= now for node in nodes)
-        has, there = self.rows.has[number], what == What.BACKEND_ADD
-        return all(times[node] <= now and has[node] == there for node in nodes)
+        lacks, there = self.rows.lacks[number], what == What.BACKEND_ADD
+        return all(times[node] <= now and lacks[node] != there for node in nodes)
 
     def odd(self, numbers: Ints) -> Bools:
         """Of which rows some node may not have the latest though it has heard of it; only those of tasks can be."""
@@ -257,35 +256,35 @@ class Journal:
 
     def has(self, task: TaskRow, node: int) -> bool:
         """Whether a node's view has the task's row."""
-        return task in self._names and bool(self.rows.has[task.number, node])
+        return task in self._names and not self.rows.lacks[task.number, node]
 
     def buried(self, observers: Ints, node: int) -> None:
         """The observers drop all rows of a node that they hold for dead."""
         tasks, k = self._on.get(node, []), 0
         numbers = np.array([task.number for task in tasks], np.int64)
         while (k := forget(self.rows, numbers, observers, k, self.swarm.env.now)) < len(tasks):
-            dropping = observers[self.rows.has[numbers[k], observers]]
+            dropping = observers[~self.rows.lacks[numbers[k], observers]]
             self._tell(What.BACKEND_REMOVE, tasks[k], dropping)
             k += 1
 
     def unburied(self, observer: int, node: int) -> None:
         """The observer has the rows of a node again that it held for dead."""
         for task in self._on.get(node, ()):
-            if not self.rows.has[task.number, observer] and self._stands(task):
+            if self.rows.lacks[task.number, observer] and self._stands(task):
                 self._tell(What.BACKEND_ADD, task, observer)
 
     def restarted(self, node: int) -> None:
         """The daemon of a node starts anew: it gets the rows of all others, and they drop those of what it ran before
         (MB networkdb/event_delegate.go purgeReincarnation), unless they are told of its end by gossip anyway."""
         for task in self._names:
-            has = self.rows.has[task.number]
+            lacks = self.rows.lacks[task.number]
             if task.node == node and not task.bound:
                 if self._spreading.get(task.number, (None,))[0] == What.BACKEND_REMOVE:
                     continue
-                for observer in np.flatnonzero(has).tolist():
+                for observer in np.flatnonzero(~lacks).tolist():
                     self._tell(What.BACKEND_REMOVE, task, observer)
-            elif self._stands(task) != has[node]:
-                self._tell(What.BACKEND_REMOVE if has[node] else What.BACKEND_ADD, task, node)
+            elif self._stands(task) == lacks[node]:
+                self._tell(What.BACKEND_ADD if lacks[node] else What.BACKEND_REMOVE, task, node)
 
     def hides(self, task: TaskRow, node: int) -> None:
         """A node has the row of a task, and cannot send there yet."""
@@ -293,7 +292,7 @@ class Journal:
 
     def shows(self, task: TaskRow, node: int) -> None:
         """Now it can, if the task still takes connections."""
-        if self.rows.has[task.number, node] or not self._stands(task):
+        if not self.rows.lacks[task.number, node] or not self._stands(task):
             return
         what, times = self._spreading.get(task.number, (None, None))
         if what == What.BACKEND_ADD and times is not None and times[node] == NEVER_PS:
@@ -327,9 +326,9 @@ class Journal:
 
     def _know(self, task: TaskRow, nodes: int | Ints, there: bool) -> None:
         """Nodes have the row of a task from now on, or do not."""
-        has, some = self.rows.has[task.number], np.asarray(nodes, np.int64)
-        new = some[has[some] != there]
-        has[new] = there
+        lacks, some = self.rows.lacks[task.number], np.asarray(nodes, np.int64)
+        new = some[lacks[some] == there]
+        lacks[new] = not there
         self.backends[task.service][new] += 1 if there else -1
 
     def _never(self) -> Times:

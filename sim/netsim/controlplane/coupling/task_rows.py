@@ -15,10 +15,10 @@ from netsim.runtime.rows import list_at
 
 
 class TaskRows(NamedTuple):
-    """By the tasks' numbers. ``has``: of each node, whether it has the task's row; ``odd``: whether some node has heard of the latest row and does not have it,
+    """By the tasks' numbers. ``lacks``: of each node, whether it is without the task's row, so that tasks which all know from the start take no memory; ``odd``: whether some node has heard of the latest row and does not have it,
     or has lost or got it in another way than by gossip."""
 
-    has: Bools
+    lacks: Bools
     odd: Bools
     added: Ints  # whether the latest row says that new connections may go there
     node: Ints  # where the task runs
@@ -34,7 +34,10 @@ def task_rows(tasks: int, nodes: int, old: TaskRows | None = None) -> TaskRows:
         np.zeros((tasks, nodes), np.bool_), np.zeros(tasks, np.bool_), *np.zeros((5, tasks), np.int64)
     )
     for new, before in zip(made, old or (), strict=False):
-        new[: len(before)] = before
+        written = np.flatnonzero(
+            before.any(axis=1) if before.ndim > 1 else before
+        )  # untouched zeros take no memory
+        new[written] = before[written]
     return made
 
 
@@ -53,8 +56,8 @@ def learn(rows, gossip, numbers, nodes, first, now):
             return k
         times = list_at(rows.times[number], 0)
         times[node] = min(times[node], now)
-        if not rows.has[number, node]:
-            rows.has[number, node] = True
+        if rows.lacks[number, node]:
+            rows.lacks[number, node] = False
             backends[node] += 1
     return len(nodes)
 
@@ -67,12 +70,12 @@ def forget(rows, numbers, observers, first, now):
         lost, backends = list_at(rows.lost[number], 0), list_at(rows.backends[number], 0)
         for place in range(len(observers)):
             node = observers[place]
-            if rows.has[number, node] and (rows.lost[number] == 0 or lost[node] != NEVER_PS):
+            if not rows.lacks[number, node] and (rows.lost[number] == 0 or lost[node] != NEVER_PS):
                 return k
         for place in range(len(observers)):
             node = observers[place]
-            if rows.has[number, node]:
-                rows.has[number, node] = False
+            if not rows.lacks[number, node]:
+                rows.lacks[number, node] = True
                 rows.odd[number] = True
                 lost[node] = now
                 backends[node] -= 1

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import simpy
 
 from netsim.controlplane.managers.store import ServiceRow, State, TaskRow
+from netsim.model.entities import Node
 from netsim.model.ranking import Ranking
 
 if TYPE_CHECKING:
@@ -79,7 +80,9 @@ class Scheduler:
 
     def _run(self) -> None:
         waiting, self.pending = self.pending, []
-        allowed: dict[tuple[str, int], list] = {}  # type: ignore[type-arg]
+        allowed: dict[tuple[str, int], list[Node]] = {}
+        best: list[Node] = []
+        before = None
         for task in waiting:
             if task.desired > State.RUNNING:
                 # Who waits for its end need not wait longer (SK scheduler.go noSuitableNode).
@@ -88,26 +91,32 @@ class Scheduler:
             key = (task.service, task.version)
             if key not in allowed:
                 allowed[key] = self.ranking.allowed(task.spec)
-            if not self._place(task, allowed[key]):
+            # A task changes the rank of its own node alone, but for preferences: who was as good is still first for the next one.
+            if not best or before != (key, task.node) or task.spec.placement.preferences:
+                best, before = self._best(task, allowed[key]), (key, task.node)
+            if best:
+                self._place(task, best.pop(self._any(range(len(best)))).index)
+            else:
                 self.pending.append(task)
         for task in {task.service: task for task in reversed(self.pending)}.values():
             self.swarm.obstacles.refused(task)
 
-    def _place(self, task: TaskRow, allowed: list) -> bool:  # type: ignore[type-arg]
-        service = self.swarm.services[task.service]
+    def _best(self, task: TaskRow, allowed: list[Node]) -> list[Node]:
+        """The nodes that are as good as any for a task; none if it fits nowhere."""
         rows, here = self.swarm.nodes, self.here[task.service]
         candidates = allowed if task.node is None else [self.ranking.nodes[task.node]]
         fitting = self.ranking.fitting([n for n in candidates if rows[n.index].valid], task.spec, here)
         if not fitting:
-            return False
-        failing = self._failing(service, task.version)
-        best = self.ranking.best(fitting, allowed, task.spec, here, failing, self._any)
-        task.node, task.state = best.index, State.ASSIGNED
-        rows[best.index].tasks.add(task)
+            return []
+        failing = self._failing(self.swarm.services[task.service], task.version)
+        return self.ranking.best(fitting, allowed, task.spec, here, failing, self._any)
+
+    def _place(self, task: TaskRow, node: int) -> None:
+        task.node, task.state = node, State.ASSIGNED
+        self.swarm.nodes[node].tasks.add(task)
         self.count(task)
         self.swarm.allocator.placed(task)
         self.swarm.assign(task)
-        return True
 
     def _any(self, alike: Sequence[int]) -> int:
         return self.swarm.chance.pick("scheduler", "alike", alike)
