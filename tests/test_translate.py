@@ -12,7 +12,7 @@ import pytest
 from netsim.runtime.compiled import entry, pointer
 from netsim.runtime.kinds import Mistake
 from netsim.runtime.plain import Plain
-from netsim.runtime.rows import Row
+from netsim.runtime.rows import Row, first_of, floats_at
 
 NUMBERS = (-(1 << 40), -7, -3, -1, 0, 1, 2, 3, 8, 41, 1 << 40)
 
@@ -24,6 +24,10 @@ def _plainly(function: Any, *args: Any) -> Any:
 
 def two(a, b):  # type: ignore[no-untyped-def]
     return a // b, a % b
+
+
+def weighted(number, weight=3, more=-1):  # type: ignore[no-untyped-def]
+    return number * weight + more
 
 
 @entry
@@ -42,6 +46,8 @@ def whole_numbers(a, b, found):  # type: ignore[no-untyped-def]
     found[11] = a and b
     found[12] = a or b
     found[13] = (b if a > 0 else -b) + (a == b)
+    found[14] = a.bit_length()
+    found[15] = weighted(a) + weighted(b, 5) + weighted(more=b, number=a)
     return a > b
 
 
@@ -61,7 +67,7 @@ def others(a, b, found):  # type: ignore[no-untyped-def]
 @pytest.mark.parametrize(("function", "kind"), [(whole_numbers, np.int64), (others, np.float64)])
 def test_numbers_are_those_of_python(function: Any, kind: Any) -> None:
     for a, b in product(NUMBERS, NUMBERS):
-        found, wanted = np.zeros(14, kind), np.zeros(14, kind)
+        found, wanted = np.zeros(16, kind), np.zeros(16, kind)
         assert function(a, b, found) == _plainly(function, a, b, wanted)
         assert found.tolist() == wanted.tolist(), (a, b)
 
@@ -141,7 +147,12 @@ def unknown(memory, n):  # type: ignore[no-untyped-def]
     return len(pointer(memory)) + n
 
 
-@pytest.mark.parametrize("function", [text_of, closure, mixed, sometimes])
+@entry
+def misnamed(n):  # type: ignore[no-untyped-def]
+    return weighted(n, height=2)
+
+
+@pytest.mark.parametrize("function", [text_of, closure, mixed, sometimes, misnamed])
 def test_what_cannot_be_compiled_is_told_with_its_place(function: Any) -> None:
     with pytest.raises(Mistake) as told:
         function(3)
@@ -218,3 +229,25 @@ def test_named_tuples_hold_rows_arrays_of_rows_and_other_tuples(function: Any) -
     assert (outer.inner.total.first, outer.inner.total.last) == (0, 980) and not outer.inner.cells["span"][
         "first"
     ].any()
+
+
+class Counter(Row):
+    """A count, and the address of floats."""
+
+    count: int
+    floats: int
+
+
+@entry
+def count_on(counter, more):  # type: ignore[no-untyped-def]
+    counter.count += more
+    floats_at(counter.floats)[1] = counter.count / 2
+
+
+def test_python_hands_over_a_row_as_it_sees_it() -> None:
+    memory, floats = np.zeros(Counter.WIDTH, np.int64), np.zeros(2)
+    counter = first_of(Counter)(memory)
+    counter.floats = floats.ctypes.data
+    count_on(counter, 3)
+    _plainly(count_on, counter, 4)
+    assert (memory[0], floats[1]) == (7, 3.5)

@@ -3,6 +3,7 @@ first, and kept on disk (`netsim.runtime.code_cache`). `netsim.runtime.translate
 
 from __future__ import annotations
 
+import ctypes
 import time
 from collections.abc import Callable, Iterable
 from functools import cached_property, update_wrapper
@@ -52,6 +53,8 @@ def _kind(value: Any) -> Kind:
         if found is None or not value.flags.c_contiguous:
             raise TypeError(f"an array of {value.dtype} is not compiled, nor one with gaps")
         return found
+    if isinstance(value, ctypes.Structure):  # the view of a row
+        return kinds.record(value.ROW)
     if isinstance(value, tuple) and hasattr(value, "_fields"):
         fields = tuple((name, _field_kind(one)) for name, one in zip(value._fields, value, strict=True))
         _KINDS[type(value)] = kinds.Fields(type(value).__name__, "ptr", fields)
@@ -253,7 +256,7 @@ def _pointer(body: Expressions, args: list[Value]) -> Value:
 
 
 def call_at(address: int, memory: Any, a: Any, b: Any, c: Any) -> Any:
-    """The answer of what stands at an address: a function of memory and three numbers. Of plain Python, `netsim.runtime.plain` calls it."""
+    """The answer of what stands at an address: a function of memory, or of its first record, and three numbers. Of plain Python, `netsim.runtime.plain` calls it."""
     raise NotImplementedError
 
 

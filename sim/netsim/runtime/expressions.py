@@ -377,6 +377,12 @@ class Expressions:
         both = self.do(f"call {{i64, i64}} @floored(i64 {x.text}, i64 {y.text})")
         return self.do(f"extractvalue {{i64, i64}} {both}, {int(rest)}")
 
+    def bit_length(self, number: Value) -> Value:
+        """The bits that a whole number needs, without its sign."""
+        self.declare("llvm.ctlz.i64", "i64", "i64", "i1")
+        zeros = self.do(f"call i64 @llvm.ctlz.i64(i64 {_abs(self, [self.whole(number)]).text}, i1 false)")
+        return Value(INT, self.do(f"sub i64 64, {zeros}"))
+
     def _unaryop(self, node: ast.UnaryOp) -> Value:
         value, way = self.value(node.operand), type(node.op)
         if value.known is not None:

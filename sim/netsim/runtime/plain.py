@@ -66,9 +66,8 @@ class Plain:
         if value in self.changes:
             made = self.changes[value](made)
         self._made[id(value)] = made
-        for (
-            name
-        ) in written.__code__.co_names:  # functions may call each other in circles: this one is known by now
+        # Functions may call each other in circles: this one is known by now.
+        for name in written.__code__.co_names:
             if name in known and name not in world:
                 world[name] = self(known[name])
         return made

@@ -24,7 +24,7 @@ from netsim.runtime.kinds import INT, Mistake, Value
 #: Numbers in a cache line: tables begin with one, and so do the rows of those that events look at most.
 LINE = 8
 MOST_VIEWS = 1 << 17  # that are kept of each kind
-_NUMBERS, _COUNTS = kinds.pointer("i64"), kinds.pointer("i32")
+_NUMBERS = kinds.pointer("i64")
 
 
 class Row:
@@ -65,16 +65,13 @@ class Row:
         cls.FIELDS = {
             name: (offset // 8, kind) for name, offset, kind in zip(names, offsets, inside, strict=True)
         }
-        fields = [
+        fields: list[tuple[str, Any]] = [
             (name, ctypes.c_int64 if kind is None else kind.VIEW)
             for name, kind in zip(names, inside, strict=True)
         ]
         rest = cls.WIDTH - at + behind
-        cls.VIEW = type(
-            cls.__name__,
-            (ctypes.Structure,),
-            {"_fields_": [*fields, ("_rest", ctypes.c_int64 * rest)], "ROW": cls},
-        )
+        fields.append(("_rest", ctypes.c_int64 * rest))
+        cls.VIEW = type(cls.__name__, (ctypes.Structure,), {"_fields_": fields, "ROW": cls})
         for name, (place, table) in tables_of(cls).items():
             setattr(cls.VIEW, name, _TableIn(name, place, table))
 
@@ -186,7 +183,8 @@ def _view(kind: type[ctypes.Structure]) -> Callable[[int], Any]:
     return at
 
 
-def _numbers(kind: Any, code: str) -> Callable[[int], memoryview]:
+def _numbers(kind: Any, code: str, item: str) -> Callable[[int], Any]:
+    """What gives the numbers from an address on: their type in ctypes, in a view, and in LLVM."""
     seen: dict[int, memoryview] = {}
 
     def at(address: int) -> memoryview:
@@ -198,11 +196,13 @@ def _numbers(kind: Any, code: str) -> Callable[[int], memoryview]:
             found = seen[address] = memoryview(endless).cast("B").cast(code)  # type: ignore[call-overload]
         return found
 
+    written_for(at)(lambda body, args: Value(kinds.pointer(item), _begin(body, args[0])))
     return at
 
 
-#: The integers from an address on, of 64 and of 32 bits, whose end nobody knows.
-numbers_at, counts_at = _numbers(ctypes.c_int64, "q"), _numbers(ctypes.c_int32, "i")
+#: The numbers from an address on, whose end nobody knows: integers of 64 and of 32 bits, and floats.
+numbers_at, counts_at = _numbers(ctypes.c_int64, "q", "i64"), _numbers(ctypes.c_int32, "i", "i32")
+floats_at = _numbers(ctypes.c_double, "d", "double")
 
 
 def address_of(memory: Any) -> int:
@@ -302,8 +302,3 @@ def _clear(body: Expressions, args: list[Value]) -> Value:
     size = 8 * _row(args[0]).WIDTH
     body.lines.append(f"call void @llvm.memset.p0.i64(ptr {args[0].text}, i8 0, i64 {size}, i1 false)")
     return Value(kinds.NOTHING, "")
-
-
-@written_for(counts_at)
-def _counts_at(body: Expressions, args: list[Value]) -> Value:
-    return Value(_COUNTS, body.do(f"inttoptr i64 {body.whole(args[0]).text} to ptr"))

@@ -1,13 +1,14 @@
 """A function of numbers, branches and loops, as it is written in Python, in the language of LLVM.
 
 What the data plane's handlers are made of, and nothing more: names that keep one kind of value, ``if``, ``while``, ``for`` over ``range`` or a tuple,
-rows with named fields, arrays, and calls of other such functions. Anything else is told as a `Mistake`, so nothing is compiled wrongly in silence.
+rows with named fields, arrays, and calls of other such functions, also with keywords and defaults. Anything else is told as a `Mistake`, so nothing is compiled wrongly in silence.
 The text of a function is written once for each row of kinds that it is called with (`Translated`).
 """
 
 from __future__ import annotations
 
 import ast
+import inspect
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache
@@ -79,6 +80,16 @@ def translate(function: FunctionType, given: tuple[Kind, ...]) -> Translated:
         return Translated(name, text, known["return"], tuple(body.called), frozenset(body.declared))
 
 
+def _in_order(function: FunctionType, args: list[Value], named: dict[str, Value]) -> list[Value]:
+    """A value for each of a function's parameters."""
+    try:
+        bound = inspect.signature(function).bind(*args, **named)
+    except TypeError as error:
+        raise Mistake(f"{function.__name__}: {error}") from None
+    bound.apply_defaults()
+    return [one if isinstance(one, Value) else constant(one) for one in bound.args]
+
+
 class Body(Expressions):
     """The body of one function. ``known``: kinds of its names as far as they were found, and of what it returns."""
 
@@ -116,6 +127,8 @@ class Body(Expressions):
         return f'define internal {result.llvm} @"{name}"({taken}) {how} {{\n.begin:\n{places}\n{inside}\n}}\n'
 
     def _call(self, node: ast.Call) -> Value:
+        if isinstance(node.func, ast.Attribute) and node.func.attr == "bit_length":
+            return self.bit_length(self.value(node.func.value))
         try:
             function = self.static(node.func)
         except LookupError:
@@ -124,8 +137,9 @@ class Body(Expressions):
         if callable(function) and function in WRITERS and not node.keywords:
             return WRITERS[function](self, args)
         written = written_in_python(function)
-        if written is None or node.keywords:
+        if written is None:
             raise Mistake(f"{ast.unparse(node.func)} cannot be compiled")
+        args = _in_order(written, args, {str(one.arg): self.value(one.value) for one in node.keywords})
         made = translate(written, tuple(one.kind for one in args))
         self.called.append(made)
         return self.call(made.name, made.result, args)
