@@ -14,7 +14,6 @@ import pytest
 
 from netsim.cli.progress import Compiling
 from netsim.dataplane.handlers import bulk, loop, udp
-from netsim.dataplane.handlers import calls as entries
 from netsim.dataplane.handlers import cpu as cores
 from netsim.dataplane.handlers import optional as units
 from netsim.dataplane.handlers import rows as memory
@@ -45,8 +44,8 @@ def is_part(function: Any, job: compiled.Job) -> bool:
 
 
 def test_what_an_entry_calls_is_compiled_with_it() -> None:
-    ends, lblc = _job(entries.end_threads), dispatch.units("lblc")["schedule"].job
-    assert is_part(cores.kill_threads, ends) and is_part(memory.dropped, ends) and not is_part(loop.do, ends)
+    ends, lblc = _job(cores.kill_threads), dispatch.units("lblc")["schedule"].job
+    assert is_part(cores.lose, ends) and is_part(memory.dropped, ends) and not is_part(loop.do, ends)
     assert is_part(cache.entry_of, lblc)  # by way of a module
 
 

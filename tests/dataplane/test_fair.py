@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from netsim.dataplane.handlers import calls as entries
 from netsim.dataplane.handlers import cpu as cores
 from netsim.dataplane.handlers import eevdf as fair
 from netsim.dataplane.handlers import rows as memory
@@ -30,7 +29,7 @@ class OneCore:
     def __init__(self) -> None:
         scenario = loads(TEXT)
         plain = Plain({memory.put: self.put})
-        self.plane = DataPlane(World(scenario, build_model(scenario), 1, 0), calls=plain(entries))
+        self.plane = DataPlane(World(scenario, build_model(scenario), 1, 0), plain=plain)
         self.cores, self.fair = plain(cores), plain(fair)
         self.threads: dict[str, int] = {}
         self.works: list[tuple[float, str, list[float]]] = []

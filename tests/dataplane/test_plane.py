@@ -75,10 +75,21 @@ def test_slices_are_looked_for_once_each(tmp_path: Path) -> None:
     assert len(set(ends[1:])) == slices == 60 and ends[-1] == NEVER
 
 
+def counters(running: DataPlane) -> dict[str, int]:
+    """Of requests that started in the measured period."""
+    running.memory.count()
+    fates = running.world.tally.fates.sum(axis=(0, 1))
+    return {
+        "started": running.memory.run.started,
+        "completed": int(fates[0]),
+        "failed": int(fates[1:-1].sum()),
+    }
+
+
 def test_counters_add_up(tmp_path: Path) -> None:
     running = plane(tmp_path)
     running.advance(S // 5)
-    counted = running.counters()
+    counted = counters(running)
     assert counted["started"] == counted["completed"] + counted["failed"] + running.open_requests()
     assert counted["completed"] > 40 and counted["failed"] > 0
     log = run_out(running).workloads["users"].log

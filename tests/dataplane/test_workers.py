@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.dataplane.handlers import calls as entries
 from netsim.dataplane.handlers import cpu
 from netsim.dataplane.handlers import server as service
 from netsim.dataplane.handlers.operations import Op
@@ -105,7 +104,7 @@ def test_the_last_one_that_was_free_is_taken_first_then_a_new_one() -> None:
 
     scenario = loads(ONE_POOL)
     plain = Plain({service.free_worker: taking, service.release_worker: releasing})
-    run_out(DataPlane(World(scenario, build_model(scenario), 1, 0), calls=plain(entries)))
+    run_out(DataPlane(World(scenario, build_model(scenario), 1, 0), plain=plain))
     assert set(taken) == {0, 1, 2} and len(taken) > 30
 
 
@@ -147,7 +146,7 @@ def test_a_late_answer_to_the_world_outside_costs_nobody_here_time() -> None:
 
     scenario = loads(HASTE)
     plain = Plain({cpu.start_work: watched})
-    record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 1), calls=plain(entries)))
+    record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 1), plain=plain))
     assert record.workloads["users"].fates.sum() > 200
     assert begun[Op.DID_SERVER_TLS] > 100
     assert begun[Op.DID_CLIENT_TLS] == 0

@@ -51,6 +51,13 @@ def test_handlers_import_only_from_those_before_them() -> None:
             for line in lines
             if line.startswith("from netsim.dataplane.handlers.")
         }
+        whole = "from netsim.dataplane.handlers import "
+        used |= {
+            one.split()[0]
+            for line in lines
+            if line.startswith(whole)
+            for one in line[len(whole) :].split(",")
+        }
         assert not used & set(order[place:]), name
 
 

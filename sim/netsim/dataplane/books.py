@@ -5,6 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from netsim.dataplane import tables
+from netsim.dataplane.handlers.meters import close_books
 from netsim.dataplane.histogram import BUCKETS
 from netsim.dataplane.memory import Memory
 from netsim.dataplane.record import QueueRecord, RunRecord, WorkloadRecord
@@ -63,9 +64,7 @@ def queue_records(memory: Memory) -> dict[str, QueueRecord]:
 def station_records(memory: Memory) -> StationTable:
     """Close the books at the present time: every station's counters."""
     b, run = memory.builder, memory.run
-    memory.calls.close_books(
-        memory.M, len(b.links.rows), len(b.rings.rows), len(b.servers.rows), len(b.cores.rows)
-    )
+    memory.call(close_books)
     stations = [memory.world.stations.all[name] for name in b.station_names]
     count, first = len(stations), run.slices_busy.first
     rows, waits = memory.table("stations", tables.Station), _waits(memory)

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from netsim.dataplane.border import HANDLERS, Change, What
-from netsim.dataplane.handlers import optional as units
-from netsim.dataplane.handlers.calls import ENDED, VANISHED
-from netsim.dataplane.handlers.operations import Status
+from netsim.dataplane.border import HANDLERS, Change, LinkState, What
+from netsim.dataplane.handlers import changes as handlers
+from netsim.dataplane.handlers import control, cpu, message_queues, optional, speed
 from netsim.dataplane.keys import Tag, fold, name_key
 from netsim.dataplane.setup.client import Client
 from netsim.dataplane.streams import DRAW_STEPS
@@ -48,7 +46,7 @@ def _again(plane: DataPlane, change: Change) -> None:
     if not server.life & 1:
         return
     found.check_return(plane.now_ps)
-    memory.calls.begin_pool(memory.M, memory.builder.server_index[change.subject])
+    memory.call(handlers.begin_pool, memory.builder.server_index[change.subject])
     server.silent, server.listens = 0, 1
     for client in (*found.clients, *found.sources):
         _begin_client(memory, client)
@@ -73,15 +71,6 @@ def _vanished(plane: DataPlane, change: Change) -> None:
     _vanish(plane.memory, change.subject)
 
 
-def _tell(memory: Memory, server: int, what: int) -> None:
-    row = 0
-    while True:
-        row = memory.calls.tell_clients(memory.M, server, what, row, memory.room)
-        if row < 0:
-            return
-        memory.grow()
-
-
 def _end(memory: Memory, task: str) -> None:
     """Its process has ended: what it was doing is lost, and its kernel resets what was open. An answer that the kernel has is still sent."""
     server, found = memory.builder.server_index[task], memory.world.servers[task]
@@ -91,44 +80,30 @@ def _end(memory: Memory, task: str) -> None:
     row.life += 1
     row.listens = 0
     found.ended_ps = memory.run.now
-    memory.calls.end_threads(memory.M, memory.builder.node_index[found.node], server)
-    memory.calls.end_pool(memory.M, server)
+    memory.call(cpu.kill_threads, memory.builder.node_index[found.node], server)
+    memory.call(handlers.end_pool, server)
     if memory.run.datagram_code:
-        _repeat(memory, memory.calls.end_datagrams, server)
+        memory.repeat(handlers.end_datagrams, server)
     if memory.run.queue_code:
-        memory.calls.end_broker(memory.M, server)
+        memory.call(message_queues.broker_ended, server)
     for client in (*found.clients, *found.sources):
         _end_client(memory, client)
     if not server_of(memory, task).silent:
-        _tell(memory, server, ENDED)
+        memory.repeat(handlers.tell_clients, server, 0)
 
 
 def _vanish(memory: Memory, task: str) -> None:
     server_of(memory, task).silent = 1
-    _tell(memory, memory.builder.server_index[task], VANISHED)
+    memory.repeat(handlers.tell_clients, memory.builder.server_index[task], 1)
     _end(memory, task)
 
 
 def _end_client(memory: Memory, client: Client) -> None:
-    client.dead = True  # for World.more_sources
-    _repeat(memory, memory.calls.end_client, memory.builder.client_rows[client])
-
-
-def _repeat(memory: Memory, ends: Callable[..., int], row: int) -> None:
-    """Something ends, and with it requests: until there was room for all of them."""
-    while True:
-        status = ends(memory.M, memory.D, row, memory.room, memory.most_ended)
-        if status == Status.DONE:
-            return
-        if status == Status.FULL:
-            memory.count()
-        else:
-            memory.grow()
+    memory.repeat(handlers.end_client, memory.builder.client_rows[client])
 
 
 def _begin_client(memory: Memory, client: Client) -> None:
     """Its process runs again."""
-    client.dead = False
     row = memory.run.clients[memory.builder.client_rows[client]]
     row.life += row.life & 1
 
@@ -145,19 +120,19 @@ def _down(plane: DataPlane, change: Change) -> None:
     if node in plane.wiring.down:
         return
     plane.wiring.down.add(node)
-    memory.calls.power_off(memory.M, row)
-    memory.calls.end_threads(memory.M, row, -1)
+    memory.call(handlers.power_off, row)
+    memory.call(cpu.kill_threads, row, -1)
     for server in memory.world.servers.values():
         if server.node == node and not server.awaited:
             _vanish(memory, server.name)
     for client in memory.world.node_sources[node]:
         _end_client(memory, client)
-    memory.calls.lose_messages(memory.M, row)
+    memory.call(control.lose_messages, row)
     plane.halt |= bool(memory.run.watched)
     memory.run.watched = 0
     for station in memory.world.model.nodes[node].tx_stations:
-        memory.calls.clear_link(memory.M, memory.builder.link_index[station])
-    plane.rewire()
+        memory.call(handlers.clear_link, memory.builder.link_index[station])
+    rewire(plane)
 
 
 @HANDLERS.takes(What.NODE_UP)
@@ -165,12 +140,12 @@ def _up(plane: DataPlane, change: Change) -> None:
     memory, node = plane.memory, change.subject
     plane.wiring.down.discard(node)
     state = memory.world.state
-    memory.calls.forget_connections(memory.M, state.nodes[node])
+    memory.call(handlers.forget_connections, state.nodes[node])
     state.boot(node, plane.now_ps)
     node_of(memory, node).down = 0
     for client in memory.world.node_sources[node]:
         _begin_client(memory, client)
-    plane.rewire()
+    rewire(plane)
 
 
 @HANDLERS.takes(What.STEAL)
@@ -181,7 +156,7 @@ def _steal(plane: DataPlane, change: Change) -> None:
     if before != after:
         memory.room_for_events()
         share = (MILLION - before) / (MILLION - after)
-        memory.calls.change_processors(memory.M, memory.builder.node_index[change.subject], share)
+        memory.call(speed.change_speed, memory.builder.node_index[change.subject], share)
 
 
 @HANDLERS.takes(What.ENTRY_OUT, What.ENTRY_IN)
@@ -196,7 +171,7 @@ def _entry(plane: DataPlane, change: Change) -> None:
 def _entry_address(plane: DataPlane, change: Change) -> None:
     memory = plane.memory
     memory.run.entry_holder = memory.builder.node_index[change.subject] + 1 if change.subject else -1
-    plane.rewire()
+    rewire(plane)
 
 
 @HANDLERS.takes(What.BACKEND_ADD, What.BACKEND_WEIGHT, What.BACKEND_REMOVE, What.PORT_ADD, What.PORT_REMOVE, What.SHOWN_ADD, What.SHOWN_REMOVE)  # fmt: skip
@@ -217,13 +192,22 @@ def _works(plane: DataPlane, change: Change) -> None:
     node = change.subject
     if node not in plane.wiring.down:
         plane.daemon_works += 1
-        plane.compute(node, fold(name_key(node), Tag.DAEMON, plane.daemon_works), change.value)
+        key = fold(name_key(node), Tag.DAEMON, plane.daemon_works)
+        plane.memory.make_room()
+        plane.memory.call(handlers.compute_at, plane.memory.builder.node_index[node], key, change.value)
 
 
-@HANDLERS.takes(What.CABLE, What.PART)
-def _rewired(plane: DataPlane, change: Change) -> None:
-    plane.wiring.take(change)
-    plane.rewire()
+@HANDLERS.takes(What.PART)
+def _parted(plane: DataPlane, change: Change) -> None:
+    plane.wiring.set_groups(change.groups)
+    rewire(plane)
+
+
+@HANDLERS.takes(What.CABLE)
+def _cable(plane: DataPlane, change: Change) -> None:
+    unplugged, cable = plane.wiring.cables, (plane.world.model.nodes[change.subject].name, change.value)
+    (unplugged.discard if change.link is None or change.link.up else unplugged.add)(cable)
+    rewire(plane)
 
 
 @HANDLERS.takes(What.LINK)
@@ -231,19 +215,19 @@ def _link(plane: DataPlane, change: Change) -> None:
     memory, node = plane.memory, plane.world.model.nodes[change.subject]
     links = [memory.builder.link_index[name] for name in (*node.tx_stations, *node.switch_stations)]
     before = [memory.run.links[link].rate for link in links]
-    plane.wiring.take(change)
-    plane.rewire()
+    plane.wiring.set_link(change.subject, change.link or LinkState())
+    rewire(plane)
     for link, old in zip(links, before, strict=True):
         new = memory.run.links[link].rate
         if old and new and old != new:
             memory.room_for_events()
-            memory.calls.change_link(memory.M, link, old / new)
+            memory.call(speed.change_rate, link, old / new)
 
 
 @HANDLERS.takes(What.BACKGROUND)
 def _loaded(plane: DataPlane, change: Change) -> None:
     for station in plane.wiring.take_share(change):
-        plane.set_rate(station)
+        _rated(plane, station)
 
 
 @HANDLERS.takes(What.LANES)
@@ -251,24 +235,32 @@ def _lanes(plane: DataPlane, change: Change) -> None:
     node = plane.world.model.nodes[change.subject]
     used = used_lanes(change.value, node.cables)
     for station in (node.tx_station, node.switch_station):
-        plane.use_lanes(station, used)
+        links, first = plane.memory.run.links, plane.memory.builder.link_index[f"{station}1"]
+        links[first].lanes = len(used)
+        for place, lane in enumerate(used):
+            links[first + place].lane = lane
+
+
+def _rated(plane: DataPlane, station: str) -> Any:
+    """A transmitter's row, with the rate that it has from now on."""
+    link = plane.memory.run.links[plane.memory.builder.link_index[station]]
+    link.rate, link.wire = plane.wiring.rate_bps(station) or 0, -1
+    return link
 
 
 def rewire(plane: DataPlane) -> None:
-    """Every link's rate, what is wrong at it, and the nodes that are apart."""
+    """Every link's rate, what is wrong at it, and the nodes that are apart. Only links of nodes are ever in trouble."""
     memory, wiring, troubles = plane.memory, plane.wiring, 0
     for name in memory.builder.node_index:
         node_of(memory, name).group = wiring.groups.get(name, -1)
-    for station, number in memory.builder.link_index.items():
-        link, row = memory.world.stations.links[station], memory.run.links[number]
-        trouble = wiring.trouble(link.node, link.port, link.cable)
-        row.rate, row.wire = wiring.rate_bps(station) or 0, -1
-        row.cut = trouble is not None and trouble.cut
-        row.loss = 0 if trouble is None else round(trouble.loss * DRAW_STEPS)
-        row.delay = 0 if trouble is None else trouble.delay_ps
-        row.apart = trouble is not None and trouble.groups is not None
-        troubles += trouble is not None
+    for station, (node, port) in wiring.places.items():
+        link, state = _rated(plane, station), wiring.state(node, port)
+        cable = node, memory.world.stations.links[station].cable
+        link.cut = node in wiring.down or not state.up or cable in wiring.cables
+        link.loss, link.delay = round(state.loss * DRAW_STEPS), state.delay_ps
+        link.apart = port and node in wiring.nodes and bool(wiring.groups)
+        troubles += bool(link.cut or state.loss or link.delay or link.apart)
     run = memory.run
     run.troubles = troubles + (run.entry_holder != 0) + (run.outside_loss + run.outside_late > 0)
-    if memory.run.troubles:
-        memory.run.trouble_code = memory.calls.address(units.trouble)
+    if run.troubles:
+        run.trouble_code = memory.address(optional.trouble)

@@ -10,24 +10,8 @@ BUCKETS = 57 << SUB_BITS  # up to 2**62
 
 def bucket(value: int) -> int:
     """The bucket of a non-negative integer below 2**62 (also compiled)."""
-    if value < 128:
-        return value
-    shift, rest = 0, value
-    if rest >= 1 << 39:
-        shift, rest = 32, rest >> 32
-    if rest >= 1 << 23:
-        shift, rest = shift + 16, rest >> 16
-    if rest >= 1 << 15:
-        shift, rest = shift + 8, rest >> 8
-    if rest >= 1 << 11:
-        shift, rest = shift + 4, rest >> 4
-    if rest >= 1 << 9:
-        shift, rest = shift + 2, rest >> 2
-    if rest >= 1 << 8:
-        shift, rest = shift + 1, rest >> 1
-    if rest >= 1 << 7:
-        shift += 1
-    return (shift << 6) + (value >> shift)
+    shift = max(0, int(value).bit_length() - SUB_BITS - 1)
+    return (shift << SUB_BITS) + (value >> shift)
 
 
 def low(index: int) -> int:

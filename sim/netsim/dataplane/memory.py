@@ -10,15 +10,25 @@ import numpy.typing as npt
 
 from netsim.dataplane import tables
 from netsim.dataplane.border import Holder
-from netsim.dataplane.control_routes import HostWays
-from netsim.dataplane.handlers import calls as entries
-from netsim.dataplane.handlers import optional as units
-from netsim.dataplane.handlers.loop import events_left
-from netsim.dataplane.handlers.operations import Status
-from netsim.dataplane.handlers.ways import ALONE, MOST_KNOWN, PATTERN, TO, cramped
+from netsim.dataplane.handlers import changes, loop, message_queues, optional
+from netsim.dataplane.handlers.arrivals import queue_arrival
+from netsim.dataplane.handlers.bulk import queue_flow
+from netsim.dataplane.handlers.operations import Entry, Status
+from netsim.dataplane.handlers.requests import think
+from netsim.dataplane.handlers.ways import (
+    ALONE,
+    MOST_KNOWN,
+    PATTERN,
+    TO,
+    cramped,
+    make_ways,
+    note_again,
+    note_ways,
+)
 from netsim.dataplane.histogram import BUCKETS
-from netsim.dataplane.setup.builder import ENTRY_KINDS, Builder, Ints, signed
+from netsim.dataplane.setup.builder import Builder, Ints, signed
 from netsim.dataplane.setup.datagrams import Datagrams
+from netsim.dataplane.setup.route import Route
 from netsim.dataplane.setup.server import Server
 from netsim.dataplane.setup.table import Numbers, numbers
 from netsim.dataplane.setup.world import World
@@ -28,8 +38,10 @@ from netsim.kernel.gro import poll_packets
 from netsim.kernel.qdisc import card_units
 from netsim.model.entities import OUTSIDE
 from netsim.path.dns import dns_table
+from netsim.runtime.compiled import Unit
+from netsim.runtime.plain import Plain
 from netsim.runtime.rows import LINE, Row, tables_of
-from netsim.scenario.calls import chooses, deepest
+from netsim.scenario.calls import deepest
 
 BATCH = 2_000_000  # events between two looks at the clock and at Ctrl-C
 
@@ -73,11 +85,11 @@ def _aligned(size: int) -> Ints:
 
 class Memory:
     """The memory of one run: ``M``, which begins with ``run``. ``rows`` holds the capacity of tables whose rows are taken and given
-    back. ``calls``: the module `netsim.dataplane.handlers.calls`, compiled or as `netsim.runtime.plain.Plain` gives it."""
+    back. ``plain``: what runs the handlers as plain Python; None: they run compiled."""
 
-    def __init__(self, world: World, streams: Sequence[Datagrams] = (), calls: Any = entries) -> None:
+    def __init__(self, world: World, streams: Sequence[Datagrams] = (), plain: Plain | None = None) -> None:
         self.world = world
-        self.calls = calls
+        self.plain = plain
         self.builder = builder = Builder(world)
         for stream in streams:
             builder.stream(stream)
@@ -102,9 +114,25 @@ class Memory:
         self.spaces: dict[str, int] = {}  # and that it has room for
         self.M = _aligned(tables.Run.WIDTH)
         self.run: Any = tables.run_at(self.M)
+        self.D = np.array(builder.floats, np.float64)
         self._settings()
         self._lay_out()
-        self.D = np.array(builder.floats, np.float64)
+
+    def call(self, handler: Any, *args: Any) -> Any:
+        """What a handler gives for ``run`` and these arguments."""
+        return (handler if self.plain is None else self.plain(handler))(self.run, *args)
+
+    def repeat(self, handler: Any, *args: Any) -> None:
+        """Call a handler that stops where it finds no room, until it is done."""
+        while not self.call(handler, *args, self.room, self.most_ended):
+            if loop.short(self.run, self.room):
+                self.grow()
+            else:
+                self.count()
+
+    def address(self, unit: Unit) -> int:
+        """By what handlers call optional code; it is compiled now if need be."""
+        return unit.address if self.plain is None else self.plain.address(unit)
 
     def table(self, name: str, kind: type[Row]) -> Any:
         """A whole table, with its fields as columns."""
@@ -113,12 +141,12 @@ class Memory:
 
     def _settings(self) -> None:
         run, world, tcp, dns = self.run, self.world, self.world.tcp, dns_table()
-        duration, loads = world.scenario.duration, world.scenario.load.values()
+        duration = world.scenario.duration
         run.now = -world.scenario.warmup_ps
         run.duration, run.slice, run.slices = duration, world.slice_ps, -(-duration // world.slice_ps)
         run.slice_to = run.tied_time = -tables.NEVER  # to be found first of all
         run.chance = world.draws.base
-        run.entry_kind = ENTRY_KINDS[world.model.outside.entry.chooses]
+        run.entry_kind = getattr(Entry, world.model.outside.entry.chooses.upper().replace("-", "_"))
         run.entry_key = signed(stream_key(world.draws.seed, world.draws.replication, OUTSIDE, "entry"))
         run.outside_loss = round(world.scenario.outside.loss * DRAW_STEPS)
         run.outside_late = round(world.scenario.outside.late * DRAW_STEPS)
@@ -133,15 +161,8 @@ class Memory:
         run.closing = any(node.profile.cost("tcp.socket").takes for node in world.model.nodes.values())
         run.dns_ttl, run.dns_retry, run.dns_tries = dns.ttl_ps, dns.retry_ps, dns.tries
         run.deepest = deepest(world.scenario)
-        if any(load.bulk is not None for load in loads):
-            run.bulk_code = self.calls.address(units.bulk)
-        if any(load.datagram is not None for load in loads):
-            run.datagram_code = self.calls.address(units.datagrams)
-        if world.scenario.queues:
-            run.queue_code = self.calls.address(units.queues)
-        if chooses(world.scenario):
-            run.choice_code = self.calls.address(units.choices)
-        self.point()
+        for field, unit in optional.from_the_start(world.scenario).items():
+            setattr(run, field, self.address(unit))
 
     def _known(self) -> dict[str, Rows]:
         """What the builder knows of each table: rows, or numbers."""
@@ -180,6 +201,7 @@ class Memory:
                 table.free, table.left = table.rows, self.spaces[name] // width - table.rows
         for name, link in FREE_LISTS.items():
             self._link_free(name, link, laid.get(name, 0) // WIDTHS[name])
+        self.point()
 
     def _space(self, name: str) -> int:
         """Numbers that a table has room for, in whole cache lines: what nobody writes takes no memory, but a move copies all."""
@@ -209,7 +231,7 @@ class Memory:
         if had != self.spaces["known"]:
             known.rows, known.width, known.left = self.most_known, tables.Known.WIDTH, self.most_known // 2
             if had:
-                self.calls.note_again(self.M, old[before["known"] : before["known"] + had])
+                self.call(note_again, old[before["known"] : before["known"] + had])
 
     def _link_free(self, name: str, link: int, first: int) -> None:
         """Rows from ``first`` on are new, and free."""
@@ -249,8 +271,8 @@ class Memory:
 
     def hand_out(self) -> None:
         """Consumers have begun: messages that wait go to them."""
-        while self.run.queue_code and self.calls.hand_out(self.M, MESSAGES):
-            self._room()
+        while self.run.queue_code and self.call(message_queues.go_on, MESSAGES):
+            self.make_room()
 
     def begin_sources(self, task: str) -> None:
         """Workloads come from a task that was awaited, too."""
@@ -270,14 +292,12 @@ class Memory:
             return
         b = self.builder
         self._lay_out()
-        self.point()
         for name, stands in lists.items():
             self._stand(sorted(b.sources).index(name), *stands)
 
     def add_rows(self) -> None:
         """Put what the builder has added to its tables into memory."""
         self._lay_out()
-        self.point()
 
     def _catch_up(self) -> None:
         """Rows that compiled code has made stand in memory alone; the builder counts on behind them."""
@@ -294,7 +314,6 @@ class Memory:
             new = table.rows[rows.free :]
             if len(new) > rows.left:
                 self._lay_out()
-                self.point()
                 return
             if new:
                 first = rows.first + rows.free * width
@@ -303,24 +322,27 @@ class Memory:
                 rows.left -= len(new)
                 self.laid[name] = rows.free * width
 
-    def host_ways(self, src: str, dst: str, ways: HostWays) -> int:
-        """The row of the ways of control messages between two nodes."""
+    def control_ways(self, there: Route, back: Route) -> int:
+        """A row of ways for a connection between two daemons."""
         self._catch_up()
-        found = self.builder.host_ways(src, dst, ways)
+        out, home = self.builder.routes.route(there), self.builder.routes.route(back)
+        ways_id = self.builder.ways.add(
+            server=-1, syn=out, request=out, reply_ack=out, syn_ack=home, reply=home, request_ack=home
+        )
         self._add_ways()
-        return found
+        return ways_id
 
     def make_ways(self, client: int, via: int, cand: int) -> None:
         """Ways that compiled code could not make: there was no room, no pattern of such ways yet, or the candidate's address is another's."""
-        b, calls = self.builder, self.calls
+        b = self.builder
         name, holder = b.answers(client, via, cand)
         target = b.target(name)
-        while (way := calls.make_ways(self.M, client, via, target)) < 0:
+        while (way := self.call(make_ways, client, via, target)) < 0:
             self._catch_up()
             if not self._room_for_ways():
                 pattern, alone = b.learn(client, via, name)
                 self._add_ways()
-                calls.note_ways(self.M, client, via, target, ALONE if alone else PATTERN, pattern)
+                self.call(note_ways, client, via, target, ALONE if alone else PATTERN, pattern)
         if holder != Holder.TASK:  # nobody is there, or a stranger
             self._catch_up()
             ways = self.run.ways
@@ -336,7 +358,7 @@ class Memory:
         self._room_for_ways()
         found, network = self.builder.client_list[client]
         target = self.builder.target(found.reach(network).candidates[cand])
-        self.calls.note_ways(self.M, client, via, target, TO, way)
+        self.call(note_ways, client, via, target, TO, way)
 
     def _room_for_ways(self) -> bool:
         """See that new ways find room. Whether memory had to be laid out anew for that."""
@@ -345,18 +367,16 @@ class Memory:
         if self.run.known.left < MOST_KNOWN:
             self.most_known *= 4
         self._lay_out(move=True)
-        self.point()
         return True
 
     def grow(self) -> None:
         """Double what is nearly full."""
         for name in FREE_LISTS:
-            left = getattr(self.run, name).left if name != "events" else events_left(self.run)
+            left = getattr(self.run, name).left if name != "events" else loop.events_left(self.run)
             if left < 2 * self.room:
                 self.rows[name] *= 2
-        self._lay_out()
         self.world.state.table.room(2 * self.room)
-        self.point()
+        self._lay_out()
 
     def room_for_events(self) -> None:
         """For as many more as there are."""
@@ -364,12 +384,12 @@ class Memory:
         if events.left < events.rows - events.left + self.room:
             self.rows["events"] *= 2
             self._lay_out()
-            self.point()
 
     def point(self) -> None:
-        """Tell the compiled code where the tables of flows and the histograms are now."""
+        """Tell the compiled code where the tables of flows, the histograms and the floats are now."""
         self.run.flow_table = self.world.state.table.memory.ctypes.data
         self.run.histograms = self.HIST.ctypes.data
+        self.run.floats = self.D.ctypes.data
 
     def start(self) -> None:
         """Threads that compute, and the first requests of every workload."""
@@ -379,28 +399,23 @@ class Memory:
         for number, name in enumerate(sorted(self.world.scenario.load)):
             load = self.world.scenario.load[name]
             if load.arrivals is not None:
-                self.calls.begin_arrivals(self.M, self.D, number)
+                self.call(queue_arrival, number, 0)
             else:
                 for user in range(load.users or 0):
-                    self._room()
-                    self.calls.begin_user(self.M, self.D, number, user)
+                    self.make_room()
+                    self.call(think, number, user, 0, 0)
                 for flow in range(load.flows if load.bulk is not None else 0):
-                    self._room()
-                    self.calls.begin_bulk(self.M, number, flow, load.start)
+                    self.make_room()
+                    self.call(queue_flow, number, flow, load.start)
 
     def compute(self, task: str) -> None:
         """A task's process begins: threads of it compute until it ends, or the measured time does."""
         server = self.world.servers[task]
         for _ in range(server.work.busy if self.run.now < self.run.duration else 0):
-            self._room()
-            self.calls.compute(self.M, self.builder.server_index[task])
+            self.make_room()
+            self.call(changes.compute, self.builder.server_index[task])
 
-    def compute_at(self, node: str, key: int, cost_ps: int) -> None:
-        """A thread of dockerd works for so much processor time; ``key`` names it."""
-        self._room()
-        self.calls.compute_at(self.M, self.builder.node_index[node], key, cost_ps)
-
-    def _room(self) -> None:
+    def make_room(self) -> None:
         """For one more event, and one more thread."""
         while min(self.run.events.left, self.run.threads.left) < self.room:
             self.grow()
@@ -431,7 +446,7 @@ class Memory:
     def advance(self, until: int, progress: Callable[[int], bool]) -> bool:
         """All events before ``until``; False if ``progress`` asked to stop."""
         while True:
-            status = self.calls.advance(self.M, self.D, self.HIST, until, self.room, BATCH, self.most_ended)
+            status = self.call(loop.advance, until, self.room, BATCH, self.most_ended)
             if status in (Status.DONE, Status.WATCHED):
                 return True
             if status == Status.NEED_WAYS:

@@ -23,7 +23,6 @@ from netsim.splitmix import mix64
 if TYPE_CHECKING:
     from netsim.scenario.schema_load import Arrivals
 
-NEVER_PS = 1 << 62
 #: Uniform draws are odd halves of so many steps; shares and losses are told in whole ones.
 DRAW_STEPS = 1 << 52
 DRAW_STEP = 1.0 / DRAW_STEPS
@@ -45,54 +44,38 @@ def stream_key(seed: int, replication: int, name: str, purpose: str) -> int:
     return int.from_bytes(hashlib.blake2b(text, digest_size=8).digest(), "little")
 
 
-@entry
 @wraps
-def _uniform(key: int | np.uint64, index: int | np.uint64) -> float:
+def _uniform(key: int, index: int) -> float:
     begin = np.uint64(key)
     z = mix64(mix64(begin + (np.uint64(index) + np.uint64(1)) * np.uint64(0x9E3779B97F4A7C15)) ^ begin)
     return (np.float64(z >> np.uint64(12)) + 0.5) * DRAW_STEP
 
 
+#: A number strictly between 0 and 1 (52 bits), by a stream's key and an index.
+uniform: Callable[[int, int], float] = entry(_uniform)
+
+
 @entry
 @wraps
-def _draw(
-    kind: int, mean: float, cv: float, low: float, high: float, key: np.uint64, index: np.uint64
-) -> float:
-    if kind == 0:
+def sample(kind: int, mean: float, cv: float, low: float, high: float, key: int, index: int) -> float:
+    """A number of a distribution of this `Kind`."""
+    if kind == Kind.CONSTANT:
         return mean
-    u = _uniform(key, index * np.uint64(2))
-    if kind == 1:
+    u = uniform(key, 2 * index)
+    if kind == Kind.EXPONENTIAL:
         return -mean * math.log(u)
-    if kind == 3:
+    if kind == Kind.UNIFORM:
         return low + (high - low) * u
-    v = _uniform(key, index * np.uint64(2) + np.uint64(1))
+    v = uniform(key, 2 * index + 1)
     sigma2 = math.log1p(cv * cv)
     normal = math.sqrt(-2.0 * math.log(u)) * math.cos(2.0 * math.pi * v)
     return mean * math.exp(math.sqrt(sigma2) * normal - 0.5 * sigma2)
-
-
-def uniform(key: int, index: int) -> float:
-    """A uniform number strictly between 0 and 1 (52 bits)."""
-    return _uniform(key, index)
-
-
-def draw_ps(kind: int, mean_ps: float, cv: float, low_ps: float, high_ps: float, key: int, index: int) -> int:
-    """A duration in picoseconds, rounded once; ``NEVER_PS`` beyond 100 days."""
-    value = _draw(
-        int(kind), float(mean_ps), float(cv), float(low_ps), float(high_ps), np.uint64(key), np.uint64(index)
-    )
-    return NEVER_PS if value > LONGEST_PS else max(0, round(value))
-
-
-def unit_gap(kind: int, cv: float, key: int, index: int) -> float:
-    """A gap of mean one: constant, exponential or lognormal with this coefficient of variation."""
-    return float(_draw(int(kind), 1.0, cv, 0.0, 0.0, np.uint64(key), np.uint64(index)))
 
 
 GAPS = {"poisson": Kind.EXPONENTIAL, "constant": Kind.CONSTANT, "lognormal": Kind.LOGNORMAL}
 
 
 def gaps(arrivals: Arrivals, seed: int, replication: int, workload: str) -> Callable[[int], float]:
-    """The gaps of a workload's arrivals, from the stream of its name."""
+    """The gaps of a workload's arrivals, of mean one, from the stream of its name."""
     key, kind = stream_key(seed, replication, workload, "arrivals"), GAPS[arrivals.kind]
-    return lambda index: unit_gap(kind, arrivals.cv, key, index)
+    return lambda index: sample(int(kind), 1.0, arrivals.cv, 0.0, 0.0, key, index)

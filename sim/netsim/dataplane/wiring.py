@@ -3,38 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 
-from netsim.dataplane.border import Change, LinkState, What
+from netsim.dataplane.border import Change, LinkState
 from netsim.dataplane.setup.world import World
-from netsim.dataplane.streams import DRAW_STEPS
 
 MILLION = 1_000_000
-
-
-@dataclass(frozen=True, slots=True)
-class Trouble:
-    """What is wrong at a transmitter: nothing passes, or only between some, or not all, or late."""
-
-    cut: bool = False
-    loss: float = 0.0
-    delay_ps: int = 0
-    #: Group of each node that is in one; what comes from another group does not pass. None: no partition.
-    groups: dict[str, int] | None = None
-
-
-def stretched(cost_ps: int, steal: int) -> int:
-    """How long work takes where so many millionths of a core's time go to others."""
-    return cost_ps * MILLION // (MILLION - steal)
-
-
-def background_rate(rate_bps: int, taken_bps: float) -> int:
-    """What control traffic leaves of a link's rate: at least a hundredth."""
-    return max(rate_bps // 100, rate_bps - round(taken_bps), 1)
+_WELL = LinkState()
 
 
 class Wiring:
-    """Each link's state by node, and who is apart from whom; `trouble` is what a transmitter does about it."""
+    """Each link's state by node, and who is apart from whom. `netsim.dataplane.changes.rewire` writes it into the rows of transmitters."""
 
     def __init__(self, world: World) -> None:
         self.nodes = world.model.nodes
@@ -47,15 +25,6 @@ class Wiring:
         self.taken: dict[str, int] = {}  # the same that changes have told, by station
         self.places = {name: (link.node, link.port) for name, link in world.stations.links.items()}
         self.rates = {name: link.rate_bps for name, link in world.stations.links.items()}
-
-    def take(self, change: Change) -> None:
-        """A change of a node's link, of one of its cables, or of who is apart from whom."""
-        if change.what == What.LINK:
-            self.set_link(change.subject, change.link or LinkState())
-        elif change.what == What.CABLE:
-            self.set_cable(change.subject, change.value, change.link is None or change.link.up)
-        else:
-            self.set_groups(change.groups)
 
     def set_link(self, node: str, state: LinkState) -> None:
         """Raises ``KeyError`` for a node and ``ValueError`` for a direction that does not exist, or a loss that is
@@ -85,20 +54,15 @@ class Wiring:
         ends = self.state(src, False), self.state(dst, True)
         return all(state.up and state.loss < 1 for state in ends)
 
-    def delay_ps(self, station: str) -> int:
-        """How much later than usual packets come out of a link."""
-        node, port = self.places[station]
-        return self.state(node, port).delay_ps
-
     def rate_bps(self, station: str) -> int | None:
-        """What a link's rate is for everything but the background; None: no bottleneck."""
+        """What a link's rate is for everything but the background, which leaves a hundredth at least; None: no bottleneck."""
         node, port = self.places[station]
         rate, taken = self.rates[station], float(self.taken.get(station, 0))
         if node in self.nodes:
             left = self.state(node, port).rate_bps
             rate = self.nodes[node].nic.rate if left is None else left
             taken += 0.0 if port else self.background.get(node, 0.0)
-        return background_rate(rate, taken) if taken and rate is not None else rate
+        return max(rate // 100, rate - round(taken), 1) if taken and rate is not None else rate
 
     def set_background(self, rates_bps: Mapping[str, float]) -> None:
         """Raises ``KeyError`` for a node that does not exist, ``ValueError`` for a negative rate."""
@@ -127,22 +91,7 @@ class Wiring:
 
     def state(self, node: str, port: bool) -> LinkState:
         """The state of a card (sends) or of the switch port to it (receives)."""
-        return self.states[node][port] if node in self.states else LinkState()
-
-    def set_cable(self, node: str, cable: int, plugged: bool) -> None:
-        """One cable of a bond is pulled or plugged in. Raises ``KeyError`` for a node that does not exist."""
-        (self.cables.discard if plugged else self.cables.add)((self.nodes[node].name, cable))
-
-    def trouble(self, node: str, port: bool, cable: int = 0) -> Trouble | None:
-        """What is wrong there; None if nothing. The port to the outside is never in trouble. ``cable``: of a bond."""
-        if node not in self.nodes:
-            return None
-        state = self.state(node, port)
-        groups = self.groups if port and self.groups else None
-        cut = node in self.down or not state.up or (node, cable) in self.cables
-        if not (cut or state.loss or state.delay_ps or groups):
-            return None
-        return Trouble(cut, round(state.loss * DRAW_STEPS) / DRAW_STEPS, state.delay_ps, groups)
+        return self.states[node][port] if node in self.states else _WELL
 
 
 def used_lanes(bits: int, cables: int) -> list[int]:

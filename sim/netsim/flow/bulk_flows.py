@@ -13,7 +13,6 @@ from typing import Any, NamedTuple
 
 from netsim.dataplane.border import ROWS, Change
 from netsim.dataplane.handlers import bulk
-from netsim.dataplane.handlers import calls as entries
 from netsim.dataplane.handlers import link as links
 from netsim.dataplane.handlers import skb as plane
 from netsim.dataplane.handlers import transfer as tcp
@@ -100,7 +99,7 @@ class Opening:
     def __init__(self, world: World) -> None:
         self.world = world
         self.plain = Plain({tcp.start_transfer: self._starts, bulk.end_flow: self._ends})
-        self.plane = DataPlane(world, None, self.plain(entries))
+        self.plane = DataPlane(world, None, self.plain)
         self.builder = self.plane.memory.builder
         self.tasks = {row: name for name, row in self.builder.server_index.items()}
         self.workloads = sorted(world.scenario.load)
@@ -201,7 +200,7 @@ class Opening:
                 link = run.links[plain(links.link_of)(run, u, visit)]
                 away |= run.entry_holder != 0 and plain(faults.elsewhere)(run, u)
                 cut |= not plain(faults.passes)(run, u) or link.loss >= DRAW_STEPS
-                kept *= (1 - link.loss / DRAW_STEPS) ** plain(links.pieces_of)(run, skb, visit)
+                kept *= (1 - link.loss / DRAW_STEPS) ** plain(links.pieces_of)(skb, visit)
                 delay += link.delay
         plain(plane.free_unit)(run, u)
         return _Met(cut, away, kept, delay / PS_PER_S)

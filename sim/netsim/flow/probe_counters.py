@@ -12,7 +12,6 @@ import numpy.typing as npt
 
 from netsim.dataplane import tables
 from netsim.dataplane.events import queue as events
-from netsim.dataplane.handlers import calls as entries
 from netsim.dataplane.handlers import cpu as cores
 from netsim.dataplane.handlers import link as links
 from netsim.dataplane.handlers import rows as memory
@@ -79,7 +78,7 @@ class Watch:
         rows = memory.table("events", tables.Event)
         waits = np.flatnonzero(rows["where"] != tables.NOWHERE).tolist()
         self._waiting[:] = sorted((int(rows["time"][e]), int(rows["order"][e]), e) for e in waits)
-        memory.calls = self._plain(entries)
+        memory.plain = self._plain
 
     def _busy(self, busy: Function) -> Function:
         def watched(run: Row, s: int, start: int, end: int) -> None:
@@ -93,8 +92,8 @@ class Watch:
         return watched
 
     def _waited(self, waited: Function) -> Function:
-        def watched(run: Row, HIST: Any, s: int, arrived: int, wait: int) -> None:
-            waited(run, HIST, s, arrived, wait)
+        def watched(run: Row, s: int, arrived: int, wait: int) -> None:
+            waited(run, s, arrived, wait)
             if s in self.pools:
                 self._meet(self.names[s], arrived)
 

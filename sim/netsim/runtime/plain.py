@@ -72,6 +72,11 @@ class Plain:
                 world[name] = self(known[name])
         return made
 
+    def address(self, unit: compiled.Unit) -> int:
+        """By what `call_at` finds a unit here: nothing is compiled for it."""
+        compiled.Unit.at[-id(unit)] = unit
+        return -id(unit)
+
     def _call_at(self, address: int, memory: memoryview, a: int, b: int, c: int) -> int:
         """The answer of what stands at an address: the product's own code as plain Python, any other as it is."""
         unit = compiled.Unit.at.get(int(address))
@@ -87,11 +92,6 @@ class _Module:
 
     def __init__(self, plain: Plain, module: ModuleType) -> None:
         self._plain, self._module = plain, module
-
-    def address(self, unit: compiled.Unit) -> int:
-        """By what `call_at` finds a unit here: nothing is compiled for it."""
-        compiled.Unit.at[-id(unit)] = unit
-        return -id(unit)
 
     def __getattr__(self, name: str) -> Any:
         found = self._plain(getattr(self._module, name))

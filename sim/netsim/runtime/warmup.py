@@ -49,19 +49,34 @@ def _lose_a_node() -> None:
 
 def jobs(scenario: Scenario | None, everything: bool = False) -> list[Job]:
     """What a run of a scenario compiles, with what advice on it tries (a node that dies); without one, what any run does."""
-    from netsim.dataplane.handlers import calls, control, loop
+    from netsim.dataplane.handlers import (
+        arrivals,
+        bulk,
+        changes,
+        control,
+        cpu,
+        loop,
+        message_queues,
+        meters,
+        requests,
+        skb,
+        speed,
+        ways,
+    )  # fmt: skip
     from netsim.dataplane.handlers import optional as units
     from netsim.dataplane.tally import tally
     from netsim.kernel.conntrack import table
 
-    needed = [loop.advance, tally, calls.begin_user, calls.begin_arrivals, calls.close_books]
+    needed = [loop.advance, tally, requests.think, arrivals.queue_arrival, meters.close_books]
     if everything:
-        needed += [one for module in (calls, control, table) for one in _entries(module) if one not in needed]
+        modules = (bulk, changes, control, cpu, message_queues, meters, skb, speed, ways, table)
+        needed += [one for module in modules for one in _entries(module) if one not in needed]
     elif scenario is not None:
         needed += [
-            table._later, table._rehash, calls.look_at_links, calls.look_at_cores, calls.power_off, calls.end_threads, calls.tell_clients,
-            calls.end_pool, calls.end_client, calls.clear_link, calls.compute_at, control.lose_messages, calls.make_ways, calls.note_ways,
+            table._later, table._rehash, meters.look_at_links, meters.look_at_cores, changes.power_off, cpu.kill_threads, changes.tell_clients,
+            changes.end_pool, changes.end_client, changes.clear_link, changes.compute_at, control.lose_messages, ways.make_ways, ways.note_ways,
         ]  # fmt: skip
+        needed += _entries(message_queues) if scenario.queues else []
     asked: Iterable[Any] = units.ALL if everything else units.needed(scenario) if scenario is not None else ()
     return [*map(_job, needed), *(unit.job for unit in asked)]
 
@@ -75,15 +90,16 @@ def _entries(module: Any) -> list[Compiled]:
 
 
 def _job(function: Compiled) -> Job:
-    """An entry with its arguments, whose names say which are arrays, and of what; all others are integers."""
+    """An entry with its arguments, whose names say what they are; all others are integers."""
+    from netsim.dataplane.tables import Run
     from netsim.runtime import kinds
     from netsim.runtime.builtin import from_python
     from netsim.runtime.compiled import Job
 
     integers = ("memory", "found", "table", "chunks", "balancers", "dues", "weights")
-    arrays = dict.fromkeys(integers, kinds.array("i64", 1))
-    arrays |= {"numbers": kinds.array("double", 1), "histograms": kinds.array("i32", 1)}
-    arrays |= {"requests": kinds.array("i64", 2)}
+    arrays: dict[str, kinds.Kind] = dict.fromkeys(integers, kinds.array("i64", 1))
+    arrays |= {"run": kinds.record(Run), "share": kinds.FLOAT}
+    arrays |= dict.fromkeys(("requests", "looks"), kinds.array("i64", 2))
     arrays |= dict.fromkeys(("fates", "ended", "latency", "outage"), kinds.array("i64", 3))
     arrays |= {"histogram": kinds.array("i32", 3), "parts": kinds.array("double", 3)}
     names = inspect.signature(function).parameters

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 
 from netsim.dataplane import tables
 from netsim.dataplane.books import station_records
+from netsim.dataplane.handlers.skb import datagram
 from netsim.dataplane.memory import Memory
 from netsim.dataplane.record import StationRecord
 from netsim.dataplane.setup.datagrams import Datagrams
@@ -66,7 +67,7 @@ class Setup:
         """Run it, with all statistics."""
         memory = Memory(self.world, self.streams)
         for number in range(len(self.streams)):
-            memory.calls.begin_stream(memory.M, number)
+            memory.call(datagram, number, 0)
         memory.advance(2 * self.until_ps, lambda now: False)
         rows = memory.table("streams", tables.Stream)
         sent, arrived, lost = (int(rows[name].sum()) for name in ("sent", "arrived", "lost"))

@@ -1,7 +1,5 @@
 """A heap of events by (time, phase and key) with four children a node: what the wheel and the ties have no room for."""
 
-from __future__ import annotations
-
 from netsim.dataplane.tables import W_HEAP
 from netsim.runtime.rows import memory_of
 

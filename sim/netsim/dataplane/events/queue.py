@@ -7,8 +7,6 @@ order is exact whatever the width. (Calendar queue: Brown, CACM 31 (10), 1988; h
 A bucket's row is sorted by time alone: who of one picosecond is first is found when it comes (netsim.dataplane.events.ties).
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from netsim.dataplane.events.heap import rise, sink
@@ -172,10 +170,7 @@ def tune(run):
     gap = (run.now - run.tuned_at) // TUNE
     run.tuned_at = run.now
     run.until_tuning = TUNE
-    shift = 0
-    while gap > 0 and shift < WIDEST:
-        gap >>= 1
-        shift += 1
+    shift = min(max(gap, 0).bit_length(), WIDEST)
     if abs(shift - run.bucket_shift) < 2:
         return
     chain = untie(run, np.int64(-1))

@@ -6,8 +6,6 @@ the number of those before it, counted in vector instructions. With a few dozen 
 heap; beyond `TIES` the heap takes the rest.
 """
 
-from __future__ import annotations
-
 from netsim.dataplane.events.heap import rise
 from netsim.dataplane.tables import HEAP, NEVER, TIE, TIES, VECTOR
 from netsim.runtime.compiled import vector_range

@@ -1,34 +1,34 @@
 """An exchange, one attempt of a request: whom it concerns, and what its numbers are drawn from."""
 
-from __future__ import annotations
-
 import numpy as np
 
-from netsim.dataplane.handlers.rows import row
+from netsim.dataplane.handlers.rows import clear_parts, row
 from netsim.dataplane.keys import Tag, fold
-from netsim.dataplane.parts import NS
-from netsim.dataplane.streams import LONGEST_PS, _draw
+from netsim.dataplane.streams import LONGEST_PS, Kind, sample, uniform
 from netsim.dataplane.tables import DATAGRAM, NEVER, REQUEST
-from netsim.runtime.rows import clear
+from netsim.runtime.rows import clear, floats_at
 
 
-def draw(run, D, kind, d, key, purpose, index):
-    """A duration (ps); ``d``: where mean, cv, low and high stand in D."""
-    if kind == 0:
-        return np.int64(D[d])
+def chance(run, key, purpose, index=0):
+    """A number between 0 and 1 that belongs to whom the key names, for this purpose."""
+    return uniform(fold(key ^ run.chance ^ purpose, Tag.DRAW, index), 0)
+
+
+def draw(run, kind, where, key, purpose, index=0):
+    """A duration (ps) in the same way; ``where`` mean, cv, low and high stand among the floats."""
+    floats = floats_at(run.floats)
+    if kind == Kind.CONSTANT:
+        return int(floats[where])
     stream = fold(key ^ run.chance ^ purpose, Tag.DRAW, index)
-    value = _draw(kind, D[d], D[d + 1], D[d + 2], D[d + 3], np.uint64(stream), np.uint64(0))
-    if value > LONGEST_PS:
-        return NEVER
-    return max(0, np.int64(np.rint(value)))
+    value = sample(kind, floats[where], floats[where + 1], floats[where + 2], floats[where + 3], stream, 0)
+    return NEVER if value > LONGEST_PS else max(0, int(np.rint(value)))
 
 
 def new_exchange(run, request_id, client_id, key):
     attempt_id = row(run, run.attempts)
-    attempt, p = run.attempts[attempt_id], run.attempt_parts[attempt_id]
+    attempt = run.attempts[attempt_id]
     clear(attempt)
-    for k in range(NS):
-        p[k] = 0
+    clear_parts(run.attempt_parts[attempt_id])
     attempt.request = request_id
     attempt.key = key
     attempt.accounted = run.now
@@ -45,7 +45,7 @@ def new_exchange(run, request_id, client_id, key):
 
 
 def client_of(run, attempt_id):
-    return run.attempts[attempt_id].client
+    return run.clients[run.attempts[attempt_id].client]
 
 
 def thread_of(run, attempt_id):

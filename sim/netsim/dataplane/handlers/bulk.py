@@ -1,28 +1,37 @@
 """Flows of bulk transfers: their start, their end, and the thread that reads them."""
 
-from __future__ import annotations
-
-from netsim.dataplane.handlers.attempt import alive, new_exchange, server_of, thread_of
+from netsim.dataplane.handlers.attempt import alive, server_of, thread_of
 from netsim.dataplane.handlers.cpu import start_work
 from netsim.dataplane.handlers.messages import begin_transfer, reaches_peer
 from netsim.dataplane.handlers.operations import Carried, Content, Op
-from netsim.dataplane.handlers.pool import new_slot, spare_thread
-from netsim.dataplane.handlers.requests import request_row, source, write_down
-from netsim.dataplane.handlers.rows import append, at, drop_exchange, give_back, pop_front, todo
+from netsim.dataplane.handlers.pool import give_up_slot, new_slot, spare_thread
+from netsim.dataplane.handlers.requests import only_attempt, source, write_down
+from netsim.dataplane.handlers.rows import (
+    append,
+    at,
+    copy_numbers,
+    drop_exchange,
+    give_back,
+    measuring,
+    pop_front,
+    todo,
+)
 from netsim.dataplane.handlers.skb import free_unit
 from netsim.dataplane.handlers.time_parts import take
-from netsim.dataplane.handlers.transfer import accepts, close, data_read, end_cost, pieces_of, ways_of
+from netsim.dataplane.handlers.transfer import accepts, data_read, end_cost, pieces_of, ways_of
 from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.parts import NS, Part
 from netsim.dataplane.record import Fate
 from netsim.dataplane.tables import READ_BITS
 from netsim.dataplane.tally import E_BYTES
+from netsim.runtime.compiled import entry
 
 
+@entry
 def queue_flow(run, workload_id, flow, when):
     """A flow starts then."""
     key = fold(run.workloads[workload_id].key, Tag.FLOW, flow)
-    at(run, when, Phase.ARRIVAL, key, Op.FLOW, workload_id, flow, 0)
+    at(run, when, Phase.ARRIVAL, key, Op.FLOW, workload_id, flow)
 
 
 def begin_flow(run, workload_id, flow):
@@ -32,16 +41,11 @@ def begin_flow(run, workload_id, flow):
     if client_id < 0:
         return -1
     key = fold(workload.key, Tag.FLOW, flow)
-    request_id = request_row(run, client_id, key, -1, 0, 0, workload_id, -1, flow)
-    run.requests[request_id].tries = 1
-    attempt_id = new_exchange(run, request_id, client_id, key)
+    attempt_id = only_attempt(run, client_id, key, workload_id, flow, workload_id + 1)
     attempt = run.attempts[attempt_id]
-    attempt.kind = workload_id + 1
-    attempt.bytes = workload.bulk // workload.flows
-    if flow < workload.bulk % workload.flows:
-        attempt.bytes += 1
-    todo(run, Op.WITH_SLOT, attempt_id, new_slot(run, client_id, flow + 1), 0)
-    return request_id
+    attempt.bytes = workload.bulk // workload.flows + (flow < workload.bulk % workload.flows)
+    todo(run, Op.WITH_SLOT, attempt_id, new_slot(run, client_id, flow + 1))
+    return attempt.request
 
 
 def is_flow(run, attempt_id):
@@ -78,13 +82,11 @@ def flow_arrived(run, skb_id):
     if reaches_peer(run, transfer_id, size, code, sent):
         transfer = run.transfers[transfer_id]
         attempt = run.attempts[transfer.attempt]
-        transfer.arrived += size
-        if 0 <= run.now < run.duration:
+        if measuring(run):
             run.workloads[attempt.kind - 1].goodput += size
         if transfer.arrived >= transfer.size and not attempt.over:
-            p, q = run.request_parts[attempt.request], run.skb_parts[skb_id]
-            for part in range(NS):
-                p[part] = q[part]  # the last one to be read: its way is the flow's
+            # The last one to be read: its way is the flow's.
+            copy_numbers(run.request_parts[attempt.request], run.skb_parts[skb_id], NS)
         if transfer.reader < 0:
             was_read(run, transfer_id, size, code, sent)
         else:
@@ -106,7 +108,7 @@ def read_next(run, transfer_id, awake):
     if skbs > 1 and not awake:
         for stage_id in range(route.first_recv, route.first_recv + route.recvs):
             cost += (skbs - 1) * run.stages[stage_id].fixed
-    start_work(run, transfer.reader, cost, Op.DID_READ_UNIT, transfer_id, 0)
+    start_work(run, transfer.reader, cost, Op.DID_READ_UNIT, transfer_id)
 
 
 def unit_read(run, transfer_id):
@@ -134,21 +136,14 @@ def end_flow(run, attempt_id, fate):
         return
     attempt.over = 1
     request_id, workload = attempt.request, run.workloads[attempt.kind - 1]
-    if fate == Fate.COMPLETED and 0 <= run.now < run.duration:
+    if fate == Fate.COMPLETED and measuring(run):
         workload.completed += 1
     if run.requests[request_id].counted:
-        p, q = run.request_parts[request_id], run.attempt_parts[attempt_id]
-        for part in range(NS):
-            p[part] = q[part]
+        copy_numbers(run.request_parts[request_id], run.attempt_parts[attempt_id], NS)
         row = run.ended[run.ended_count]
         write_down(run, request_id, fate, run.requests[request_id].workload)
         row[E_BYTES] = attempt.bytes if fate == Fate.COMPLETED else 0
     give_back(run, run.requests, request_id)
-    slot_id = attempt.slot
-    if slot_id >= 0:
-        conn_id = run.slots[slot_id].connection
-        if conn_id >= 0:
-            run.connections[conn_id].attempt = -1
-            close(run, conn_id)
-        attempt.left_slot = slot_id
+    if attempt.slot >= 0:
+        give_up_slot(run, attempt)
     drop_exchange(run, attempt_id)

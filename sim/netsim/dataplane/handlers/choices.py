@@ -4,15 +4,12 @@ Each draw belongs to the name of the request, so a variant of a scenario has the
 that nobody waits for or callers with manners of their own have this code (`netsim.dataplane.handlers.optional`).
 """
 
-from __future__ import annotations
-
-import numpy as np
-
-from netsim.dataplane.handlers.requests import new_request
+from netsim.dataplane.handlers.attempt import chance
+from netsim.dataplane.handlers.requests import new_call
 from netsim.dataplane.handlers.server import work_of
-from netsim.dataplane.keys import Tag, fold, name_key
+from netsim.dataplane.keys import name_key
 from netsim.dataplane.record import Fate
-from netsim.dataplane.streams import DRAW_STEPS, _uniform
+from netsim.dataplane.streams import DRAW_STEPS
 from netsim.dataplane.tables import AFTER_CONNECT, AFTER_SILENCE, DNS_SHOWN, NEVER
 from netsim.kernel.conntrack.layout import balancer_at, tables_at
 from netsim.kernel.conntrack.names import W_DEST, count_offered, offered, offered_place
@@ -24,21 +21,20 @@ NEAR = name_key("nearest address")
 GOLDEN = 0.6180339887498949
 
 
-def drawn(run, key, purpose, index):
+def drawn(run, key, purpose, index=0):
     """A number below `DRAW_STEPS`, each as likely."""
-    stream = fold(key ^ run.chance ^ purpose, Tag.DRAW, index)
-    return np.int64(_uniform(np.uint64(stream), np.uint64(0)) * DRAW_STEPS)
+    return int(chance(run, key, purpose, index) * DRAW_STEPS)
 
 
 def evenly(turn):
     """The same for so many turns, as evenly as can be: steps of the golden section."""
     steps = turn * GOLDEN
-    return np.int64((steps - np.int64(steps)) * DRAW_STEPS)
+    return int((steps - int(steps)) * DRAW_STEPS)
 
 
 def route_of(run, client_id, key):
     """The route that a request asks for, which is named by its key."""
-    client, found = run.clients[client_id], drawn(run, key, ROUTE, 0)
+    client, found = run.clients[client_id], drawn(run, key, ROUTE)
     if run.even:
         client.routed += 1
         found = evenly(client.routed)
@@ -117,14 +113,11 @@ def nearest(run, attempt_id, place):
     for turn in range(2):
         which, chosen = 0, 0
         if turn:
-            chosen = drawn(run, attempt.key, NEAR, 0) * equal // DRAW_STEPS
+            chosen = drawn(run, attempt.key, NEAR) * equal // DRAW_STEPS
         for number in range(by.candidates):
             if not offered(tables, first, number):
                 continue
-            apart = dest_at(tables, first + number * W_DEST).addr ^ by.address
-            bits = 0
-            while apart >> bits:
-                bits += 1
+            bits = (dest_at(tables, first + number * W_DEST).addr ^ by.address).bit_length()
             if turn == 0:
                 if bits < least:
                     least, equal = bits, 0
@@ -154,7 +147,5 @@ def waits(run, attempt_id, number):
     if run.deepest and attempt.depth + 1 >= run.deepest:
         return False
     for copy in range(client.count - 1, -1, -1):  # the stack turns them round
-        key = fold(attempt.key, Tag.CALL, number * 1024 + copy)
-        request_id = new_request(run, client_id, key, -1, number, copy, -1, -1, 0)
-        run.requests[request_id].depth = attempt.depth + 1
+        new_call(run, attempt_id, client_id, number, copy, waited_for=False)
     return False

@@ -1,60 +1,35 @@
 """A request takes a connection that is open, or opens one: where it enters, and by which ways."""
 
-from __future__ import annotations
-
-import numpy as np
-
 from netsim.dataplane.handlers.attempt import client_of
 from netsim.dataplane.handlers.dns import look_up, name_known, raced
-from netsim.dataplane.handlers.operations import Cut, Op
+from netsim.dataplane.handlers.operations import Cut, Entry, Op
 from netsim.dataplane.handlers.requests import end, refused
-from netsim.dataplane.handlers.rows import at, drop_connection, row, todo
+from netsim.dataplane.handlers.rows import at, drop_connection, todo
 from netsim.dataplane.handlers.time_parts import fill, worked
-from netsim.dataplane.handlers.transfer import begin_windows, hang_up
+from netsim.dataplane.handlers.transfer import hang_up, new_connection
 from netsim.dataplane.handlers.ways import need
 from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.parts import Part
 from netsim.dataplane.record import Fate
-from netsim.dataplane.streams import _uniform
+from netsim.dataplane.streams import uniform
 from netsim.dataplane.tables import DATAGRAM, DNS_NONE, REQUEST
+from netsim.kernel.conntrack import steps
 from netsim.kernel.conntrack.layout import tables_at
 from netsim.kernel.conntrack.names import count_offered, offered_place
-from netsim.kernel.conntrack.steps import begin, use
-from netsim.kernel.conntrack.steps import end as end_flow
-from netsim.runtime.rows import clear
 
 
-def entry_node(run, nodes, n, client_number, advance):
-    """Which of the n nodes in the list at ``nodes`` a connection enters by: its place, -1 if all are out."""
-    if run.entries_out == 0:
-        return chosen_entry(run, n, client_number, advance)
-    inside = 0
-    for i in range(nodes, nodes + n):
-        inside += 1 - run.nodes[run.lists[i]].out
-    if inside == 0:
-        return -1
-    turn = chosen_entry(run, inside, client_number, advance)
-    for i in range(n):
-        turn -= 1 - run.nodes[run.lists[nodes + i]].out
-        if turn < 0:
-            return i
-    return -1
-
-
-def entry_port(run, client, client_number, advance):
-    """Which of the tasks with a port of their own nodes a connection goes to: its place, -1 if all are out."""
-    nodes, n, b = client.entries, client.candidates, client.names
-    if b < 0:
-        return entry_node(run, nodes, n, client_number, advance)
+def entry_choice(run, nodes, count, client_number, names=-1):
+    """Which of so many nodes, which stand in the lists from ``nodes`` on, the entry in front of the swarm would choose: its place, -1 if all are
+    out. ``names``: its list of those whose port in mode host is served. Who takes the choice counts `Run.entry_turn` on."""
+    if names < 0 and run.entries_out == 0:
+        return chosen_entry(run, count, client_number)
     tables = tables_at(run.flow_table)
-    inside, listed = 0, count_offered(tables, b, n, run.now)
+    inside, listed = 0, count if names < 0 else count_offered(tables, names, count, run.now)
     for i in range(listed):
-        inside += not_out(run, nodes, offered_place(tables, b, n, i))
-    if inside == 0:
-        return -1
-    turn = chosen_entry(run, inside, client_number, advance)
+        inside += not_out(run, nodes, i if names < 0 else offered_place(tables, names, count, i))
+    turn = chosen_entry(run, inside, client_number) if inside else 0
     for i in range(listed):
-        place = offered_place(tables, b, n, i)
+        place = i if names < 0 else offered_place(tables, names, count, i)
         turn -= not_out(run, nodes, place)
         if turn < 0:
             return place
@@ -66,28 +41,20 @@ def not_out(run, nodes, place):
     return 1 - run.nodes[run.lists[nodes + place]].out
 
 
-def chosen_entry(run, n, client_number, advance):
-    """The entry's choice among n."""
-    kind, key = run.entry_kind, np.uint64(run.entry_key)
-    if kind == 0:
-        turn = run.entry_turn
-        if advance:
-            run.entry_turn = turn + 1
-        return turn % n
-    if kind == 1:
-        draws = run.entry_draws + 1
-        if advance:
-            run.entry_draws = draws
-        return np.int64(_uniform(key, np.uint64(draws)) * n)
-    if kind == 2:
-        return np.int64(_uniform(key, np.uint64((1 << 40) + client_number)) * n)
-    return 0
+def chosen_entry(run, count, client_number):
+    """The entry's choice among so many."""
+    if run.entry_kind == Entry.ROUND_ROBIN:
+        return run.entry_turn % count
+    if run.entry_kind == Entry.FIRST:
+        return 0
+    index = run.entry_turn + 1 if run.entry_kind == Entry.RANDOM else (1 << 40) + client_number
+    return int(uniform(run.entry_key, index) * count)
 
 
 def with_slot(run, attempt_id, slot_id):
     """There is a place for a connection. False: ways have to be made, then again."""
-    attempt, now, client_id = run.attempts[attempt_id], run.now, client_of(run, attempt_id)
-    client, slot = run.clients[client_id], run.slots[slot_id]
+    attempt, now = run.attempts[attempt_id], run.now
+    client, slot = run.clients[attempt.client], run.slots[slot_id]
     attempt.slot = slot_id
     fill(run, attempt_id, Part.QUEUE_CONNECTION)
     conn_id = slot.connection
@@ -95,18 +62,17 @@ def with_slot(run, attempt_id, slot_id):
         hang_up(run, conn_id)
     if conn_id >= 0 and run.connections[conn_id].closed:
         drop_connection(run, conn_id)
-        slot.connection = -1
-        conn_id = -1
+        slot.connection = conn_id = -1
     if conn_id >= 0:
         attempt.connection = conn_id
-        run.connections[conn_id].attempt = attempt_id
         conn = run.connections[conn_id]
+        conn.attempt = attempt_id
         conn.refs += 1
-        if use(tables_at(run.flow_table), conn.flow, now):
-            todo(run, Op.SEND, attempt_id, 0, 0)
+        if steps.use(tables_at(run.flow_table), conn.flow, now):
+            todo(run, Op.SEND, attempt_id)
         else:
             key = fold(attempt.key, Tag.RESET, 0)
-            at(run, now + max(1, conn.srtt), Phase.TIMEOUT, key, Op.END, attempt_id, Fate.RESET, 0)
+            at(run, now + max(1, conn.srtt), Phase.TIMEOUT, key, Op.END, attempt_id, Fate.RESET)
         return True
     attempt.opening = 1
     if attempt.kind != REQUEST:
@@ -121,7 +87,7 @@ def with_slot(run, attempt_id, slot_id):
 def address(run, attempt_id):
     """DNS has answered. False: ways have to be made, then again."""
     worked(run, attempt_id)
-    attempt, client = run.attempts[attempt_id], run.clients[client_of(run, attempt_id)]
+    attempt, client = run.attempts[attempt_id], client_of(run, attempt_id)
     if attempt.forwarded:
         attempt.forwarded = 0
         run.bounds[run.servers[client.server].bound - 1].forwarded -= 1
@@ -131,87 +97,67 @@ def address(run, attempt_id):
     attempt.looking_up = 0
     cut = run.clients[client.answer].cut
     if refused or cut & Cut.DNS or raced(run, attempt_id) == run.dns_tries or not name_known(run, attempt_id):
-        end(run, attempt_id, Fate.DNS, False)
+        end(run, attempt_id, Fate.DNS)
         return True
     return connect(run, attempt_id)
 
 
 def connect(run, attempt_id):
     """A new connection to an address. False: ways have to be made, then again."""
-    attempt, now, client_id = run.attempts[attempt_id], run.now, client_of(run, attempt_id)
-    client, slot = run.clients[client_id], run.slots[attempt.slot]
+    attempt = run.attempts[attempt_id]
+    client, slot = run.clients[attempt.client], run.slots[attempt.slot]
     number = (slot.number - 1) % client.clients
     by = run.clients[client.by]
-    vias, cands, nodes, ways_id = by.vias, by.candidates, by.entries, -1
-    via = entry_node(run, nodes, vias, number, False) if vias > 0 else 0
-    cand = client.record
-    if by.host:
-        cand = entry_port(run, by, number, False) if cands > 0 else 0
-    possible = cands > 0 and via >= 0 and cand >= 0
+    via = entry_choice(run, by.entries, by.vias, number) if by.vias > 0 else 0
+    cand, ways_id = client.record, -1
+    if by.host and by.candidates > 0:
+        cand = entry_choice(run, by.entries, by.candidates, number, by.names)
+    possible = by.candidates > 0 and via >= 0 and cand >= 0
     if possible:
         ways_id = need(run, client.by, via, cand)
         if ways_id < 0:
             return False
     client.flows += 1
-    if vias > 0:
-        entry_node(run, nodes, vias, number, True)
+    if by.vias > 0 and via >= 0:
+        run.entry_turn += 1
     if not possible:
         refused(run, attempt_id, Fate.NO_BACKEND)
         return True
     if by.host:
-        entry_port(run, by, number, True)
+        run.entry_turn += 1
     flow = new_flow(run, by, via, number, ways_id)
     if flow < 0:
         refused(run, attempt_id, Fate.PORTS_EXHAUSTED)
         return True
-    conn_id = row(run, run.connections)
-    conn = run.connections[conn_id]
-    clear(conn)
-    conn.ways = ways_id
-    conn.hash = np.int64(_uniform(np.uint64(client.hash), np.uint64(client.flows)) * (1 << 31))
-    hide(run, conn)
-    conn.last = now
-    conn.server = -1
-    begin_windows(run, conn, client.control)
+    flow_hash = int(uniform(client.hash, client.flows) * (1 << 31))
+    slot.connection = new_connection(run, attempt_id, ways_id, flow_hash, client.control)
+    conn = run.connections[slot.connection]
+    conn.refs += 1  # the place names it, too
     conn.via = via
     conn.candidate = cand
     conn.client = client.by
     conn.flow = flow
-    conn.refs = 2  # the place and the exchange
     conn.key = fold(client.hash, Tag.RESET, client.flows)
-    conn.attempt = attempt_id
-    conn.writer = -1
-    conn.source = -1
-    conn.target = -1
-    slot.connection = conn_id
-    attempt.connection = conn_id
-    attempt.sent = now
+    attempt.sent = run.now
     if attempt.kind != DATAGRAM:
-        todo(run, Op.SYN, attempt_id, 0, 0)
+        todo(run, Op.SYN, attempt_id)
     return True
-
-
-def hide(run, conn):
-    """Cards and switches see of encrypted packets only between which nodes they go."""
-    hidden = run.ways[conn.ways].hidden
-    if hidden:
-        conn.hash = hidden
 
 
 def enters_anew(run, attempt_id, conn_id, client):
     """A SYN comes again: where the virtual address of the entry is now. False: ways have to be made, then again."""
     conn, vias = run.connections[conn_id], client.vias
-    if vias == 0 or not run.nodes[run.lists[client.entries + conn.via]].out:
+    if vias == 0 or not_out(run, client.entries, conn.via):
         return True
     number = (run.slots[run.attempts[attempt_id].slot].number - 1) % client.clients
-    via = entry_node(run, client.entries, vias, number, False)
+    via = entry_choice(run, client.entries, vias, number)
     if via < 0:
         return True
     ways_id = need(run, conn.client, via, client.record)
     if ways_id < 0:
         return False
-    entry_node(run, client.entries, vias, number, True)
-    end_flow(tables_at(run.flow_table), conn.flow, run.now, 0)
+    run.entry_turn += 1
+    steps.end(tables_at(run.flow_table), conn.flow, run.now, 0)
     conn.ways = ways_id
     conn.via = via
     conn.met = 0
@@ -230,4 +176,4 @@ def new_flow(run, client, via, number, ways_id):
         balancer = run.lists[client.balancers + via]
         towards = run.lists[client.towards + via]
     tables = tables_at(run.flow_table)
-    return begin(tables, who, towards, source, balancer, client.first_port, client.ports, run.now)
+    return steps.begin(tables, who, towards, source, balancer, client.first_port, client.ports, run.now)

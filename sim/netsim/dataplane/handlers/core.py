@@ -1,8 +1,5 @@
 """One core: where it stands, how long its queue is, and what was done there; which one a thread gets."""
 
-from __future__ import annotations
-
-from netsim.dataplane.handlers.eevdf import ran
 from netsim.dataplane.handlers.operations import Op
 from netsim.dataplane.tables import NEVER
 
@@ -71,19 +68,3 @@ def had(run, core, thread_id, ps):
         station.computed += ps
     elif kind == Op.DID_DAEMON_WORK:
         station.daemon += ps
-
-
-def use_of_core(run, core, found, k):
-    """How long it was busy, what threads that compute and those of dockerd have had, how many others want it."""
-    station, thread_id = run.stations[core.station], core.thread
-    found[k] = station.busy + min(ran(run, core), max(0, run.now))
-    found[k + 1] = station.computed
-    found[k + 2] = station.daemon
-    if thread_id >= 0:
-        kind = run.threads[thread_id].kind
-        if kind == Op.DID_COMPUTE:
-            found[k + 1] += ran(run, core)
-        elif kind == Op.DID_DAEMON_WORK:
-            found[k + 2] += ran(run, core)
-    apart = threads(run, core, Op.DID_COMPUTE) + threads(run, core, Op.DID_DAEMON_WORK)
-    found[k + 3] = queue_length(run, core) // 2 - apart

@@ -7,61 +7,26 @@ turn. The event of its end stays where it is: receive work moves the end, so tha
 makes it void (`Core.serial`).
 """
 
-from __future__ import annotations
-
+from netsim.dataplane.handlers import core as cores
+from netsim.dataplane.handlers import eevdf, rows
 from netsim.dataplane.handlers.attempt import caller_of
-from netsim.dataplane.handlers.core import (
-    choose_core,
-    core_number,
-    core_row,
-    had,
-    place_computing,
-    queue_length,
-)
-from netsim.dataplane.handlers.eevdf import (
-    due,
-    eligible,
-    enter,
-    first,
-    forgive,
-    granted,
-    leave,
-    place,
-    push_first,
-    push_last,
-    ran,
-    sleep,
-    take_turn,
-)
 from netsim.dataplane.handlers.operations import Op
-from netsim.dataplane.handlers.rows import (
-    at,
-    busy,
-    came,
-    dropped,
-    give_back,
-    hold,
-    let_go,
-    put,
-    row,
-    todo,
-    waited,
-)
 from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.tables import NEVER
 from netsim.kernel.processors import MILLION, QUOTA_PERIOD_PS, QUOTA_SLICE_PS, smt_loss
+from netsim.runtime.compiled import entry, within
 
 SOFTIRQ_PS = 2 * 10**9  # MAX_SOFTIRQ_TIME: 2 ms
 
 
 def softirq(run, node_id, index, cost):
     """Receive work arrives now; its start (its end is start + cost)."""
-    core = core_row(run, node_id, index)
+    core = cores.core_row(run, node_id, index)
     start = max(run.now, core.softirq_until)
     core.softirq_until = start + cost
     if core.thread >= 0:
         core.end += cost
-    busy(run, core.station, start, start + cost)
+    rows.busy(run, core.station, start, start + cost)
     return start
 
 
@@ -74,7 +39,7 @@ def longer(cost, lost):
 def busy_cores(run, node_id):
     count = 0
     for index in range(run.nodes[node_id].cores):
-        core = core_row(run, node_id, index)
+        core = cores.core_row(run, node_id, index)
         count += core.thread >= 0 or core.softirq_until > run.now
     return count
 
@@ -87,8 +52,9 @@ def stretched(run, node_id, cost):
     return cost if node.steal == 0 else longer(cost, node.steal)
 
 
-def new_thread(run, key, node_id, quota_id, server_id):
-    thread_id = row(run, run.threads)
+def new_thread(run, key, node_id, quota_id=-1, server_id=-1):
+    """A thread of a task, or of the node itself."""
+    thread_id = rows.row(run, run.threads)
     thread = run.threads[thread_id]
     thread.key = key
     thread.quota = quota_id
@@ -101,12 +67,12 @@ def new_thread(run, key, node_id, quota_id, server_id):
     return thread_id
 
 
-def start_work(run, thread_id, cost, kind, a, b):
+def start_work(run, thread_id, cost, kind, a, b=0):
     """Work of a thread on its node's cores, then the operation ``kind``; no work at all is done at once."""
     if cost == 0:
-        todo(run, kind, a, b, 0)
+        rows.todo(run, kind, a, b)
         return
-    hold(run, kind, a)
+    rows.hold(run, kind, a)
     thread = run.threads[thread_id]
     cost = stretched(run, thread.node, cost)
     thread.remaining = cost
@@ -117,18 +83,29 @@ def start_work(run, thread_id, cost, kind, a, b):
     thread.b = b
     if goes_on(run, thread_id):
         return
-    node_id = thread.node
     if thread.core >= 0:
-        before = core_row(run, node_id, thread.core)
-        forgive(run, before, thread, ran(run, before))
+        before = cores.core_row(run, thread.node, thread.core)
+        eevdf.forgive(before, thread, eevdf.ran(run, before))
     if kind == Op.DID_COMPUTE:
-        index = place_computing(run, node_id)
+        wake_on(run, thread_id, cores.place_computing(run, thread.node))
     else:
-        index = choose_core(run, node_id, thread.core)
+        wake_on(run, thread_id, cores.choose_core(run, thread.node, thread.core))
+
+
+@within
+def wake_on(run, thread_id, index):
+    """A thread comes to one of its node's cores."""
+    thread = run.threads[thread_id]
     thread.core = index
-    core_id = core_number(run, node_id, index)
-    came(run, run.cores[core_id].station)
+    core_id = cores.core_number(run, thread.node, index)
+    rows.came(run, run.cores[core_id].station)
     enqueue(run, core_id, thread_id)
+
+
+def refund(run, thread, ps):
+    """What a thread was granted and does not use goes back to its task's quota."""
+    if thread.quota >= 0:
+        run.quotas[thread.quota].left += ps
 
 
 def goes_on(run, thread_id):
@@ -137,19 +114,16 @@ def goes_on(run, thread_id):
     thread = run.threads[thread_id]
     if thread.core < 0:
         return False
-    core_id = core_number(run, thread.node, thread.core)
+    core_id = cores.core_number(run, thread.node, thread.core)
     core = run.cores[core_id]
     if core.last != thread_id or core.last_at != run.now:
         return False
-    following = core.thread
-    if following >= 0:
-        quota_id = run.threads[following].quota
-        if quota_id >= 0:
-            run.quotas[quota_id].left += core.grant
-        push_first(run, core, following)
-    came(run, core.station)
-    enter(run, core, thread)
-    push_last(run, core, thread_id)
+    if core.thread >= 0:
+        refund(run, run.threads[core.thread], core.grant)
+        eevdf.push_first(run, core, core.thread)
+    rows.came(run, core.station)
+    eevdf.enter(core, thread)
+    eevdf.push_last(run, core, thread_id)
     next_thread(run, core_id, thread_id)
     return True
 
@@ -158,11 +132,11 @@ def back(run, core_id, thread_id):
     """A throttled thread's next period has begun."""
     server_id = run.threads[thread_id].server
     if server_id >= 0 and run.servers[server_id].life & 1:
-        dropped(run, run.cores[core_id].station, run.now)
+        rows.dropped(run, run.cores[core_id].station)
         forget_work(run, thread_id)
     else:
         core = run.cores[core_id]
-        forgive(run, core, run.threads[thread_id], ran(run, core))
+        eevdf.forgive(core, run.threads[thread_id], eevdf.ran(run, core))
         enqueue(run, core_id, thread_id)
 
 
@@ -172,23 +146,16 @@ def forget_work(run, thread_id):
     thread.remaining = 0
     kind, a = thread.kind, thread.a
     if kind in (Op.DID_SERVER_TLS, Op.DID_ANSWER_NAME, Op.DID_COMPUTE, Op.DID_DAEMON_WORK):
-        give_back(run, run.threads, thread_id)
-    let_go(run, kind, a)
+        rows.give_back(run, run.threads, thread_id)
+    rows.let_go(run, kind, a)
 
 
 def lose(run, core_id, thread_id):
     """A thread ends before its work is done."""
     core = run.cores[core_id]
-    leave(run, core, run.threads[thread_id])
-    dropped(run, core.station, run.now)
+    eevdf.leave(core, run.threads[thread_id])
+    rows.dropped(run, core.station)
     forget_work(run, thread_id)
-
-
-def settle_core(run, core_id):
-    """Count the turn that is under way, at the end of a run."""
-    core = run.cores[core_id]
-    if core.thread >= 0:
-        busy(run, core.station, run.now - ran(run, core), run.now)
 
 
 def killed(run, thread_id, node_id, server):
@@ -196,17 +163,18 @@ def killed(run, thread_id, node_id, server):
     return thread.node == node_id if server < 0 else thread.server == server
 
 
+@entry
 def kill_threads(run, node_id, server):
     """The threads of a task end where they are; without one (-1) all of the node's: its power is gone, and softirq's
     work with it. A core that others share ends what receive work it has taken up."""
     now = run.now
     for index in range(run.nodes[node_id].cores):
-        core = core_row(run, node_id, index)
-        core_id = core_number(run, node_id, index)
+        core_id = cores.core_number(run, node_id, index)
+        core = run.cores[core_id]
         thread_id = core.thread
         if thread_id >= 0 and killed(run, thread_id, node_id, server):
-            busy(run, core.station, now - ran(run, core), now)
-            had(run, core, thread_id, ran(run, core))
+            rows.busy(run, core.station, now - eevdf.ran(run, core), now)
+            cores.had(run, core, thread_id, eevdf.ran(run, core))
             lose(run, core_id, thread_id)
             core.thread = -1
             core.serial += 1
@@ -219,106 +187,100 @@ def kill_threads(run, node_id, server):
             if killed(run, thread_id, node_id, server):
                 lose(run, core_id, thread_id)
             else:
-                push_last(run, core, thread_id)
+                eevdf.push_last(run, core, thread_id)
         if server < 0 and not run.nodes[node_id].shared:
             core.softirq_until = -NEVER
         elif core.thread < 0:
-            next_thread(run, core_id, -1)
+            next_thread(run, core_id)
 
 
 def enqueue(run, core_id, thread_id):
     """A thread wakes on a core."""
     core, thread = run.cores[core_id], run.threads[thread_id]
-    had = ran(run, core)
-    place(run, core, thread, had)
-    push_last(run, core, thread_id)
+    so_far = eevdf.ran(run, core)
+    eevdf.place(core, thread, so_far)
+    eevdf.push_last(run, core, thread_id)
     if core.thread < 0:
-        next_thread(run, core_id, -1)
-    elif preempts(run, core, thread_id, had):
-        give_way(run, core, had)
+        next_thread(run, core_id)
+    elif preempts(run, core, thread_id, so_far):
+        give_way(run, core, so_far)
         next_thread(run, core_id, thread_id)
     else:
-        shorten(run, core_id, had)
+        shorten(run, core_id, so_far)
 
 
 def preempts(run, core, thread_id, ran):
     """Whether who woke is next at once."""
     if ran >= core.grant:  # the running one ends now
         return False
-    thread = run.threads[core.thread]
-    had = thread.vruntime + ran
-    if eligible(run, core, had, ran) and (
-        had < core.protected or run.threads[thread_id].deadline > due(run, thread, had)
+    thread, woken = run.threads[core.thread], run.threads[thread_id]
+    vruntime = thread.vruntime + ran
+    if eevdf.eligible(core, vruntime, ran) and (
+        vruntime < core.protected or woken.deadline > eevdf.due(thread, vruntime)
     ):
         return False
-    return first(run, core, ran) == thread_id
+    return eevdf.first(run, core, ran) == thread_id
 
 
 def give_way(run, core, ran):
     """The running thread waits from now on."""
     thread_id, now = core.thread, run.now
-    if ran > 0:
-        busy(run, core.station, now - ran, now)
-    quota_id = run.threads[thread_id].quota
-    if quota_id >= 0:
-        run.quotas[quota_id].left += core.grant - ran
+    rows.busy(run, core.station, now - ran, now)
+    refund(run, run.threads[thread_id], core.grant - ran)
     core.grant = ran
-    had(run, core, thread_id, ran)
-    granted(run, core, run.threads[thread_id])
-    push_last(run, core, thread_id)
+    cores.had(run, core, thread_id, ran)
+    eevdf.granted(core, run.threads[thread_id])
+    eevdf.push_last(run, core, thread_id)
     core.serial += 1
 
 
 def queue_end(run, core_id):
     core = run.cores[core_id]
     key = fold(core.key, Tag.CORE, core.serial)
-    at(run, core.end, Phase.FINISH, key, Op.CORE_END, core_id, core.serial, 0)
+    rows.at(run, core.end, Phase.FINISH, key, Op.CORE_END, core_id, core.serial)
 
 
 def shorten(run, core_id, ran):
     """Somebody waits now: the running thread's turn ends with its time slice."""
     core = run.cores[core_id]
     thread = run.threads[core.thread]
-    thread.deadline = due(run, thread, thread.vruntime + ran)
+    thread.deadline = eevdf.due(thread, thread.vruntime + ran)
     turn = thread.deadline - thread.vruntime
     if turn >= core.grant:
         return
     cut = core.grant - turn
     core.grant = turn
     core.end -= cut
-    quota_id = thread.quota
-    if quota_id >= 0:
-        run.quotas[quota_id].left += cut
+    refund(run, thread, cut)
     core.serial += 1
     queue_end(run, core_id)
 
 
-def next_thread(run, core_id, thread_id):
+def next_thread(run, core_id, thread_id=-1):
     """The first of those that wait has the core, or this one of them."""
     core = run.cores[core_id]
     now = run.now
     core.thread = -1
     while core.waiting > 0:
         if thread_id < 0:
-            thread_id = first(run, core, 0)
+            thread_id = eevdf.first(run, core, 0)
         thread = run.threads[thread_id]
-        take_turn(run, core, thread_id)
+        eevdf.take_turn(run, core, thread_id)
         grant = thread.remaining
         if core.count > 1:
             grant = min(grant, thread.deadline - thread.vruntime)
-        quota_id = thread.quota
-        if quota_id >= 0:
-            quota = run.quotas[quota_id]
-            period = now // QUOTA_PERIOD_PS
+        if thread.quota >= 0:
+            quota, period = run.quotas[thread.quota], now // QUOTA_PERIOD_PS
             if period != quota.period:
                 quota.period = period
                 quota.left = quota.budget
             grant = min(grant, quota.left, QUOTA_SLICE_PS)
             if grant <= 0:
-                sleep(run, core, thread)
-                back = (now // QUOTA_PERIOD_PS + 1) * QUOTA_PERIOD_PS
+                eevdf.sleep(core, thread)
                 key = fold(thread.key, Tag.THROTTLE, thread.core)
-                at(run, back, Phase.FINISH, key, Op.ENQUEUE, core_id, thread_id, 0)
+                rows.at(
+                    run, (period + 1) * QUOTA_PERIOD_PS, Phase.FINISH, key, Op.ENQUEUE, core_id, thread_id
+                )
                 thread_id = -1
                 continue
             quota.left -= grant
@@ -340,23 +302,19 @@ def moved(run, core_id):
     late = core.softirq_until > now and now - thread.since - thread.cost >= SOFTIRQ_PS
     if not late or thread.kind == Op.DID_COMPUTE:
         return False
-    node_id = thread.node
-    index = choose_core(run, node_id, -1)
-    if queue_length(run, core_row(run, node_id, index)) > 0:
+    index = cores.choose_core(run, thread.node, -1)
+    if cores.queue_length(run, cores.core_row(run, thread.node, index)) > 0:
         return False
-    give_way(run, core, ran(run, core))
+    give_way(run, core, eevdf.ran(run, core))
     run.stations[core.station].served += 1
-    take_turn(run, core, thread_id)
-    sleep(run, core, thread)
-    next_thread(run, core_id, -1)
-    thread.core = index
-    core_id = core_number(run, node_id, index)
-    came(run, run.cores[core_id].station)
-    enqueue(run, core_id, thread_id)
+    eevdf.take_turn(run, core, thread_id)
+    eevdf.sleep(core, thread)
+    next_thread(run, core_id)
+    wake_on(run, thread_id, index)
     return True
 
 
-def core_end(run, HIST, core_id, serial):
+def core_end(run, core_id, serial):
     core = run.cores[core_id]
     if serial != core.serial or core.thread < 0:
         return
@@ -367,32 +325,32 @@ def core_end(run, HIST, core_id, serial):
         return
     thread_id = core.thread
     thread = run.threads[thread_id]
-    busy(run, core.station, now - core.grant, now)
+    rows.busy(run, core.station, now - core.grant, now)
     over = thread.vruntime + core.grant >= thread.deadline
-    had(run, core, thread_id, core.grant)
-    granted(run, core, thread)
+    cores.had(run, core, thread_id, core.grant)
+    eevdf.granted(core, thread)
     if thread.remaining > 0:
-        push_last(run, core, thread_id)
-        next_thread(run, core_id, -1)
+        eevdf.push_last(run, core, thread_id)
+        next_thread(run, core_id)
         return
-    sleep(run, core, thread)
+    eevdf.sleep(core, thread)
     core.last, core.last_at = -1 if over else thread_id, now
-    next_thread(run, core_id, -1)
+    next_thread(run, core_id)
     cost, since, station_id = thread.cost, thread.since, core.station
     wait = now - since - cost
-    waited(run, HIST, station_id, since, wait)
+    rows.waited(run, station_id, since, wait)
     run.stations[station_id].served += 1
     run.visits += 1
     if thread.kind >= Op.REFUSED:
         call_over(run, thread.a, thread_id)
     elif thread.kind == Op.DID_PAY:
         call_over(run, run.transfers[thread.a].attempt, thread_id)
-    put(run, thread.kind, thread.a, thread.b, wait)
+    rows.put(run, thread.kind, thread.a, thread.b, wait)
 
 
 def call_over(run, attempt_id, thread_id):
     """A call that has ended while its caller's thread was at work ends after what follows from that."""
     attempt = run.attempts[attempt_id]
     if attempt.ends > 0 and caller_of(run, attempt_id) == thread_id:
-        todo(run, Op.END, attempt_id, attempt.ends - 1, 0)
+        rows.todo(run, Op.END, attempt_id, attempt.ends - 1)
         attempt.ends = 0

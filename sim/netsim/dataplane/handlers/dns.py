@@ -1,31 +1,25 @@
 """A name is looked up before a connection is opened: by the client's thread, the engine's, and waiting for both."""
 
-from __future__ import annotations
-
-import numpy as np
-
-from netsim.dataplane.handlers.attempt import client_of, thread_of
+from netsim.dataplane.handlers.attempt import chance, client_of, thread_of
 from netsim.dataplane.handlers.cpu import new_thread, start_work
 from netsim.dataplane.handlers.operations import Op
-from netsim.dataplane.handlers.rows import at, give_back, todo
+from netsim.dataplane.handlers.rows import give_back, later
 from netsim.dataplane.handlers.time_parts import owe, worked
 from netsim.dataplane.keys import Phase, Tag, fold, name_key
 from netsim.dataplane.parts import Part
-from netsim.dataplane.streams import _uniform
 from netsim.dataplane.tables import DNS_ONE, DNS_PICK, KEPT, NEVER
 from netsim.kernel.conntrack.layout import tables_at
 from netsim.kernel.conntrack.names import count_offered, has_name, offered_place
 from netsim.runtime.compiled import call_at
-from netsim.runtime.rows import memory_of
 
 RECORD = name_key("dns")
 RACE = name_key("dns race")
 PER_RACE = 10**9
 
 
-def records(run, c):
+def records(run, asker):
     """How many addresses a client's name has now, in the engine of its node."""
-    client = run.clients[c.answer]
+    client = run.clients[asker.answer]
     if client.names < 0:
         return client.candidates if client.dns != DNS_ONE else min(1, client.candidates)
     if client.dns == DNS_ONE:
@@ -35,26 +29,20 @@ def records(run, c):
 
 def look_up(run, attempt_id):
     """The client asks DNS for the name."""
-    client = run.clients[client_of(run, attempt_id)]
+    client = client_of(run, attempt_id)
     found = records(run, client)
     run.attempts[attempt_id].looking_up = found + 1
     lookup = run.lookups[client.dns_cost]
     more = found > lookup.over
     cost = owe(run, attempt_id, Part.DNS_QUERY, lookup.query * (1 + more))
     cost += owe(run, attempt_id, Part.DNS_TCP, lookup.tcp * more)
-    start_work(run, thread_of(run, attempt_id), cost, Op.DID_ASK_NAME, attempt_id, 0)
+    start_work(run, thread_of(run, attempt_id), cost, Op.DID_ASK_NAME, attempt_id)
 
 
 def raced(run, attempt_id):
     """How many tries of a look-up are lost before an answer comes; all of them if the name stays unknown."""
-    lookup = run.lookups[run.clients[client_of(run, attempt_id)].dns_cost]
-    if lookup.race == 0:
-        return 0
-    key, lost = run.attempts[attempt_id].key ^ run.chance ^ RACE, 0
-    while lost < run.dns_tries:
-        stream = fold(key, Tag.DRAW, lost)
-        if _uniform(np.uint64(stream), np.uint64(0)) * PER_RACE >= lookup.race:
-            break
+    race, key, lost = run.lookups[client_of(run, attempt_id).dns_cost].race, run.attempts[attempt_id].key, 0
+    while race and lost < run.dns_tries and chance(run, key, RACE, lost) * PER_RACE < race:
         lost += 1
     return lost
 
@@ -62,20 +50,20 @@ def raced(run, attempt_id):
 def engine_asked(run, attempt_id):
     """The query is at the node's engine."""
     worked(run, attempt_id)
-    attempt, client = run.attempts[attempt_id], run.clients[client_of(run, attempt_id)]
+    attempt, client = run.attempts[attempt_id], client_of(run, attempt_id)
     lookup = run.lookups[client.dns_cost]
-    thread_id = new_thread(run, fold(attempt.key, Tag.LOOKUP, 1), client.node, -1, -1)
+    thread_id = new_thread(run, fold(attempt.key, Tag.LOOKUP, 1), client.node)
     found = attempt.looking_up - 1
     cost = (lookup.answer + lookup.record * found) * (1 + (found > lookup.over))
     owe(run, attempt_id, Part.DNS_ANSWER, cost)
     start_work(run, thread_id, cost, Op.DID_ANSWER_NAME, attempt_id, thread_id)
 
 
-def engine_answered(run, attempt_id, th):
+def engine_answered(run, attempt_id, thread_id):
     """The engine has answered, or waits for the world outside."""
     worked(run, attempt_id)
-    give_back(run, run.threads, th)
-    lookup = run.lookups[run.clients[client_of(run, attempt_id)].dns_cost]
+    give_back(run, run.threads, thread_id)
+    lookup = run.lookups[client_of(run, attempt_id).dns_cost]
     found = run.attempts[attempt_id].looking_up - 1
     outside = lookup.upstream if found else lookup.absent
     wait = owe(run, attempt_id, Part.CORE_WAKE, lookup.wake * (1 + (found > lookup.over)))
@@ -83,17 +71,13 @@ def engine_answered(run, attempt_id, th):
     wait += owe(run, attempt_id, Part.DNS_RETRY, raced(run, attempt_id) * run.dns_retry)
     if lookup.most and outside:
         wait += forwarded(run, attempt_id, lookup, outside)
-    if wait == 0:
-        todo(run, Op.ADDRESS, attempt_id, 0, 0)
-        return
-    key = fold(run.attempts[attempt_id].key, Tag.LOOKUP, 0)
-    at(run, run.now + wait, Phase.FINISH, key, Op.ADDRESS, attempt_id, 0, 0)
+    later(run, wait, Phase.FINISH, fold(run.attempts[attempt_id].key, Tag.LOOKUP, 0), Op.ADDRESS, attempt_id)
 
 
 def forwarded(run, attempt_id, lookup, takes):
     """How long a query for a name outside waits for its turn at the engine, which has a limited number of them in flight for each container.
     One that has waited for too long is refused (``forwardExtDNS`` in daemon/libnetwork/resolver.go)."""
-    server = run.servers[run.clients[client_of(run, attempt_id)].server]
+    server = run.servers[client_of(run, attempt_id).server]
     if server.bound == 0:
         return 0
     bound = run.bounds[server.bound - 1]
@@ -109,17 +93,16 @@ def forwarded(run, attempt_id, lookup, takes):
 def name_known(run, attempt_id):
     """The answer of a query made for an exchange, in random order, of which the client takes the first address. False: there
     is none."""
-    attempt, client = run.attempts[attempt_id], run.clients[client_of(run, attempt_id)]
+    attempt, client = run.attempts[attempt_id], client_of(run, attempt_id)
     client.by = client.answer
     by = run.clients[client.by]
     found = records(run, client)
     client.record = 0
     if by.dns == DNS_PICK:
-        stream = fold(attempt.key ^ run.chance ^ RECORD, Tag.DRAW, 0)
-        place = np.int64(_uniform(np.uint64(stream), np.uint64(0)) * found)
+        place = int(chance(run, attempt.key, RECORD) * found)
         if by.names >= 0:
             if client.manner:
-                place = call_at(run.choice_code, memory_of(run), Op.SEND, attempt_id, place)
+                place = call_at(run.choice_code, run, Op.SEND, attempt_id, place)
             place = offered_place(tables_at(run.flow_table), by.names, by.candidates, place)
         client.record = place
     client.known_until = -NEVER

@@ -6,13 +6,11 @@ is eligible, and of these the one with the earliest deadline is next, a time sli
 (lag) it brings along when it wakes, at most two slices; what it had too much is forgotten as the others catch up (delayed dequeue, 6.12).
 """
 
-from __future__ import annotations
-
 #: Time slices that a lag is at most (entity_lag in fair.c).
 MOST_LAG = 2
 
 
-def due(run, thread, vruntime):
+def due(thread, vruntime):
     """A thread's deadline once it has had so much."""
     deadline = thread.deadline
     if vruntime < deadline:
@@ -20,47 +18,47 @@ def due(run, thread, vruntime):
     return deadline + ((vruntime - deadline) // thread.slice + 1) * thread.slice
 
 
-def mean(run, core, ran):
+def mean(core, ran):
     return core.zero + (core.total + ran) // core.count
 
 
-def eligible(run, core, vruntime, ran):
+def eligible(core, vruntime, ran):
     return (vruntime - core.zero) * core.count <= core.total + ran
 
 
-def enter(run, core, thread):
+def enter(core, thread):
     core.count += 1
     core.total += thread.vruntime - core.zero
 
 
-def leave(run, core, thread):
+def leave(core, thread):
     core.count -= 1
     core.total -= thread.vruntime - core.zero
     if core.count == 0:
         core.zero = thread.vruntime + MOST_LAG * thread.slice
 
 
-def place(run, core, thread, ran):
+def place(core, thread, ran):
     """A thread wakes, with a new slice."""
     others = core.count
     thread.vruntime = core.zero
     if others > 0:
-        thread.vruntime = mean(run, core, ran) - thread.lag * (others + 1) // others
+        thread.vruntime = mean(core, ran) - thread.lag * (others + 1) // others
     thread.deadline = thread.vruntime + thread.slice
-    enter(run, core, thread)
+    enter(core, thread)
 
 
-def sleep(run, core, thread):
+def sleep(core, thread):
     """A thread has nothing more to do."""
     most = MOST_LAG * thread.slice
-    thread.lag = min(most, max(-most, mean(run, core, 0) - thread.vruntime))
-    leave(run, core, thread)
+    thread.lag = min(most, max(-most, mean(core, 0) - thread.vruntime))
+    leave(core, thread)
 
 
-def forgive(run, core, thread, ran):
+def forgive(core, thread, ran):
     """What a thread had too much when it slept here is less by what the others have had since."""
     if thread.lag < 0:
-        ahead = mean(run, core, ran) - thread.vruntime if core.count > 0 else 0
+        ahead = mean(core, ran) - thread.vruntime if core.count > 0 else 0
         thread.lag = min(0, ahead * core.count // (core.count + 1))
 
 
@@ -69,7 +67,7 @@ def first(run, core, ran):
     thread_id = core.first_waiting
     for _ in range(core.waiting):
         thread = run.threads[thread_id]
-        if eligible(run, core, thread.vruntime, ran):
+        if eligible(core, thread.vruntime, ran):
             return thread_id
         thread_id = thread.next
     return -1
@@ -83,11 +81,11 @@ def ran(run, core):
     return core.grant - min(core.grant, max(0, core.end - max(now, core.softirq_until)))
 
 
-def granted(run, core, thread):
+def granted(core, thread):
     """What a thread was granted is over."""
     thread.remaining -= core.grant
     thread.vruntime += core.grant
-    thread.deadline = due(run, thread, thread.vruntime)
+    thread.deadline = due(thread, thread.vruntime)
     core.total += core.grant
 
 

@@ -1,12 +1,10 @@
 """Who answers a new connection, and the handshake: IPVS, the tables on the way, SYN and its answer."""
 
-from __future__ import annotations
-
 from netsim.dataplane.handlers.attempt import client_of, thread_of
-from netsim.dataplane.handlers.connect import enters_anew, hide
+from netsim.dataplane.handlers.connect import enters_anew
 from netsim.dataplane.handlers.cpu import start_work
 from netsim.dataplane.handlers.operations import Carried, Cut, Op, Peer
-from netsim.dataplane.handlers.rows import at, todo
+from netsim.dataplane.handlers.rows import at, copy_numbers, todo
 from netsim.dataplane.handlers.skb import new_unit, onward, stage_cost
 from netsim.dataplane.handlers.time_parts import message_cost, take
 from netsim.dataplane.handlers.transfer import measured, ways_of
@@ -14,11 +12,8 @@ from netsim.dataplane.handlers.ways import need
 from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.parts import NS, Part
 from netsim.dataplane.record import Fate
-from netsim.kernel.conntrack.layout import FINE, GONE, NO_TUPLE, NOBODY, tables_at
-from netsim.kernel.conntrack.layout import FULL as TABLE_FULL
-from netsim.kernel.conntrack.steps import answered, pass_tables
-from netsim.kernel.conntrack.steps import choose as choose_destination
-from netsim.kernel.conntrack.steps import refused as refuse_flow
+from netsim.kernel.conntrack import steps
+from netsim.kernel.conntrack.layout import FINE, FULL, GONE, NO_TUPLE, NOBODY, tables_at
 
 NO_WAYS = -9  # ways to a back end have to be made first
 
@@ -31,9 +26,8 @@ def choose(run, conn_id):
     if met != FINE:
         return met
     conn, ways = run.connections[conn_id], ways_of(run, conn_id)
-    met = pass_tables(tables_at(run.flow_table), conn.flow, ways.namespaces, ways.space, run.now)
-    conn.met = met
-    return met
+    conn.met = steps.pass_tables(tables_at(run.flow_table), conn.flow, ways.namespaces, ways.space, run.now)
+    return conn.met
 
 
 def balanced(run, conn_id):
@@ -41,7 +35,7 @@ def balanced(run, conn_id):
     conn = run.connections[conn_id]
     client = run.clients[conn.client]
     if client.balanced:
-        place = choose_destination(tables_at(run.flow_table), conn.flow, run.now)
+        place = steps.choose(tables_at(run.flow_table), conn.flow, run.now)
         if place < 0:
             conn.met = place
             return place
@@ -49,16 +43,27 @@ def balanced(run, conn_id):
         if ways < 0:
             return NO_WAYS
         conn.ways = ways
-        hide(run, conn)
+        conn.hash = run.ways[ways].hidden or conn.hash
     return FINE
 
 
-def hindered(run, conn):
+def balance_syn(run, skb):
+    """A SYN is at the node that balances it, and goes on by the route to its back end: as `choose`."""
+    conn_id = run.attempts[skb.owner].connection
+    if run.clients[run.connections[conn_id].client].at_send:
+        return FINE
+    met = choose(run, conn_id)
+    if met >= 0:
+        skb.route = ways_of(run, conn_id).syn
+    return met
+
+
+def hindered(conn):
     """The fate of a connection that could not be opened."""
     met = conn.met
     if met in (NOBODY, GONE):
         return Fate.NO_BACKEND
-    if met == TABLE_FULL:
+    if met == FULL:
         return Fate.CONNTRACK_FULL
     if met == NO_TUPLE:
         return Fate.SNAT_EXHAUSTED
@@ -77,14 +82,14 @@ def syn(run, attempt_id, number):
         if not enters_anew(run, attempt_id, conn_id, client):
             return False
         if conn.flow < 0:
-            todo(run, Op.END, attempt_id, Fate.PORTS_EXHAUSTED, 0)
+            todo(run, Op.END, attempt_id, Fate.PORTS_EXHAUSTED)
             return True
     if client.at_send:
         met = choose(run, conn_id)
         if met == NO_WAYS:
             return False
         if met == NOBODY:
-            todo(run, Op.END, attempt_id, Fate.NO_BACKEND, 0)
+            todo(run, Op.END, attempt_id, Fate.NO_BACKEND)
             return True
         if met < 0:
             syn_again(run, attempt_id, number)
@@ -123,16 +128,16 @@ def syn_again(run, attempt_id, number):
     if conn.closed:
         return
     if number >= run.syn_retries:
-        todo(run, Op.END, attempt_id, hindered(run, conn), 0)
+        todo(run, Op.END, attempt_id, hindered(conn))
         return
     key = fold(attempt.key, Tag.RETRY, number)
     when = max(run.now + 1, attempt.sent + (run.syn_timeout << min(number, 7)))
-    most = run.clients[client_of(run, attempt_id)].connect_timeout
+    most = client_of(run, attempt_id).connect_timeout
     if most >= 0 and when >= conn.last + most:  # nothing was used of it since it was begun
         when = max(run.now + 1, conn.last + most)
-        at(run, when, Phase.TIMEOUT, key, Op.END, attempt_id, hindered(run, conn), 0)
+        at(run, when, Phase.TIMEOUT, key, Op.END, attempt_id, hindered(conn))
         return
-    at(run, when, Phase.TIMEOUT, key, Op.SYN_RETRY, attempt_id, number + 1, 0)
+    at(run, when, Phase.TIMEOUT, key, Op.SYN_RETRY, attempt_id, number + 1)
 
 
 def full_of_connections(run, server):
@@ -143,36 +148,40 @@ def full_of_connections(run, server):
     return bound.most_open > 0 and bound.open >= bound.most_open
 
 
-def syn_arrived(run, attempt_id, number, u):
+def silent(run, conn, server_id):
+    """Whether nobody answers a first packet at its server, or outside (-1)."""
+    client = run.clients[conn.client]
+    return client.cut & Cut.PACKETS or (
+        server_id >= 0 and run.servers[server_id].silent and not client.at_node
+    )
+
+
+def port_closed(run, attempt_id, conn, server):
+    """Whether a server's kernel refuses it. A published port that has moved is found by who has learnt of that."""
+    moved = run.clients[conn.client].cut & Cut.PORT and client_of(run, attempt_id).by == conn.client
+    return not server.listens or moved
+
+
+def syn_arrived(run, attempt_id, number, skb_id):
+    """A SYN is at its server, which drops it, refuses it, or answers."""
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection
     conn = run.connections[conn_id]
     if conn.closed:
         return
     ways = ways_of(run, conn_id)
-    server_id = ways.server
-    client_id = conn.client
-    cut = run.clients[client_id].cut
-    if cut & Cut.PACKETS:
+    server_id, key = ways.server, fold(attempt.key, Tag.SYN_ACK, number)
+    if silent(run, conn, server_id):
         syn_again(run, attempt_id, number)
         return
     if server_id >= 0:
         server = run.servers[server_id]
-        if server.silent and not run.clients[client_id].at_node:
-            syn_again(run, attempt_id, number)
+        if port_closed(run, attempt_id, conn, server) or full_of_connections(run, server):
+            steps.refused(tables_at(run.flow_table), conn.flow, run.now)
+            rst = new_unit(run, ways.syn_ack, 0, key, conn.hash, Carried.REFUSED, attempt_id, number, 0, 0)
+            onward(run, rst, run.now)
             return
-        elsewhere = (
-            run.clients[client_of(run, attempt_id)].by != client_id
-        )  # ports that are there now are found
-        if not server.listens or full_of_connections(run, server) or (cut & Cut.PORT and not elsewhere):
-            refuse_flow(tables_at(run.flow_table), conn.flow, run.now)
-            key = fold(attempt.key, Tag.SYN_ACK, number)
-            v = new_unit(run, ways.syn_ack, 0, key, conn.hash, Carried.REFUSED, attempt_id, number, 0, 0)
-            onward(run, v, run.now)
-            return
-        if (
-            server.waiting > server.backlog
-        ):  # as many and one more wait (sk_acceptq_is_full in include/net/sock.h)
+        if server.waiting > server.backlog:  # as many and one more wait (sk_acceptq_is_full in net/sock.h)
             conn.backlog_full = 1
             syn_again(run, attempt_id, number)
             return
@@ -182,13 +191,10 @@ def syn_arrived(run, attempt_id, number, u):
         conn.life = server.life
     conn.server = server_id
     conn.peer = Peer.ALIVE
-    answered(tables_at(run.flow_table), conn.flow, run.now)
-    key = fold(attempt.key, Tag.SYN_ACK, number)
-    v = new_unit(run, ways.syn_ack, 0, key, conn.hash, Carried.SYN_ACK, attempt_id, number, 0, 1)
-    p, q = run.skb_parts[u], run.skb_parts[v]
-    for part in range(NS):
-        q[part] = p[part]
-    onward(run, v, run.now)
+    steps.answered(tables_at(run.flow_table), conn.flow, run.now)
+    syn_ack = new_unit(run, ways.syn_ack, 0, key, conn.hash, Carried.SYN_ACK, attempt_id, number, 0, 1)
+    copy_numbers(run.skb_parts[syn_ack], run.skb_parts[skb_id], NS)
+    onward(run, syn_ack, run.now)
 
 
 def opened(run, attempt_id, skb_id):
@@ -198,15 +204,15 @@ def opened(run, attempt_id, skb_id):
     if conn.closed:
         return
     take(run, attempt_id, run.skb_parts[skb_id], Part.QUEUE_CPU)
-    measured(run, conn, run.now - attempt.sent)
+    measured(conn, run.now - attempt.sent)
     conn.last = run.now
     attempt.opening = 0
-    if not run.clients[client_of(run, attempt_id)].tls:
-        todo(run, Op.SEND, attempt_id, 0, 0)
+    if not client_of(run, attempt_id).tls:
+        todo(run, Op.SEND, attempt_id)
         return
     thread_id = thread_of(run, attempt_id)
     if thread_id < 0:
-        todo(run, Op.DID_HELLO, attempt_id, -1, 0)
+        todo(run, Op.DID_HELLO, attempt_id, -1)
         return
     cost = message_cost(run, attempt_id, ways_of(run, conn_id).request, run.tls_hello_bytes, True)
-    start_work(run, thread_id, cost, Op.DID_HELLO, attempt_id, 0)
+    start_work(run, thread_id, cost, Op.DID_HELLO, attempt_id)

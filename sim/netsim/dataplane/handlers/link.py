@@ -4,36 +4,20 @@ A unit of several wire packets leaves as a train: the next hop sees its first pa
 station is busy until the last one is, which cannot be before that one has come in. All but the last are full.
 """
 
-from __future__ import annotations
-
-import numpy as np
-
+from netsim.dataplane import tables
 from netsim.dataplane.handlers.operations import Carried
 from netsim.dataplane.handlers.rows import append, busy, came, dropped, pop_front, waited
 from netsim.dataplane.handlers.skb import onward, spend
 from netsim.dataplane.handlers.small_queues import leaves
 from netsim.dataplane.keys import Tag, fold
 from netsim.dataplane.parts import Part
-from netsim.dataplane.setup.route import FRAGMENT_BYTES
-from netsim.dataplane.streams import DRAW_STEP, _uniform
-from netsim.dataplane.tables import (
-    LIMIT_CREDIT,
-    LIMIT_FAIR,
-    LIMIT_SHARED,
-    LIMIT_TURNS,
-    NEVER,
-    SPLIT_QUEUED,
-    TURN_BITS,
-)
+from netsim.dataplane.setup.route import FRAGMENT_BYTES, MIN_FRAME_BYTES, PS_BITS
+from netsim.dataplane.streams import DRAW_STEP, uniform
+from netsim.kernel import shaping
 from netsim.kernel.gro import TURNS, turn_of
 from netsim.kernel.qdisc import queue_of
-from netsim.kernel.shaping import credit_now, first_of, fitting, last_of, takes
-from netsim.kernel.shaping import spend as spend_credit
 from netsim.path.stage import lane
 from netsim.runtime.rows import memory_of
-
-PS_BITS = 8 * 10**12
-MIN_FRAME = 84
 
 
 def link_of(run, skb_id, visit):
@@ -45,9 +29,9 @@ def link_of(run, skb_id, visit):
     return first + run.links[first + place].lane
 
 
-def settle_link(run, link_id, now):
+def settle_link(run, link_id):
     """Count what has left a transmitter by now."""
-    link = run.links[link_id]
+    link, now = run.links[link_id], run.now
     if link.newest == 0:
         return
     served, left = 0, link.bytes
@@ -62,39 +46,44 @@ def settle_link(run, link_id, now):
         link.newest = 0
         served += 1
     run.stations[link.station].served += served
-    if link.limits & LIMIT_SHARED:
+    if link.limits & tables.LIMIT_SHARED:
         run.shared[link.shared].used += link.bytes - left
 
 
-def memory_takes(run, link, now, wire):
+def memory_takes(run, link, wire):
     """Whether the buffer that a settled port shares takes a unit. The other ports are settled only if it may not."""
     b, queue = run.shared[link.shared], link.bytes
-    if takes(queue, wire, b.used, b.size, b.alpha):
+    if shaping.takes(queue, wire, b.used, b.size, b.alpha):
         return True
     for place in range(b.first_link, b.first_link + b.links):
-        settle_link(run, run.lists[place], now)
-    return takes(queue, wire, b.used, b.size, b.alpha)
+        settle_link(run, run.lists[place])
+    return shaping.takes(queue, wire, b.used, b.size, b.alpha)
 
 
-def no_room(run, link, now, wire):
+def no_room(run, link, wire):
     """Whether the buffer in front of a settled transmitter has no room for so many bytes."""
-    if link.limits & LIMIT_SHARED:
-        return not memory_takes(run, link, now, wire)
+    if link.limits & tables.LIMIT_SHARED:
+        return not memory_takes(run, link, wire)
     return link.buffer >= 0 and link.bytes + wire > link.buffer
 
 
-def wait_for_credit(run, link, start, wire):
+def ring_full(link, packets):
+    """Whether the ring of a settled transmitter has no room for so many packets."""
+    return link.ring >= 0 and link.packets > 0 and link.packets + packets > link.ring
+
+
+def wait_for_credit(link, start, wire):
     """Picoseconds that a unit waits for burst credit, which is then used."""
-    credit, since = credit_now(link.credit, link.credit_since, start, link.baseline, link.most_credit)
-    credit, since, wait = spend_credit(credit, since, wire, link.baseline)
-    if wait > 0 and link.credit_out == NEVER:
+    credit, since = shaping.credit_now(link.credit, link.credit_since, start, link.baseline, link.most_credit)
+    credit, since, wait = shaping.spend(credit, since, wire, link.baseline)
+    if wait > 0 and link.credit_out == tables.NEVER:
         link.credit_out = start
     link.credit = credit
     link.credit_since = since
     return wait
 
 
-def pieces_of(run, skb, visit):
+def pieces_of(skb, visit):
     """Frames on a link for each wire packet of a unit."""
     return visit.fragments if skb.payload > visit.most else 1
 
@@ -107,7 +96,7 @@ def lost_packets(run, skb_id, link, pieces):
     key, chance, lost = (fold(skb.key ^ run.chance, Tag.LOSS, skb.at), link.loss * DRAW_STEP, 0)
     for packet in range(skb.packets):
         for piece in range(packet * pieces, (packet + 1) * pieces):
-            if _uniform(np.uint64(key), np.uint64(piece)) < chance:
+            if uniform(key, piece) < chance:
                 lost += 1
                 break
     return lost
@@ -119,18 +108,18 @@ def cut_short(run, skb_id, link, over):
     skb = run.skbs[skb_id]
     packets, mss = skb.packets, run.routes[skb.route].mss
     room = link.buffer - link.bytes
-    fits = fitting(room, mss + over, packets, skb.last_in - run.now, link.rate)
+    fits = shaping.fitting(room, mss + over, packets, skb.last_in - run.now, link.rate)
     if fits == 0:
         return False
     run.gone = packets - fits
     if fits < packets:
-        take_off(run, skb, packets - fits, mss)
+        take_off(skb, packets - fits, mss)
         came(run, link.station)
-        dropped(run, link.station, run.now)
+        dropped(run, link.station)
     return True
 
 
-def take_off(run, skb, packets, mss):
+def take_off(skb, packets, mss):
     """A unit goes on with so many full packets less."""
     skb.packets -= packets
     skb.payload -= packets * mss
@@ -144,7 +133,7 @@ def alternate(run, skb, link, until, one):
     for turn in range(TURNS):
         flows += turns[turn] > run.now
     flows = min(flows, link.alternate)
-    skb.turns = max(skb.turns, ((one * flows) << TURN_BITS) + flows)
+    skb.turns = max(skb.turns, ((one * flows) << tables.TURN_BITS) + flows)
 
 
 def front_at(run, link):
@@ -159,17 +148,17 @@ def front_at(run, link):
     return min(link.free_at, max(taken, link.ahead_at))
 
 
-def go_ahead(run, HIST, link, start, service):
+def go_ahead(run, link, start, service):
     """A unit of a flow with nothing there is served before what waits. That is not moved; what comes later is."""
     station_id = link.station
     busy(run, station_id, link.free_at, link.free_at + service)
-    waited(run, HIST, station_id, run.now, start - run.now)
+    waited(run, station_id, run.now, start - run.now)
     link.ahead_at = start + service
     link.free_at += service
     run.stations[station_id].served += 1
 
 
-def link(run, HIST, skb_id, visit_id, troubled):
+def link(run, skb_id, visit_id, troubled):
     """A unit's first packet reaches a transmitter, which is a visit that stands there among all. Whether some packets get
     further. `Run.gone`: how many found no room, though others did; if some link is ``troubled``, `Run.lost`: how many of those
     that are left the wire loses."""
@@ -182,19 +171,19 @@ def link(run, HIST, skb_id, visit_id, troubled):
     link = run.links[where]
     station_id = link.station
     came(run, station_id)
-    settle_link(run, where, now)
-    pieces = pieces_of(run, skb, visit)
+    settle_link(run, where)
+    pieces = pieces_of(skb, visit)
     each = visit.overhead + (pieces - 1) * FRAGMENT_BYTES
-    wire = max(skb.payload + packets * each, MIN_FRAME * packets)
+    wire = max(skb.payload + packets * each, MIN_FRAME_BYTES * packets)
     limits = link.limits
-    over = no_room(run, link, now, wire)
-    full = link.ring >= 0 and link.packets > 0 and link.packets + packets > link.ring
-    if over and packets > 1 and not full and not limits & LIMIT_SHARED and skb.kind == Carried.DATA:
+    over = no_room(run, link, wire)
+    full = ring_full(link, packets)
+    if over and packets > 1 and not full and not limits & tables.LIMIT_SHARED and skb.kind == Carried.DATA:
         over = not cut_short(run, skb_id, link, each)
         packets = skb.packets
-        wire = max(skb.payload + packets * each, MIN_FRAME * packets)
+        wire = max(skb.payload + packets * each, MIN_FRAME_BYTES * packets)
     if over or full:
-        dropped(run, station_id, now)
+        dropped(run, station_id)
         return False
     if wire != link.wire:  # a division takes as long as everything else here, and sizes repeat
         link.wire = wire
@@ -205,20 +194,22 @@ def link(run, HIST, skb_id, visit_id, troubled):
     start, fair = max(now, link.free_at), 0
     one = service
     if packets > 1:
-        one = first_of(service, wire, run.routes[skb.route].mss + each if skb.payload else wire // packets)
-    if limits & LIMIT_FAIR:
+        one = shaping.first_of(
+            service, wire, run.routes[skb.route].mss + each if skb.payload else wire // packets
+        )
+    if limits & tables.LIMIT_FAIR:
         fair = run.fair.first + link.fair - 1 + queue_of(skb.flow, link.queues)
         front = front_at(run, link)
     if fair > 0 and memory[fair] <= now < front < link.free_at:
         start = front
-        finish = max(start + service, skb.last_in + last_of(service, one, packets))
-        go_ahead(run, HIST, link, start, service)
+        finish = max(start + service, skb.last_in + shaping.last_of(service, one, packets))
+        go_ahead(run, link, start, service)
     else:
-        if limits & LIMIT_CREDIT:
-            held = wait_for_credit(run, link, start, wire)
-        finish = max(start + held + service, skb.last_in + last_of(service, one, packets))
+        if limits & tables.LIMIT_CREDIT:
+            held = wait_for_credit(link, start, wire)
+        finish = max(start + held + service, skb.last_in + shaping.last_of(service, one, packets))
         busy(run, station_id, start, start + held + service)
-        waited(run, HIST, station_id, now, start - now)
+        waited(run, station_id, now, start - now)
         if link.newest:
             append(run, link.queued, link.free_at, link.newest_bytes, link.newest)
         link.free_at = finish
@@ -226,22 +217,22 @@ def link(run, HIST, skb_id, visit_id, troubled):
         link.newest_bytes = wire
         link.bytes += wire
         link.packets += packets
-        if limits & LIMIT_SHARED:
+        if limits & tables.LIMIT_SHARED:
             run.shared[link.shared].used += wire
     if fair > 0:
         memory[fair] = finish
     station = run.stations[station_id]
     if 0 <= start < run.duration:
         station.bytes += wire
-    if skb.split == SPLIT_QUEUED:
+    if skb.split == tables.SPLIT_QUEUED:
         leaves(run, skb_id, finish)
     if troubled:
         run.lost = lost_packets(run, skb_id, link, pieces)
         if run.lost > 0:
             if run.lost == packets or skb.kind != Carried.DATA:
                 return False
-            take_off(run, skb, run.lost, run.routes[skb.route].mss)
-    if limits & LIMIT_TURNS and skb.packets > 1:
+            take_off(skb, run.lost, run.routes[skb.route].mss)
+    if limits & tables.LIMIT_TURNS and skb.packets > 1:
         alternate(run, skb, link, finish, held + one)
     spend(run, skb_id, station.part, start)
     first_out = start + held + one

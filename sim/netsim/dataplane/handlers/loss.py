@@ -1,8 +1,6 @@
 """What a transfer has lost, and its timer: losses are found as Linux finds them with SACK (RACK, RFC 8985), by the acknowledgement
 of something that was sent later, a tail loss probe if nothing was, or by the retransmission timer."""
 
-from __future__ import annotations
-
 from netsim.dataplane.handlers.operations import Op
 from netsim.dataplane.handlers.rows import append, at, pop_front, todo
 from netsim.dataplane.handlers.transfer import grow, mss_of, pump, rto, send_unit, window_of
@@ -27,13 +25,13 @@ def acked(run, transfer_id, size, sent, rtt, again):
     while transfer.unknown.head >= 0:
         if run.queued[transfer.unknown.head].third > window.newest:
             break
-        found(run, transfer_id)
+        notice_loss(run, transfer_id)
     pump(run, transfer_id, False)
     if transfer.unknown.head >= 0 and not run.connections[transfer.connection].closed:
         arm(run, transfer_id)
 
 
-def found(run, transfer_id):
+def notice_loss(run, transfer_id):
     """The sender knows of its first loss: that is on its way no more."""
     transfer, mss = run.transfers[transfer_id], mss_of(run, transfer_id)
     entry = pop_front(run, transfer.unknown)
@@ -41,7 +39,7 @@ def found(run, transfer_id):
     transfer.in_flight -= size
     left = -(-transfer.in_flight // mss)
     steps.lost(window_of(run, transfer_id), -(-size // mss), left, sent, code & 63 > 1)
-    append(run, transfer.lost, size, code, 0)
+    append(run, transfer.lost, size, code)
 
 
 def ack_lost(run, transfer_id, size, code, sent):
@@ -53,19 +51,20 @@ def ack_lost(run, transfer_id, size, code, sent):
 
 
 def data_lost(run, transfer_id, size, code, sent):
-    """A unit was dropped. Whether TCP gives up."""
+    """A unit was dropped. Where TCP gives up, its packets were too large, or nobody knows why."""
     transfer = run.transfers[transfer_id]
-    if run.connections[transfer.connection].closed:
-        return False
+    conn = run.connections[transfer.connection]
+    if conn.closed:
+        return
     if transfer.backoff >= run.retries2:
-        return True
+        todo(run, Op.END, transfer.attempt, Fate.MTU if conn.too_large else Fate.TIMEOUT)
+        return
     if code & 63 == MOST_LOSSES:
         transfer.count += 1
         code = transfer.count * 64
     append(run, transfer.unknown, size, code + 1, sent)
     transfer.holes += size
     arm(run, transfer_id)
-    return False
 
 
 def thinned(run, skb_id, packets, last):
@@ -74,9 +73,7 @@ def thinned(run, skb_id, packets, last):
     transfer_id, size = skb.owner, packets * run.routes[skb.route].mss
     transfer = run.transfers[transfer_id]
     transfer.count += 1
-    sent = skb.sent + last
-    if data_lost(run, transfer_id, size, transfer.count * 64 + (skb.code & 63), sent):
-        todo(run, Op.END, transfer.attempt, unheard(run, transfer_id), 0)
+    data_lost(run, transfer_id, size, transfer.count * 64 + (skb.code & 63), skb.sent + last)
 
 
 def due(run, transfer_id):
@@ -103,7 +100,7 @@ def arm(run, transfer_id):
     transfer.armed = when
     transfer.timers += 1
     key = fold(transfer.key, Tag.RETRY, transfer.timers)
-    at(run, when, Phase.TIMEOUT, key, Op.RTO, transfer_id, transfer.timers, 0)
+    at(run, when, Phase.TIMEOUT, key, Op.RTO, transfer_id, transfer.timers)
 
 
 def probe(run, transfer_id):
@@ -132,7 +129,7 @@ def unknown_by_now(run, transfer_id):
     if conn.flow < 0 or use(tables_at(run.flow_table), conn.flow, run.now):
         return False
     key = fold(transfer.key, Tag.RESET, transfer.timers)
-    at(run, run.now + max(1, conn.srtt), Phase.TIMEOUT, key, Op.END, transfer.attempt, Fate.RESET, 0)
+    at(run, run.now + max(1, conn.srtt), Phase.TIMEOUT, key, Op.END, transfer.attempt, Fate.RESET)
     return True
 
 
@@ -156,10 +153,5 @@ def timer(run, transfer_id, number):
         return
     steps.timed_out(window_of(run, transfer_id))
     while transfer.unknown.head >= 0:
-        found(run, transfer_id)
+        notice_loss(run, transfer_id)
     pump(run, transfer_id, False)
-
-
-def unheard(run, transfer_id):
-    """The fate of what TCP gives up: its packets were too large, or nobody knows."""
-    return Fate.MTU if run.connections[run.transfers[transfer_id].connection].too_large else Fate.TIMEOUT

@@ -5,20 +5,23 @@ are kept, and as many at a time as that task has workers (RabbitMQ's prefetch). 
 process ends before has not done it, and the message goes back to the front. So what waits here waits as in M/M/c.
 """
 
-from __future__ import annotations
-
 from netsim.dataplane.handlers.operations import Op
 from netsim.dataplane.handlers.requests import new_request
-from netsim.dataplane.handlers.rows import append, busy, came, drop_exchange, dropped, pop_front, todo, waited
+from netsim.dataplane.handlers.rows import (
+    append,
+    busy,
+    came,
+    drop_exchange,
+    dropped,
+    measuring,
+    pop_front,
+    todo,
+    waited,
+)
 from netsim.dataplane.keys import Tag, fold
 from netsim.dataplane.record import Fate
 from netsim.dataplane.tables import BLOCK, REJECT
-from netsim.runtime.rows import counts_at
-
-
-def measured(run):
-    """1 in the measured period, else 0."""
-    return 1 if 0 <= run.now < run.duration else 0
+from netsim.runtime.compiled import entry
 
 
 def publish(run, attempt_id, queue_id):
@@ -27,14 +30,14 @@ def publish(run, attempt_id, queue_id):
     if queue.depth >= queue.size:
         if queue.full == BLOCK:
             run.attempts[attempt_id].refs += 1
-            append(run, queue.blocked, attempt_id, 0, 0)
+            append(run, queue.blocked, attempt_id)
             return False
         if queue.full == REJECT:
-            queue.rejected += measured(run)
+            queue.rejected += measuring(run)
             run.attempts[attempt_id].served_outcome = Fate.REJECTED
             return True
         lose_first(run, queue)
-        queue.dropped += measured(run)
+        queue.dropped += measuring(run)
     put_in(run, queue)
     while work_off(run, queue_id):
         pass
@@ -43,9 +46,9 @@ def publish(run, attempt_id, queue_id):
 
 def put_in(run, queue):
     """A new message stands at the end."""
-    append(run, queue.messages, run.now, queue.number, 0)
+    append(run, queue.messages, run.now, queue.number)
     queue.number += 1
-    queue.published += measured(run)
+    queue.published += measuring(run)
     longer(run, queue)
 
 
@@ -53,7 +56,7 @@ def longer(run, queue):
     """One message more waits."""
     came(run, queue.station)
     queue.depth += 1
-    queue.most = max(queue.most, queue.depth * measured(run))
+    queue.most = max(queue.most, queue.depth * measuring(run))
 
 
 def lose_first(run, queue):
@@ -61,7 +64,7 @@ def lose_first(run, queue):
     since = pop_front(run, queue.messages).first
     queue.depth -= 1
     busy(run, queue.station, since, run.now)
-    dropped(run, queue.station, run.now)
+    dropped(run, queue.station)
 
 
 def work_off(run, queue_id):
@@ -70,7 +73,7 @@ def work_off(run, queue_id):
     if queue.blocked.head >= 0 and queue.depth < queue.size:
         attempt_id = pop_front(run, queue.blocked).first
         put_in(run, queue)
-        todo(run, Op.BACK, attempt_id, 0, 0)
+        todo(run, Op.BACK, attempt_id)
         drop_exchange(run, attempt_id)
         return True
     client_id = ready(run, queue) if queue.depth else -1
@@ -99,14 +102,14 @@ def deliver(run, queue_id, client_id):
     since, number, tries = message.first, message.second, message.third
     queue.depth -= 1
     client.free_workers -= 1
-    if 0 <= run.now < run.duration:
+    if measuring(run):
         queue.oldest = max(queue.oldest, run.now - since)
     run.stations[queue.station].served += 1
     busy(run, queue.station, since, run.now)
-    waited(run, counts_at(run.histograms), queue.station, since, run.now - since)
+    waited(run, queue.station, since, run.now - since)
     key = fold(fold(queue.key, Tag.MESSAGE, number), Tag.MESSAGE, tries)
-    request_id = new_request(run, client_id, key, -1, queue_id, tries, -1, since, number)
-    run.requests[request_id].serial = run.servers[client.consumer].life
+    request = run.requests[new_request(run, client_id, key, -1, number, since)]
+    request.call, request.copy, request.serial = queue_id, tries, run.servers[client.consumer].life
 
 
 def delivered(run, request_id, fate):
@@ -114,15 +117,15 @@ def delivered(run, request_id, fate):
     request = run.requests[request_id]
     client, queue = run.clients[request.client], run.message_queues[request.call]
     if client.life & 1:  # the broker's process has ended, and it with it
-        queue.lost += measured(run)
+        queue.lost += measuring(run)
         return
     client.free_workers += 1
     if fate == Fate.COMPLETED:
-        queue.done += measured(run)
+        queue.done += measuring(run)
     elif run.servers[client.consumer].life != request.serial:
         back_in_front(run, queue, request.user, request.index, request.copy + 1)
     else:
-        queue.failed += measured(run)
+        queue.failed += measuring(run)
     while work_off(run, request.call):
         pass
 
@@ -139,6 +142,7 @@ def back_in_front(run, queue, since, number, tries):
     longer(run, queue)
 
 
+@entry
 def broker_ended(run, server_id):
     """The process of a broker has ended: what waits there is lost."""
     for queue_id in range(run.message_queues.rows):
@@ -147,11 +151,12 @@ def broker_ended(run, server_id):
             continue
         while queue.depth:
             lose_first(run, queue)
-            queue.lost += measured(run)
+            queue.lost += measuring(run)
         while queue.blocked.head >= 0:
             drop_exchange(run, pop_front(run, queue.blocked).first)
 
 
+@entry
 def go_on(run, most):
     """Consumers have begun: up to so many messages of each queue go to them. Whether there are more."""
     more = 0

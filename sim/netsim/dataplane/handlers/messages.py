@@ -1,21 +1,19 @@
 """Units arrive or are lost, and what follows when a whole message is there."""
 
-from __future__ import annotations
-
 from netsim.dataplane.handlers.attempt import alive, client_of, forsaken, server_of, thread_of
 from netsim.dataplane.handlers.cpu import start_work
 from netsim.dataplane.handlers.handshake import opened, syn_again, syn_arrived
-from netsim.dataplane.handlers.loss import ack_lost, acked, data_lost, unheard
+from netsim.dataplane.handlers.loss import ack_lost, acked, data_lost
 from netsim.dataplane.handlers.operations import Carried, Content, Exchange, Op, Peer
 from netsim.dataplane.handlers.pool import spare_thread
 from netsim.dataplane.handlers.requests import message_ended
 from netsim.dataplane.handlers.rows import drop_transfer, todo
-from netsim.dataplane.handlers.skb import free_unit, new_unit, onward, stage_cost
+from netsim.dataplane.handlers.skb import free_unit, new_unit, onward
 from netsim.dataplane.handlers.small_queues import dropped_inside
-from netsim.dataplane.handlers.time_parts import message_cost, owe, take
+from netsim.dataplane.handlers.time_parts import message_cost, owe, stages_cost, take
 from netsim.dataplane.handlers.transfer import (
     close,
-    data_arrived,
+    data_read,
     leaves_server,
     new_transfer,
     send_fin,
@@ -28,15 +26,19 @@ from netsim.dataplane.tables import SPLIT_QUEUED
 from netsim.kernel.conntrack.layout import tables_at
 from netsim.kernel.conntrack.steps import reset, use
 from netsim.runtime.compiled import call_at
-from netsim.runtime.rows import memory_of
 
 
 def begin_transfer(run, attempt_id, back, size, tag, kind):
     attempt = run.attempts[attempt_id]
     key = fold(attempt.key, tag, 0)
     transfer_id = new_transfer(run, attempt.connection, back, size, key, kind, attempt_id)
-    todo(run, Op.START_TRANSFER, transfer_id, 0, 0)
+    todo(run, Op.START_TRANSFER, transfer_id)
     return transfer_id
+
+
+def worker_done(run, attempt_id):
+    """The worker of an attempt is free next."""
+    todo(run, Op.RELEASE_WORKER, server_of(run, attempt_id), run.attempts[attempt_id].worker)
 
 
 def let_go_of_worker(run, transfer_id):
@@ -47,25 +49,21 @@ def let_go_of_worker(run, transfer_id):
     transfer.writes = 0
     run.connections[transfer.connection].writer = -1
     attempt_id = transfer.attempt
-    server_id = server_of(run, attempt_id)
     if not forsaken(run, attempt_id):
-        todo(run, Op.RELEASE_WORKER, server_id, run.attempts[attempt_id].worker, 0)
+        worker_done(run, attempt_id)
     drop_transfer(run, transfer_id)
 
 
 def send_request(run, attempt_id):
-    client = run.clients[client_of(run, attempt_id)]
+    client = client_of(run, attempt_id)
     thread_id = thread_of(run, attempt_id)
-    if thread_id < 0:
-        begin_transfer(run, attempt_id, 0, client.request, Tag.REQUEST, Content.REQUEST)
-        return
-    if client.request > run.send_buffer_bytes:
+    if thread_id < 0 or client.request > run.send_buffer_bytes:
         transfer_id = begin_transfer(run, attempt_id, 0, client.request, Tag.REQUEST, Content.REQUEST)
         run.transfers[transfer_id].thread = thread_id
         return
     conn_id = run.attempts[attempt_id].connection
     cost = message_cost(run, attempt_id, ways_of(run, conn_id).request, client.request, True)
-    start_work(run, thread_id, cost, Op.DID_SEND, attempt_id, 0)
+    start_work(run, thread_id, cost, Op.DID_SEND, attempt_id)
 
 
 def record_cost(run, attempt_id, node_id, size):
@@ -75,24 +73,23 @@ def record_cost(run, attempt_id, node_id, size):
 
 def transferred(run, transfer_id, skb_id):
     """A whole message is there."""
-    transfer, split = run.transfers[transfer_id], run.skb_parts[skb_id]
+    transfer = run.transfers[transfer_id]
     attempt_id, kind, conn_id = transfer.attempt, transfer.kind, transfer.connection
     if kind == Content.MESSAGE:
         message_ended(run, attempt_id, run.now)
         return
     attempt, conn = run.attempts[attempt_id], run.connections[conn_id]
-    client = run.clients[client_of(run, attempt_id)]
+    if kind == Content.ANSWER and attempt.over:
+        return
+    client = client_of(run, attempt_id)
+    take(run, attempt_id, run.skb_parts[skb_id], Part.QUEUE_TCP_WINDOW)
     if kind == Content.REQUEST:
-        take(run, attempt_id, split, Part.QUEUE_TCP_WINDOW)
         if conn.server >= 0:
             conn.stage = Exchange.SERVED
-            todo(run, Op.SERVE, attempt_id, 0, 0)
+            todo(run, Op.SERVE, attempt_id)
         else:
             begin_transfer(run, attempt_id, 1, client.response, Tag.ANSWER, Content.ANSWER)
     elif kind == Content.ANSWER:
-        if attempt.over:
-            return
-        take(run, attempt_id, split, Part.QUEUE_TCP_WINDOW)
         conn.last = run.now
         if not conn.closed:
             use(tables_at(run.flow_table), conn.flow, run.now)
@@ -104,9 +101,8 @@ def transferred(run, transfer_id, skb_id):
         cost = message_cost(run, attempt_id, ways_of(run, conn_id).reply, size, False)
         if client.tls:
             cost += record_cost(run, attempt_id, client.node, client.request + size)
-        start_work(run, thread_id, cost, Op.DID_READ, attempt_id, 0)
+        start_work(run, thread_id, cost, Op.DID_READ, attempt_id)
     elif kind == Content.HELLO:
-        take(run, attempt_id, split, Part.QUEUE_TCP_WINDOW)
         server_id = conn.server
         if server_id < 0:
             begin_transfer(run, attempt_id, 1, run.tls_answer_bytes, Tag.HELLO_ANSWER, Content.HELLO_ANSWER)
@@ -116,18 +112,14 @@ def transferred(run, transfer_id, skb_id):
         thread_id = spare_thread(run, server_id)
         start_work(run, thread_id, cost, Op.DID_SERVER_TLS, attempt_id, thread_id)
     else:
-        take(run, attempt_id, split, Part.QUEUE_TCP_WINDOW)
         thread_id = thread_of(run, attempt_id)
         if thread_id < 0:
-            todo(run, Op.SEND, attempt_id, 0, 0)
+            todo(run, Op.SEND, attempt_id)
             return
         cost = owe(run, attempt_id, Part.TLS_HANDSHAKE, run.nodes[client.node].tls)
         route = run.routes[ways_of(run, conn_id).reply]
-        size = run.tls_answer_bytes
-        packets = max(1, -(-size // route.mss))
-        for stage_id in range(route.first_recv, route.first_recv + route.recvs):
-            cost += owe(run, attempt_id, run.stages[stage_id].part, stage_cost(run, stage_id, size, packets))
-        start_work(run, thread_id, cost, Op.DID_CLIENT_TLS, attempt_id, 0)
+        cost += stages_cost(run, attempt_id, route, route.first_recv, route.recvs, run.tls_answer_bytes)
+        start_work(run, thread_id, cost, Op.DID_CLIENT_TLS, attempt_id)
 
 
 def reset_flow(run, conn_id):
@@ -151,32 +143,33 @@ def broken(run, conn_id):
         return
     close(run, conn_id)
     if conn.attempt >= 0:
-        todo(run, Op.END, conn.attempt, Fate.RESET, 0)
+        todo(run, Op.END, conn.attempt, Fate.RESET)
 
 
 def reaches_peer(run, transfer_id, size, code, sent):
-    """Whether the end that a unit of data came to is still there."""
+    """Whether the end that a unit of data came to is still there: then it has arrived."""
     transfer = run.transfers[transfer_id]
     conn_id = transfer.connection
     peer = run.connections[conn_id].peer
     if transfer.back or peer < Peer.RESET:
+        transfer.arrived += size
         return True
     if peer == Peer.RESET:
         reset_flow(run, conn_id)
         send_reset(run, conn_id, fold(transfer.key, Tag.RESET, code))
-    elif data_lost(run, transfer_id, size, code, sent):
-        todo(run, Op.END, transfer.attempt, unheard(run, transfer_id), 0)
+    else:
+        data_lost(run, transfer_id, size, code, sent)
     return False
 
 
-def unit_dropped(run, skb_id, refused):
+def unit_dropped(run, skb_id, refused=False):
+    """A unit gets no further; ``refused``: a SYN for which its balancer has nobody."""
     skb = run.skbs[skb_id]
     kind, a, b, c = skb.kind, skb.owner, skb.size, skb.code
-    if kind == Carried.SYN:
-        if refused:
-            todo(run, Op.END, a, Fate.NO_BACKEND, 0)
-        else:
-            syn_again(run, a, b)
+    if kind == Carried.SYN and refused:
+        todo(run, Op.END, a, Fate.NO_BACKEND)
+    elif kind in (Carried.SYN, Carried.REFUSED):
+        syn_again(run, a, b)
     elif kind == Carried.SYN_ACK:
         conn = run.connections[run.attempts[a].connection]
         if not conn.closed:
@@ -186,16 +179,13 @@ def unit_dropped(run, skb_id, refused):
     elif kind == Carried.DATA:
         if skb.split == SPLIT_QUEUED:
             dropped_inside(run, skb_id)
-        if data_lost(run, a, b, c, skb.sent):
-            todo(run, Op.END, run.transfers[a].attempt, unheard(run, a), 0)
+        data_lost(run, a, b, c, skb.sent)
     elif kind == Carried.DATAGRAM:
         run.streams[a].lost += 1
     elif kind == Carried.ACK:
         ack_lost(run, a, b, c, skb.sent)
     elif kind == Carried.PUT:
-        call_at(run.datagram_code, memory_of(run), Op.LOST, skb_id, 0)
-    elif kind == Carried.REFUSED:
-        syn_again(run, a, b)
+        call_at(run.datagram_code, run, Op.LOST, skb_id, 0)
     free_unit(run, skb_id)
 
 
@@ -203,9 +193,7 @@ def unit_arrived(run, skb_id):
     skb = run.skbs[skb_id]
     kind, a, b, c = skb.kind, skb.owner, skb.size, skb.code
     if kind == Carried.DATA:
-        if not reaches_peer(run, a, b, c, skb.sent):
-            pass
-        elif data_arrived(run, a, b, c, skb.sent):
+        if reaches_peer(run, a, b, c, skb.sent) and data_read(run, a, b, c, skb.sent):
             let_go_of_worker(run, a)  # after all that follows from its arrival
             transferred(run, a, skb_id)
     elif kind == Carried.ACK:
@@ -222,7 +210,7 @@ def unit_arrived(run, skb_id):
         if b == 0:
             send_fin(run, a, 1)
     elif kind == Carried.PUT:
-        call_at(run.datagram_code, memory_of(run), Op.ARRIVED, skb_id, 0)
+        call_at(run.datagram_code, run, Op.ARRIVED, skb_id, 0)
     elif alive(run, a):
-        todo(run, Op.END, a, Fate.REFUSED, 0)
+        todo(run, Op.END, a, Fate.REFUSED)
     free_unit(run, skb_id)

@@ -1,7 +1,5 @@
 """What events, skbs and messages are, by number."""
 
-from __future__ import annotations
-
 
 class Op:
     """Operations: at stations up to ``CORE_END``, other events, and what follows from them at the same time. ``DID_``: a thread has done its work
@@ -40,6 +38,12 @@ class Exchange:
     """Where the request on a connection is, as its server sees it."""
 
     IDLE, SERVED, WRITTEN = range(3)
+
+
+class Entry:
+    """How the entry in front of the swarm chooses a node."""
+
+    ROUND_ROBIN, RANDOM, SOURCE_HASH, FIRST = range(4)
 
 
 class Cut:

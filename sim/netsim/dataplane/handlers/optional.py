@@ -10,7 +10,6 @@ from netsim.dataplane.handlers.trouble import elsewhere, troubled_link, turned_a
 from netsim.dataplane.tables import run_at
 from netsim.kernel.ipvs import dispatch
 from netsim.runtime.compiled import Unit
-from netsim.runtime.rows import counts_at
 from netsim.scenario.calls import chooses
 from netsim.scenario.schema import Scenario
 
@@ -37,19 +36,19 @@ def trouble(memory, skb_id, visit_id, c):
     """A unit reaches a transmitter while some link is in trouble, or the entry is an address that moves. 0 if it is lost."""
     run = run_at(memory)
     if run.entry_holder and elsewhere(run, skb_id):
-        return 1 if turned_away(run, skb_id) else 0
-    return 1 if troubled_link(run, counts_at(run.histograms), skb_id, visit_id) else 0
+        return turned_away(run, skb_id)
+    return troubled_link(run, skb_id, visit_id)
 
 
 @Unit
 def datagrams(memory, op, a, b):
     """An operation of a stream of datagrams. Of one that is made: its request, -1 if its socket's process is gone. Of one that its
-    thread takes, or that comes to a balancer: 0 if ways have to be made first, -1 if it is dropped there."""
+    thread takes: 0 if ways have to be made first. Of one that comes to a balancer: what it meets there."""
     run = run_at(memory)
     if op == Op.ARRIVAL:
         return udp.arrives(run, a, b)
     if op == Op.PUT:
-        return 1 if udp.put(run, a) else 0
+        return udp.put(run, a)
     if op == Op.SOFTIRQ:
         return udp.balances(run, a)
     if op == Op.DID_PUT:
@@ -74,45 +73,37 @@ def choices(memory, op, a, b):
         return chosen.route_of(run, a, b)
     if op == Op.ADDRESS:
         return chosen.shown(run, a)
-    return 1 if chosen.waits(run, a, b) else 0
+    return chosen.waits(run, a, b)
 
 
 @Unit
 def queues(memory, op, a, b):
-    """A message is published (0: its publisher waits), delivered, or its broker ends; or consumers have begun (whether there is more to do)."""
-    run = run_at(memory)
+    """A message is published (0: its publisher waits), or was delivered."""
     if op == Op.NEXT_CALLS:
-        return 1 if message_queues.publish(run, a, b) else 0
-    if op == Op.OWNER_ENDED:
-        message_queues.delivered(run, a, b)
-    elif op == Op.END:
-        message_queues.broker_ended(run, a)
-    else:
-        return message_queues.go_on(run, a)
+        return message_queues.publish(run_at(memory), a, b)
+    message_queues.delivered(run_at(memory), a, b)
     return 0
 
 
-ALL = (
-    queues,
-    bulk,
-    datagrams,
-    trouble,
-    choices,
-    *(unit for name in dispatch.NAMES for unit in dispatch.units(name).values()),
-)
+SCHEDULERS = tuple(unit for name in dispatch.NAMES for unit in dispatch.units(name).values())
+ALL = (queues, bulk, datagrams, trouble, choices, *SCHEDULERS)
+
+
+def from_the_start(scenario: Scenario) -> dict[str, Unit]:
+    """What a scenario needs from its start on, by the field of `Run` that has its address."""
+    loads = scenario.load.values()
+    units = (
+        ("bulk_code", bulk, any(load.bulk is not None for load in loads)),
+        ("datagram_code", datagrams, any(load.datagram is not None for load in loads)),
+        ("choice_code", choices, chooses(scenario)),
+        ("queue_code", queues, bool(scenario.queues)),
+    )
+    return {field: unit for field, unit, used in units if used}
 
 
 def needed(scenario: Scenario) -> list[Unit]:
     """What a scenario will need, to be compiled beforehand. What is missing here is compiled when it is needed."""
-    found: list[Unit] = []
-    if any(load.bulk is not None for load in scenario.load.values()):
-        found.append(bulk)
-    if any(load.datagram is not None for load in scenario.load.values()):
-        found.append(datagrams)
-    if chooses(scenario):
-        found.append(choices)
-    if scenario.queues:
-        found.append(queues)
+    found = list(from_the_start(scenario).values())
     # Advice lets a node die, if there is another one.
     if (scenario.changes or scenario.outside.loses or len(scenario.node_names()) > 1) and scenario.load:
         found.append(trouble)

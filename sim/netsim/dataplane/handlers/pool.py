@@ -1,11 +1,8 @@
 """A client's places for connections and their threads."""
 
-from __future__ import annotations
-
-from netsim.dataplane.handlers.attempt import client_of
 from netsim.dataplane.handlers.cpu import new_thread
 from netsim.dataplane.handlers.operations import Exchange, Op, Peer
-from netsim.dataplane.handlers.rows import append, drop_connection, drop_exchange, pop_front, row, todo
+from netsim.dataplane.handlers.rows import append, drop_connection, drop_exchange, pop_front, put, row, todo
 from netsim.dataplane.handlers.transfer import close, hang_up
 from netsim.dataplane.keys import Tag, fold
 from netsim.dataplane.tables import IN_TURN
@@ -16,15 +13,15 @@ def acquire(run, client_id, attempt_id):
     pooled, full = client.pooled, client.made >= client.limit
     if pooled and full and client.first_free < 0:
         run.attempts[attempt_id].refs += 1
-        append(run, client.waiting, attempt_id, 0, 0)
+        append(run, client.waiting, attempt_id)
         return
     if client.first_free >= 0 and (full or pooled != IN_TURN):
         slot_id = client.first_free
         client.first_free = run.slots[slot_id].next
-        todo(run, Op.WITH_SLOT, attempt_id, slot_id, 0)
+        todo(run, Op.WITH_SLOT, attempt_id, slot_id)
         return
     client.made += 1
-    todo(run, Op.WITH_SLOT, attempt_id, new_slot(run, client_id, client.made), 0)
+    todo(run, Op.WITH_SLOT, attempt_id, new_slot(run, client_id, client.made))
 
 
 def client_thread(run, client_id):
@@ -36,7 +33,7 @@ def client_thread(run, client_id):
         return spare_thread(run, client.server)
     node = run.nodes[client.node]
     node.spare += 1
-    return new_thread(run, fold(node.key, Tag.SPARE, node.spare), client.node, -1, -1)
+    return new_thread(run, fold(node.key, Tag.SPARE, node.spare), client.node)
 
 
 def spare_thread(run, server_id):
@@ -60,19 +57,24 @@ def leave_slot(run, attempt_id, answered):
     """The place goes to the next one, with or without its connection. Where that was given up, the attempt keeps the place with its thread, which may still be at
     work, and the next one gets a new place."""
     attempt = run.attempts[attempt_id]
-    slot_id = attempt.slot
-    slot = run.slots[slot_id]
+    slot_id, slot = attempt.slot, run.slots[attempt.slot]
     conn_id = slot.connection
     keep = answered and conn_id >= 0 and not run.connections[conn_id].closed
-    client_id = client_of(run, attempt_id)
+    if keep:
+        run.connections[conn_id].attempt = -1
+    elif conn_id >= 0 or attempt.looking_up:
+        give_up_slot(run, attempt)
+        slot_id = new_slot(run, attempt.client, slot.number)
+    todo(run, Op.RELEASE_SLOT, attempt.client, slot_id, keep)
+
+
+def give_up_slot(run, attempt):
+    """The connection in an attempt's place is closed; the place goes when the attempt's row does."""
+    attempt.left_slot = attempt.slot
+    conn_id = run.slots[attempt.slot].connection
     if conn_id >= 0:
         run.connections[conn_id].attempt = -1
-    if not keep and (conn_id >= 0 or attempt.looking_up):
-        if conn_id >= 0:
-            close(run, conn_id)
-        attempt.left_slot = slot_id
-        slot_id = new_slot(run, client_id, slot.number)
-    todo(run, Op.RELEASE_SLOT, client_id, slot_id, keep)
+        close(run, conn_id)
 
 
 def release_slot(run, client_id, slot_id, keep):
@@ -89,12 +91,10 @@ def release_slot(run, client_id, slot_id, keep):
             slot.connection = -1
     while client.waiting.head >= 0:
         attempt_id = pop_front(run, client.waiting).first
-        over = run.attempts[attempt_id].over
-        if not over:
-            todo(run, Op.WITH_SLOT, attempt_id, slot_id, 0)
-        drop_exchange(run, attempt_id)
-        if not over:
+        if not run.attempts[attempt_id].over:
+            put(run, Op.WITH_SLOT, attempt_id, slot_id, 0)  # which holds its row as the queue did
             return
+        drop_exchange(run, attempt_id)
     slot.next = -1
     if client.first_free < 0:
         client.first_free = slot_id

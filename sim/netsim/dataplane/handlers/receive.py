@@ -1,7 +1,5 @@
 """Receive queues: units in a card's ring, or the backlog of a core, until softirq takes them off."""
 
-from __future__ import annotations
-
 from netsim.dataplane.handlers.core import core_row
 from netsim.dataplane.handlers.cpu import softirq, stretched
 from netsim.dataplane.handlers.operations import Carried, Content
@@ -25,9 +23,10 @@ def beside(run, node_id, core):
     run.other_receivers = count
 
 
-def settle_ring(run, ring, now):
+def settle_ring(run, ring):
+    """Count what softirq has taken off a ring by now."""
     station = run.stations[ring.station]
-    while ring.queued.head >= 0 and run.queued[ring.queued.head].first <= now:
+    while ring.queued.head >= 0 and run.queued[ring.queued.head].first <= run.now:
         entry = pop_front(run, ring.queued)
         ring.packets -= entry.second
         station.served += 1
@@ -94,7 +93,7 @@ def apart(run, skb, visit, ring, core):
     return (skb.skbs - 1) * each
 
 
-def receive(run, HIST, skb_id, visit):
+def receive(run, skb_id, visit):
     """A unit reaches softirq on its receive queue's core, at the visit of this row. Whether the ring took it."""
     skb = run.skbs[skb_id]
     now, packets, payload = run.now, skb.packets, skb.payload
@@ -108,14 +107,14 @@ def receive(run, HIST, skb_id, visit):
         taken = 1 if visit.steered == 1 else packets
     station_id = ring.station
     came(run, station_id)
-    settle_ring(run, ring, now)
+    settle_ring(run, ring)
     if payload > visit.most:  # its packets are larger than the card takes
         if skb.kind == Carried.DATA:
             run.connections[run.transfers[skb.owner].connection].too_large = 1
-        dropped(run, station_id, now)
+        dropped(run, station_id)
         return False
     if ring.packets > 0 and ring.packets + taken > ring.size:
-        dropped(run, station_id, now)
+        dropped(run, station_id)
         return False
     alike = packets if payload else 1  # packets without data are an skb each
     cost = visit_cost(run, visit, payload, alike)
@@ -135,13 +134,11 @@ def receive(run, HIST, skb_id, visit):
     append(run, ring.queued, start + cost, taken, turn_of(skb.flow))
     ring.packets += taken
     busy(run, station_id, start, start + cost)
-    waited(run, HIST, station_id, now, start - now)
-    spend(run, skb_id, Part.QUEUE_NIC_RX, start)
+    waited(run, station_id, now, start - now)
     if skb.split:
+        spend(run, skb_id, Part.QUEUE_NIC_RX, start)
         spend_stages(run, skb_id, visit, start, least)
         spend(run, skb_id, Part.QUEUE_CPU, start + cost)  # what others took of the core's time
-    else:
-        spend(run, skb_id, 0, start + cost)
     skb.last_in = start + cost
     skb.at += 1
     onward(run, skb_id, start + cost)

@@ -1,23 +1,30 @@
 """What is asked: a request with all its attempts, time-outs and retries, and what follows from its end."""
 
-from __future__ import annotations
-
 import numpy as np
 
-from netsim.dataplane.handlers.attempt import caller_of, client_of, draw, forsaken, new_exchange
+from netsim.dataplane.handlers.attempt import caller_of, chance, client_of, draw, forsaken, new_exchange
 from netsim.dataplane.handlers.operations import Op
 from netsim.dataplane.handlers.pool import acquire, leave_slot
-from netsim.dataplane.handlers.rows import append, at, drop_exchange, give_back, row, todo
+from netsim.dataplane.handlers.rows import (
+    append,
+    at,
+    clear_parts,
+    drop_exchange,
+    give_back,
+    later,
+    measuring,
+    row,
+    todo,
+)
 from netsim.dataplane.handlers.time_parts import take
 from netsim.dataplane.handlers.transfer import close
 from netsim.dataplane.keys import Phase, Tag, fold, name_key
 from netsim.dataplane.parts import NS, Part
 from netsim.dataplane.record import Fate
-from netsim.dataplane.streams import _uniform
 from netsim.dataplane.tables import DNS_SHOWN, NEVER, REQUEST
 from netsim.dataplane.tally import E_BYTES, E_FATE, E_FINISH, E_SERIAL, E_START, E_TRIES, E_WL, W_ENDED
-from netsim.runtime.compiled import call_at
-from netsim.runtime.rows import memory_of
+from netsim.runtime.compiled import call_at, entry
+from netsim.runtime.rows import clear, floats_at
 
 REFUSAL_PS = 50_000_000  # an idle node's answer that nobody is there: 50 us
 BACKOFF = name_key("backoff")
@@ -32,50 +39,61 @@ def source(run, workload, number):
     return -1 if run.clients[client_id].life & 1 else client_id
 
 
-def request_row(run, client_id, key, parent, call, copy, workload_id, user, index):
+def request_row(run, client_id, key, workload_id, index, user=-1):
+    """Request ``index`` of a workload or of one of its users; -1: of none."""
     request_id = row(run, run.requests)
-    depth = 0
-    if parent >= 0:
-        run.attempts[parent].refs += 1
-        depth = run.attempts[parent].depth + 1
-    p = run.request_parts[request_id]
-    for k in range(NS):
-        p[k] = 0
-    request, now = run.requests[request_id], run.now
+    clear_parts(run.request_parts[request_id])
+    request, client = run.requests[request_id], run.clients[client_id]
+    clear(request)
     request.client = client_id
     request.key = key
-    request.parent = parent
-    request.call = call
-    request.copy = copy
+    request.parent = -1
     request.workload = workload_id
     request.user = user
     request.index = index
-    request.accounted = now
-    request.start = now
-    request.tries = 0
-    client = run.clients[client_id]
+    request.accounted = request.start = run.now
     request.life = client.life
-    request.counted = 0
-    request.depth = depth
     request.route = client.route
     if client.routes:
-        request.route = call_at(run.choice_code, memory_of(run), Op.ATTEMPT, client_id, key)
+        request.route = call_at(run.choice_code, run, Op.ATTEMPT, client_id, key)
     return request_id
 
 
-def new_request(run, client_id, key, parent, call, copy, workload_id, user, index):
-    request_id = request_row(run, client_id, key, parent, call, copy, workload_id, user, index)
-    todo(run, Op.ATTEMPT, request_id, 0, 0)
+def new_request(run, client_id, key, workload_id, index, user=-1):
+    """The same, whose first attempt is made next."""
+    request_id = request_row(run, client_id, key, workload_id, index, user)
+    todo(run, Op.ATTEMPT, request_id)
     return request_id
 
 
-def attempt(run, request_id):
+def new_call(run, attempt_id, client_id, number, copy, waited_for):
+    """The request of one of the calls that a server makes for an attempt."""
+    attempt = run.attempts[attempt_id]
+    key = fold(attempt.key, Tag.CALL, number * 1024 + copy)
+    request = run.requests[new_request(run, client_id, key, -1, 0)]
+    request.call, request.copy, request.depth = number, copy, attempt.depth + 1
+    if waited_for:
+        request.parent = attempt_id
+        attempt.refs += 1
+
+
+def only_attempt(run, client_id, key, workload_id, index, kind):
+    """A request that is never repeated, a bulk flow or a datagram: its attempt."""
+    request_id = request_row(run, client_id, key, workload_id, index)
+    run.requests[request_id].tries = 1
+    attempt_id = new_exchange(run, request_id, client_id, key)
+    run.attempts[attempt_id].kind = kind
+    return attempt_id
+
+
+def next_attempt(run, request_id):
+    """A request is tried, for the first time or again."""
     request = run.requests[request_id]
     request.tries += 1
     client_id, client = request.client, run.clients[request.client]
     key = fold(request.key, Tag.ATTEMPT, request.tries)
     if client.dns == DNS_SHOWN:
-        client_id = call_at(run.choice_code, memory_of(run), Op.ADDRESS, request_id, 0)
+        client_id = call_at(run.choice_code, run, Op.ADDRESS, request_id, 0)
     attempt_id = new_exchange(run, request_id, max(client_id, 0), key)
     if client.timeout >= 0:
         attempt = run.attempts[attempt_id]
@@ -94,10 +112,10 @@ def refused(run, attempt_id, fate):
     """There can be no connection; a client that may ask again hears of it a little later."""
     attempt = run.attempts[attempt_id]
     if attempt.kind != REQUEST:
-        todo(run, Op.END, attempt_id, fate, 0)
+        todo(run, Op.END, attempt_id, fate)
         return
     key = fold(attempt.key, Tag.REFUSAL, 0)
-    at(run, run.now + REFUSAL_PS, Phase.TIMEOUT, key, Op.REFUSED, attempt_id, fate, 0)
+    at(run, run.now + REFUSAL_PS, Phase.TIMEOUT, key, Op.REFUSED, attempt_id, fate)
 
 
 def time_out_at(run, fifo_id, attempt_id):
@@ -106,10 +124,10 @@ def time_out_at(run, fifo_id, attempt_id):
     due, key = attempt.due, attempt.due_key
     before, after = fifo.last, -1
     while before >= 0:
-        b = run.attempts[before]
-        if b.due < due or b.due_key <= key:
+        other = run.attempts[before]
+        if other.due < due or other.due_key <= key:
             break
-        before, after = b.before, before
+        before, after = other.before, before
     attempt.before = before
     attempt.after = after
     if after >= 0:
@@ -153,14 +171,14 @@ def message_ended(run, attempt_id, time):
     """A control message is there, or lost (NEVER): written down for Python."""
     attempt = run.attempts[attempt_id]
     attempt.over = 1
-    append(run, run.messages, attempt.number, time, 0)
+    append(run, run.messages, attempt.number, time)
     if attempt.watched:
         run.watched = 1
     close(run, attempt.connection)
     drop_exchange(run, attempt_id)
 
 
-def end(run, attempt_id, fate, answered):
+def end(run, attempt_id, fate, answered=0):
     """The client stops waiting; ``answered``: since the whole answer is there, whatever it says."""
     attempt = run.attempts[attempt_id]
     if attempt.over:
@@ -170,13 +188,13 @@ def end(run, attempt_id, fate, answered):
         return
     if attempt.timed:
         attempt.timed = 0
-        forget_time_out(run, run.clients[client_of(run, attempt_id)].fifo, attempt_id)
+        forget_time_out(run, client_of(run, attempt_id).fifo, attempt_id)
     caller = caller_of(run, attempt_id)
     if caller >= 0 and run.threads[caller].remaining > 0:  # it hears of it when it looks again
         attempt.ends = fate + 1
         return
     attempt.over = 1
-    todo(run, Op.OWNER_ENDED, attempt_id, fate, 0)
+    todo(run, Op.OWNER_ENDED, attempt_id, fate)
     if attempt.slot >= 0:
         leave_slot(run, attempt_id, answered)
     drop_exchange(run, attempt_id)
@@ -191,14 +209,14 @@ def in_vain(run, request_id):
     return spent
 
 
-def owner_ended(run, D, attempt_id, fate):
+def owner_ended(run, attempt_id, fate):
     """An attempt ended: the request with it, or one more attempt."""
     request_id = run.attempts[attempt_id].request
     request, now, p = run.requests[request_id], run.now, run.request_parts[request_id]
     client = run.clients[request.client]
     retries = client.retries
     if client.manner:
-        retries = call_at(run.choice_code, memory_of(run), Op.OWNER_ENDED, attempt_id, fate)
+        retries = call_at(run.choice_code, run, Op.OWNER_ENDED, attempt_id, fate)
     if fate == Fate.COMPLETED:
         q, total = run.attempt_parts[attempt_id], 0
         for k in range(NS):
@@ -206,32 +224,28 @@ def owner_ended(run, D, attempt_id, fate):
             total += q[k]
         p[Part.QUEUE_OTHER] += now - request.accounted - total
         request.accounted = now
-        finished(run, D, request_id, fate)
+        finished(run, request_id, fate)
         return
     spent = in_vain(run, request_id)
     if request.tries > retries:
-        finished(run, D, request_id, fate)
+        finished(run, request_id, fate)
         return
     wait = client.backoff << min(request.tries - 1, 20) if client.backoff >= 0 else -client.backoff - spent
-    jitter = D[client.jitter]
+    jitter = floats_at(run.floats)[client.jitter]
     if jitter != 0.0 and wait:
-        stream = fold(request.key ^ run.chance ^ BACKOFF, Tag.DRAW, request.tries)
-        wait = np.int64(np.rint(wait * (1 - jitter * _uniform(np.uint64(stream), np.uint64(0)))))
-    if wait <= 0:
-        todo(run, Op.RETRY, request_id, 0, 0)
-    else:
-        key = fold(request.key, Tag.RETRY, request.tries)
-        at(run, now + wait, Phase.TIMEOUT, key, Op.RETRY, request_id, 0, 0)
+        wait = int(np.rint(wait * (1 - jitter * chance(run, request.key, BACKOFF, request.tries))))
+    later(run, wait, Phase.TIMEOUT, fold(request.key, Tag.RETRY, request.tries), Op.RETRY, request_id)
 
 
-def finished(run, D, request_id, fate):
+def finished(run, request_id, fate):
     """A request ended with all its attempts: who called goes on, or a user thinks."""
-    request, now = run.requests[request_id], run.now
+    request = run.requests[request_id]
     if request.parent >= 0:
-        called_ended(run, request_id, fate)
+        call_ended(run, request_id, fate)
+        drop_exchange(run, request.parent)
     elif request.workload >= 0:
         workload = run.workloads[request.workload]
-        if fate == Fate.COMPLETED and 0 <= now < run.duration:
+        if fate == Fate.COMPLETED and measuring(run):
             workload.completed += 1
             workload.goodput += workload.response
             if workload.routes >= 0:
@@ -244,9 +258,9 @@ def finished(run, D, request_id, fate):
             if workload.routes >= 0:
                 write_down(run, request_id, fate, workload.routes + request.route)
         if request.user >= 0:
-            think(run, D, request.workload, request.user, request.index + 1, 0)
+            think(run, request.workload, request.user, request.index + 1, 0)
     elif run.clients[request.client].queue:
-        call_at(run.queue_code, memory_of(run), Op.OWNER_ENDED, request_id, fate)
+        call_at(run.queue_code, run, Op.OWNER_ENDED, request_id, fate)
     give_back(run, run.requests, request_id)
 
 
@@ -266,39 +280,34 @@ def write_down(run, request_id, fate, workload_id):
         e[W_ENDED + k] = p[k]
 
 
-def called_ended(run, request_id, fate):
-    """A call ended: who made it goes on."""
-    attempt_id = run.requests[request_id].parent
-    called_next(run, attempt_id, request_id, fate)
-    drop_exchange(run, attempt_id)
-
-
-def called_next(run, attempt_id, request_id, fate):
+def call_ended(run, request_id, fate):
+    """Who made a call goes on."""
     request = run.requests[request_id]
-    attempt = run.attempts[attempt_id]
+    attempt_id, attempt = request.parent, run.attempts[request.parent]
     if forsaken(run, attempt_id):
         return
     if fate != Fate.COMPLETED:
         attempt.served_outcome = fate
-    if run.clients[request.client].parallel:
+    client = run.clients[request.client]
+    if client.parallel:
         attempt.calls_left -= 1
-        if attempt.calls_left == 0:
-            take(run, attempt_id, run.request_parts[request_id], Part.QUEUE_OTHER)
-            todo(run, Op.NEXT_CALLS, attempt_id, 0, 0)
-        return
+        if attempt.calls_left != 0:
+            return
     take(run, attempt_id, run.request_parts[request_id], Part.QUEUE_OTHER)
-    if fate != Fate.COMPLETED:
-        todo(run, Op.BACK, attempt_id, 0, 0)
-    elif request.copy + 1 < run.clients[request.client].count:
+    if not client.parallel and fate != Fate.COMPLETED:
+        todo(run, Op.BACK, attempt_id)
+    elif not client.parallel and request.copy + 1 < client.count:
         todo(run, Op.CALL, attempt_id, request.call, request.copy + 1)
     else:
-        todo(run, Op.NEXT_CALLS, attempt_id, 0, 0)
+        todo(run, Op.NEXT_CALLS, attempt_id)
 
 
-def think(run, D, workload_id, user, index, more):
+@entry
+def think(run, workload_id, user, index, more):
+    """A user of a closed workload thinks before request ``index``, and ``more`` ps."""
     workload = run.workloads[workload_id]
     key = fold(workload.key, Tag.USER, user)
-    pause = draw(run, D, workload.think_kind, workload.think, key, THINK, index)
+    pause = draw(run, workload.think_kind, workload.think, key, THINK, index)
     when = max(run.now, workload.begin) + pause + more
     if when < workload.end:
         key = fold(key, Tag.ARRIVAL, index)

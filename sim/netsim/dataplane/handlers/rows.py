@@ -1,13 +1,12 @@
-"""Basic moves in the engine's memory: rows, stack of operations, queues, meters. Compiled."""
-
-from __future__ import annotations
+"""Basic moves in the memory: rows, the stack of operations, queues, meters."""
 
 from netsim.dataplane.events.queue import order, queue
 from netsim.dataplane.handlers.operations import Op
 from netsim.dataplane.histogram import BUCKETS, bucket
+from netsim.dataplane.parts import NS
 from netsim.dataplane.tables import NEVER
 from netsim.runtime.compiled import within
-from netsim.runtime.rows import memory_of
+from netsim.runtime.rows import counts_at, memory_of
 
 
 def row(run, table):
@@ -23,6 +22,19 @@ def give_back(run, table, number):
     memory_of(run)[table.first + number * table.width] = table.free
     table.free = number
     table.left += 1
+
+
+@within
+def copy_numbers(target, source, count):
+    for place in range(count):
+        target[place] = source[place]
+
+
+@within
+def clear_parts(parts):
+    """No time has been spent on anything."""
+    for part in range(NS):
+        parts[part] = 0
 
 
 def hold(run, op, a):
@@ -85,7 +97,7 @@ def drop_connection(run, conn_id):
         give_back(run, run.connections, conn_id)
 
 
-def todo(run, op, a, b, c):
+def todo(run, op, a, b=0, c=0):
     """Do this next: before everything that was put here earlier."""
     hold(run, op, a)
     put(run, op, a, b, c)
@@ -102,13 +114,21 @@ def put(run, op, a, b, c):
 
 
 @within
-def at(run, time, phase, key, op, a, b, c):
+def at(run, time, phase, key, op, a, b=0, c=0):
     """Queue an event by (time, phase, key)."""
     hold(run, op, a)
     queue(run, time, order(phase, key), op, a, b, c)
 
 
-def append(run, queue, a, b, c):
+def later(run, wait, phase, key, op, a):
+    """An event in so long a time; without any, the operation is done next."""
+    if wait <= 0:
+        todo(run, op, a)
+    else:
+        at(run, run.now + wait, phase, key, op, a)
+
+
+def append(run, queue, a, b=0, c=0):
     """Append three numbers to a queue."""
     entry_id = run.queued.free
     entry = run.queued[entry_id]
@@ -142,27 +162,28 @@ def empty(run, queue):
         pop_front(run, queue)
 
 
+def measuring(run):
+    """Whether it is the measured period now."""
+    return 0 <= run.now < run.duration
+
+
 def busy(run, station_id, start, end):
-    """A server of station ``s`` was busy from start to end."""
+    """A server of a station was busy from start to end."""
     start = max(start, 0)
     end = min(end, run.duration)
     if end <= start:
         return
     run.stations[station_id].busy += end - start
     if start < run.slice_from or end > run.slice_to:
-        busy_elsewhere(run, station_id, start, end)
+        busy_elsewhere(run, station_id, start, end, 1)
 
 
-def busy_elsewhere(run, station_id, start, end):
-    """Busy time that is not all in the present slice."""
-    run.stations[station_id].sliced += end - start
+def busy_elsewhere(run, station_id, start, end, sign):
+    """Busy time that is not all in the present slice: so much more (``sign`` 1), or less (-1)."""
+    run.stations[station_id].sliced += sign * (end - start)
     width, busy = run.slice, run.slices_busy[station_id * run.slices]
-    first, last = start // width, (end - 1) // width
-    if first == last:
-        busy[first] += end - start
-        return
-    for k in range(first, last + 1):
-        busy[k] += min(end, (k + 1) * width) - max(start, k * width)
+    for k in range(start // width, (end - 1) // width + 1):
+        busy[k] += sign * (min(end, (k + 1) * width) - max(start, k * width))
 
 
 def no_longer_busy(run, station_id, start, end):
@@ -170,13 +191,9 @@ def no_longer_busy(run, station_id, start, end):
     start, end = max(start, 0), min(end, run.duration)
     if end <= start:
         return
-    station = run.stations[station_id]
-    station.busy -= end - start
+    run.stations[station_id].busy -= end - start
     if end > run.slice_to:
-        station.sliced -= end - start
-        width, busy = run.slice, run.slices_busy[station_id * run.slices]
-        for k in range(start // width, (end - 1) // width + 1):
-            busy[k] -= min(end, (k + 1) * width) - max(start, k * width)
+        busy_elsewhere(run, station_id, start, end, -1)
 
 
 def fill_slice(run):
@@ -197,21 +214,21 @@ def find_slice(run):
     run.slice_to = NEVER if last else run.slice_from + run.slice
 
 
-def waited(run, HIST, station_id, arrived, wait):
+def waited(run, station_id, arrived, wait):
     """Somebody who arrived then waited that long."""
     if 0 <= arrived < run.duration:
         station = run.stations[station_id]
         station.waits += 1
         if wait > 0:  # who does not wait is counted by what is missing in the histogram
             station.waited += wait
-            HIST[station_id * BUCKETS + bucket(wait)] += 1
+            counts_at(run.histograms)[station_id * BUCKETS + bucket(wait)] += 1
 
 
-def dropped(run, station_id, now):
+def dropped(run, station_id):
     """Somebody found no room."""
     station = run.stations[station_id]
     station.dropped += 1
-    if 0 <= now < run.duration:
+    if measuring(run):
         station.drops += 1
 
 

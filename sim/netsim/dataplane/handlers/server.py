@@ -1,13 +1,21 @@
 """What a task does with a request: a worker takes it, works, waits, calls others, answers."""
 
-from __future__ import annotations
-
-from netsim.dataplane.handlers.attempt import client_of, draw, server_of
+from netsim.dataplane.handlers.attempt import client_of, draw, forsaken, server_of
 from netsim.dataplane.handlers.cpu import new_thread, start_work
-from netsim.dataplane.handlers.messages import begin_transfer, record_cost
+from netsim.dataplane.handlers.messages import begin_transfer, record_cost, worker_done
 from netsim.dataplane.handlers.operations import Content, Op
 from netsim.dataplane.handlers.requests import end
-from netsim.dataplane.handlers.rows import append, at, busy, came, drop_exchange, pop_front, row, todo
+from netsim.dataplane.handlers.rows import (
+    append,
+    busy,
+    came,
+    drop_exchange,
+    later,
+    pop_front,
+    row,
+    todo,
+    waited,
+)
 from netsim.dataplane.handlers.time_parts import fill, message_cost, owe
 from netsim.dataplane.handlers.transfer import accepts, ways_of
 from netsim.dataplane.keys import Phase, Tag, fold
@@ -15,11 +23,11 @@ from netsim.dataplane.parts import Part
 from netsim.dataplane.record import Fate
 from netsim.dataplane.tables import DATAGRAM, NEVER
 from netsim.runtime.compiled import call_at
-from netsim.runtime.rows import memory_of
 
 
-def acquire_worker(run, server_id, attempt_id, op):
+def acquire_worker(run, attempt_id, op):
     """A worker for the exchange, then ``op``."""
+    server_id = server_of(run, attempt_id)
     server = run.servers[server_id]
     came(run, server.station)
     worker_id = free_worker(run, server_id)
@@ -53,7 +61,14 @@ def worker_taken(run, worker_id, arrived, attempt_id, op):
     run.workers[worker_id].since = run.now
     run.attempts[attempt_id].queued = arrived
     run.attempts[attempt_id].worker = worker_id
-    todo(run, op, attempt_id, worker_id, arrived)
+    todo(run, op, attempt_id, worker_id)
+
+
+def waited_in_line(run, attempt_id):
+    """A worker has taken an exchange, which has waited for one until now."""
+    queued = run.attempts[attempt_id].queued
+    waited(run, run.servers[server_of(run, attempt_id)].station, queued, run.now - queued)
+    fill(run, attempt_id, Part.QUEUE_WORKERS)
 
 
 def release_worker(run, server_id, worker_id):
@@ -73,40 +88,42 @@ def release_worker(run, server_id, worker_id):
         server.free = worker_id
 
 
-def worker_thread(run, worker_id):
-    return run.workers[worker_id].thread
-
-
-def service_starts(run, D, attempt_id, worker_id):
+def service_starts(run, attempt_id, worker_id):
     attempt = run.attempts[attempt_id]
-    conn_id, server_id = attempt.connection, server_of(run, attempt_id)
-    server, conn = run.servers[server_id], run.connections[conn_id]
-    client, work = run.clients[client_of(run, attempt_id)], run.works[server.first_work + attempt.route]
-    fill(run, attempt_id, Part.QUEUE_WORKERS)
+    server, conn = run.servers[server_of(run, attempt_id)], run.connections[attempt.connection]
+    client, work = client_of(run, attempt_id), run.works[server.first_work + attempt.route]
+    waited_in_line(run, attempt_id)
     if attempt.kind == DATAGRAM:
         server.buffered -= attempt.charged
     cost = 0
     if accepts(run, conn):
         cost = owe(run, attempt_id, Part.TCP_SOCKET, run.nodes[server.node].socket)
-    w = run.ways[attempt.ways] if attempt.kind == DATAGRAM else ways_of(run, conn_id)
-    cost += message_cost(run, attempt_id, w.request, client.request, False)
-    work_ps = draw(run, D, work.cpu_kind, work.cpu, attempt.key, server.cpu_purpose, 0)
+    ways = run.ways[attempt.ways if attempt.kind == DATAGRAM else conn.ways]
+    cost += message_cost(run, attempt_id, ways.request, client.request, False)
+    work_ps = draw(run, work.cpu_kind, work.cpu, attempt.key, server.cpu_purpose)
     cost += owe(run, attempt_id, Part.APP_WORK, work_ps)
     if client.tls:
         cost += record_cost(run, attempt_id, server.node, client.request + client.response)
-    start_work(run, worker_thread(run, worker_id), cost, Op.DID_WORK, attempt_id, 0)
+    start_work(run, run.workers[worker_id].thread, cost, Op.DID_WORK, attempt_id)
 
 
-def waits(run, D, attempt_id):
+def waits(run, attempt_id):
     attempt = run.attempts[attempt_id]
     server = run.servers[server_of(run, attempt_id)]
     work = run.works[server.first_work + attempt.route]
-    wait = draw(run, D, work.wait_kind, work.wait, attempt.key, server.wait_purpose, 0)
-    if wait <= 0:
-        todo(run, Op.WAITED, attempt_id, 0, 0)
-    else:
-        key = fold(attempt.key, Tag.WAIT, 0)
-        at(run, run.now + wait, Phase.FINISH, key, Op.WAITED, attempt_id, 0, 0)
+    wait = draw(run, work.wait_kind, work.wait, attempt.key, server.wait_purpose)
+    later(run, wait, Phase.FINISH, fold(attempt.key, Tag.WAIT, 0), Op.WAITED, attempt_id)
+
+
+def waited_for(run, attempt_id):
+    """The application's wait is over; a worker that is not held while others are asked is free."""
+    if forsaken(run, attempt_id):
+        return
+    fill(run, attempt_id, Part.APP_WAIT)
+    todo(run, Op.NEXT_CALLS, attempt_id)
+    if work_of(run, attempt_id).calls and not run.servers[server_of(run, attempt_id)].blocking:
+        worker_done(run, attempt_id)
+        run.attempts[attempt_id].worker = -1
 
 
 def work_of(run, attempt_id):
@@ -117,25 +134,25 @@ def work_of(run, attempt_id):
 
 def waits_for(run, attempt_id, number):
     """Whether a request makes one of its calls and waits for it (`netsim.dataplane.handlers.choices`)."""
-    return call_at(run.choice_code, memory_of(run), Op.CALL, attempt_id, number) != 0
+    return call_at(run.choice_code, run, Op.CALL, attempt_id, number) != 0
 
 
 def next_calls(run, attempt_id):
     """The next call, or all of a row of parallel ones."""
     attempt, work = run.attempts[attempt_id], work_of(run, attempt_id)
     first, count = attempt.next_call, work.calls
-    if work.queue and not call_at(run.queue_code, memory_of(run), Op.NEXT_CALLS, attempt_id, work.queue - 1):
+    if work.queue and not call_at(run.queue_code, run, Op.NEXT_CALLS, attempt_id, work.queue - 1):
         return  # until there is room for its message
     if work.choosy:
         while first < count and not waits_for(run, attempt_id, first):
             first += 1
     if first >= count or attempt.served_outcome != Fate.COMPLETED:
-        todo(run, Op.BACK, attempt_id, 0, 0)
+        todo(run, Op.BACK, attempt_id)
         return
     base = work.first_call
     if not run.clients[base + first].parallel:
         attempt.next_call = first + 1
-        todo(run, Op.CALL, attempt_id, first, 0)
+        todo(run, Op.CALL, attempt_id, first)
         return
     last, jobs = first, 0
     while last + 1 < count and run.clients[base + last + 1].parallel:
@@ -162,30 +179,30 @@ def done_with(run, attempt_id, fate):
             workload.jitter += abs(latency - socket.latency)
             workload.jitters += 1
         socket.latency = latency
-    end(run, attempt_id, fate, 0)
+    end(run, attempt_id, fate)
 
 
 def answer(run, attempt_id):
     attempt = run.attempts[attempt_id]
-    conn_id, server_id = attempt.connection, server_of(run, attempt_id)
+    conn_id = attempt.connection
     attempt.outcome = attempt.served_outcome
     if attempt.kind == DATAGRAM:
-        todo(run, Op.RELEASE_WORKER, server_id, attempt.worker, 0)
+        worker_done(run, attempt_id)
         done_with(run, attempt_id, attempt.served_outcome)
         return
     if run.connections[conn_id].closed:
-        todo(run, Op.RELEASE_WORKER, server_id, attempt.worker, 0)
+        worker_done(run, attempt_id)
         return
-    client = run.clients[client_of(run, attempt_id)]
+    client = client_of(run, attempt_id)
     size = client.response if attempt.served_outcome == Fate.COMPLETED else 0
     # More than the socket takes at once: the worker writes as the window opens.
     if size > run.send_buffer_bytes:
         transfer_id = begin_transfer(run, attempt_id, 1, size, Tag.ANSWER, Content.ANSWER)
         transfer = run.transfers[transfer_id]
-        transfer.thread = worker_thread(run, attempt.worker)
+        transfer.thread = run.workers[attempt.worker].thread
         transfer.writes = 1
         transfer.refs += 1  # the connection names it, even while nothing of it is on its way
         run.connections[conn_id].writer = transfer_id
         return
     cost = message_cost(run, attempt_id, ways_of(run, conn_id).reply, size, True)
-    start_work(run, worker_thread(run, attempt.worker), cost, Op.DID_WRITE, attempt_id, size)
+    start_work(run, run.workers[attempt.worker].thread, cost, Op.DID_WRITE, attempt_id, size)

@@ -1,17 +1,15 @@
 """Units on their way over the stations: an skb each, and where its time went. Transmitters: netsim.dataplane.handlers.link;
 receive queues: netsim.dataplane.handlers.receive."""
 
-from __future__ import annotations
-
 from netsim.dataplane.handlers.operations import Carried, Op
-from netsim.dataplane.handlers.rows import at, drop_connection, drop_exchange, drop_transfer
+from netsim.dataplane.handlers.rows import at, clear_parts, drop_connection, drop_exchange, drop_transfer
 from netsim.dataplane.keys import Phase, Tag, fold
-from netsim.dataplane.parts import NS
 from netsim.dataplane.tables import BY_NOBODY
 from netsim.kernel.conntrack.layout import node_at as tracked_at
 from netsim.kernel.conntrack.layout import tables_at
 from netsim.kernel.crowd import crowded_ps
 from netsim.path.stage import Context
+from netsim.runtime.compiled import entry
 from netsim.runtime.rows import behind
 
 
@@ -44,19 +42,18 @@ def new_unit(run, route_id, payload, key, flow, kind, a, b, c, split):
     elif kind >= Carried.RESET:
         run.connections[a].refs += 1
     if split:
-        parts = run.skb_parts[skb_id]
-        for k in range(NS):
-            parts[k] = 0
+        clear_parts(run.skb_parts[skb_id])
     return skb_id
 
 
+@entry
 def datagram(run, stream_id, number):
     """A stream sends a datagram, and will send the next one."""
     stream = run.streams[stream_id]
     key = fold(stream.key, Tag.DATAGRAM, number)
     following = run.now + stream.gap
     if following < stream.until:
-        at(run, following, Phase.ARRIVAL, key, Op.DATAGRAM, stream_id, number + 1, 0)
+        at(run, following, Phase.ARRIVAL, key, Op.DATAGRAM, stream_id, number + 1)
     stream.sent += 1
     skb_id = new_unit(run, stream.route, stream.bytes, key, number, Carried.DATAGRAM, stream_id, 0, 0, 0)
     onward(run, skb_id, run.now)
@@ -101,6 +98,11 @@ def stage_cost(run, stage_id, payload, packets):
 def visit_row(run, route, step):
     """The visit that is a route's step: routes share their visits."""
     return run.visit_rows[behind(route)[step]]
+
+
+def next_visit(run, skb):
+    """The visit that a unit stands before."""
+    return visit_row(run, run.routes[skb.route], skb.at)
 
 
 def visit_cost(run, visit, payload, packets):
@@ -160,12 +162,12 @@ def onward(run, skb_id, first_in):
         visit_id = behind(route)[skb.at]
         visit = run.visit_rows[visit_id]
         context = visit.context
-        if context != 0:
+        if context != Context.DELAY:
             key = fold(skb.key, Tag.VISIT, skb.at)
             if context == Context.LINK:
-                at(run, first_in, Phase.ARRIVAL, key, Op.LINK, skb_id, visit_id, 0)
+                at(run, first_in, Phase.ARRIVAL, key, Op.LINK, skb_id, visit_id)
             else:
-                at(run, skb.last_in, Phase.ARRIVAL, key, Op.SOFTIRQ, skb_id, visit_id, 0)
+                at(run, skb.last_in, Phase.ARRIVAL, key, Op.SOFTIRQ, skb_id, visit_id)
             return
         cost = visit_cost(run, visit, payload, packets)
         least = 1 if cost == 0 else 0
@@ -179,4 +181,4 @@ def onward(run, skb_id, first_in):
         free_unit(run, skb_id)
         return
     key = fold(skb.key, Tag.VISIT, skb.at)
-    at(run, skb.last_in, Phase.ARRIVAL, key, Op.ARRIVED, skb_id, 0, 0)
+    at(run, skb.last_in, Phase.ARRIVAL, key, Op.ARRIVED, skb_id)

@@ -3,8 +3,6 @@
 When that is more than the limit, the next unit waits until some has left (tcp_small_queue_check in net/ipv4/tcp_output.c).
 """
 
-from __future__ import annotations
-
 from netsim.dataplane.handlers.operations import Op
 from netsim.dataplane.handlers.rows import append, at, pop_front
 from netsim.dataplane.keys import Phase, Tag, fold
@@ -18,7 +16,7 @@ def wait(run, transfer_id, until):
         transfer.waits = 1
         transfer.waited += 1
         key = fold(transfer.key, Tag.PACE, transfer.waited)
-        at(run, until, Phase.TIMEOUT, key, Op.PACE, transfer_id, 0, 0)
+        at(run, until, Phase.TIMEOUT, key, Op.PACE, transfer_id)
 
 
 def unstick(run, transfer_id, when):
@@ -56,7 +54,7 @@ def leaves(run, skb_id, when):
     transfer_id = skb.owner
     transfer = run.transfers[transfer_id]
     skb.split = 1
-    append(run, transfer.leaving, when, skb.size, 0)
+    append(run, transfer.leaving, when, skb.size)
     unstick(run, transfer_id, when)
 
 

@@ -3,10 +3,6 @@
 Work and units know when they end as they begin, so these times are moved: what is left until then becomes ``share`` of itself.
 """
 
-from __future__ import annotations
-
-import numpy as np
-
 from netsim.dataplane.events.queue import queue
 from netsim.dataplane.handlers.core import core_number
 from netsim.dataplane.handlers.cpu import give_way, next_thread
@@ -20,6 +16,7 @@ from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.parts import NS, Part
 from netsim.dataplane.tables import NOWHERE
 from netsim.path.stage import Context
+from netsim.runtime.compiled import entry
 
 LONGEST = 4.0e18  # ps: later than any run ends
 
@@ -28,9 +25,10 @@ def moved(run, when, share):
     """A time that is to come, with so much left until then."""
     if when <= run.now:
         return when
-    return run.now + max(1, np.int64(min((when - run.now) * share, LONGEST)))
+    return run.now + max(1, int(min((when - run.now) * share, LONGEST)))
 
 
+@entry
 def change_speed(run, node_id, share):
     """A node's processors are slower or faster from now on. Receive work on cores that other nodes share stays as it is."""
     node = run.nodes[node_id]
@@ -48,7 +46,7 @@ def change_speed(run, node_id, share):
         for _ in range(core.waiting):
             work_at(run, thread_id, node_id, share)
             thread_id = run.threads[thread_id].next
-        next_thread(run, core_id, -1)
+        next_thread(run, core_id)
     if not node.shared:
         for number in range(node.first_ring, node.first_ring + node.rings):
             ring = run.rings[number]
@@ -63,7 +61,7 @@ def work_at(run, thread_id, node_id, share):
     """What is left of a thread's work, if it runs on this node."""
     thread = run.threads[thread_id]
     if thread.node == node_id and thread.remaining > 0:
-        left = max(1, np.int64(min(thread.remaining * share, LONGEST)))
+        left = max(1, int(min(thread.remaining * share, LONGEST)))
         thread.cost += left - thread.remaining
         thread.remaining = left
 
@@ -77,6 +75,7 @@ def move_queue(run, waiting, share):
         number = entry.next
 
 
+@entry
 def change_rate(run, link_id, share):
     """A transmitter is slower or faster from now on."""
     link = run.links[link_id]
@@ -93,7 +92,7 @@ def change_rate(run, link_id, share):
             move_queue(run, transfer.leaving, share)
             if transfer.waits:
                 key = fold(transfer.key, Tag.PACE, -transfer.waited)
-                at(run, run.now + 1, Phase.TIMEOUT, key, Op.PACE, transfer_id, 0, 0)
+                at(run, run.now + 1, Phase.TIMEOUT, key, Op.PACE, transfer_id)
 
 
 def leaves_by(run, transfer_id, link_id):

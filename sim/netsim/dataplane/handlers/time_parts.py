@@ -1,7 +1,5 @@
 """The time of a request, taken apart without gaps: every picosecond has one name; and what its threads spend on messages."""
 
-from __future__ import annotations
-
 from netsim.dataplane.handlers.skb import stage_cost
 from netsim.dataplane.parts import NS, Part
 
@@ -40,6 +38,14 @@ def owe(run, attempt_id, part, ps):
     run.attempt_parts[attempt_id][part] += ps
     run.attempts[attempt_id].pending += ps
     return ps
+
+
+def stages_cost(run, attempt_id, route, first, count, size):
+    """Thread time of so many stages at one end of a route for a single skb, owed to the exchange."""
+    packets, total = max(1, -(-size // route.mss)), 0
+    for stage_id in range(first, first + count):
+        total += owe(run, attempt_id, run.stages[stage_id].part, stage_cost(run, stage_id, size, packets))
+    return total
 
 
 def message_cost(run, attempt_id, route_id, size, sending):

@@ -5,8 +5,6 @@ the last acknowledgements. The window is that of a congestion control (`netsim.k
 (`netsim.dataplane.handlers.loss`) is sent again before anything new, within the window.
 """
 
-from __future__ import annotations
-
 from netsim.dataplane.handlers.cpu import start_work
 from netsim.dataplane.handlers.operations import Carried, Op, Peer
 from netsim.dataplane.handlers.rows import append, at, pop_front, row
@@ -20,9 +18,8 @@ from netsim.kernel.conntrack.steps import end as end_flow
 from netsim.kernel.writes import cut_in_two, unit_of_write
 from netsim.runtime.rows import clear
 
-MOST_UNITS = (
-    100  # that leave in one picosecond; the others a picosecond later, so that memory is looked at meanwhile
-)
+#: That leave in one picosecond; the others a picosecond later, so that memory is looked at meanwhile.
+MOST_UNITS = 100
 
 
 def rto(run, srtt, backoff):
@@ -40,25 +37,31 @@ def new_transfer(run, conn_id, back, size, key, kind, attempt_id):
     transfer.key = key
     transfer.kind = kind
     transfer.attempt = attempt_id
-    transfer.thread = -1
-    transfer.reader = -1
-    transfer.unread.head = -1
-    transfer.unknown.head = -1
-    transfer.lost.head = -1
+    transfer.thread = transfer.reader = -1
+    transfer.unread.head = transfer.unknown.head = transfer.lost.head = transfer.leaving.head = -1
     transfer.armed = NEVER
-    transfer.heard = -NEVER
-    transfer.probed = -NEVER
-    transfer.leaving.head = -1
+    transfer.heard = transfer.probed = -NEVER
     return transfer_id
 
 
-def begin_windows(run, conn, control):
-    """A connection is new: its windows in both directions."""
+def new_connection(run, attempt_id, ways_id, flow_hash, control):
+    """A connection that an attempt uses and no server has yet, with its windows in both directions."""
+    conn_id = row(run, run.connections)
+    conn = run.connections[conn_id]
+    clear(conn)
+    conn.ways = ways_id
+    conn.hash = run.ways[ways_id].hidden or flow_hash
+    conn.last = run.now
+    conn.server = conn.flow = conn.writer = conn.source = conn.target = -1
+    conn.attempt = attempt_id
+    conn.refs = 1
+    run.attempts[attempt_id].connection = conn_id
     for way in range(2):
         steps.begin(conn.back if way else conn.there, control, run.initial_window, conn.hash + way)
+    return conn_id
 
 
-def measured(run, conn, rtt):
+def measured(conn, rtt):
     """The first round trip of a connection, that of the handshake."""
     conn.srtt = rtt
     steps.measured(conn.there, rtt)
@@ -108,14 +111,14 @@ def start_transfer(run, transfer_id):
 
 def pump(run, transfer_id, writing):
     """Send what is lost and then what is new, as far as the windows allow; ``writing``: new data are not there before the
-    thread writes them. Of a sender that had to wait for its allowed, the next unit is full whatever it writes."""
+    thread writes them. Of a sender that had to wait for its window, the next unit is full whatever it writes."""
     transfer, window, mss = run.transfers[transfer_id], window_of(run, transfer_id), mss_of(run, transfer_id)
     conn = run.connections[transfer.connection]
     units, held, most = 0, False, 0
     while not conn.closed:
         allowed = window.packets * mss
         if transfer.lost.head >= 0:
-            size = fitting(run, transfer, run.queued[transfer.lost.head].first, allowed, mss)
+            size = fitting(transfer, run.queued[transfer.lost.head].first, allowed, mss)
         elif transfer.sent < transfer.size and not transfer.sending:
             most = largest(run, transfer, window, mss)
             if writing:
@@ -126,7 +129,7 @@ def pump(run, transfer_id, writing):
                 left = min(left, pieces_of(run, transfer_id) * mss)
             if transfer.in_flight + left > allowed:
                 window.full_at = run.now
-            size = fitting(run, transfer, left, min(allowed, run.window_bytes), mss)
+            size = fitting(transfer, left, min(allowed, run.window_bytes), mss)
         else:
             if not transfer.sending:
                 steps.idle(window, -(-transfer.in_flight // mss))
@@ -158,7 +161,7 @@ def largest(run, transfer, window, mss):
     return min(whole, steps.unit(window) * mss)
 
 
-def fitting(run, transfer, size, window, mss):
+def fitting(transfer, size, window, mss):
     """How many bytes of a unit the window takes; one segment, if nothing is on its way."""
     room = window - transfer.in_flight
     if size > room:
@@ -240,7 +243,7 @@ def send_unit(run, transfer_id, size, number, losses):
     run.skbs[skb_id].sent = stamp
     if steps.keeps(window):
         append(run, window.kept, stamp, window.prior, window.prior_at)
-        append(run, window.kept, window.prior_first, 0, 0)
+        append(run, window.kept, window.prior_first)
     onward(run, skb_id, run.now)
 
 
@@ -266,12 +269,6 @@ def recall(run, window, sent, rtt):
         entry = pop_front(run, window.kept)
         if found:
             window.prior_first = entry.first
-
-
-def data_arrived(run, transfer_id, size, code, sent):
-    """A unit is there. Whether the whole message is."""
-    run.transfers[transfer_id].arrived += size
-    return data_read(run, transfer_id, size, code, sent)
 
 
 def data_read(run, transfer_id, size, code, sent):
@@ -342,4 +339,4 @@ def close(run, conn_id):
     transfer_id = conn.writer
     if transfer_id >= 0 and run.transfers[transfer_id].writes:
         key = fold(run.transfers[transfer_id].key, Tag.ABORT, 0)
-        at(run, run.now + conn.srtt // 2 + 1, Phase.FINISH, key, Op.ABORT, transfer_id, 0, 0)
+        at(run, run.now + conn.srtt // 2 + 1, Phase.FINISH, key, Op.ABORT, transfer_id)

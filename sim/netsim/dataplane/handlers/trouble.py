@@ -1,41 +1,29 @@
 """Links in trouble, nodes without power, tasks that end: what units meet there."""
 
-from __future__ import annotations
-
-import numpy as np
-
 from netsim.dataplane.handlers.link import link, link_of, settle_link
 from netsim.dataplane.handlers.loss import thinned
 from netsim.dataplane.handlers.operations import Carried, Op
 from netsim.dataplane.handlers.rows import at, came, dropped
-from netsim.dataplane.handlers.skb import free_unit, untold, visit_row
+from netsim.dataplane.handlers.skb import free_unit, next_visit, untold, visit_row
 from netsim.dataplane.keys import Phase, Tag, fold, name_key
 from netsim.dataplane.record import Fate
-from netsim.dataplane.streams import DRAW_STEPS, _uniform
+from netsim.dataplane.streams import DRAW_STEPS, uniform
 from netsim.kernel.conntrack.layout import flow_at, tables_at
 from netsim.path.stage import Context
 
 LATE = name_key("late")
 
 
-def route_of(run, skb_id):
-    return run.routes[run.skbs[skb_id].route]
-
-
-def sender_of(run, skb_id):
-    """The node whose card a unit has just left, or -1."""
-    at = run.skbs[skb_id].at
-    if at == 0:
-        return -1
-    visit = visit_row(run, route_of(run, skb_id), at - 1)
-    return run.links[link_of(run, skb_id, visit)].node if visit.context == Context.LINK else -1
+def link_before(run, skb_id):
+    """The transmitter that a unit stands before."""
+    return link_of(run, skb_id, next_visit(run, run.skbs[skb_id]))
 
 
 def origin_of(run, skb_id):
     """The node whose card a unit on its way to a port left last, through whatever switches and cards of hypervisors, or -1."""
-    route = route_of(run, skb_id)
-    for place in range(run.skbs[skb_id].at - 1, -1, -1):
-        visit = visit_row(run, route, place)
+    skb = run.skbs[skb_id]
+    for place in range(skb.at - 1, -1, -1):
+        visit = visit_row(run, run.routes[skb.route], place)
         if visit.context == Context.SOFTIRQ:
             return -1
         if visit.context == Context.LINK:
@@ -48,25 +36,22 @@ def origin_of(run, skb_id):
 def elsewhere(run, skb_id):
     """Whether a unit that a client outside sent stands before the first node and the entry's virtual address is not there
     (`Run.entry_holder`)."""
-    skb, route = run.skbs[skb_id], route_of(run, skb_id)
-    kind = skb.kind
-    if kind in (Carried.DATA, Carried.ACK):
-        if run.transfers[skb.owner].back != (kind == Carried.ACK):
+    skb = run.skbs[skb_id]
+    if skb.kind in (Carried.DATA, Carried.ACK):
+        if run.transfers[skb.owner].back != (skb.kind == Carried.ACK):
             return False
-    elif kind not in (Carried.SYN, Carried.PUT):
+    elif skb.kind not in (Carried.SYN, Carried.PUT):
         return False
-    link = run.links[link_of(run, skb_id, visit_row(run, route, skb.at))]
-    return link.node != run.entry_holder - 1 and from_outside(run, skb_id)
+    return run.links[link_before(run, skb_id)].node != run.entry_holder - 1 and from_outside(run, skb_id)
 
 
 def from_outside(run, skb_id):
     """Whether a unit at a transmitter comes from the world outside and is about to enter its first node."""
-    skb, route = run.skbs[skb_id], route_of(run, skb_id)
-    link = run.links[link_of(run, skb_id, visit_row(run, route, skb.at))]
+    skb, link = run.skbs[skb_id], run.links[link_before(run, skb_id)]
     if not link.port or link.node < 0:
         return False
     for place in range(skb.at):
-        visit = visit_row(run, route, place)
+        visit = visit_row(run, run.routes[skb.route], place)
         if visit.context == Context.SOFTIRQ:
             return False
         if visit.context == Context.LINK and not run.links[link_of(run, skb_id, visit)].port:
@@ -84,41 +69,37 @@ def turned_away(run, skb_id):
     transfer = run.transfers[skb.owner]
     when = run.now + run.connections[transfer.connection].srtt // 2 + 1
     key = fold(transfer.key, Tag.RESET, skb.code)
-    at(run, when, Phase.TIMEOUT, key, Op.END, transfer.attempt, Fate.RESET, 0)
+    at(run, when, Phase.TIMEOUT, key, Op.END, transfer.attempt, Fate.RESET)
     free_unit(run, skb_id)
     return True
 
 
 def passes(run, skb_id):
     """Whether a transmitter takes a unit at all."""
-    skb = run.skbs[skb_id]
-    route = route_of(run, skb_id)
-    link = run.links[link_of(run, skb_id, visit_row(run, route, skb.at))]
-    if link.cut:
-        return False
-    if link.apart:
-        before = origin_of(run, skb_id)
-        if before >= 0:
-            here = run.nodes[link.node].group
-            there = run.nodes[before].group
-            if here >= 0 and there >= 0 and here != there:
-                return False
-    return True
+    link = run.links[link_before(run, skb_id)]
+    origin = origin_of(run, skb_id) if link.apart else -1
+    if link.cut or origin < 0:
+        return not link.cut
+    here, there = run.nodes[link.node].group, run.nodes[origin].group
+    return here < 0 or there < 0 or here == there
 
 
-def troubled_link(run, HIST, skb_id, visit_id):
+def troubled_link(run, skb_id, visit_id):
     """A unit's first packet reaches a transmitter while some link is in trouble. Whether anything goes on."""
+    where = link_before(run, skb_id)
     if not passes(run, skb_id):
-        refuse(run, skb_id)
+        run.visits += 1
+        came(run, run.links[where].station)
+        settle_link(run, where)
+        dropped(run, run.links[where].station)
         untold(run, skb_id)
         return False
     run.lost = 0
-    where = link_of(run, skb_id, visit_row(run, route_of(run, skb_id), run.skbs[skb_id].at))
     usual = run.links[where].loss
     if run.outside_loss | run.outside_late and from_outside(run, skb_id):
         late(run, skb_id, run.links[where].node)
         run.links[where].loss = max(usual, run.outside_loss)
-    goes_on = link(run, HIST, skb_id, visit_id, True)
+    goes_on = link(run, skb_id, visit_id, True)
     run.links[where].loss = usual
     if run.gone > 0:
         thinned(run, skb_id, run.gone, 1)
@@ -143,38 +124,29 @@ def late(run, skb_id, node_id):
         return
     key = fold(skb.key ^ run.chance ^ LATE, Tag.LOSS, skb.at)
     for packet in range(skb.packets):
-        if _uniform(np.uint64(key), np.uint64(packet)) * DRAW_STEPS < run.outside_late:
+        if uniform(key, packet) * DRAW_STEPS < run.outside_late:
             when = run.now + conn.srtt + 1
             again = fold(transfer.key, Tag.RESET, skb.code)
-            at(run, when, Phase.TIMEOUT, again, Op.END, transfer.attempt, Fate.RESET, 0)
+            at(run, when, Phase.TIMEOUT, again, Op.END, transfer.attempt, Fate.RESET)
             return
 
 
-def refuse(run, skb_id):
-    """A unit came to a transmitter that does not take it."""
-    run.visits += 1
-    visit = visit_row(run, route_of(run, skb_id), run.skbs[skb_id].at)
-    where = link_of(run, skb_id, visit)
-    station_id = run.links[where].station
-    came(run, station_id)
-    settle_link(run, where, run.now)
-    dropped(run, station_id, run.now)
-
-
 def stands_in(run, skb_id, node_id):
-    """Whether a unit on its way is in a node or in its card."""
-    route, at = route_of(run, skb_id), run.skbs[skb_id].at
-    if at == route.visits:
-        if at == 0:
-            return False
-        visit = visit_row(run, route, at - 1)
-        if visit.context == Context.LINK:
-            return run.links[link_of(run, skb_id, visit)].node == node_id
-        return visit.where == node_id
-    visit = visit_row(run, route, at)
-    if visit.context == Context.SOFTIRQ:
-        return visit.where == node_id
-    link = run.links[link_of(run, skb_id, visit)]
-    if not link.port:
-        return link.node == node_id
-    return sender_of(run, skb_id) == node_id
+    """Whether a unit on its way is in a node or in its card: before one of its stations, or, at the end of its route or before a switch
+    port, behind one."""
+    skb = run.skbs[skb_id]
+    route, place = run.routes[skb.route], skb.at
+    arrived = place == route.visits
+    if not arrived:
+        visit = visit_row(run, route, place)
+        if visit.context == Context.SOFTIRQ:
+            return visit.where == node_id
+        link = run.links[link_of(run, skb_id, visit)]
+        if not link.port:
+            return link.node == node_id
+    if place == 0:
+        return False
+    visit = visit_row(run, route, place - 1)
+    if visit.context == Context.LINK:
+        return run.links[link_of(run, skb_id, visit)].node == node_id
+    return arrived and visit.where == node_id

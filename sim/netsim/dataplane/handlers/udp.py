@@ -9,20 +9,17 @@ The name is looked up once: a socket keeps its address. What a client outside se
 goes on as a new flow by another node, since that is what a proxy in front of a swarm does.
 """
 
-from __future__ import annotations
-
-from netsim.dataplane.handlers.attempt import new_exchange
 from netsim.dataplane.handlers.connect import connect, not_out
 from netsim.dataplane.handlers.cpu import start_work
 from netsim.dataplane.handlers.dns import name_known
-from netsim.dataplane.handlers.handshake import NO_WAYS, balanced, hindered
+from netsim.dataplane.handlers.handshake import NO_WAYS, balanced, hindered, port_closed, silent
 from netsim.dataplane.handlers.operations import Carried, Cut, Exchange, Op
 from netsim.dataplane.handlers.pool import new_slot
-from netsim.dataplane.handlers.requests import end, request_row
+from netsim.dataplane.handlers.requests import end, only_attempt
 from netsim.dataplane.handlers.rows import append, came, drop_connection, dropped, pop_front, todo
 from netsim.dataplane.handlers.server import done_with
-from netsim.dataplane.handlers.skb import new_unit, onward, stage_cost, visit_row
-from netsim.dataplane.handlers.time_parts import fill, owe, take, worked
+from netsim.dataplane.handlers.skb import new_unit, next_visit, onward
+from netsim.dataplane.handlers.time_parts import fill, stages_cost, take, worked
 from netsim.dataplane.handlers.transfer import close, ways_of
 from netsim.dataplane.keys import Tag, fold
 from netsim.dataplane.parts import Part
@@ -48,23 +45,19 @@ def arrives(run, workload_id, index):
     if run.clients[socket.client].life & 1:
         return -1
     key = fold(workload.key, Tag.ARRIVAL, index)
-    request_id = request_row(run, socket.client, key, -1, 0, 0, workload_id, -1, index)
-    run.requests[request_id].tries = 1
-    attempt_id = new_exchange(run, request_id, socket.client, key)
-    attempt = run.attempts[attempt_id]
-    attempt.kind = DATAGRAM
-    attempt.socket = socket_id
-    append(run, socket.queued, attempt_id, 0, 0)
+    attempt_id = only_attempt(run, socket.client, key, workload_id, index, DATAGRAM)
+    run.attempts[attempt_id].socket = socket_id
+    append(run, socket.queued, attempt_id)
     if socket.queued.head == socket.queued.tail:
-        todo(run, Op.PUT, attempt_id, 0, 0)
-    return request_id
+        todo(run, Op.PUT, attempt_id)
+    return run.attempts[attempt_id].request
 
 
 def following(run, socket):
     """The socket's thread takes the next one."""
     pop_front(run, socket.queued)
     if socket.queued.head >= 0:
-        todo(run, Op.PUT, run.queued[socket.queued.head].first, 0, 0)
+        todo(run, Op.PUT, run.queued[socket.queued.head].first)
 
 
 def left(run, conn_id):
@@ -83,7 +76,7 @@ def left(run, conn_id):
 
 
 def meets(run, conn_id):
-    """A datagram passes the tables ; NO_WAYS if those to its back end have to be made first."""
+    """A datagram passes the tables; NO_WAYS if those to its back end have to be made first."""
     conn, tables = run.connections[conn_id], tables_at(run.flow_table)
     if conn.closed:
         return FINE
@@ -115,23 +108,23 @@ def strays(run, conn):
 
 
 def balances(run, skb_id):
-    """A datagram comes to the node that balances it: 0 if ways have to be made first, -1 if it is dropped there, else 1."""
+    """A datagram comes to the node that balances it: as `meets`."""
     skb = run.skbs[skb_id]
     attempt = run.attempts[skb.owner]
     conn = run.connections[attempt.connection]
     if run.clients[conn.client].at_send:
-        return 1
+        return FINE
     met = meets(run, attempt.connection)
     if met == NO_WAYS:
-        return 0
+        return met
     if met < 0:
         skb.code = BY_TABLES
-        return -1
+        return met
     conn.stage = Exchange.SERVED
     attempt.ways = conn.ways
     ways = ways_of(run, attempt.connection)
     skb.route = ways.syn if met == UNKNOWN else ways.request
-    return 1
+    return met
 
 
 def opens(run, attempt_id):
@@ -141,7 +134,7 @@ def opens(run, attempt_id):
     if client.dns != DNS_NONE:
         cut = run.clients[client.answer].cut
         if cut & Cut.DNS or not name_known(run, attempt_id):
-            end(run, attempt_id, Fate.DNS, 0)
+            end(run, attempt_id, Fate.DNS)
             return True
     attempt.slot = socket.slot
     if not connect(run, attempt_id):
@@ -184,7 +177,7 @@ def put(run, attempt_id):
             return False
         if met < 0:
             following(run, socket)
-            end(run, attempt_id, hindered(run, conn), 0)
+            end(run, attempt_id, hindered(conn))
             return True
         conn.stage = Exchange.SERVED
         first = met == UNKNOWN
@@ -200,9 +193,7 @@ def send(run, attempt_id, thread_id, route_id):
         leave(run, attempt_id, route_id)
         return
     route, size = run.routes[route_id], socket_of(run, attempt_id).bytes
-    packets, cost = max(1, -(-size // route.mss)), 0
-    for stage_id in range(route.first_send, route.first_send + route.sends):
-        cost += owe(run, attempt_id, run.stages[stage_id].part, stage_cost(run, stage_id, size, packets))
+    cost = stages_cost(run, attempt_id, route, route.first_send, route.sends, size)
     start_work(run, thread_id, cost, Op.DID_PUT, attempt_id, route_id)
 
 
@@ -222,18 +213,15 @@ def received(run, skb_id):
     attempt = run.attempts[attempt_id]
     conn, ways = run.connections[attempt.connection], run.ways[attempt.ways]
     take(run, attempt_id, run.skb_parts[skb_id], Part.QUEUE_OTHER)
-    client, server_id = run.clients[conn.client], ways.server
-    server = run.servers[server_id]
-    silent = server_id >= 0 and server.silent and not client.at_node
-    if silent or client.cut & Cut.PACKETS:
-        end(run, attempt_id, Fate.TIMEOUT, 0)
+    server_id, server = ways.server, run.servers[ways.server]
+    if silent(run, conn, server_id):
+        end(run, attempt_id, Fate.TIMEOUT)
         return
     if server_id < 0:
         done_with(run, attempt_id, Fate.COMPLETED)
         return
-    elsewhere = run.clients[attempt.client].by != conn.client
-    if not server.listens or (client.cut & Cut.PORT and not elsewhere):
-        end(run, attempt_id, Fate.REFUSED, 0)
+    if port_closed(run, attempt_id, conn, server):
+        end(run, attempt_id, Fate.REFUSED)
         return
     socket = socket_of(run, attempt_id)
     size = socket.truesize_by_card if ways.card else socket.truesize
@@ -241,11 +229,11 @@ def received(run, skb_id):
         server.buffered += size
         attempt.charged = size
         attempt.held = server.life + 1
-        todo(run, Op.SERVE, attempt_id, 0, 0)
+        todo(run, Op.SERVE, attempt_id)
     else:
         came(run, server.station)
-        dropped(run, server.station, run.now)
-        end(run, attempt_id, Fate.BUFFER_FULL, 0)
+        dropped(run, server.station)
+        end(run, attempt_id, Fate.BUFFER_FULL)
 
 
 def lost(run, skb_id):
@@ -255,13 +243,13 @@ def lost(run, skb_id):
     if skb.code == BY_NOBODY:
         fate = Fate.TIMEOUT
     elif skb.code == BY_TABLES:
-        fate = hindered(run, run.connections[run.attempts[attempt_id].connection])
+        fate = hindered(run.connections[run.attempts[attempt_id].connection])
     else:
-        visit = visit_row(run, run.routes[skb.route], skb.at)
+        visit = next_visit(run, skb)
         if visit.context == Context.LINK:
             fate = Fate.QUEUE_FULL
         elif skb.payload > visit.most:
             fate = Fate.MTU
         else:
             fate = Fate.RING_FULL
-    end(run, attempt_id, fate, 0)
+    end(run, attempt_id, fate)

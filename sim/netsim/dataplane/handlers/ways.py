@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from netsim.dataplane.tables import SPACE_OF, Node, Pattern, Route, Visit
+from netsim.dataplane.handlers.rows import copy_numbers
+from netsim.dataplane.tables import SPACE_OF, Node, Pattern, Route, Routes, Visit
 from netsim.kernel.conntrack.free_rows import take_row
 from netsim.kernel.conntrack.keys import mix
 from netsim.kernel.conntrack.layout import NAMESPACES, namespace_at, tables_at
+from netsim.runtime.compiled import entry
 from netsim.runtime.rows import clear, list_at, memory_of
 
 # What the first of two numbers begins with: ways to a target, ways between the same nodes, a pattern, that of two nodes alone, a visit at a
@@ -30,7 +32,6 @@ ROLES = 3  # who asks, the entry, the target; a larger number is a node's own, a
 WHERE_BITS, ROLE_BITS = 6, 2
 FIRST_LINK, PASSED = Node.PLACES["card"], Pattern.PLACES["passed"]
 HASHES = (1 << 30) - 1  # of connections that nobody tells apart
-W_ROUTE, W_VISIT = Route.WIDTH, Visit.WIDTH
 
 
 def place_of(run, first, second):
@@ -61,7 +62,7 @@ def note(run, first, second, found):
     known.found = found
 
 
-def new_row(table, count):
+def add_rows(table, count):
     """So many new rows of a table that only grows: the number of the first."""
     number = table.free
     table.free += count
@@ -154,24 +155,14 @@ def make(run, client, entry_id, target):
             return -1
     else:
         pattern_id = run.ways[old_id].pattern
-    ways_id = new_row(run.ways, 1)
+    ways_id = add_rows(run.ways, 1)
     ways, pattern = run.ways[ways_id], run.patterns[pattern_id]
     if old_id < 0:
-        ways.syn = filled(run, pattern.syn, client.node, entry_id, where)
-        ways.syn_ack = filled(run, pattern.syn_ack, client.node, entry_id, where)
-        ways.request = filled(run, pattern.request, client.node, entry_id, where)
-        ways.reply = filled(run, pattern.reply, client.node, entry_id, where)
-        ways.request_ack = filled(run, pattern.request_ack, client.node, entry_id, where)
-        ways.reply_ack = filled(run, pattern.reply_ack, client.node, entry_id, where)
+        for place in range(Routes.WIDTH):
+            memory_of(ways)[place] = filled(run, memory_of(pattern)[place], client.node, entry_id, where)
         note(run, to_node(BETWEEN, client, where), between, ways_id)
     else:
-        old = run.ways[old_id]
-        ways.syn = old.syn
-        ways.syn_ack = old.syn_ack
-        ways.request = old.request
-        ways.reply = old.reply
-        ways.request_ack = old.request_ack
-        ways.reply_ack = old.reply_ack
+        copy_numbers(memory_of(ways), memory_of(run.ways[old_id]), Routes.WIDTH)
     ways.pattern = pattern_id
     ways.server = max(target, -1)
     ways.card = 1 if client.node != where else 0
@@ -201,11 +192,10 @@ def whose(role, source, entry_id, where):
 def filled(run, route_id, source, entry_id, where):
     """A pattern's route between these nodes."""
     visits = run.routes[route_id].visits
-    made_id = new_row(run.routes, 1 + (visits + W_ROUTE - 1) // W_ROUTE)
+    made_id = add_rows(run.routes, 1 + (visits + Route.WIDTH - 1) // Route.WIDTH)
     old, new = memory_of(run.routes[route_id]), memory_of(run.routes[made_id])
-    for place in range(W_ROUTE):
-        new[place] = old[place]
-    for place in range(W_ROUTE, W_ROUTE + visits):
+    copy_numbers(new, old, Route.WIDTH)
+    for place in range(Route.WIDTH, Route.WIDTH + visits):
         new[place] = placed(run, old[place], source, entry_id, where)
     return made_id
 
@@ -221,10 +211,8 @@ def placed(run, number, source, entry_id, where):
         place = memory_of(run.nodes[place])[FIRST_LINK + at - AT_LINK]
     found = recall(run, VISIT << KIND | visit_id, place)
     if found < 0:
-        found = new_row(run.visit_rows, 1)
-        old, new = memory_of(run.visit_rows[visit_id]), memory_of(run.visit_rows[found])
-        for field in range(W_VISIT):
-            new[field] = old[field]
+        found = add_rows(run.visit_rows, 1)
+        copy_numbers(memory_of(run.visit_rows[found]), memory_of(run.visit_rows[visit_id]), Visit.WIDTH)
         run.visit_rows[found].where = place
         note(run, VISIT << KIND | visit_id, place, found)
     return found
@@ -259,3 +247,33 @@ def namespace(run, kind, node_id, target):
         row.sandbox = 1 if kind > TASK_SPACE else 0
         note(run, first, second, found)
     return found
+
+
+@entry
+def make_ways(run, client_id, via, target):
+    """New ways of one of a client's rows to a target; -1 where there is no room, or no pattern yet."""
+    client = run.clients[client_id]
+    return make(run, client, entry_of(run, client, via), target)
+
+
+@entry
+def note_ways(run, client_id, via, target, what, number):
+    """From now on it is known which row the ways to a target are (`TO`), or their pattern: that of all nodes like these, or of these
+    `ALONE`."""
+    client = run.clients[client_id]
+    entry_id, where = entry_of(run, client, via), target_node(run, target)
+    if what == TO:
+        note(run, by_target(client, target), ends(client, entry_id), number)
+    elif what == ALONE:
+        note(run, to_node(ALONE, client, where), ends(client, entry_id), number)
+    else:
+        first, second = kind_of(run, client, entry_id, where)
+        note(run, first, second, number)
+
+
+@entry
+def note_again(run, found):
+    """What was known in a smaller table, three numbers each."""
+    for i in range(0, len(found), 3):
+        if found[i]:
+            note(run, found[i], found[i + 1], found[i + 2])

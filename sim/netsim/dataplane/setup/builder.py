@@ -12,7 +12,6 @@ import numpy.typing as npt
 
 from netsim.dataplane import tables
 from netsim.dataplane.border import Holder
-from netsim.dataplane.control_routes import HostWays
 from netsim.dataplane.keys import name_key
 from netsim.dataplane.parts import PART
 from netsim.dataplane.setup.client import Ask, Client
@@ -31,12 +30,11 @@ from netsim.kernel.udp import has_to_fit, truesize_bytes
 from netsim.model.entities import OUTSIDE
 from netsim.path.dns import MANY, Asking, dns_table, lookup_cost
 from netsim.path.reach import stands_for_node
-from netsim.scenario.calls import Served, party_of, queues_at, routes_of, served
+from netsim.scenario.calls import Served, chooses_address, party_of, queues_at, routes_of, served
 from netsim.scenario.schema_work import ONCE, Distribution
 from netsim.workload.arrivals import Line
 
 Ints = npt.NDArray[np.int64]
-ENTRY_KINDS = {"round-robin": 0, "random": 1, "source-hash": 2, "first": 3}
 
 
 def signed(key: int) -> int:
@@ -86,7 +84,6 @@ class Builder:
         self.server_index = {name: i for i, name in enumerate(world.servers)}
         self.link_index: dict[str, int] = {}
         self.routes = RouteTables(self.node_index, self.link_index)
-        self.host_rows: dict[tuple[str, str], int] = {}  # of ways of control messages
         self.patterns = Patterns(self)
         self.target_lists: dict[tuple[str, ...], int] = {}
         self.client_list: list[tuple[Client, str]] = []
@@ -284,7 +281,7 @@ class Builder:
 
     def _manner(self, ask: Ask) -> int:
         """One more than the row that says which addresses and attempts a client chooses; 0 if it does so as usual."""
-        if not ask.mannered:
+        if not chooses_address(ask):
             return 0
         retries, passive = ask.retries, ask.passive_check
         return 1 + self.manners.add(
@@ -494,9 +491,3 @@ class Builder:
             self.world.model, reach, found.source, name, entry, found.ask.udp
         )  # not kept: rows are enough
         return self.patterns.learn(ways, reach, (found.node, entry, where))
-
-    def host_ways(self, src: str, dst: str, ways: HostWays) -> int:
-        """The row of the ways of control messages between two nodes."""
-        if (src, dst) not in self.host_rows:
-            self.host_rows[src, dst] = self.ways.add(server=-1, **self.routes.columns(ways))
-        return self.host_rows[src, dst]

@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING
 from netsim.dataplane.streams import stream_key
 from netsim.kernel.congestion.registry import number
 from netsim.path.choices import choices
-from netsim.path.dns import Asking, asking, looks_up
+from netsim.path.dns import Asking, asking
 from netsim.path.reach import Reach
-from netsim.scenario.calls import chooses_address
 from netsim.scenario.schema_work import Dns
 
 if TYPE_CHECKING:
@@ -36,16 +35,10 @@ class Ask:
     passive_check: PassiveCheck | None = None
     connect_timeout: int | None = None
 
-    @property
-    def mannered(self) -> bool:
-        """Whether it needs a row of manners (`netsim.dataplane.tables.Manner`)."""
-        return chooses_address(self)
-
 
 class Client:
     """The outside, a task or a node that asks one target. ``limit``: the most connections of its pool; ``clients``: how many
-    machines the outside is; ``share`` of the requests that make this call, and whether it ``waits`` for answers; ``dead``: its process has ended. ``network``: by which new connections go now, ``answer``: by which
-    once its name is looked up again."""
+    machines the outside is; ``share`` of the requests that make this call, and whether it ``waits`` for answers. ``networks``: by which it can go."""
 
     def __init__(
         self, world: World, name: str, source: str, node: str, ask: Ask, *, has_thread: bool = True, pool: int, count: int = 1,
@@ -63,19 +56,10 @@ class Client:
         self.asked: Asking | None = None
         if ask.discovery is None:
             self.asked = asking(world.model, world.book.reach(source, ask.target), source, ask.target)
-        self.dead = False
         self.networks = choices(world.model, source, ask.target)
-        self.network = self.answer = self.networks[0]
-        self.cuts = dict.fromkeys(self.networks, 0)  # `netsim.dataplane.handlers.operations.Cut`
         world.clients.append(self)
 
     def reach(self, network: str) -> Reach:
         """How it reaches its target by one of its networks."""
         by = None if network == self.networks[0] else network
         return self.world.book.reach(self.source, self.ask.target, by)
-
-    def moved(self, network: str) -> None:
-        """Where the target is found is another network from now on; who looks up its name learns that with the next answer."""
-        self.answer = network
-        if not looks_up(self.reach(network)):
-            self.network = network

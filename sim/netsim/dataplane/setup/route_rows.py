@@ -6,9 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from netsim.dataplane import tables
-from netsim.dataplane.control_routes import HostWays
 from netsim.dataplane.parts import PART
-from netsim.dataplane.setup.connection_routes import Ways
 from netsim.dataplane.setup.route import Route, Visit
 from netsim.dataplane.setup.table import Table, numbers
 from netsim.path.stage import Context, PathStage
@@ -26,14 +24,6 @@ class RouteTables:
         self._known_routes: dict[Any, int] = {}
         self._known_visits: dict[tuple[int, ...], int] = {}
         self._known_stages: dict[Any, int] = {}
-
-    def columns(self, ways: Ways | HostWays) -> dict[str, int]:
-        """The columns of the routes between two ends."""
-        return {
-            "syn": self.route(ways.syn), "syn_ack": self.route(ways.syn_ack), "request": self.route(ways.request),
-            "reply": self.route(ways.reply), "request_ack": self.route(ways.request_ack),
-            "reply_ack": self.route(ways.reply_ack),
-        }  # fmt: skip
 
     def route(self, route: Route) -> int:
         """A route's row with its visits and stages; equal routes share theirs."""

@@ -36,13 +36,18 @@ class Queued(Row, line=False):
     next: int
 
 
-class Event(Row):
-    """An operation with its three arguments, and when it is due."""
+class Todo(Row, line=False):
+    """An operation with its three arguments."""
 
     operation: int
     a: int
     b: int
     c: int
+
+
+class Event(Todo):
+    """The same, and when it is due."""
+
     time: int
     order: int  # phase and key
     next: int
@@ -50,15 +55,6 @@ class Event(Row):
 
 
 NOWHERE, WHEEL, HEAP, TIE = range(4)
-
-
-class Todo(Row, line=False):
-    """An operation that is done next."""
-
-    operation: int
-    a: int
-    b: int
-    c: int
 
 
 class Run(Row):
@@ -84,9 +80,8 @@ class Run(Row):
     need_via: int
     need_candidate: int
     entry_kind: int  # how the entry in front of the swarm chooses
-    entry_turn: int
+    entry_turn: int  # how often it has
     entry_key: int
-    entry_draws: int
     entry_holder: int  # 0: it is no address that moves; -1: nobody has it; else the node's number + 1
     entries_out: int
     outside_loss: int  # of packets from outside, in units of 2**-52,
@@ -118,6 +113,7 @@ class Run(Row):
     messages: Queue  # that have ended: number, time
     flow_table: int  # addresses
     histograms: int
+    floats: int
     bulk_code: int
     trouble_code: int
     datagram_code: int

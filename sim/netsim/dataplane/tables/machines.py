@@ -53,9 +53,7 @@ class Link(Row):
     shared: int  # the buffer that it shares
     lanes: int  # transmitters side by side that are used, from this one on,
     lane: int  # and which is used in this one's place
-    turns: (
-        int  # one more than its row of times until when each of the flows has something here; 0: nobody asks
-    )
+    turns: int  # one more than its row of times until when each flow has something here; 0: nobody asks
     alternate: int  # packets of so many flows alternate at the most
     fair: int  # one more than where the same stands for each of its queues that take turns; 0: it has none
     queues: int

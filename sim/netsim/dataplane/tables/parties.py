@@ -10,9 +10,7 @@ class Client(Row):
 
     node: int
     server: int  # the task that it belongs to
-    balanced: (
-        int  # whether IPVS chooses; MESHED: at a port whose rules are there as long as anybody serves it
-    )
+    balanced: int  # whether IPVS chooses; MESHED: at a port whose rules are there while anybody serves it
     at_send: int  # whether the back end is chosen as the SYN leaves
     by: int  # the row by which new connections go,
     vias: int  # entries that it may choose among

@@ -53,8 +53,8 @@ class Stage(Row):
     held: int  # for the end of a write that is cut in two
 
 
-class Ways(Row):
-    """The routes of connections between one source and one destination, and what their SYNs meet."""
+class Routes(Row, line=False):
+    """The route of each thing that goes over a connection."""
 
     syn: int
     syn_ack: int
@@ -62,6 +62,11 @@ class Ways(Row):
     reply: int
     request_ack: int
     reply_ack: int
+
+
+class Ways(Routes):
+    """The routes of connections between one source and one destination, and what their SYNs meet."""
+
     server: int
     namespaces: int  # in the tables of flows
     space: int  # of translated ports
@@ -71,15 +76,9 @@ class Ways(Row):
     pattern: int
 
 
-class Pattern(Row, behind=7):
+class Pattern(Routes, behind=7):
     """All ways between nodes that are like these. Visits of its routes are numbers of `netsim.dataplane.handlers.ways.placed`."""
 
-    syn: int
-    syn_ack: int
-    request: int
-    reply: int
-    request_ack: int
-    reply_ack: int
     hides: int  # whether ESP hides the ports of connections between two nodes
     space: int  # of translated ports: NO_SPACE, BY_DESTINATION, or SPACE_OF + at whose address
     passed: int  # namespaces that a SYN passes: of which kind, and at which node; up to four pairs begin here
