@@ -5,8 +5,9 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from netsim.dataplane.keys import KEY_BITS, Tag, fold, name_key
+from netsim.dataplane.keys import Tag, fold, name_key
 
+KEY_BITS = 62
 KEYS = st.integers(0, 2**KEY_BITS - 1)
 TAGS = [number for name, number in vars(Tag).items() if name.isupper()]
 

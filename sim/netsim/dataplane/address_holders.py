@@ -6,7 +6,6 @@ What answers with RST, or not at all, in a task's place is a server's row that n
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -17,27 +16,6 @@ from netsim.dataplane.handlers.ways import ASK
 
 if TYPE_CHECKING:
     from netsim.dataplane.plane import DataPlane
-    from netsim.dataplane.setup.builder import Builder
-
-
-class Holders:
-    """Tables of nodes: who answers at the address by which a node knows a task on a network."""
-
-    def __init__(self) -> None:
-        self._now: dict[tuple[str, str, str], tuple[str, Holder]] = {}
-
-    def find(self, node: str, network: str, task: str) -> tuple[str, Holder]:
-        """The task that answers what goes to ``task``; or itself, and that nobody, or a stranger, answers in its place."""
-        if not self._now:
-            return task, Holder.TASK
-        return self._now.get((node, network, task), (task, Holder.TASK))
-
-    def set(self, change: Change, nodes: Collection[str]) -> None:
-        """From now on, on these nodes."""
-        kind = Holder(change.value)
-        who = change.groups[0][0] if kind == Holder.TASK else change.subject
-        for node in nodes:
-            self._now[node, change.network, change.subject] = who, kind
 
 
 def due(plane: DataPlane, change: Change) -> list[str]:
@@ -55,24 +33,17 @@ def due(plane: DataPlane, change: Change) -> list[str]:
 @HANDLERS.takes(What.HOLDER)
 def _holder(plane: DataPlane, change: Change) -> None:
     memory, nodes = plane.memory, due(plane, change)
-    plane.world.holders.set(change, nodes)
     builder, kind = memory.builder, Holder(change.value)
+    who = change.groups[0][0] if kind == Holder.TASK else change.subject
+    builder.holders |= {(node, change.network, change.subject): (who, kind) for node in nodes}
     if kind != Holder.TASK and kind not in builder.elsewhere:
-        builder.elsewhere[kind] = len(builder.servers.rows)
-        builder.servers.add(newest=-1, free=-1, queued=-1, silent=kind == Holder.NOBODY)
+        builder.elsewhere[kind] = builder.servers.add(
+            newest=-1, free=-1, queued=-1, silent=kind == Holder.NOBODY
+        )
         memory.add_rows()
-    for client, via, cand in _ways(builder, change.subject, change.network, nodes):
-        memory.note_ways(client, via, cand, ASK)
-
-
-def _ways(
-    builder: Builder, task: str, network: str, nodes: Collection[str]
-) -> Iterator[tuple[int, int, int]]:
-    """Which ways lead to a task on a network by the tables of these nodes: a client's row, the entry and the candidate."""
     for row, (client, by) in enumerate(builder.client_list):
-        found = client.reach(by)
-        if found.network == network and task in found.candidates:
-            place = found.candidates.index(task)
-            for via, where in enumerate(found.vias or (client.node,)):
+        reach = client.reach(by)
+        if reach.network == change.network and change.subject in reach.candidates:
+            for via, where in enumerate(reach.vias or (client.node,)):
                 if where in nodes:
-                    yield row, via, place
+                    memory.note_ways(row, via, reach.candidates.index(change.subject), ASK)

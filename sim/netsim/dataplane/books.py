@@ -20,17 +20,16 @@ AT_A_TIME = 512
 def run_record(memory: Memory, complete: bool) -> RunRecord:
     """Close the books at the present time: all that a replication leaves behind."""
     world = memory.world
-    stations = station_records(memory)
     return RunRecord(
-        seed=world.draws.seed,
-        replication=world.draws.replication,
+        seed=world.seed,
+        replication=world.replication,
         duration_ps=world.scenario.duration,
         complete=complete,
         simulated_ps=memory.run.now + world.scenario.warmup_ps,
         visits=memory.run.visits,
         slice_ps=world.slice_ps,
+        stations=station_records(memory),
         workloads=_workloads(memory),
-        stations=stations,
         conntrack_peak=world.state.peaks(),
         warnings=world.state.warnings(),
         queues=queue_records(memory),

@@ -35,9 +35,7 @@ class What(IntEnum):
     BACKEND_REMOVE = 3  # nothing new goes there; what is open ends with its next request (expire_nodest_conn)
     NAME_ADD = 4  # a task enters the DNS answers of its service
     NAME_REMOVE = 5
-    FORWARD_ADD = (
-        6  # a node knows behind which other one a container\'s address on an overlay is (FDB, neighbours)
-    )
+    FORWARD_ADD = 6  # a node knows behind which other one a container's address on an overlay is (FDB)
     FORWARD_REMOVE = 7
     # The same of the one list that the entry in front of the swarm has of ports in mode host: ``at_ps``, possibly to come.
     PORT_ADD = 8  # new connections go to the port of a task's node, and so to the task
@@ -151,18 +149,19 @@ ROWS = frozenset(
 )  # fmt: skip
 
 
+Handler = Callable[["DataPlane", Change], None]
+
+
 class Handlers:
     """Who takes up which change. Modules register their functions with `takes`."""
 
     def __init__(self) -> None:
-        self._by_what: dict[What, Callable[[DataPlane, Change], None]] = {}
+        self._by_what: dict[What, Handler] = {}
 
-    def takes(
-        self, *whats: What
-    ) -> Callable[[Callable[[DataPlane, Change], None]], Callable[[DataPlane, Change], None]]:
+    def takes(self, *whats: What) -> Callable[[Handler], Handler]:
         """Decorate a function of a data plane and a change."""
 
-        def register(function: Callable[[DataPlane, Change], None]) -> Callable[[DataPlane, Change], None]:
+        def register(function: Handler) -> Handler:
             for what in whats:
                 assert what not in self._by_what, what
                 self._by_what[what] = function
@@ -170,7 +169,7 @@ class Handlers:
 
         return register
 
-    def __getitem__(self, what: What) -> Callable[[DataPlane, Change], None]:
+    def __getitem__(self, what: What) -> Handler:
         """Raises ``ValueError`` where nobody takes up such changes."""
         if what not in self._by_what:
             raise ValueError(f"nothing takes up {what.name} in this data plane")

@@ -35,7 +35,9 @@ def _listens(plane: DataPlane, change: Change) -> None:
         server.listens = 1
         memory.world.servers[change.subject].awaited = False
         memory.compute(change.subject)
-        memory.begin_sources(change.subject)
+        memory.builder.sources.begin(change.subject)
+        if memory.builder.changes:
+            memory.add_rows()
         memory.hand_out()
 
 
@@ -110,7 +112,8 @@ def _begin_client(memory: Memory, client: Client) -> None:
 
 @HANDLERS.takes(What.SLOT_GONE)
 def _slot_gone(plane: DataPlane, change: Change) -> None:
-    plane.memory.end_share(change.subject, change.value)
+    plane.memory.builder.sources.end_slot(change.subject, change.value)
+    plane.memory.add_rows()
 
 
 @HANDLERS.takes(What.NODE_DOWN)
@@ -125,7 +128,7 @@ def _down(plane: DataPlane, change: Change) -> None:
     for server in memory.world.servers.values():
         if server.node == node and not server.awaited:
             _vanish(memory, server.name)
-    for client in memory.world.node_sources[node]:
+    for client in memory.builder.sources.of_nodes.get(node, ()):
         _end_client(memory, client)
     memory.call(control.lose_messages, row)
     plane.halt |= bool(memory.run.watched)
@@ -143,7 +146,7 @@ def _up(plane: DataPlane, change: Change) -> None:
     memory.call(handlers.forget_connections, state.nodes[node])
     state.boot(node, plane.now_ps)
     node_of(memory, node).down = 0
-    for client in memory.world.node_sources[node]:
+    for client in memory.builder.sources.of_nodes.get(node, ()):
         _begin_client(memory, client)
     rewire(plane)
 

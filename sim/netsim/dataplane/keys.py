@@ -14,9 +14,6 @@ import numpy as np
 from netsim.runtime.compiled import entry, wraps
 from netsim.splitmix import mix64
 
-KEY_BITS = 62
-
-
 #: A number that names who acts.
 Key = int
 

@@ -26,14 +26,13 @@ from netsim.dataplane.handlers.ways import (
     note_ways,
 )
 from netsim.dataplane.histogram import BUCKETS
-from netsim.dataplane.setup.builder import Builder, Ints, signed
+from netsim.dataplane.setup.builder import Builder
 from netsim.dataplane.setup.datagrams import Datagrams
 from netsim.dataplane.setup.route import Route
-from netsim.dataplane.setup.server import Server
 from netsim.dataplane.setup.table import Numbers, numbers
 from netsim.dataplane.setup.world import World
 from netsim.dataplane.streams import DRAW_STEPS, stream_key
-from netsim.dataplane.tally import W_ROW, request_rows
+from netsim.dataplane.tally import W_ROW, Ints, request_rows
 from netsim.kernel.gro import poll_packets
 from netsim.kernel.qdisc import card_units
 from netsim.model.entities import OUTSIDE
@@ -63,8 +62,6 @@ FIRST_KNOWN = 1 << 10
 MADE = numbers(())
 #: What the builder knows of a table: rows, or numbers.
 Rows = Sequence[Numbers] | Sequence[int]
-
-
 #: The tables in their order, and how many numbers each of their rows has.
 WIDTHS: dict[str, int] = {name: table.EACH_WIDTH for name, (_, table) in tables_of(tables.Run).items()}
 
@@ -90,13 +87,7 @@ class Memory:
     def __init__(self, world: World, streams: Sequence[Datagrams] = (), plain: Plain | None = None) -> None:
         self.world = world
         self.plain = plain
-        self.builder = builder = Builder(world)
-        for stream in streams:
-            builder.stream(stream)
-        for name in sorted(world.scenario.load):
-            builder.workload(name)
-        builder.route_workloads()
-        builder.other_networks(world.clients)
+        self.builder = builder = Builder(world, streams)
         self.room = 256 + 4 * builder.most_calls
         first = max(1024, 4 * self.room)
         self.rows = dict.fromkeys(FREE_LISTS, 2 * first)
@@ -116,7 +107,7 @@ class Memory:
         self.run: Any = tables.run_at(self.M)
         self.D = np.array(builder.floats, np.float64)
         self._settings()
-        self._lay_out()
+        self.add_rows()
 
     def call(self, handler: Any, *args: Any) -> Any:
         """What a handler gives for ``run`` and these arguments."""
@@ -145,9 +136,9 @@ class Memory:
         run.now = -world.scenario.warmup_ps
         run.duration, run.slice, run.slices = duration, world.slice_ps, -(-duration // world.slice_ps)
         run.slice_to = run.tied_time = -tables.NEVER  # to be found first of all
-        run.chance = world.draws.base
+        run.chance = stream_key(world.seed, world.replication, "", "draws") >> 2
         run.entry_kind = getattr(Entry, world.model.outside.entry.chooses.upper().replace("-", "_"))
-        run.entry_key = signed(stream_key(world.draws.seed, world.draws.replication, OUTSIDE, "entry"))
+        run.entry_key = world.stream(OUTSIDE, "entry")
         run.outside_loss = round(world.scenario.outside.loss * DRAW_STEPS)
         run.outside_late = round(world.scenario.outside.late * DRAW_STEPS)
         run.messages.head = -1
@@ -244,60 +235,25 @@ class Memory:
             table.free = first
             table.left += count - first
 
-    def add_server(self, server: Server) -> None:
-        """Rows for a new task in all tables."""
-        b = self.builder
-        floats = len(b.floats)
-        changed = b.add_task(server)
-        self.room = max(self.room, 256 + 4 * b.most_calls)
-        self.most_ended = max(self.most_ended, ENDED_ROWS + self.room)
-        self._lay_out()
-        self.D = np.concatenate([self.D, np.array(b.floats[floats:], np.float64)])
-        self.HIST = np.concatenate(
-            [self.HIST, np.zeros(len(b.station_names) * BUCKETS - len(self.HIST), np.int32)]
-        )
-        self.point()
-        for number, stands in changed.items():
-            self._stand(number, *stands)
-        for row in b.queue_rows.values():
-            queue = self.run.message_queues[row]
-            queue.first_consumer = b.message_queues.get(row, "first_consumer")
-            queue.consumers = b.message_queues.get(row, "consumers")
-
-    def _stand(self, number: int, where: int, count: int, sockets: int) -> None:
-        """A workload's clients are others now."""
-        workload = self.run.workloads[number]
-        workload.sources, workload.clients, workload.sockets = where, count, sockets
-
     def hand_out(self) -> None:
         """Consumers have begun: messages that wait go to them."""
         while self.run.queue_code and self.call(message_queues.go_on, MESSAGES):
             self.make_room()
 
-    def begin_sources(self, task: str) -> None:
-        """Workloads come from a task that was awaited, too."""
-        b = self.builder
-        began = list(self.world.begin_sources(task, b.sources))
-        self._shared_anew({name: b.stand(name, place) for name, place in began})
-
-    def end_share(self, service: str, slot: int) -> None:
-        """A slot from which workloads come is gone."""
-        b = self.builder
-        ended = list(self.world.end_share(service, slot, b.sources))
-        self._shared_anew({name: b.leave(name, place) for name, place in ended})
-
-    def _shared_anew(self, lists: dict[str, tuple[int, int, int]]) -> None:
-        """Clients of workloads have come or gone: where these stand now."""
-        if not lists:
-            return
-        b = self.builder
-        self._lay_out()
-        for name, stands in lists.items():
-            self._stand(sorted(b.sources).index(name), *stands)
-
     def add_rows(self) -> None:
-        """Put what the builder has added to its tables into memory."""
+        """Put into memory what the builder has added to its tables, or changed in them."""
+        builder = self.builder
+        self.room = max(self.room, 256 + 4 * builder.most_calls)
+        self.most_ended = max(self.most_ended, ENDED_ROWS + self.room)
+        if len(builder.floats) > len(self.D):
+            self.D = np.concatenate([self.D, builder.floats[len(self.D) :]])
+        if more := len(builder.station_names) * BUCKETS - len(self.HIST):
+            self.HIST = np.concatenate([self.HIST, np.zeros(more, np.int32)])
         self._lay_out()
+        for table, row, fields in builder.changes:
+            for name, value in fields.items():
+                setattr(getattr(self.run, table)[row], name, value)
+        builder.changes.clear()
 
     def _catch_up(self) -> None:
         """Rows that compiled code has made stand in memory alone; the builder counts on behind them."""
@@ -335,21 +291,22 @@ class Memory:
     def make_ways(self, client: int, via: int, cand: int) -> None:
         """Ways that compiled code could not make: there was no room, no pattern of such ways yet, or the candidate's address is another's."""
         b = self.builder
-        name, holder = b.answers(client, via, cand)
+        asker, network = b.client_list[client]
+        reach = asker.reach(network)
+        entry, name = reach.vias[via] if reach.vias else None, reach.candidates[cand]
+        name, holder = b.holders.get((entry or asker.node, reach.network, name), (name, Holder.TASK))
         target = b.target(name)
         while (way := self.call(make_ways, client, via, target)) < 0:
             self._catch_up()
             if not self._room_for_ways():
-                pattern, alone = b.learn(client, via, name)
+                pattern, alone = b.patterns.learn(asker, reach, entry, name)
                 self._add_ways()
                 self.call(note_ways, client, via, target, ALONE if alone else PATTERN, pattern)
         if holder != Holder.TASK:  # nobody is there, or a stranger
             self._catch_up()
             ways = self.run.ways
-            row = self.M[ways.first + way * ways.width :][: ways.width].tolist()
-            row[tables.Ways.PLACES["server"]] = b.elsewhere[holder]
-            b.ways.rows.append(numbers(row))
-            way = len(b.ways.rows) - 1
+            row = numbers(self.M[ways.first + way * ways.width :][: ways.width].tolist())
+            way = b.ways.add(row, server=b.elsewhere[holder])
             self._add_ways()
         self.note_ways(client, via, cand, way)
 

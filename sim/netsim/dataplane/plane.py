@@ -131,7 +131,8 @@ class DataPlane:
 
     def add_task(self, task: Task) -> None:
         """A new task; it serves nothing before `What.TASK_LISTENS`. Raises ``ValueError`` if its name is not new."""
-        self.memory.add_server(self.world.add_task(task))
+        self.memory.builder.add_task(self.world.add_task(task))
+        self.memory.add_rows()
 
     def links(self, stations: Sequence[str]) -> npt.NDArray[np.int64]:
         """Where these links stand, for `look`."""

@@ -49,28 +49,18 @@ class StationTable(Mapping[str, StationRecord]):
         slices = np.zeros((len(rows), max((len(one.busy_by_slice_ps) for one in rows), default=0)), np.int64)
         for number, one in enumerate(rows):
             slices[number, : len(one.busy_by_slice_ps)] = one.busy_by_slice_ps
+        counts = [[getattr(one, name) for one in rows] for name in COUNTS[:-1]]
+        counts.append([one.wait_histogram.get(0, 0) for one in rows])
+        credit = {name: (one.credit_left_bytes, one.credit_out_ps) for name, one in stations.items()}
         return cls(
             list(stations),
             [one.kind for one in rows],
             [one.node for one in rows],
-            np.array(
-                [
-                    [
-                        one.wait_histogram.get(0, 0) if name == "at_once" else getattr(one, name)
-                        for one in rows
-                    ]
-                    for name in COUNTS
-                ],
-                np.int64,
-            ).reshape(len(COUNTS), len(rows)),
+            np.array(counts, np.int64),
             slices,
             np.array([bool(one.busy_by_slice_ps) for one in rows], np.bool_),
             np.array(waits, np.int64).reshape(-1, 3),
-            {
-                name: (one.credit_left_bytes, one.credit_out_ps)
-                for name, one in stations.items()
-                if one.credit_left_bytes is not None
-            },
+            {name: pair for name, pair in credit.items() if pair[0] is not None},
         )
 
     @cached_property

@@ -23,7 +23,8 @@ class Wiring:
         self.steal: dict[str, int] = {}  # millionths of a node's processor time
         self.background: dict[str, float] = {}  # bit/s that control traffic takes of a card
         self.taken: dict[str, int] = {}  # the same that changes have told, by station
-        self.places = {name: (link.node, link.port) for name, link in world.stations.links.items()}
+        links = [world.stations.all[name] for name in world.stations.links]
+        self.places = {link.name: (link.node, link.kind == "switch") for link in links}
         self.rates = {name: link.rate_bps for name, link in world.stations.links.items()}
 
     def set_link(self, node: str, state: LinkState) -> None:

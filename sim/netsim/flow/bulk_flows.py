@@ -109,7 +109,7 @@ class Opening:
         for name in self.workloads:
             load = world.scenario.load[name]
             size, flows = load.bulk or 0, load.flows
-            for number in range(flows if self.builder.sources[name] else 0):
+            for number in range(flows if self.builder.sources.clients[name] else 0):
                 each = size // flows + (1 if number < size % flows else 0)
                 self.flows[name, number] = BulkFlow(name, number, each, load.start)
 
@@ -218,7 +218,7 @@ class Opening:
                 factors[name] = now / rate
         for node, steal in wiring.steal.items():
             cpu = self.world.stations.cpus[node]
-            cores = () if cpu.shared else (core.station.name for core in cpu.cores)
+            cores = () if cpu.shared else (core.name for core in cpu.cores)
             for name in (f"{node}/cpu", *cores):
                 factors[name] = 1 - steal / MILLION
         return factors

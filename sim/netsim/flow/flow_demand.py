@@ -151,7 +151,7 @@ class Pricing:
         queues = self.stations.queues[visit.node]
         steered = queues + backlog_of(hash_, len(rings) - queues) if visit.steered else hash_ % queues
         core = rings[steered].core
-        names = {k: cores[k].station.name for k in {ring.core for ring in rings}}
+        names = {k: cores[k].name for k in {ring.core for ring in rings}}
         others = sum(busy.get(name, 0.0) for k, name in names.items() if k != core)
         entries, buckets = self.state.tracked(visit.node)
         total = 0.0

@@ -34,13 +34,13 @@ Function = Callable[..., Any]
 
 def place_of(stations: Stations, node: str) -> str:
     """Whose cores a node runs on: its own, or a hypervisor's."""
-    return stations.cpus[node].cores[0].station.node
+    return stations.cpus[node].cores[0].node
 
 
 def ring_cores(stations: Stations) -> dict[str, str]:
     """By receive queue, or backlog of a core, the core that takes from it."""
     return {
-        ring.station.name: stations.cpus[node].cores[ring.core].station.name
+        ring.station.name: stations.cpus[node].cores[ring.core].name
         for node, rings in stations.rings.items()
         for ring in rings
     }
@@ -70,7 +70,7 @@ class Watch:
         self.quantum_s = [1e6] * len(self.names)
         for cpu in stations.cpus.values():
             for core in cpu.cores:
-                self.quantum_s[builder.station_index[core.station.name]] = cpu.quantum_ps / PS_PER_S
+                self.quantum_s[builder.station_index[core.name]] = cpu.quantum_ps / PS_PER_S
         self.pools = {builder.station_index[f"{task}/workers"] for task in plane.world.servers}
         self.places = [f"{place_of(stations, node)}/cpu" for node in builder.node_index]
         self.times: dict[str, list[int]] = {}

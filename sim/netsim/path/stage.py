@@ -9,6 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import IntEnum
 
+from netsim.picoseconds import PS_PER_S
+
 
 class Context(IntEnum):
     """Where a stage's time is spent, and so what it queues for."""
@@ -42,6 +44,11 @@ class LinkSpec:
     packets_per_s: int | None = None
     cable: int = 0  # of a bond, from 1
     queues: int = 0  # in which flows take turns (netsim.kernel.qdisc); 0: they do not
+
+    @property
+    def packet_ps(self) -> int:
+        """The least time for each wire packet."""
+        return -(-PS_PER_S // self.packets_per_s) if self.packets_per_s else 0
 
 
 @dataclass(frozen=True, slots=True)

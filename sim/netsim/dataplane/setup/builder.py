@@ -1,51 +1,40 @@
-"""Fills the fast engine's memory from a model, and makes ways as they are first chosen."""
+"""The rows of a run before they are in memory: here those of servers and clients."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from itertools import accumulate
 from typing import Any
-
-import numpy as np
-import numpy.typing as npt
 
 from netsim.dataplane import tables
 from netsim.dataplane.border import Holder
 from netsim.dataplane.keys import name_key
 from netsim.dataplane.parts import PART
 from netsim.dataplane.setup.client import Ask, Client
-from netsim.dataplane.setup.connection_routes import Ways
 from netsim.dataplane.setup.datagrams import Datagrams
-from netsim.dataplane.setup.link_rows import add_stations
+from netsim.dataplane.setup.machine_rows import add_links, add_nodes
 from netsim.dataplane.setup.route_patterns import Patterns
 from netsim.dataplane.setup.route_rows import RouteTables
 from netsim.dataplane.setup.server import Server
-from netsim.dataplane.setup.stations import Core
-from netsim.dataplane.setup.table import Numbers, Table
+from netsim.dataplane.setup.stations import Station
+from netsim.dataplane.setup.table import Numbers, Table, or_none
+from netsim.dataplane.setup.workloads import Sources
 from netsim.dataplane.setup.world import World
-from netsim.dataplane.streams import DRAW_STEPS, GAPS, Kind, stream_key
-from netsim.kernel.settings import refuses_late
-from netsim.kernel.udp import has_to_fit, truesize_bytes
+from netsim.dataplane.streams import DRAW_STEPS, Kind, stream_key
+from netsim.kernel.congestion.registry import number as congestion_number
+from netsim.kernel.udp import has_to_fit
 from netsim.model.entities import OUTSIDE
 from netsim.path.dns import MANY, Asking, dns_table, lookup_cost
 from netsim.path.reach import stands_for_node
-from netsim.scenario.calls import Served, chooses_address, party_of, queues_at, routes_of, served
+from netsim.scenario.calls import Served, chooses_address, party_of, queues_at, served
 from netsim.scenario.schema_work import ONCE, Distribution
-from netsim.workload.arrivals import Line
-
-Ints = npt.NDArray[np.int64]
-
-
-def signed(key: int) -> int:
-    """A 64-bit key as a signed integer with the same bits."""
-    return key - (1 << 64) if key >= 1 << 63 else key
 
 
 class Builder:
-    """The tables of one run, from a world."""
+    """The tables of one run, from a world and some ``streams``."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: World, streams: Sequence[Datagrams] = ()) -> None:
         self.world = world
         self.stations = Table(tables.Station)
         self.links = Table(tables.Link)
@@ -56,9 +45,10 @@ class Builder:
         self.clients = Table(tables.Client)
         self.manners = Table(tables.Manner)
         self.lists: list[int] = []
-        self.elsewhere: dict[
-            Holder, int
-        ] = {}  # rows of servers that nobody is (netsim.dataplane.address_holders)
+        #: Who answers at the address by which a node knows a task on a network, where that has changed, and rows of servers that
+        #: nobody is (`netsim.dataplane.address_holders`).
+        self.holders: dict[tuple[str, str, str], tuple[str, Holder]] = {}
+        self.elsewhere: dict[Holder, int] = {}
         self.servers = Table(tables.Server)
         self.bounds = Table(tables.Bound)
         self.bound_rows: dict[str, int] = {}  # by task: one more than its row
@@ -78,8 +68,8 @@ class Builder:
         self.lookup_cache: dict[Any, int] = {}
         self.time_outs: dict[int, int] = {}
         self.floats: list[float] = [0.0]
-        self.station_names = list(world.stations.all)
-        self.station_index = {name: i for i, name in enumerate(self.station_names)}
+        self.station_names: list[str] = []
+        self.station_index: dict[str, int] = {}
         self.node_index = {name: i for i, name in enumerate(world.model.nodes)}
         self.server_index = {name: i for i, name in enumerate(world.servers)}
         self.link_index: dict[str, int] = {}
@@ -89,88 +79,76 @@ class Builder:
         self.client_list: list[tuple[Client, str]] = []
         self.network_rows: dict[tuple[Client, str], int] = {}
         self.client_rows: dict[Client, int] = {}
-        self.sources: dict[str, list[Client]] = {}
-        self.source_rows: dict[str, list[int]] = {}
-        self.socket_rows: dict[str, list[int]] = {}  # of each workload of datagrams, by flow
+        self.changes: list[tuple[str, int, dict[str, int]]] = []
         self.most_calls = 1
-        add_stations(self)
-        self._nodes()
-        self._servers()
+        self._with_networks = 0  # so many of the world's clients have rows for all their networks
+        self._stations(list(world.stations.all.values()))
+        add_links(self)
+        add_nodes(self)
+        self._servers(list(world.servers.values()))
+        for stream in streams:
+            route, key = self.routes.route(stream.route), name_key(stream.name)
+            self.streams.add(
+                route=route, bytes=stream.payload_bytes, gap=stream.gap_ps, key=key, until=stream.until_ps
+            )
+        self.sources = Sources(self)
+        self._other_networks()
 
-    def _nodes(self) -> None:
-        rows: dict[Core, int] = {}
-        stations, state = self.world.stations, self.world.state
-        idle = self.cores.row(softirq_until=-tables.NEVER, first_waiting=-1, thread=-1, last=-1)
-        empty = self.rings.row(queued=-1, raised=-tables.NEVER)
-        for core in (core for cores in stations.cores.values() for core in cores):
-            station = self.station_index[core.station.name]
-            rows[core] = self.cores.add(idle, key=core.key, station=station)
-        first = {place: rows[cores[0]] for place, cores in stations.cores.items()}
-        for name, node in self.world.model.nodes.items():
-            cpu, rings = stations.cpus[name], stations.rings[name]
-            tls, record = node.profile.cost("tls.handshake"), node.profile.cost("tls.record")
-            place = cpu.cores[0].station.node
-            self.nodes.add(
-                first_core=first[place], cores=len(cpu.cores), core_shift=rows[cpu.cores[0]] - first[place],
-                core_wrap=len(stations.cores[place]), shared=cpu.shared, smt=cpu.smt, first_ring=len(self.rings.rows), rings=len(rings),
-                quantum=cpu.quantum_ps, tls=tls.fixed_ps, tls_record=record.fixed_ps, tls_record_fs=record.per_byte_fs,
-                key=name_key(name), group=-1, tracked=state.nodes[name], buckets=state.tracked(name)[1],
-                rfs=cpu.rfs, queues=stations.queues[name], strict=refuses_late(node.profile.kernel["version"]),
-                **self.patterns.columns(node), **state.limits(name),
-                socket=node.profile.cost("tcp.socket").fixed_ps,
-            )  # fmt: skip
-            for ring in rings:
-                station = self.station_index[ring.station.name]
-                self.rings.add(
-                    empty,
-                    station=station,
-                    size=ring.size_packets,
-                    core=ring.core,
-                    moderation=ring.moderation_ps,
-                )
+    def add_task(self, server: Server) -> None:
+        """Rows of a new task."""
+        self._stations([self.world.stations.all[f"{server.name}/workers"]])
+        self.server_index[server.name] = len(self.servers.rows)
+        self._servers([server])
+        self.sources.add_task(server)
+        self._other_networks()
+
+    def change(self, table: str, row: int, **fields: int) -> None:
+        """Other values for a row that may be in memory already, where handlers write its other fields."""
+        self.changes.append((table, row, fields))
+
+    def listed(self, numbers: Iterable[int]) -> int:
+        """Put numbers into the lists: where they begin."""
+        first = len(self.lists)
+        self.lists += numbers
+        return first
+
+    def _stations(self, stations: Sequence[Station]) -> None:
+        kinds = {station.kind for station in stations}
+        rows = {kind: self.stations.row(part=PART.get(f"queue:{kind}", 0)) for kind in kinds}
+        self.station_index |= {one.name: row for row, one in enumerate(stations, len(self.station_names))}
+        self.station_names += [station.name for station in stations]
+        self.stations.rows += [rows[station.kind] for station in stations]
 
     def spread(self, what: Distribution) -> tuple[int, int]:
         """Kind of a distribution and where its numbers stand."""
         self.floats += [float(what.mean), what.cv, float(what.low), float(what.high)]
         return int(Kind[what.kind.upper()]), len(self.floats) - 4
 
-    def _servers(self) -> None:
-        for server in self.world.servers.values():
+    def _servers(self, servers: Sequence[Server]) -> None:
+        """Rows of tasks, and of the clients by which they call, ask the tasks that managers tell, and take messages to consumers."""
+        for server in servers:
             first = len(self.clients.rows)
             for client in server.clients:
-                self.client(client, server)
+                self.client(client)
             self._server(server, first)
-        for server in self.world.servers.values():
-            self._takers(server)
-        for queue, broker in self.world.deliveries:
-            self.consumers(queue, broker)
-
-    def _takers(self, server: Server) -> None:
-        """Where the clients stand by which the tasks are asked that managers tell."""
-        for client, takers in server.takers.items():
-            rows = [self.client(taker, server) for taker in takers]
-            self.lists += rows
-            self.clients.set(self.client_rows[client], takers=len(self.lists) - len(rows))
-
-    def consumers(self, queue: str, broker: str) -> None:
-        """The consumers of a queue stand in the lists, those that are new with their rows."""
-        clients = self.world.deliveries[queue, broker]
-        for client in clients:
-            if client not in self.client_rows:
-                self.client(client, self.world.servers[broker])
-        self.lists += [self.client_rows[client] for client in clients]
-        where = {"first_consumer": len(self.lists) - len(clients), "consumers": len(clients)}
-        self.message_queues.set(self.queue_rows[queue, broker], **where)
+        for server in servers:
+            for client, takers in server.takers.items():
+                rows = [self.client(taker) for taker in takers]
+                self.clients.set(self.client_rows[client], takers=self.listed(rows))
+        for at, clients in self.world.deliveries.items():
+            rows = [self.client_rows[one] if one in self.client_rows else self.client(one) for one in clients]
+            first = self.listed(rows)
+            self.change("message_queues", self.queue_rows[at], first_consumer=first, consumers=len(rows))
 
     def _queue(self, name: str, server: Server) -> int:
         """The row of a queue at a broker's task."""
         spec = self.world.scenario.queues[name]
-        found = self.queue_rows[name, server.name] = self.message_queues.add(
+        self.queue_rows[name, server.name] = self.message_queues.add(
             key=name_key(f"{name}@{server.name}"), server=self.server_index[server.name], station=self.station_index[name],
             size=tables.NEVER if spec.size is None else spec.size, full=("reject", "block", "drop").index(spec.full),
             messages=-1, blocked=-1,
         )  # fmt: skip
-        return found
+        return self.queue_rows[name, server.name]
 
     def _server(self, server: Server, first: int) -> None:
         index, quota_ps = -1, server.quota_ps
@@ -181,8 +159,7 @@ class Builder:
             quota=index, station=self.station_index[f"{server.name}/workers"], listens=server.listens,
             bound=self._bound(server.name) if server.work.connections else self.bound_rows.get(server.name, 0),
         )  # fmt: skip
-        fan = sum(client.count for client in server.clients)
-        self.most_calls = max(self.most_calls, fan)
+        self.most_calls = max(self.most_calls, sum(client.count for client in server.clients))
 
     def _common(self, server: Server) -> Numbers:
         """What a server's row has in common with those of its service on the same kernel."""
@@ -233,11 +210,11 @@ class Builder:
         """The columns of a client that say which routes of its target it asks for, and how often."""
         found: dict[str, int] = {"share": round(client.share * DRAW_STEPS), "unwaited": not client.waits}
         if client.takes_from is not None:
-            queue, workers = self.queue_rows[client.takes_from, client.source], client.limit
+            queue, consumer = self.queue_rows[client.takes_from, client.source], client.ask.target
             found |= {
                 "queue": queue + 1,
-                "consumer": self.server_index[client.ask.target],
-                "free_workers": workers,
+                "consumer": self.server_index[consumer],
+                "free_workers": client.limit,
             }
         party = party_of(self.world.scenario, client.ask.target, client.node)
         service = self.world.scenario.services.get(party)
@@ -249,33 +226,30 @@ class Builder:
         works = served(service)
         if client.ask.route is not None:
             return {**found, "route": [one.route for one in works].index(client.ask.route)}
-        self.lists += [round(share * DRAW_STEPS) for share in accumulate(one.share for one in works)]
-        return {**found, "routes": len(works), "shares": len(self.lists) - len(works)}
+        shares = self.listed(round(share * DRAW_STEPS) for share in accumulate(one.share for one in works))
+        return {**found, "routes": len(works), "shares": shares}
 
-    def client(self, client: Client, server: Server | None) -> int:
+    def client(self, client: Client) -> int:
         """One client's row; its lists of entries, candidates and pointers."""
-        ask, world = client.ask, self.world
-        spec = ask.connection
+        ask, spec, world, asked = client.ask, client.ask.connection, self.world, client.asked
         first_port, ports = world.state.ports(client.node)
-        source = world.servers.get(client.source) if server is None else server
+        source, outside = world.servers.get(client.source), client.source == OUTSIDE
         self.floats.append(ask.retries.jitter)
-        asked = client.asked
         if source is not None and asked is not None and asked.engine and asked.upstream_ps:
             self._bound(source.name)
-        row = self._client_row(client, client.networks[0])
-        self.client_rows[client] = row
+        row = self.client_rows[client] = self._client_row(client, client.networks[0])
         return self.clients.add(
             node=self.node_index.get(client.node, -1), server=-1 if source is None else self.server_index[source.name],
             request=ask.request, response=ask.response, pooled=(spec.kind == "pool") * (tables.IDLE_FIRST if client.taker else tables.IN_TURN),
-            limit=client.limit, requests=-1 if spec.requests is None else spec.requests,
-            idle=-1 if spec.idle is None else spec.idle, tls=spec.tls, timeout=-1 if ask.timeout is None else ask.timeout,
+            limit=client.limit, requests=or_none(spec.requests),
+            idle=or_none(spec.idle), tls=spec.tls, timeout=or_none(ask.timeout),
             retries=ask.retries.max, backoff=ask.retries.backoff if ask.retries.doubles else -ask.retries.backoff, jitter=len(self.floats) - 1, count=client.count,
-            parallel=client.parallel, has_thread=client.has_thread, clients=client.clients,
+            parallel=client.parallel, has_thread=not outside, clients=world.model.outside.clients if outside else 1,
             fifo=-1 if ask.timeout is None else self.time_outs.setdefault(ask.timeout, len(self.time_outs)),
-            who=-1 if client.source == OUTSIDE else name_key(client.source), first_port=first_port, ports=ports,
+            who=-1 if outside else name_key(client.source), first_port=first_port, ports=ports,
             dns_cost=-1 if asked is None else self._lookup(asked), cache=tables.KEPT if ask.dns.once else ask.dns.cache, known_until=-tables.NEVER,
-            control=client.control, first_free=-1, waiting=-1, hash=signed(client.hash_key), by=row, answer=row,
-            connect_timeout=-1 if ask.connect_timeout is None else ask.connect_timeout, manner=self._manner(ask),
+            control=congestion_number(spec.congestion), first_free=-1, waiting=-1, hash=client.hash_key, by=row, answer=row,
+            connect_timeout=or_none(ask.connect_timeout), manner=self._manner(ask),
             **self._asked(client), **self._way_in(client, client.networks[0]),
         )  # fmt: skip
 
@@ -290,14 +264,13 @@ class Builder:
             fail_timeout=0 if passive is None else passive.fail_timeout, failed=-tables.NEVER, checked=-tables.NEVER,
         )  # fmt: skip
 
-    def other_networks(self, clients: Sequence[Client]) -> None:
-        """A row more for each further network by which clients can go."""
-        for client in clients:
+    def _other_networks(self) -> None:
+        """A row more for each further network by which new clients can go."""
+        for client in self.world.clients[self._with_networks :]:
             for network in client.networks[1:]:
-                row = self._client_row(client, network)
-                assert row == len(self.clients.rows)
-                self.clients.rows.append(self.clients.rows[self.client_rows[client]][:])
-                self.clients.set(row, **self._way_in(client, network))
+                self._client_row(client, network)
+                self.clients.add(self.clients.rows[self.client_rows[client]], **self._way_in(client, network))
+        self._with_networks = len(self.world.clients)
 
     def _client_row(self, client: Client, network: str) -> int:
         """The row of a client by one of its networks, which is made next."""
@@ -308,29 +281,25 @@ class Builder:
     def _way_in(self, client: Client, network: str) -> dict[str, int]:
         """The columns of a client that say how it reaches its target by a network."""
         ask, world, found = client.ask, self.world, client.reach(network)
-        vias, cands = list(found.vias), list(found.candidates)
-        where = vias if vias else [client.node]
-        state, base = world.state, len(self.lists)
-        self.lists += [state.balancer(name, ask.target, found) for name in where]
-        self.lists += [state.at(name, ask.target, found, "") for name in where]
-        entries = vias if vias else cands
-        model = world.model
-        places = [model.tasks[name].node.name if name in model.tasks else name for name in entries]
-        self.lists += [self.node_index.get(name, -1) for name in places]
-        balanced = found.balancer is not None
-        asked = client.asked is not None
+        state, tasks, where = world.state, world.model.tasks, found.vias or (client.node,)
+        balancers = self.listed(state.balancer(name, ask.target, found) for name in where)
+        towards = self.listed(state.at(name, ask.target, found, "") for name in where)
+        places = [tasks[name].node.name if name in tasks else name for name in found.vias or found.candidates]
+        entries = self.listed(self.node_index.get(name, -1) for name in places)
+        balanced, asked = found.balancer is not None, client.asked is not None
         dns = tables.DNS_NONE if not asked else tables.DNS_ONE if balanced else tables.DNS_PICK
         names = state.names(client.node, ask.target, found) if asked else -1
         if ask.discovery is not None:
-            drawn = stream_key(world.draws.seed, world.draws.replication, client.source, "discovery")
+            drawn = stream_key(world.seed, world.replication, client.source, "discovery")
             first = 0 if ask.discovery == ONCE else drawn % ask.discovery
             dns, names = tables.DNS_SHOWN, state.shown(client.source, ask.target, found, ask.discovery, first)
         if client.source == OUTSIDE:
             names = state.entries(ask.target, found)
         return {
             "balanced": tables.MESHED if balanced and found.network == world.model.mesh else balanced,
-            "at_send": not balanced or found.kind == "vip", "vias": len(vias), "candidates": len(cands),
-            "alike": self.patterns.alike(client.node, found, ask.udp), "targets": self._targets(found.candidates), "balancers": base, "towards": base + len(where), "entries": base + 2 * len(where), "dns": dns,
+            "at_send": not balanced or found.kind == "vip", "vias": len(found.vias), "candidates": len(found.candidates),
+            "alike": self.patterns.alike(client.node, found, ask.udp), "targets": self._targets(found.candidates),
+            "balancers": balancers, "towards": towards, "entries": entries, "dns": dns,
             "address": state.address(client.source, found.network), "host": found.kind == "host" and not balanced,
             "names": names, "at_node": stands_for_node(world.model, found),
         }  # fmt: skip
@@ -344,14 +313,12 @@ class Builder:
     def _targets(self, candidates: tuple[str, ...]) -> int:
         """Where candidates stand in the lists: once for all who ask the same ones."""
         if candidates not in self.target_lists:
-            self.target_lists[candidates] = len(self.lists)
-            self.lists += [self.target(name) for name in candidates]
+            self.target_lists[candidates] = self.listed(map(self.target, candidates))
         return self.target_lists[candidates]
 
     def _lookup(self, asked: Asking) -> int:
         """The row of what it costs to look up a name."""
-        none, one = (lookup_cost(self.world.model, replace(asked, over_udp=1), records) for records in (0, 1))
-        two = lookup_cost(self.world.model, replace(asked, over_udp=1), 2)
+        none, one, two = (lookup_cost(self.world.model, replace(asked, over_udp=1), n) for n in range(3))
         over = asked.over_udp if asked.engine else MANY
         key = (none, one, two, over)
         if key not in self.lookup_cache:
@@ -361,133 +328,3 @@ class Builder:
                 most=dns_table().forwarded if asked.engine else 0, patience=dns_table().patience_ps,
             )  # fmt: skip
         return self.lookup_cache[key]
-
-    def stream(self, stream: Datagrams) -> int:
-        """A stream's row."""
-        return self.streams.add(
-            route=self.routes.route(stream.route), bytes=stream.payload_bytes, gap=stream.gap_ps, key=stream.key,
-            until=stream.until_ps,
-        )  # fmt: skip
-
-    def workload(self, name: str) -> None:
-        """A workload's row, its clients and its arrival times."""
-        world, load = self.world, self.world.scenario.load[name]
-        self.sources[name] = world.sources(name)
-        self.source_rows[name] = [self.client(client, None) for client in self.sources[name]]
-        for later in world.later_sources.values():
-            for workload, client in later:
-                if workload == name:
-                    self.client(client, None)
-        begin = -world.scenario.warmup_ps if load.start == 0 else load.start
-        kind, where = self.spread(load.think)
-        gap, gap_key, cv, line = -1, 0, 0, 0
-        if load.arrivals is not None:
-            gap = int(GAPS[load.arrivals.kind])
-            gap_key = signed(stream_key(world.draws.seed, world.draws.replication, name, "arrivals"))
-            start = Line(load.arrivals.points, begin)
-            cv, line = len(self.floats), len(self.floats) + 1
-            self.floats += [
-                load.arrivals.cv,
-                float(len(start.times)),
-                float(start.segment),
-                0.0,
-                *start.times,
-                *start.rates,
-            ]
-        self.workloads.add(
-            sources=self._source_list(name), clients=len(self.sources[name]), key=name_key(name), gap_kind=gap,
-            gap_key=gap_key, cv=cv, line=line, think_kind=kind, think=where,
-            response=load.response if load.datagram is None else load.datagram, sockets=self._sockets(name),
-            begin=begin, end=world.scenario.duration, bulk=load.bulk or 0, flows=load.flows,
-            write=load.write or 0, routes=-1,
-        )  # fmt: skip
-
-    def route_workloads(self) -> None:
-        """Rows that count what becomes of each route of a workload, behind those of all workloads."""
-        for number, name in enumerate(sorted(self.world.scenario.load)):
-            if routes_of(self.world.scenario, name):
-                self.workloads.set(number, routes=len(self.workloads.rows))
-                for _ in routes_of(self.world.scenario, name):
-                    self.workloads.add(response=self.workloads.get(number, "response"), routes=-1)
-
-    def _sockets(self, name: str) -> int:
-        """Where the rows of a workload's sockets for datagrams stand in the lists, -1 if it has none. A client that is new there
-        has new ones ."""
-        load, rows = self.world.scenario.load[name], self.source_rows[name]
-        if load.datagram is None or not (rows or name in self.socket_rows):
-            return -1
-        flows = self.socket_rows.setdefault(name, [-1] * load.flows)
-        for flow, socket in enumerate(flows if rows else ()):
-            client = rows[flow % len(rows)]
-            if socket < 0 or self.sockets.get(socket, "client") != client:
-                flows[flow] = self.sockets.add(
-                    client=client, slot=-1, queued=-1, number=flow + 1, bytes=load.datagram,
-                    truesize=truesize_bytes(load.datagram, False), truesize_by_card=truesize_bytes(load.datagram, True), latency=-1,
-                )  # fmt: skip
-        self.lists += flows
-        return len(self.lists) - len(flows)
-
-    def _source_list(self, name: str) -> int:
-        """Where the rows of a workload's clients stand in the lists."""
-        self.lists += self.source_rows[name]
-        return len(self.lists) - len(self.source_rows[name])
-
-    def stand(self, name: str, place: int) -> tuple[int, int, int]:
-        """A client has come into a workload's list at a place: where its rows stand now, how many, and where those of sockets."""
-        rows = self.source_rows[name]
-        rows[place : place + 1] = [self.client_rows[self.sources[name][place]]]
-        return self._source_list(name), len(rows), self._sockets(name)
-
-    def leave(self, name: str, place: int) -> tuple[int, int, int]:
-        """The same where the client at a place has left the list."""
-        rows = self.source_rows[name]
-        del rows[place]
-        return self._source_list(name), len(rows), self._sockets(name)
-
-    def add_task(self, server: Server) -> dict[int, tuple[int, int, int]]:
-        """Rows of a new task; of each workload that comes from it too, where its clients stand, how many, and where its sockets."""
-        name = f"{server.name}/workers"
-        self.station_index[name] = len(self.station_names)
-        self.station_names.append(name)
-        self.stations.add(part=PART["queue:workers"])
-        self.server_index[server.name] = len(self.servers.rows)
-        first = len(self.clients.rows)
-        for client in server.clients:
-            self.client(client, server)
-        self._server(server, first)
-        self._takers(server)
-        new = [
-            one
-            for clients in self.world.deliveries.values()
-            for one in clients
-            if one not in self.client_rows
-        ]
-        for queue, broker in self.world.deliveries:
-            self.consumers(queue, broker)
-        changed = {}
-        for number, workload in enumerate(sorted(self.sources)):
-            clients, rows = self.sources[workload], self.source_rows[workload]
-            place = self.world.more_sources(workload, clients, server.task)
-            if place is not None:
-                rows[place : place + 1] = [self.client(clients[place], None)]
-                changed[number] = (self._source_list(workload), len(rows), self._sockets(workload))
-        self.other_networks(list(dict.fromkeys([*server.clients, *server.sources, *new])))
-        return changed
-
-    def answers(self, client: int, via: int, cand: int) -> tuple[str, Holder]:
-        """Who answers at the address of a candidate of one of a client's rows; see `Holders.find`."""
-        found, network = self.client_list[client]
-        reach = found.reach(network)
-        where = reach.vias[via] if reach.vias else found.node
-        return self.world.holders.find(where, reach.network, reach.candidates[cand])
-
-    def learn(self, client: int, via: int, name: str) -> tuple[int, bool]:
-        """The pattern of the ways of one of a client's rows to a target; see `Patterns.learn`."""
-        found, network = self.client_list[client]
-        reach = found.reach(network)
-        entry = reach.vias[via] if reach.vias else None
-        where = self.world.servers[name].node if name in self.world.servers else name
-        ways = Ways(
-            self.world.model, reach, found.source, name, entry, found.ask.udp
-        )  # not kept: rows are enough
-        return self.patterns.learn(ways, reach, (found.node, entry, where))

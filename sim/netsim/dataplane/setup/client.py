@@ -5,8 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from netsim.dataplane.streams import stream_key
-from netsim.kernel.congestion.registry import number
 from netsim.path.choices import choices
 from netsim.path.dns import Asking, asking
 from netsim.path.reach import Reach
@@ -37,29 +35,28 @@ class Ask:
 
 
 class Client:
-    """The outside, a task or a node that asks one target. ``limit``: the most connections of its pool; ``clients``: how many
-    machines the outside is; ``share`` of the requests that make this call, and whether it ``waits`` for answers. ``networks``: by which it can go."""
+    """The outside, a task or a node that asks one target. ``limit``: the most connections of its pool; ``share``
+    of the requests that make this call, and whether it ``waits`` for answers. ``networks``: by which it can go."""
 
     def __init__(
-        self, world: World, name: str, source: str, node: str, ask: Ask, *, has_thread: bool = True, pool: int, count: int = 1,
-        parallel: bool = False, clients: int = 1, share: float = 1.0, waits: bool = True,
+        self, world: World, name: str, source: str, ask: Ask, *, pool: int, count: int = 1,
+        parallel: bool = False, share: float = 1.0, waits: bool = True,
     ) -> None:  # fmt: skip
         self.world = world
-        self.source, self.node, self.ask = source, node, ask
-        self.has_thread = has_thread
-        self.limit, self.count, self.parallel, self.clients = pool, count, parallel, clients
+        self.source, self.ask = source, ask
+        self.node = world.servers[source].node if source in world.servers else source
+        self.limit, self.count, self.parallel = pool, count, parallel
         self.share, self.waits = share, waits
         self.taker = False  # whether it stands for one of the addresses that its caller knows
         self.takes_from: str | None = None  # the queue whose messages it takes to its target
-        self.hash_key = stream_key(world.draws.seed, world.draws.replication, name, "flow")
-        self.control = number(ask.connection.congestion)
+        self.hash_key = world.stream(name, "flow")
         self.asked: Asking | None = None
         if ask.discovery is None:
-            self.asked = asking(world.model, world.book.reach(source, ask.target), source, ask.target)
+            self.asked = asking(world.model, world.reach(source, ask.target, None), source, ask.target)
         self.networks = choices(world.model, source, ask.target)
         world.clients.append(self)
 
     def reach(self, network: str) -> Reach:
         """How it reaches its target by one of its networks."""
         by = None if network == self.networks[0] else network
-        return self.world.book.reach(self.source, self.ask.target, by)
+        return self.world.reach(self.source, self.ask.target, by)

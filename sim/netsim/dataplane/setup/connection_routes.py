@@ -1,4 +1,4 @@
-"""Routes between endpoints, made once and kept."""
+"""The routes of a connection between two endpoints, made stage by stage."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from dataclasses import replace
 
 from netsim.dataplane.setup.flow_tables import passed
 from netsim.dataplane.setup.route import Route
-from netsim.model.entities import OUTSIDE, Model
-from netsim.path.paths import Reach, reach, reply_path, request_path
+from netsim.model.entities import Model
+from netsim.path.paths import Reach, reply_path, request_path
 from netsim.path.stage import Context, Path, PathStage
 
 WAKE = "core.wake"
@@ -39,12 +39,12 @@ class Ways:
     __slots__ = ("syn", "syn_ack", "request", "reply", "request_ack", "reply_ack", "passed")
 
     def __init__(
-        self, model: Model, found: Reach, src: str, dst: str, via: str | None, udp: bool = False
+        self, model: Model, reach: Reach, src: str, dst: str, via: str | None, udp: bool = False
     ) -> None:
         """``udp``: of a stream of datagrams. ``syn`` is then the way of those that make the tables' entries; nothing comes back."""
-        new = request_path(model, found, src, dst, via, True, udp)
-        there = request_path(model, found, src, dst, via, False, udp)
-        back = reply_path(model, found, src, dst, via)
+        new = request_path(model, reach, src, dst, via, True, udp)
+        there = request_path(model, reach, src, dst, via, False, udp)
+        back = reply_path(model, reach, src, dst, via)
         self.passed = passed(new)
         self.syn = Route(new if udp else taken_by_kernel(new))
         self.syn_ack = Route(sent_by_kernel(back))
@@ -52,21 +52,3 @@ class Ways:
         self.reply = Route(back)
         self.request_ack = Route(taken_by_kernel(sent_by_kernel(back)))
         self.reply_ack = Route(taken_by_kernel(sent_by_kernel(there)))
-        if src == OUTSIDE:
-            for sent in (self.syn, self.request, self.reply_ack):
-                sent.enters = True
-
-
-class RouteBook:
-    """How targets are reached, asked once for each source."""
-
-    def __init__(self, model: Model) -> None:
-        self.model = model
-        self._reaches: dict[tuple[str, str, str | None], Reach] = {}
-
-    def reach(self, src: str, target: str, by: str | None = None) -> Reach:
-        """How ``target`` is reached from ``src``; ``by``: the network, where there are several."""
-        key = (src, target, by)
-        if key not in self._reaches:
-            self._reaches[key] = reach(self.model, src, target, by)
-        return self._reaches[key]

@@ -8,18 +8,11 @@ import numpy as np
 
 from netsim.dataplane.border import NEVER_PS, Change, What
 from netsim.dataplane.keys import name_key
+from netsim.kernel import settings as sysctls
 from netsim.kernel.conntrack import layout as y
 from netsim.kernel.conntrack.table import FlowTable, Ints, Persistence
 from netsim.kernel.ipvs.layout import BY_PORT, FALLBACK
 from netsim.kernel.ipvs.plugged import plugged_warnings
-from netsim.kernel.settings import (
-    DROP_ALWAYS,
-    drops_reused_syn,
-    evicts_closing,
-    keeps_without_destination,
-    settings,
-    timeouts_ps,
-)
 from netsim.model.entities import OUTSIDE, Model
 from netsim.model.ipam import as_number
 from netsim.path.paths import Reach
@@ -28,14 +21,6 @@ from netsim.path.stage import Path
 from netsim.scenario.schema_service import Service
 from netsim.scenario.schema_work import ONCE
 
-#: What the tables answer -> the error that a request has if it fails for it.
-CAUSES = {
-    y.NOBODY: "no_backend",
-    y.GONE: "no_backend",
-    y.FULL: "conntrack_full",
-    y.NO_TUPLE: "snat_exhausted",
-    y.NO_PORT: "ports_exhausted",
-}
 #: Addresses of clients outside (RFC 2544).
 FIRST_OUTSIDE = as_number("198.18.0.0")
 HOST, SANDBOX, TASK = "host", "sandbox", "task"
@@ -101,24 +86,18 @@ class NetState:
         self._balancers: dict[Virtual, int] = {}
         self._groups: dict[Virtual, list[Lists]] = {}
         self._changes: list[Change] = []
-        self._asked: dict[
-            Virtual, tuple[int, int]
-        ] = {}  # of lists that managers tell: how often, and when first
+        self._asked: dict[Virtual, tuple[int, int]] = {}  # of lists that managers tell: how often, when first
         self._lists: dict[tuple[str, tuple[str, ...]], Ints] = {}
 
     def setting(self, node: str, name: str) -> float:
         """What a node's kernel is set to; the outside has the defaults."""
-        found = self.model.nodes[node].profile.kernel if node in self.model.nodes else settings()
+        found = self.model.nodes[node].profile.kernel if node in self.model.nodes else sysctls.settings()
         return found[name]
 
     def ports(self, node: str) -> tuple[int, int]:
         """The first ephemeral port of a node, and how many there are."""
         first = int(self.setting(node, "ip_local_port_first"))
         return first, max(1, int(self.setting(node, "ip_local_port_last")) - first + 1)
-
-    def client(self, source: str, number: int) -> int:
-        """Who has ports of its own: an outside client by its number, a task or a node by its name."""
-        return number if source == OUTSIDE else name_key(source)
 
     def address(self, source: str, network: str) -> int:
         """A task's address on a network; of the outside, that of client 0."""
@@ -147,12 +126,12 @@ class NetState:
                 name_key(_virtual(where, target, found)), scheduler, flags, as_number(vip) if vip else 0,
                 len(found.candidates) if scheduler == "rr" else self._list(found),
                 reuse_mode=int(self.setting(where, "conn_reuse_mode")),
-                drops=drops_reused_syn(self.setting(where, "version")),
+                drops=sysctls.drops_reused_syn(self.setting(where, "version")),
                 expire_nodest=bool(self.setting(where, "expire_nodest_conn")),
                 persistence=self._persistence(where, service),
-                random_drop=self.setting(where, "drop_entry") == DROP_ALWAYS,
+                random_drop=self.setting(where, "drop_entry") == sysctls.DROP_ALWAYS,
                 node=self.nodes[where],
-                lingers=keeps_without_destination(self.setting(where, "version")),
+                lingers=sysctls.keeps_without_destination(self.setting(where, "version")),
             )  # fmt: skip
             self._keep(key, row, found)
         return self._balancers[key]
@@ -249,11 +228,8 @@ class NetState:
             return
         if change.network and change.network != group.found.network:
             return
-        due = (
-            np.full(len(group.rows), change.at_ps)
-            if change.times_ps is None
-            else change.times_ps[group.nodes]
-        )
+        times = change.times_ps
+        due = np.full(len(group.rows), change.at_ps) if times is None else times[group.nodes]
         if key in self._asked:
             every, first = self._asked[key]
             known = due <= -self.model.scenario.warmup_ps  # what is so from the beginning
@@ -268,7 +244,7 @@ class NetState:
 
     def limits(self, node: str) -> dict[str, int]:
         """What a node's kernel keeps of connections in a namespace at the most; see `netsim.dataplane.tables.Node`."""
-        evicts = evicts_closing(self.setting(node, "version"))
+        evicts = sysctls.evicts_closing(self.setting(node, "version"))
         return {"most_tracked": int(self.setting(node, "nf_conntrack_max")), "evicts": evicts}
 
     def tracked(self, node: str) -> tuple[int, int]:
@@ -287,15 +263,13 @@ class NetState:
         own = plugged_warnings({service.ipvs.scheduler for service in self.model.scenario.services.values()})
         if not broken:
             return own
+        if self.model.scenario.duration + self.model.scenario.warmup_ps < sysctls.timeouts_ps()["idle"]:
+            why = "their back end had been removed; who keeps connections has to open new ones and ask again (retries: 1)"
+        else:
+            why = (
+                "entries are dropped after 900 s without a packet, or with their back end; let clients send keep-alives before that "
+                "(net.ipv4.tcp_keepalive_time below 900 s), close idle connections (idle: 10min), or go round IPVS with "
+                "endpoint_mode: dnsrr or ports in mode host"
+            )
         told = f"{broken} packets of open connections met no IPVS entry and were answered with RST"
-        if self.model.scenario.duration + self.model.scenario.warmup_ps < timeouts_ps()["idle"]:
-            return [
-                *own,
-                f"{told}: their back end had been removed; who keeps connections has to open new ones and ask again (retries: 1)",
-            ]
-        return own + [
-            f"{told}: entries are dropped "
-            "after 900 s without a packet, or with their back end; let clients send keep-alives before that "
-            "(net.ipv4.tcp_keepalive_time below 900 s), close idle connections (idle: 10min), or go round IPVS with "
-            "endpoint_mode: dnsrr or ports in mode host"
-        ]
+        return [*own, f"{told}: {why}"]

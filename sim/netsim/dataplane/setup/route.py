@@ -50,6 +50,18 @@ class Visit:
         self.steered = first.steered
         self._costs: dict[int, Cost] = {}
 
+    def takes(self, stage: PathStage, overhead_bytes: int) -> bool:
+        """Make the next stage a part of it, if that goes on on the same core; whether it does."""
+        same = stage.context == self.context and stage.node == self.node and not stage.steered
+        if not same or stage.context in (Context.LINK, Context.DELAY):
+            return False
+        self.stages.append(stage)
+        self.poll_ps += stage.poll_ps
+        self.overhead_bytes = overhead_bytes
+        self.chooses |= stage.chooses
+        self.crowded |= stage.crowded
+        return True
+
     @property
     def again_ps(self) -> int:
         """What each further skb of a unit costs here, beside what its wire packets do."""
@@ -61,16 +73,10 @@ class Visit:
 
     def costs(self, payload_bytes: int, packets: int) -> Cost:
         """Time by stage, at least 1 ps in all. Kept, since most messages have one of a few sizes."""
-        kept = self._costs.get(payload_bytes)
-        if kept is None:
-            kept = self._costs[payload_bytes] = self._price(payload_bytes, packets)
-        return kept
-
-    def _price(self, payload_bytes: int, packets: int) -> Cost:
-        found = [(s.stage, stage_cost_ps(s, payload_bytes, packets)) for s in self.stages]
-        if not any(ps for _, ps in found):
-            found[0] = (found[0][0], 1)
-        return found
+        if payload_bytes not in self._costs:
+            kept = [(s.stage, stage_cost_ps(s, payload_bytes, packets)) for s in self.stages]
+            self._costs[payload_bytes] = kept if any(ps for _, ps in kept) else [(kept[0][0], 1), *kept[1:]]
+        return self._costs[payload_bytes]
 
     def station_of(self, flow: int, used: Sequence[int] | None = None) -> str:
         """The transmitter that a flow with this hash takes; ``used``: the places of those that are, if not all are."""
@@ -82,12 +88,10 @@ class Visit:
 class Route:
     """The visits of a path. THREAD stages at its two ends belong to the sender's and receiver's threads."""
 
-    __slots__ = ("path", "send", "recv", "visits", "mss_bytes", "enters", "pieces", "queue_bytes")
+    __slots__ = ("send", "recv", "visits", "mss_bytes", "pieces", "queue_bytes")
 
     def __init__(self, path: Path) -> None:
-        self.path = path
         self.mss_bytes = path.mss_bytes
-        self.enters = False  # a client outside sends on it, so it goes to where the entry is
         self.queue_bytes = path.queue_bytes
         stages = path.stages
         first, last = 0, len(stages)
@@ -97,29 +101,14 @@ class Route:
             last -= 1
         self.send = stages[:first]
         self.recv = stages[last:]
+        costly = all(any(s.per_byte_fs for s in end) for end in (self.send, self.recv))
         #: Wire packets of a bulk flow that go on together, 0: a whole unit. Nobody need know where both ends cost nothing.
-        self.pieces = (
-            path.pieces if all(any(s.per_byte_fs for s in end) for end in (self.send, self.recv)) else 0
-        )
+        self.pieces = path.pieces if costly else 0
         overhead = sum(s.bytes_added for s in self.send)
         self.visits: list[Visit] = []
         for stage in stages[first:last]:
             overhead += stage.bytes_added
-            before = self.visits[-1] if self.visits else None
-            merge = (
-                before is not None
-                and stage.context == before.context != Context.LINK
-                and stage.context != Context.DELAY
-                and stage.node == before.node
-                and not stage.steered
-            )
-            if merge and before is not None:
-                before.stages.append(stage)
-                before.poll_ps += stage.poll_ps
-                before.overhead_bytes = overhead
-                before.chooses |= stage.chooses
-                before.crowded |= stage.crowded
-            else:
+            if not (self.visits and self.visits[-1].takes(stage, overhead)):
                 self.visits.append(Visit(stage, overhead, path.mss_bytes))
 
     def packets(self, payload_bytes: int) -> int:
@@ -133,14 +122,6 @@ class Route:
     def recv_cost(self, payload_bytes: int, goes_on: bool = False) -> Cost:
         """What the receiving thread does, by stage; ``goes_on``: within the same system call."""
         return self._ends(self.recv, payload_bytes, goes_on)
-
-    def read_again_ps(self) -> int:
-        """What the receiving thread pays for each further skb of a unit between which it has slept."""
-        return sum(s.fixed_ps for s in self.recv)
-
-    def held_ps(self) -> int:
-        """What the sending thread pays more for the end of a write that is cut in two."""
-        return sum(s.held_ps for s in self.send)
 
     def _ends(self, stages: tuple[PathStage, ...], payload_bytes: int, goes_on: bool) -> Cost:
         packets = self.packets(payload_bytes)

@@ -9,21 +9,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from netsim.dataplane.handlers.ways import (
-    AT_LINK,
-    AT_NODE,
-    FIXED,
-    HOST_SPACE,
-    ROLE_BITS,
-    ROLES,
-    TASK_SPACE,
-    WHERE_BITS,
-)
+from netsim.dataplane.handlers import ways as route_cache
+from netsim.dataplane.setup.client import Client
 from netsim.dataplane.setup.connection_routes import Ways
 from netsim.dataplane.setup.flow_tables import SANDBOX, TASK, Passed
 from netsim.dataplane.setup.route import Route, Visit
 from netsim.dataplane.setup.table import Table, numbers
-from netsim.dataplane.tables import BY_DESTINATION, NO_SPACE, SPACE_OF, Pattern
+from netsim.dataplane.tables import BY_DESTINATION, NO_SPACE, SPACE_OF, Pattern, Routes
 from netsim.model.entities import OUTSIDE, Node, card_station
 from netsim.model.fabric import BACKPLANE, DOWN, UP, WAN, port, rack_of, site_of
 from netsim.path.paths import Reach
@@ -36,8 +28,7 @@ Nodes = Sequence[str | None]
 #: A node's links, in the order of their fields in `netsim.dataplane.tables.Node`: its card and the port to it, ports of its rack and
 #: site, the card of its hypervisor and the port to that.
 LINKS = ("card", "port", "rack_up", "rack_down", "site_wan", "host_card", "host_port")
-ROUTES = ("syn", "syn_ack", "request", "reply", "request_ack", "reply_ack")
-PASSED = Pattern.PLACES["passed"]
+ROUTES = tuple(Routes.PLACES)
 
 
 class Patterns:
@@ -58,11 +49,8 @@ class Patterns:
         node = model.nodes.get(name)
         what: object = name
         if node is not None:
-            what = (
-                node.group,
-                node.uplink is not None,
-                site_of(model, node) if wan is not None and wan.between else "",
-            )
+            site = site_of(model, node) if wan is not None and wan.between else ""
+            what = node.group, node.uplink is not None, site
         return self._likes.setdefault(what, len(self._likes) + 1)
 
     def alike(self, source: str, reach: Reach, udp: bool) -> int:
@@ -99,21 +87,23 @@ class Patterns:
             *above,
         )
 
-    def learn(self, ways: Ways, reach: Reach, nodes: Nodes) -> tuple[int, bool]:
-        """The row of a way's pattern, and whether it holds for these nodes alone, since the way passes others."""
+    def learn(self, client: Client, reach: Reach, entry: str | None, target: str) -> tuple[int, bool]:
+        """The row of the pattern of a client's ways to a target, and whether it holds for these nodes alone, since the way passes others."""
+        world, rows = self.builder.world, self.builder.routes
+        nodes = client.node, entry, world.servers[target].node if target in world.servers else target
+        ways = Ways(world.model, reach, client.source, target, entry, client.ask.udp)
         places, alone = self._open(nodes), False
         row = self.rows.add(space=self._space(ways.passed, reach, nodes), hides=self._hides(reach))
         for name in ROUTES:
             route: Route = getattr(ways, name)
             alone |= any(self._name(visit) not in places for visit in route.visits)
             visits = tuple(self._visit(visit, places) for visit in route.visits)
-            self.rows.set(
-                row, **{name: self.builder.routes.route_row(visits, self.builder.routes.rest(route))}
-            )
+            self.rows.set(row, **{name: rows.route_row(visits, rows.rest(route))})
         for number, (node, kind) in enumerate(ways.passed.entries):
             alone |= node not in nodes
             pair = self._kind(kind, reach.network), self._role(node, nodes)
-            self.rows.rows[row][PASSED + 2 * number : PASSED + 2 * number + 2] = numbers(pair)
+            first = route_cache.PASSED + 2 * number
+            self.rows.rows[row][first : first + 2] = numbers(pair)
         return row, alone or (ways.passed.snat is not None and ways.passed.snat not in nodes)
 
     def _hides(self, reach: Reach) -> bool:
@@ -124,11 +114,11 @@ class Patterns:
     def _kind(self, kind: str, network: str) -> int:
         """Of a namespace: the node's, a task's, or that of a network's balancer."""
         if kind == SANDBOX:
-            return self._balancers.setdefault(network, TASK_SPACE + 1 + len(self._balancers))
-        return TASK_SPACE if kind == TASK else HOST_SPACE
+            return self._balancers.setdefault(network, route_cache.TASK_SPACE + 1 + len(self._balancers))
+        return route_cache.TASK_SPACE if kind == TASK else route_cache.HOST_SPACE
 
     def _role(self, node: str, nodes: Nodes) -> int:
-        return nodes.index(node) if node in nodes else ROLES + self.builder.node_index[node]
+        return nodes.index(node) if node in nodes else route_cache.ROLES + self.builder.node_index[node]
 
     def _space(self, met: Passed, reach: Reach, nodes: Nodes) -> int:
         """The tuples that a translated source is one of; none without translation, as by direct routing."""
@@ -140,27 +130,35 @@ class Patterns:
         """By name of a station or node: what it is of which of the way's nodes; of what is always the same, its link."""
         model = self.builder.world.model
         places = {
-            name: (FIXED, self.builder.link_index.get(name, -1)) for name in (f"switch/{OUTSIDE}", BACKPLANE)
+            name: (route_cache.FIXED, self.builder.link_index.get(name, -1))
+            for name in (f"switch/{OUTSIDE}", BACKPLANE)
         }
-        places[OUTSIDE] = (FIXED, -1)
+        places[OUTSIDE] = (route_cache.FIXED, -1)
         for role, name in enumerate(nodes):
             if name in model.nodes:
                 node = model.nodes[name]
-                places[name] = (AT_NODE, role)
-                for kind, names in enumerate(self._links(node), AT_LINK):
+                places[name] = (route_cache.AT_NODE, role)
+                for kind, names in enumerate(self._links(node), route_cache.AT_LINK):
                     places |= dict.fromkeys(names, (kind, role))
                 for place in (rack_of(model, node), site_of(model, node), node.machine):
-                    places.setdefault(place, (FIXED, -1))  # time on the wires there
+                    places.setdefault(place, (route_cache.FIXED, -1))  # time on the wires there
         return places
 
     def _visit(self, visit: Visit, places: dict[str, tuple[int, int]]) -> int:
         """A visit's number in a pattern, see `netsim.dataplane.handlers.ways.placed`."""
         routes = self.builder.routes
         if self._name(visit) not in places:
-            return routes.visit_row(routes.fields(visit)) << WHERE_BITS
+            return routes.visit_row(routes.fields(visit)) << route_cache.WHERE_BITS
         at, role = places[self._name(visit)]
-        fields = int(visit.context), role if at == FIXED else -1, len(visit.stations), *routes.anywhere(visit)
-        return routes.visit_row(fields) << WHERE_BITS | (0 if at == FIXED else at << ROLE_BITS | role)
+        fields = (
+            int(visit.context),
+            role if at == route_cache.FIXED else -1,
+            len(visit.stations),
+            *routes.anywhere(visit),
+        )
+        return routes.visit_row(fields) << route_cache.WHERE_BITS | (
+            0 if at == route_cache.FIXED else at << route_cache.ROLE_BITS | role
+        )
 
     @staticmethod
     def _name(visit: Visit) -> str:

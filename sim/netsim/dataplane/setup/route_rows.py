@@ -1,4 +1,4 @@
-"""The fast engine's rows of routes, their visits and stages: equal ones share theirs."""
+"""Rows of routes, their visits and stages: equal ones share theirs."""
 
 from __future__ import annotations
 

@@ -8,21 +8,11 @@ from typing import TYPE_CHECKING
 from netsim.dataplane.border import NEVER_PS
 from netsim.dataplane.keys import name_key
 from netsim.dataplane.setup.stations import Stations
-from netsim.dataplane.streams import stream_key
 from netsim.kernel.processors import QUOTA_PERIOD_PS
 
 if TYPE_CHECKING:
     from netsim.dataplane.setup.client import Client
     from netsim.model.entities import Task
-
-
-class Draws:
-    """Chance of one replication: ``base`` is folded into the keys of all draws."""
-
-    def __init__(self, seed: int, replication: int) -> None:
-        self.seed = seed
-        self.replication = replication
-        self.base = stream_key(seed, replication, "", "draws") >> 2
 
 
 @lru_cache(maxsize=1024)
@@ -57,7 +47,5 @@ class Server:
     def check_return(self, now_ps: int) -> None:
         """Raises ``ValueError`` where its process ended so short ago that threads of it may still be held back by their quota;
         Docker starts a container again after 100 ms at the earliest."""
-        if now_ps < self.ended_ps + QUOTA_PERIOD_PS:
-            raise ValueError(
-                f"{self.name} ended {now_ps - self.ended_ps} ps ago: it starts again after 100 ms"
-            )
+        if (since_ps := now_ps - self.ended_ps) < QUOTA_PERIOD_PS:
+            raise ValueError(f"{self.name} ended {since_ps} ps ago: it starts again after 100 ms")

@@ -17,6 +17,11 @@ def numbers(values: Iterable[int]) -> Numbers:
     return array("q", values)
 
 
+def or_none(number: int | None) -> int:
+    """A number as a field holds it that may have none."""
+    return -1 if number is None else number
+
+
 class Table:
     """Rows of one kind."""
 
