@@ -51,7 +51,7 @@ class Packets:
         """A packet reaches the first station of a way."""
         run, route = self.memory.run, self.memory.run.streams[way].route
         self.sent += 1
-        unit = PLANE.new_unit(run, route, size_bytes, self.sent, flow, Carried.DATAGRAM, way, 0, 0, 0)
+        unit = PLANE.new_skb(run, route, size_bytes, self.sent, flow, Carried.DATAGRAM, way, 0, 0, 0)
         self.memory.run.skbs[unit].last_in = at_ps
         PLANE.onward(run, unit, at_ps)
 

@@ -28,7 +28,7 @@ class OneCore:
 
     def __init__(self) -> None:
         scenario = loads(TEXT)
-        plain = Plain({memory.put: self.put})
+        plain = Plain({memory.push_held: self.put})
         self.plane = DataPlane(World(scenario, build_model(scenario), 1, 0), plain=plain)
         self.cores, self.fair = plain(cores), plain(fair)
         self.threads: dict[str, int] = {}

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from netsim.dataplane.border import HANDLERS, NEVER_PS, Change, Holder, What
-from netsim.dataplane.handlers.ways import ASK
+from netsim.dataplane.handlers.route_cache import ASK
 
 if TYPE_CHECKING:
     from netsim.dataplane.plane import DataPlane

@@ -1,4 +1,4 @@
-"""What the compiled engine has counted, as the records that every engine leaves behind."""
+"""What the data plane has counted, as the records that every engine leaves behind."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from netsim.dataplane.handlers.meters import close_books
 from netsim.dataplane.histogram import BUCKETS
 from netsim.dataplane.memory import Memory
 from netsim.dataplane.record import QueueRecord, RunRecord, WorkloadRecord
-from netsim.dataplane.station_table import COUNTS, Ints, StationTable
+from netsim.dataplane.station_table import COUNTS, StationTable
+from netsim.dataplane.tally import Ints, request_rows
 from netsim.kernel.shaping import MILLION, credit_now
 from netsim.scenario.calls import routes_of
 
@@ -38,10 +39,10 @@ def run_record(memory: Memory, complete: bool) -> RunRecord:
 
 def queue_records(memory: Memory) -> dict[str, QueueRecord]:
     """What became of the messages of each queue, at all tasks that were its broker one after the other."""
-    found = {name: QueueRecord() for name in memory.world.scenario.queues}
+    records = {name: QueueRecord() for name in memory.world.scenario.queues}
     duration = memory.run.duration
     for (name, _), number in memory.builder.queue_rows.items():
-        row, record = memory.run.message_queues[number], found[name]
+        row, record = memory.run.message_queues[number], records[name]
         waits, message = [], row.messages.head
         while message >= 0:
             one = memory.run.queued[message]
@@ -51,13 +52,13 @@ def queue_records(memory: Memory) -> dict[str, QueueRecord]:
         for count in ("published", "done", "failed", "rejected", "dropped", "lost"):
             setattr(record, count, getattr(record, count) + getattr(row, count))
         record.depth_mean += sum(waits) / duration
-        record.depth_most = max(record.depth_most, row.most)  # of one task
+        record.depth_most = max(record.depth_most, row.max_depth)  # of one task
         record.depth_end += row.depth
         record.oldest_ps = max(record.oldest_ps, row.oldest)
-    for name, record in found.items():
+    for name, record in records.items():
         station = memory.run.stations[memory.builder.station_index[name]]
         record.depth_mean += station.busy / duration
-    return found
+    return records
 
 
 def station_records(memory: Memory) -> StationTable:
@@ -83,38 +84,54 @@ def station_records(memory: Memory) -> StationTable:
 def _waits(memory: Memory) -> Ints:
     """Station, bucket and how often somebody waited so long there: the histograms, of which nearly all is empty."""
     some = np.flatnonzero(memory.table("stations", tables.Station)["waited"])
-    found, histograms = [np.zeros((0, 3), np.int64)], memory.HIST.reshape(-1, BUCKETS)
+    waits, histograms = [np.zeros((0, 3), np.int64)], memory.histograms.reshape(-1, BUCKETS)
     for first in range(0, len(some), AT_A_TIME):
         numbers = some[first : first + AT_A_TIME]
         counts = histograms[numbers]
         rows, buckets = np.nonzero(counts)
-        found.append(np.column_stack([numbers[rows], buckets, counts[rows, buckets]]).astype(np.int64))
-    return np.vstack(found)
+        waits.append(np.column_stack([numbers[rows], buckets, counts[rows, buckets]]).astype(np.int64))
+    return np.vstack(waits)
 
 
 def _credit(memory: Memory) -> dict[str, tuple[int | None, int | None]]:
     """Of transmitters with burst credit, what is left of it (bytes), and when somebody had to wait for it first."""
-    found: dict[str, tuple[int | None, int | None]] = {}
+    credit: dict[str, tuple[int | None, int | None]] = {}
     rows = memory.table("links", tables.Link)
     names = list(memory.builder.link_index)
     for place in np.flatnonzero(rows["baseline"]).tolist():
         link = memory.run.links[place]
-        left, _ = credit_now(link.credit, link.credit_since, memory.run.now, link.baseline, link.most_credit)
+        left, _ = credit_now(link.credit, link.credit_since, memory.run.now, link.baseline, link.max_credit)
         out = None if link.credit_out == tables.NEVER else link.credit_out
-        found[names[place]] = max(0, left) // MILLION, out
-    return found
+        credit[names[place]] = max(0, left) // MILLION, out
+    return credit
 
 
 def _workloads(memory: Memory) -> dict[str, WorkloadRecord]:
     memory.count()
-    memory.count_open()
+    _count_open(memory)
     rows = [memory.run.workloads[number] for number in range(len(memory.builder.workloads.rows))]
-    found = memory.world.tally.records(
+    records = memory.world.tally.records(
         [row.completed for row in rows],
         [row.goodput for row in rows],
         [(row.jitter, row.jitters) for row in rows],
     )
     scenario = memory.world.scenario
     for name in sorted(scenario.load):
-        found[name].routes = {route: found.pop(f"{name} {route}") for route in routes_of(scenario, name)}
-    return found
+        records[name].routes = {route: records.pop(f"{name} {route}") for route in routes_of(scenario, name)}
+    return records
+
+
+def _count_open(memory: Memory) -> None:
+    """Count the measured requests that are still in flight, at the end of a run."""
+    requests, table = memory.run.requests, memory.table("requests", tables.Request)
+    if requests.left == requests.rows:
+        return
+    used, free, following = np.ones(len(table), bool), requests.free, table["client"].tolist()
+    for _ in range(requests.left):
+        used[free] = False
+        free = following[free]
+    inside = table[used & (table["parent"] < 0) & (table["counted"] == 1)]
+    routes = memory.table("workloads", tables.Workload)["routes"][inside["workload"]]
+    of_routes = inside[routes >= 0], (routes + inside["route"])[routes >= 0]
+    for rows, workload in ((inside, inside["workload"]), of_routes):
+        memory.world.tally.add(request_rows(workload, rows["serial"], rows["start"], -1, -1))

@@ -43,14 +43,14 @@ def _listens(plane: DataPlane, change: Change) -> None:
 
 @HANDLERS.takes(What.TASK_AGAIN)
 def _again(plane: DataPlane, change: Change) -> None:
-    memory, found = plane.memory, plane.memory.world.servers[change.subject]
+    memory, task = plane.memory, plane.memory.world.servers[change.subject]
     server = server_of(memory, change.subject)
     if not server.life & 1:
         return
-    found.check_return(plane.now_ps)
-    memory.call(handlers.begin_pool, memory.builder.server_index[change.subject])
+    task.check_return(plane.now_ps)
+    memory.call(handlers.begin_workers, memory.builder.server_index[change.subject])
     server.silent, server.listens = 0, 1
-    for client in (*found.clients, *found.sources):
+    for client in (*task.clients, *task.sources):
         _begin_client(memory, client)
     memory.compute(change.subject)
     memory.hand_out()
@@ -65,43 +65,32 @@ def _terms(plane: DataPlane, change: Change) -> None:
 
 @HANDLERS.takes(What.TASK_GONE)
 def _gone(plane: DataPlane, change: Change) -> None:
-    _end(plane.memory, change.subject)
-
-
-@HANDLERS.takes(What.SANDBOX_GONE)
-def _vanished(plane: DataPlane, change: Change) -> None:
-    _vanish(plane.memory, change.subject)
-
-
-def _end(memory: Memory, task: str) -> None:
     """Its process has ended: what it was doing is lost, and its kernel resets what was open. An answer that the kernel has is still sent."""
-    server, found = memory.builder.server_index[task], memory.world.servers[task]
+    memory, task = plane.memory, change.subject
+    server, ending = memory.builder.server_index[task], memory.world.servers[task]
     row = server_of(memory, task)
     if row.life & 1:
         return
     row.life += 1
     row.listens = 0
-    found.ended_ps = memory.run.now
-    memory.call(cpu.kill_threads, memory.builder.node_index[found.node], server)
-    memory.call(handlers.end_pool, server)
+    ending.ended_ps = memory.run.now
+    memory.call(cpu.kill_threads, memory.builder.node_index[ending.node], server)
+    memory.call(handlers.end_workers, server)
     if memory.run.datagram_code:
         memory.repeat(handlers.end_datagrams, server)
     if memory.run.queue_code:
         memory.call(message_queues.broker_ended, server)
-    for client in (*found.clients, *found.sources):
-        _end_client(memory, client)
+    for client in (*ending.clients, *ending.sources):
+        memory.repeat(handlers.end_client, memory.builder.client_rows[client])
     if not server_of(memory, task).silent:
         memory.repeat(handlers.tell_clients, server, 0)
 
 
-def _vanish(memory: Memory, task: str) -> None:
-    server_of(memory, task).silent = 1
-    memory.repeat(handlers.tell_clients, memory.builder.server_index[task], 1)
-    _end(memory, task)
-
-
-def _end_client(memory: Memory, client: Client) -> None:
-    memory.repeat(handlers.end_client, memory.builder.client_rows[client])
+@HANDLERS.takes(What.SANDBOX_GONE)
+def _vanished(plane: DataPlane, change: Change) -> None:
+    server_of(plane.memory, change.subject).silent = 1
+    plane.memory.repeat(handlers.tell_clients, plane.memory.builder.server_index[change.subject], 1)
+    _gone(plane, change)
 
 
 def _begin_client(memory: Memory, client: Client) -> None:
@@ -127,9 +116,9 @@ def _down(plane: DataPlane, change: Change) -> None:
     memory.call(cpu.kill_threads, row, -1)
     for server in memory.world.servers.values():
         if server.node == node and not server.awaited:
-            _vanish(memory, server.name)
+            _vanished(plane, Change(What.SANDBOX_GONE, server.name))
     for client in memory.builder.sources.of_nodes.get(node, ()):
-        _end_client(memory, client)
+        memory.repeat(handlers.end_client, memory.builder.client_rows[client])
     memory.call(control.lose_messages, row)
     plane.halt |= bool(memory.run.watched)
     memory.run.watched = 0

@@ -1,4 +1,4 @@
-"""The compiled engine of one run: its memory laid out, grown and added to, and the loop over its events."""
+"""The memory of one run: laid out, grown and added to, and the loop over its events."""
 
 from __future__ import annotations
 
@@ -10,21 +10,11 @@ import numpy.typing as npt
 
 from netsim.dataplane import tables
 from netsim.dataplane.border import Holder
-from netsim.dataplane.handlers import changes, loop, message_queues, optional
+from netsim.dataplane.handlers import changes, loop, message_queues, optional, route_cache
 from netsim.dataplane.handlers.arrivals import queue_arrival
 from netsim.dataplane.handlers.bulk import queue_flow
 from netsim.dataplane.handlers.operations import Entry, Status
 from netsim.dataplane.handlers.requests import think
-from netsim.dataplane.handlers.ways import (
-    ALONE,
-    MOST_KNOWN,
-    PATTERN,
-    TO,
-    cramped,
-    make_ways,
-    note_again,
-    note_ways,
-)
 from netsim.dataplane.histogram import BUCKETS
 from netsim.dataplane.setup.builder import Builder
 from netsim.dataplane.setup.datagrams import Datagrams
@@ -32,7 +22,7 @@ from netsim.dataplane.setup.route import Route
 from netsim.dataplane.setup.table import Numbers, numbers
 from netsim.dataplane.setup.world import World
 from netsim.dataplane.streams import DRAW_STEPS, stream_key
-from netsim.dataplane.tally import W_ROW, Ints, request_rows
+from netsim.dataplane.tally import W_ROW, Ints
 from netsim.kernel.gro import poll_packets
 from netsim.kernel.qdisc import card_units
 from netsim.model.entities import OUTSIDE
@@ -75,9 +65,9 @@ def _joined(rows: Rows) -> Ints:
 
 def _aligned(size: int) -> Ints:
     """So many zeros, the first at the beginning of a cache line."""
-    found = np.zeros(size + LINE, np.int64)
-    first = -(found.ctypes.data // found.itemsize) % LINE
-    return found[first : first + size]
+    zeros = np.zeros(size + LINE, np.int64)
+    first = -(zeros.ctypes.data // zeros.itemsize) % LINE
+    return zeros[first : first + size]
 
 
 class Memory:
@@ -88,24 +78,24 @@ class Memory:
         self.world = world
         self.plain = plain
         self.builder = builder = Builder(world, streams)
-        self.room = 256 + 4 * builder.most_calls
+        self.room = 256 + 4 * builder.max_calls
         first = max(1024, 4 * self.room)
         self.rows = dict.fromkeys(FREE_LISTS, 2 * first)
-        self.most_ended = ENDED_ROWS + self.room
-        self.todo_rows = 4 * first
+        self.max_ended = ENDED_ROWS + self.room
+        self.stack_rows = 4 * first
         #: What ways are made of: added to while the run goes on.
         self.ways = {
             "routes": builder.routes.routes, "visit_rows": builder.routes.visits, "stages": builder.routes.stages, "ways": builder.ways,
             "patterns": builder.patterns.rows,
         }  # fmt: skip
-        self.most_known = FIRST_KNOWN << len(world.model.nodes).bit_length()
-        self.HIST: npt.NDArray[np.int32] = np.zeros(len(builder.station_names) * BUCKETS, np.int32)
+        self.max_known = FIRST_KNOWN << len(world.model.nodes).bit_length()
+        self.histograms: npt.NDArray[np.int32] = np.zeros(len(builder.station_names) * BUCKETS, np.int32)
         world.state.table.room(2 * self.room)
         self.laid: dict[str, int] = {}  # numbers of each table that are in memory,
         self.spaces: dict[str, int] = {}  # and that it has room for
         self.M = _aligned(tables.Run.WIDTH)
         self.run: Any = tables.run_at(self.M)
-        self.D = np.array(builder.floats, np.float64)
+        self.floats = np.array(builder.floats, np.float64)
         self._settings()
         self.add_rows()
 
@@ -115,8 +105,8 @@ class Memory:
 
     def repeat(self, handler: Any, *args: Any) -> None:
         """Call a handler that stops where it finds no room, until it is done."""
-        while not self.call(handler, *args, self.room, self.most_ended):
-            if loop.short(self.run, self.room):
+        while not self.call(handler, *args, self.room, self.max_ended):
+            if loop.min_left(self.run) < self.room:
                 self.grow()
             else:
                 self.count()
@@ -171,8 +161,8 @@ class Memory:
         return {
             **{name: len(rows) for name, rows in known.items()}, **self.rows, **{name: self.rows[whose] for name, whose in PARTS.items()},
             "slices_busy": len(self.builder.station_names) * self.run.slices, "heap": self.rows["events"], "buckets": tables.NEAR,
-            "bits": tables.NEAR >> 6, "ties": 4 * tables.TIES + 3 * tables.VECTOR, "ended": self.most_ended, "todo": self.todo_rows,
-            "known": self.most_known,
+            "bits": tables.NEAR >> 6, "ties": 4 * tables.TIES + 3 * tables.VECTOR, "ended": self.max_ended, "stack": self.stack_rows,
+            "known": self.max_known,
         }  # fmt: skip
 
     def _lay_out(self, move: bool = False) -> None:
@@ -220,9 +210,9 @@ class Memory:
         self.run = tables.run_at(self.M)  # which knows now where its tables begin
         had = laid.get("known", 0)
         if had != self.spaces["known"]:
-            known.rows, known.width, known.left = self.most_known, tables.Known.WIDTH, self.most_known // 2
+            known.rows, known.width, known.left = self.max_known, tables.Known.WIDTH, self.max_known // 2
             if had:
-                self.call(note_again, old[before["known"] : before["known"] + had])
+                self.call(route_cache.note_again, old[before["known"] : before["known"] + had])
 
     def _link_free(self, name: str, link: int, first: int) -> None:
         """Rows from ``first`` on are new, and free."""
@@ -243,12 +233,12 @@ class Memory:
     def add_rows(self) -> None:
         """Put into memory what the builder has added to its tables, or changed in them."""
         builder = self.builder
-        self.room = max(self.room, 256 + 4 * builder.most_calls)
-        self.most_ended = max(self.most_ended, ENDED_ROWS + self.room)
-        if len(builder.floats) > len(self.D):
-            self.D = np.concatenate([self.D, builder.floats[len(self.D) :]])
-        if more := len(builder.station_names) * BUCKETS - len(self.HIST):
-            self.HIST = np.concatenate([self.HIST, np.zeros(more, np.int32)])
+        self.room = max(self.room, 256 + 4 * builder.max_calls)
+        self.max_ended = max(self.max_ended, ENDED_ROWS + self.room)
+        if len(builder.floats) > len(self.floats):
+            self.floats = np.concatenate([self.floats, builder.floats[len(self.floats) :]])
+        if more := len(builder.station_names) * BUCKETS - len(self.histograms):
+            self.histograms = np.concatenate([self.histograms, np.zeros(more, np.int32)])
         self._lay_out()
         for table, row, fields in builder.changes:
             for name, value in fields.items():
@@ -296,12 +286,19 @@ class Memory:
         entry, name = reach.vias[via] if reach.vias else None, reach.candidates[cand]
         name, holder = b.holders.get((entry or asker.node, reach.network, name), (name, Holder.TASK))
         target = b.target(name)
-        while (way := self.call(make_ways, client, via, target)) < 0:
+        while (way := self.call(route_cache.make_ways, client, via, target)) < 0:
             self._catch_up()
             if not self._room_for_ways():
                 pattern, alone = b.patterns.learn(asker, reach, entry, name)
                 self._add_ways()
-                self.call(note_ways, client, via, target, ALONE if alone else PATTERN, pattern)
+                self.call(
+                    route_cache.note_ways,
+                    client,
+                    via,
+                    target,
+                    route_cache.ALONE if alone else route_cache.PATTERN,
+                    pattern,
+                )
         if holder != Holder.TASK:  # nobody is there, or a stranger
             self._catch_up()
             ways = self.run.ways
@@ -313,16 +310,16 @@ class Memory:
     def note_ways(self, client: int, via: int, cand: int, way: int) -> None:
         """From now on these are a client's ways to a candidate; `ASK`: `make_ways` is asked for them each time."""
         self._room_for_ways()
-        found, network = self.builder.client_list[client]
-        target = self.builder.target(found.reach(network).candidates[cand])
-        self.call(note_ways, client, via, target, TO, way)
+        asker, network = self.builder.client_list[client]
+        target = self.builder.target(asker.reach(network).candidates[cand])
+        self.call(route_cache.note_ways, client, via, target, route_cache.TO, way)
 
     def _room_for_ways(self) -> bool:
         """See that new ways find room. Whether memory had to be laid out anew for that."""
-        if not cramped(self.run):
+        if not route_cache.cramped(self.run):
             return False
-        if self.run.known.left < MOST_KNOWN:
-            self.most_known *= 4
+        if self.run.known.left < route_cache.MAX_KNOWN:
+            self.max_known *= 4
         self._lay_out(move=True)
         return True
 
@@ -345,8 +342,8 @@ class Memory:
     def point(self) -> None:
         """Tell the compiled code where the tables of flows, the histograms and the floats are now."""
         self.run.flow_table = self.world.state.table.memory.ctypes.data
-        self.run.histograms = self.HIST.ctypes.data
-        self.run.floats = self.D.ctypes.data
+        self.run.histograms = self.histograms.ctypes.data
+        self.run.floats = self.floats.ctypes.data
 
     def start(self) -> None:
         """Threads that compute, and the first requests of every workload."""
@@ -383,27 +380,10 @@ class Memory:
         self.world.tally.add(self.M[first : first + rows * W_ROW].reshape(-1, W_ROW))
         self.run.ended_count = 0
 
-    def count_open(self) -> None:
-        """Count the measured requests that are still in flight, at the end of a run."""
-        requests, table = self.run.requests, self.table("requests", tables.Request)
-        if requests.left == requests.rows:
-            return
-        used, free, following = np.ones(len(table), bool), requests.free, table["client"].tolist()
-        for _ in range(requests.left):
-            used[free] = False
-            free = following[free]
-        found = table[used & (table["parent"] < 0) & (table["counted"] == 1)]
-        routes = self.table("workloads", tables.Workload)["routes"][found["workload"]]
-        for rows, workload in (
-            (found, found["workload"]),
-            (found[routes >= 0], (routes + found["route"])[routes >= 0]),
-        ):
-            self.world.tally.add(request_rows(workload, rows["serial"], rows["start"], -1, -1))
-
     def advance(self, until: int, progress: Callable[[int], bool]) -> bool:
         """All events before ``until``; False if ``progress`` asked to stop."""
         while True:
-            status = self.call(loop.advance, until, self.room, BATCH, self.most_ended)
+            status = self.call(loop.advance, until, self.room, BATCH, self.max_ended)
             if status in (Status.DONE, Status.WATCHED):
                 return True
             if status == Status.NEED_WAYS:

@@ -141,16 +141,16 @@ class DataPlane:
 
     def look(self, links: npt.NDArray[np.int64], wire_bytes: int) -> Looks:
         """What a packet of so many bytes would meet now at each of these links."""
-        found = np.zeros((len(self.memory.builder.link_index), 3), np.int64)
-        self.memory.call(meters.look_at_links, wire_bytes, found)
-        return found[links]
+        looks = np.zeros((len(self.memory.builder.link_index), 3), np.int64)
+        self.memory.call(meters.look_at_links, wire_bytes, looks)
+        return looks[links]
 
     def use(self) -> Looks:
         """What each machine's cores have done, and for how many requests' threads."""
         machines = [len(cores) for cores in self.world.stations.cores.values()]
-        found = np.zeros((sum(machines), 4), np.int64)
-        self.memory.call(meters.look_at_cores, found)
-        return np.add.reduceat(found, np.cumsum([0, *machines[:-1]]))
+        looks = np.zeros((sum(machines), 4), np.int64)
+        self.memory.call(meters.look_at_cores, looks)
+        return np.add.reduceat(looks, np.cumsum([0, *machines[:-1]]))
 
     def open_requests(self) -> int:
         """Measured requests that have not ended."""

@@ -70,26 +70,26 @@ class StationTable(Mapping[str, StationRecord]):
 
     def column(self, name: str) -> Ints:
         """One of `COUNTS`, of all stations."""
-        found: Ints = self.counts[COUNTS.index(name)]
-        return found
+        column: Ints = self.counts[COUNTS.index(name)]
+        return column
 
     def busy_cores(self) -> dict[str, int]:
         """How long the cores of each machine were busy (ps)."""
-        found: dict[str, int] = {}
+        machines: dict[str, int] = {}
         for kind, node, busy in zip(self.kinds, self.nodes, self.column("busy_ps").tolist(), strict=True):
             if kind == "cpu":
-                found[node] = found.get(node, 0) + busy
-        return found
+                machines[node] = machines.get(node, 0) + busy
+        return machines
 
     def waits(self, number: int) -> dict[int, int]:
         """How often somebody waited how long at a station, by bucket."""
         first, end = np.searchsorted(self.histogram[:, 0], (number, number + 1))
-        at_once, found = int(self.counts[-1, number]), dict[int, int]()
+        at_once, counts = int(self.counts[-1, number]), dict[int, int]()
         if at_once:
-            found[0] = at_once
+            counts[0] = at_once
         for _, index, count in self.histogram[first:end].tolist():
-            found[index] = found.get(index, 0) + count
-        return found
+            counts[index] = counts.get(index, 0) + count
+        return counts
 
     def __getitem__(self, name: str) -> StationRecord:
         if name not in self._made:

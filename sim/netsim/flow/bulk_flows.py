@@ -188,7 +188,7 @@ class Opening:
     def _along(self, run: Row, connection: Row, number: int) -> _Met:
         """What a full packet of a connection would meet on a route."""
         plain, route = self.plain, run.routes[number]
-        u = plain(plane.new_unit)(
+        u = plain(plane.new_skb)(
             run, number, route.mss, 0, connection.hash, Carried.SYN, connection.attempt, 0, 0, 0
         )
         skb, cut, away, kept, delay = run.skbs[u], False, False, 1.0, 0
@@ -202,7 +202,7 @@ class Opening:
                 cut |= not plain(faults.passes)(run, u) or link.loss >= DRAW_STEPS
                 kept *= (1 - link.loss / DRAW_STEPS) ** plain(links.pieces_of)(skb, visit)
                 delay += link.delay
-        plain(plane.free_unit)(run, u)
+        plain(plane.free_skb)(run, u)
         return _Met(cut, away, kept, delay / PS_PER_S)
 
     def _speed(self, node: str | None) -> float:

@@ -25,7 +25,7 @@ from netsim.runtime.plain import Plain
 
 QUANTILES = 64
 #: What threads do for no request, and for bulk transfers.
-UNWATCHED = (Op.DID_COMPUTE, Op.DID_DAEMON_WORK, Op.DID_PAY, Op.DID_READ_UNIT)
+UNWATCHED = (Op.DID_COMPUTE, Op.DID_DAEMON_WORK, Op.DID_PAY, Op.DID_READ_SKB)
 
 #: A row of `netsim.dataplane.tables`, and a function that is compiled elsewhere.
 Row = Any
@@ -57,7 +57,7 @@ class Watch:
     def __init__(self) -> None:
         self._waiting: list[tuple[int, int, int]] = []
         self._plain = Plain({
-            memory.busy: self._busy, memory.waited: self._waited, plane.new_unit: self._unit, cores.goes_on: self._thread,
+            memory.busy: self._busy, memory.waited: self._waited, plane.new_skb: self._unit, cores.goes_on: self._thread,
             events.place: self._place, events.first: self._first, events.take: self._take, events.tune: _untuned,
         })  # fmt: skip
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import inspect
 import time
 from collections.abc import Callable, Iterable
+from importlib import import_module
+from pkgutil import iter_modules
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -49,32 +51,23 @@ def _lose_a_node() -> None:
 
 def jobs(scenario: Scenario | None, everything: bool = False) -> list[Job]:
     """What a run of a scenario compiles, with what advice on it tries (a node that dies); without one, what any run does."""
-    from netsim.dataplane.handlers import (
-        arrivals,
-        bulk,
-        changes,
-        control,
-        cpu,
-        loop,
-        message_queues,
-        meters,
-        requests,
-        skb,
-        speed,
-        ways,
-    )  # fmt: skip
+    from netsim.dataplane import handlers
+    from netsim.dataplane.handlers import changes, control, cpu, loop, message_queues, meters, route_cache
     from netsim.dataplane.handlers import optional as units
+    from netsim.dataplane.handlers.arrivals import queue_arrival
+    from netsim.dataplane.handlers.requests import think
     from netsim.dataplane.tally import tally
     from netsim.kernel.conntrack import table
 
-    needed = [loop.advance, tally, requests.think, arrivals.queue_arrival, meters.close_books]
+    needed = [loop.advance, tally, think, queue_arrival, meters.close_books]
     if everything:
-        modules = (bulk, changes, control, cpu, message_queues, meters, skb, speed, ways, table)
+        names = [one.name for one in iter_modules(handlers.__path__, f"{handlers.__name__}.")]
+        modules = [*map(import_module, names), table]
         needed += [one for module in modules for one in _entries(module) if one not in needed]
     elif scenario is not None:
         needed += [
             table._later, table._rehash, meters.look_at_links, meters.look_at_cores, changes.power_off, cpu.kill_threads, changes.tell_clients,
-            changes.end_pool, changes.end_client, changes.clear_link, changes.compute_at, control.lose_messages, ways.make_ways, ways.note_ways,
+            changes.end_workers, changes.end_client, changes.clear_link, changes.compute_at, control.lose_messages, route_cache.make_ways, route_cache.note_ways,
         ]  # fmt: skip
         needed += _entries(message_queues) if scenario.queues else []
     asked: Iterable[Any] = units.ALL if everything else units.needed(scenario) if scenario is not None else ()
@@ -96,7 +89,7 @@ def _job(function: Compiled) -> Job:
     from netsim.runtime.builtin import from_python
     from netsim.runtime.compiled import Job
 
-    integers = ("memory", "found", "table", "chunks", "balancers", "dues", "weights")
+    integers = ("memory", "known", "table", "chunks", "balancers", "dues", "weights")
     arrays: dict[str, kinds.Kind] = dict.fromkeys(integers, kinds.array("i64", 1))
     arrays |= {"run": kinds.record(Run), "share": kinds.FLOAT}
     arrays |= dict.fromkeys(("requests", "looks"), kinds.array("i64", 2))

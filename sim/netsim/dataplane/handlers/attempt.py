@@ -1,8 +1,8 @@
-"""An exchange, one attempt of a request: whom it concerns, and what its numbers are drawn from."""
+"""One attempt of a request: whom it concerns, and what its numbers are drawn from."""
 
 import numpy as np
 
-from netsim.dataplane.handlers.rows import clear_parts, row
+from netsim.dataplane.handlers.rows import clear_parts, new_row
 from netsim.dataplane.keys import Tag, fold
 from netsim.dataplane.streams import LONGEST_PS, Kind, sample, uniform
 from netsim.dataplane.tables import DATAGRAM, NEVER, REQUEST
@@ -24,8 +24,8 @@ def draw(run, kind, where, key, purpose, index=0):
     return NEVER if value > LONGEST_PS else max(0, int(np.rint(value)))
 
 
-def new_exchange(run, request_id, client_id, key):
-    attempt_id = row(run, run.attempts)
+def new_attempt(run, request_id, client_id, key):
+    attempt_id = new_row(run, run.attempts)
     attempt = run.attempts[attempt_id]
     clear(attempt)
     clear_parts(run.attempt_parts[attempt_id])
@@ -74,8 +74,8 @@ def server_of(run, attempt_id):
     return run.connections[attempt.connection].server
 
 
-def forsaken(run, attempt_id):
-    """The process that served the exchange has ended."""
+def server_ended(run, attempt_id):
+    """The process that served the attempt has ended."""
     attempt = run.attempts[attempt_id]
     life = run.servers[server_of(run, attempt_id)].life
     if attempt.kind == DATAGRAM:
@@ -84,5 +84,5 @@ def forsaken(run, attempt_id):
 
 
 def alive(run, attempt_id):
-    """The exchange's connection is not closed."""
+    """The attempt's connection is not closed."""
     return run.connections[run.attempts[attempt_id].connection].closed == 0

@@ -1,29 +1,19 @@
 """Flows of bulk transfers: their start, their end, and the thread that reads them."""
 
+from netsim.dataplane.handlers import rows
 from netsim.dataplane.handlers.attempt import alive, server_of, thread_of
+from netsim.dataplane.handlers.connection_pool import give_up_slot, new_slot, spare_thread
 from netsim.dataplane.handlers.cpu import start_work
 from netsim.dataplane.handlers.messages import begin_transfer, reaches_peer
 from netsim.dataplane.handlers.operations import Carried, Content, Op
-from netsim.dataplane.handlers.pool import give_up_slot, new_slot, spare_thread
 from netsim.dataplane.handlers.requests import only_attempt, source, write_down
-from netsim.dataplane.handlers.rows import (
-    append,
-    at,
-    copy_numbers,
-    drop_exchange,
-    give_back,
-    measuring,
-    pop_front,
-    todo,
-)
-from netsim.dataplane.handlers.skb import free_unit
+from netsim.dataplane.handlers.skb import free_skb
 from netsim.dataplane.handlers.time_parts import take
 from netsim.dataplane.handlers.transfer import accepts, data_read, end_cost, pieces_of, ways_of
 from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.parts import NS, Part
 from netsim.dataplane.record import Fate
 from netsim.dataplane.tables import READ_BITS
-from netsim.dataplane.tally import E_BYTES
 from netsim.runtime.compiled import entry
 
 
@@ -31,7 +21,7 @@ from netsim.runtime.compiled import entry
 def queue_flow(run, workload_id, flow, when):
     """A flow starts then."""
     key = fold(run.workloads[workload_id].key, Tag.FLOW, flow)
-    at(run, when, Phase.ARRIVAL, key, Op.FLOW, workload_id, flow)
+    rows.at(run, when, Phase.ARRIVAL, key, Op.FLOW, workload_id, flow)
 
 
 def begin_flow(run, workload_id, flow):
@@ -44,12 +34,12 @@ def begin_flow(run, workload_id, flow):
     attempt_id = only_attempt(run, client_id, key, workload_id, flow, workload_id + 1)
     attempt = run.attempts[attempt_id]
     attempt.bytes = workload.bulk // workload.flows + (flow < workload.bulk % workload.flows)
-    todo(run, Op.WITH_SLOT, attempt_id, new_slot(run, client_id, flow + 1))
+    rows.push(run, Op.WITH_SLOT, attempt_id, new_slot(run, client_id, flow + 1))
     return attempt.request
 
 
 def is_flow(run, attempt_id):
-    """Whether an exchange is a bulk flow."""
+    """Whether an attempt is a bulk flow."""
     return run.attempts[attempt_id].kind > 0
 
 
@@ -69,31 +59,31 @@ def send_flow(run, attempt_id):
         transfer.reader = spare_thread(run, server_id)
 
 
-def is_flow_unit(run, skb_id):
-    """Whether a unit carries bytes of a bulk flow."""
+def is_flow_skb(run, skb_id):
+    """Whether an skb carries bytes of a bulk flow."""
     skb = run.skbs[skb_id]
     return skb.kind == Carried.DATA and run.transfers[skb.owner].kind == Content.BULK
 
 
 def flow_arrived(run, skb_id):
-    """A unit of a flow is at its receiver's node."""
+    """An skb of a flow is at its receiver's node."""
     skb = run.skbs[skb_id]
     transfer_id, size, code, sent = skb.owner, skb.size, skb.code, skb.sent
     if reaches_peer(run, transfer_id, size, code, sent):
         transfer = run.transfers[transfer_id]
         attempt = run.attempts[transfer.attempt]
-        if measuring(run):
+        if rows.measuring(run):
             run.workloads[attempt.kind - 1].goodput += size
         if transfer.arrived >= transfer.size and not attempt.over:
             # The last one to be read: its way is the flow's.
-            copy_numbers(run.request_parts[attempt.request], run.skb_parts[skb_id], NS)
+            rows.copy_numbers(run.request_parts[attempt.request], run.skb_parts[skb_id], NS)
         if transfer.reader < 0:
             was_read(run, transfer_id, size, code, sent)
         else:
-            append(run, transfer.unread, size + (skb.skbs << READ_BITS), code, sent)
+            rows.append(run, transfer.unread, size + (skb.skbs << READ_BITS), code, sent)
             if transfer.unread.head == transfer.unread.tail:
                 read_next(run, transfer_id, False)
-    free_unit(run, skb_id)
+    free_skb(run, skb_id)
 
 
 def read_next(run, transfer_id, awake):
@@ -108,13 +98,13 @@ def read_next(run, transfer_id, awake):
     if skbs > 1 and not awake:
         for stage_id in range(route.first_recv, route.first_recv + route.recvs):
             cost += (skbs - 1) * run.stages[stage_id].fixed
-    start_work(run, transfer.reader, cost, Op.DID_READ_UNIT, transfer_id)
+    start_work(run, transfer.reader, cost, Op.DID_READ_SKB, transfer_id)
 
 
-def unit_read(run, transfer_id):
-    """The reading thread is done with the first unit."""
+def skb_read(run, transfer_id):
+    """The reading thread is done with the first skb."""
     unread = run.transfers[transfer_id].unread
-    entry = pop_front(run, unread)
+    entry = rows.pop_front(run, unread)
     was_read(run, transfer_id, entry.first & ((1 << READ_BITS) - 1), entry.second, entry.third)
     if unread.head >= 0:
         read_next(run, transfer_id, True)
@@ -136,14 +126,12 @@ def end_flow(run, attempt_id, fate):
         return
     attempt.over = 1
     request_id, workload = attempt.request, run.workloads[attempt.kind - 1]
-    if fate == Fate.COMPLETED and measuring(run):
+    if fate == Fate.COMPLETED and rows.measuring(run):
         workload.completed += 1
     if run.requests[request_id].counted:
-        copy_numbers(run.request_parts[request_id], run.attempt_parts[attempt_id], NS)
-        row = run.ended[run.ended_count]
-        write_down(run, request_id, fate, run.requests[request_id].workload)
-        row[E_BYTES] = attempt.bytes if fate == Fate.COMPLETED else 0
-    give_back(run, run.requests, request_id)
+        rows.copy_numbers(run.request_parts[request_id], run.attempt_parts[attempt_id], NS)
+        write_down(run, request_id, fate, attempt.kind - 1, attempt.bytes)
+    rows.free_row(run, run.requests, request_id)
     if attempt.slot >= 0:
         give_up_slot(run, attempt)
-    drop_exchange(run, attempt_id)
+    rows.release_attempt(run, attempt_id)

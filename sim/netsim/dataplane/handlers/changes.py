@@ -1,17 +1,17 @@
 """What a change of the swarm does to what is under way, as `netsim.dataplane.changes` calls it between two events. What ends many requests gives
 False where room has to be made, and is called again."""
 
+from netsim.dataplane.handlers import rows
 from netsim.dataplane.handlers.attempt import server_of
 from netsim.dataplane.handlers.bulk import end_flow, is_flow
+from netsim.dataplane.handlers.connection_pool import forget_connection, give_up_slot, spare_thread
 from netsim.dataplane.handlers.cpu import new_thread, start_work
 from netsim.dataplane.handlers.link import settle_link
 from netsim.dataplane.handlers.loop import no_room
 from netsim.dataplane.handlers.messages import reset_flow, send_reset
-from netsim.dataplane.handlers.operations import Cut, Exchange, Op, Peer
-from netsim.dataplane.handlers.pool import give_up_slot, spare_thread
+from netsim.dataplane.handlers.operations import Cut, Op, Peer, Serving
 from netsim.dataplane.handlers.receive import settle_ring
 from netsim.dataplane.handlers.requests import finished, forget_time_out, in_vain
-from netsim.dataplane.handlers.rows import busy, drop_connection, drop_exchange, dropped, give_back, pop_front
 from netsim.dataplane.handlers.transfer import close
 from netsim.dataplane.handlers.trouble import stands_in
 from netsim.dataplane.record import Fate
@@ -36,26 +36,26 @@ def compute_at(run, node_id, key, cost):
 
 
 @entry
-def end_pool(run, server_id):
+def end_workers(run, server_id):
     """A task's requests in service and in its queue are lost, and no worker comes back."""
     server, now = run.servers[server_id], run.now
     worker_id = server.newest
     while worker_id >= 0:
         worker = run.workers[worker_id]
         if worker.since != NEVER:
-            busy(run, server.station, worker.since, now)
-            dropped(run, server.station)
+            rows.busy(run, server.station, worker.since, now)
+            rows.dropped(run, server.station)
             worker.since = NEVER
         worker_id = worker.older
     server.free = -1
     while server.queued.head >= 0:
-        attempt_id = pop_front(run, server.queued).second
-        dropped(run, server.station)
-        drop_exchange(run, attempt_id)
+        attempt_id = rows.pop_front(run, server.queued).second
+        rows.dropped(run, server.station)
+        rows.release_attempt(run, attempt_id)
 
 
 @entry
-def begin_pool(run, server_id):
+def begin_workers(run, server_id):
     """A task's process begins anew: all workers are free, and the first one is taken first."""
     server = run.servers[server_id]
     server.life += 1
@@ -70,7 +70,7 @@ def begin_pool(run, server_id):
 
 
 @entry
-def end_client(run, client_id, room, most_ended):
+def end_client(run, client_id, room, max_ended):
     """A client's process has ended."""
     client = run.clients[client_id]
     client.life |= 1
@@ -80,12 +80,12 @@ def end_client(run, client_id, room, most_ended):
         if slot.connection >= 0:
             close(run, slot.connection)
         slot_id = slot.next
-    if not end_sockets(run, client_id, room, most_ended):
+    if not end_sockets(run, client_id, room, max_ended):
         return False
     for attempt_id in range(run.attempts.rows):
         attempt = run.attempts[attempt_id]
         if attempt.refs > 0 and attempt.kind != DATAGRAM and attempt.client == client_id and not attempt.over:
-            if no_room(run, room, most_ended):
+            if no_room(run, room, max_ended):
                 return False
             if is_flow(run, attempt_id):
                 end_flow(run, attempt_id, Fate.RESET)
@@ -95,7 +95,7 @@ def end_client(run, client_id, room, most_ended):
 
 
 def abandon(run, attempt_id):
-    """Who waits for an exchange is gone, with its end of the connection."""
+    """Who waits for an attempt is gone, with its end of the connection."""
     attempt = run.attempts[attempt_id]
     client = run.clients[attempt.client]
     attempt.over = 1
@@ -106,59 +106,58 @@ def abandon(run, attempt_id):
         give_up_slot(run, attempt)
     in_vain(run, attempt.request)
     finished(run, attempt.request, Fate.RESET)
-    drop_exchange(run, attempt_id)
+    rows.release_attempt(run, attempt_id)
 
 
-def end_sockets(run, client_id, room, most_ended):
+def end_sockets(run, client_id, room, max_ended):
     """A client's sockets are closed: what they have not sent is lost, and their flows are nobody's."""
     for socket_id in range(run.sockets.rows):
         socket = run.sockets[socket_id]
         if socket.client != client_id or socket.slot < 0:
             continue
         while socket.queued.head >= 0:
-            if no_room(run, room, most_ended):
+            if no_room(run, room, max_ended):
                 return False
-            abandon(run, pop_front(run, socket.queued).first)
+            abandon(run, rows.pop_front(run, socket.queued).first)
         slot = run.slots[socket.slot]
         if slot.connection >= 0:
-            close(run, slot.connection)
-            drop_connection(run, slot.connection)
-        give_back(run, run.slots, socket.slot)
+            forget_connection(run, slot)
+        rows.free_row(run, run.slots, socket.slot)
         socket.slot = -1
         socket.latency = -1
     return True
 
 
 @entry
-def end_datagrams(run, server, room, most_ended):
+def end_datagrams(run, server, room, max_ended):
     """A task has ended: the datagrams that waited there, or that it was at work on, are lost."""
     for attempt_id in range(run.attempts.rows):
         attempt = run.attempts[attempt_id]
         if attempt.refs <= 0 or attempt.kind != DATAGRAM or not attempt.held or attempt.over:
             continue
         if server_of(run, attempt_id) == server:
-            if no_room(run, room, most_ended):
+            if no_room(run, room, max_ended):
                 return False
             abandon(run, attempt_id)
     return True
 
 
 @entry
-def tell_clients(run, server, vanished, room, most_ended):
+def tell_clients(run, server, vanished, room, max_ended):
     """What the clients of a task meet from now on: its process has ended, or its address has ``vanished``."""
     for conn_id in range(run.connections.rows):
         conn = run.connections[conn_id]
         if conn.refs <= 0 or conn.closed or conn.server != server:
             continue
-        if no_room(run, room, most_ended):
+        if no_room(run, room, max_ended):
             return False
         if vanished:
             conn.peer = Peer.SILENT
-        elif conn.stage == Exchange.WRITTEN:
+        elif conn.stage == Serving.WRITTEN:
             conn.peer = Peer.CLOSING
         elif conn.peer < Peer.RESET:
             conn.peer = Peer.RESET
-            if conn.stage != Exchange.IDLE:
+            if conn.stage != Serving.IDLE:
                 reset_flow(run, conn_id)
             send_reset(run, conn_id, conn.key)
     return True
@@ -176,10 +175,10 @@ def silence_cut(run):
         if cut & Cut.PACKETS:
             conn.peer = Peer.SILENT
         elif cut & Cut.PORT and conn.peer == Peer.ALIVE:
-            if conn.stage == Exchange.SERVED:
+            if conn.stage == Serving.SERVED:
                 conn.peer = Peer.SILENT
             else:
-                conn.peer = Peer.RESET if conn.stage == Exchange.IDLE else Peer.CLOSING
+                conn.peer = Peer.RESET if conn.stage == Serving.IDLE else Peer.CLOSING
 
 
 @entry
@@ -191,12 +190,12 @@ def forget_connections(run, node):
         if conn.refs <= 0 or conn.closed or conn.attempt < 0 or conn.flow < 0:
             continue
         if conn.peer < Peer.RESET and open_through(tables_at(run.flow_table), conn.flow, node):
-            conn.peer = Peer.RESET if conn.stage == Exchange.IDLE else Peer.SILENT
+            conn.peer = Peer.RESET if conn.stage == Serving.IDLE else Peer.SILENT
 
 
 @entry
 def power_off(run, node_id):
-    """Units in a node and in its card are lost: those on their way, and what is counted in its rings. Its transmitters: `clear_link`."""
+    """Skbs in a node and in its card are lost: those on their way, and what is counted in its rings. Its transmitters: `clear_link`."""
     for number in range(run.events.rows):
         event = run.events[number]
         if event.where == NOWHERE:
@@ -209,8 +208,8 @@ def power_off(run, node_id):
         ring = run.rings[ring_id]
         settle_ring(run, ring)
         while ring.queued.head >= 0:
-            pop_front(run, ring.queued)
-            dropped(run, ring.station)
+            rows.pop_front(run, ring.queued)
+            rows.dropped(run, ring.station)
         ring.packets = 0
 
 
@@ -220,10 +219,10 @@ def clear_link(run, link_id):
     link = run.links[link_id]
     settle_link(run, link_id)
     while link.queued.head >= 0:
-        pop_front(run, link.queued)
-        dropped(run, link.station)
+        rows.pop_front(run, link.queued)
+        rows.dropped(run, link.station)
     if link.newest:
-        dropped(run, link.station)
+        rows.dropped(run, link.station)
         link.newest = 0
     if link.shared >= 0:
         run.shared[link.shared].used -= link.bytes

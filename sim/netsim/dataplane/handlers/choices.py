@@ -34,12 +34,12 @@ def evenly(turn):
 
 def route_of(run, client_id, key):
     """The route that a request asks for, which is named by its key."""
-    client, found = run.clients[client_id], drawn(run, key, ROUTE)
+    client, steps = run.clients[client_id], drawn(run, key, ROUTE)
     if run.even:
         client.routed += 1
-        found = evenly(client.routed)
+        steps = evenly(client.routed)
     for number in range(client.routes):
-        if found < run.lists[client.shares + number]:
+        if steps < run.lists[client.shares + number]:
             return client.route + number
     return client.route + client.routes - 1
 
@@ -50,12 +50,12 @@ def shown(run, request_id):
     client, tables = run.clients[request.client], tables_at(run.flow_table)
     if client.manner and request.tries > 1 and manner_of(run, client).stays:
         return request.user
-    found = count_offered(tables, client.names, client.candidates, run.now)
-    for _ in range(found):
+    listed = count_offered(tables, client.names, client.candidates, run.now)
+    for _ in range(listed):
         client.routed += 1
-        place = offered_place(tables, client.names, client.candidates, client.routed % found)
+        place = offered_place(tables, client.names, client.candidates, client.routed % listed)
         taker_id = run.lists[client.takers + place]
-        if found == 1 or not client.manner or takes_part(run, manner_of(run, client), taker_id):
+        if listed == 1 or not client.manner or takes_part(run, manner_of(run, client), taker_id):
             request.user = taker_id
             return taker_id
     return -1
@@ -67,10 +67,10 @@ def manner_of(run, client):
 
 def takes_part(run, manner, taker_id):
     """Whether an address is asked: it has not failed too often, or it is time to try it once."""
-    if manner.most_fails == 0:
+    if manner.max_fails == 0:
         return True
     one = manner_of(run, run.clients[taker_id])
-    if one.fails >= manner.most_fails:
+    if one.fails >= manner.max_fails:
         if run.now - one.checked <= manner.fail_timeout:
             return False
         one.checked = run.now
@@ -83,7 +83,7 @@ def ended(run, attempt_id, fate):
     client = run.clients[run.requests[attempt.request].client]
     manner, taker = manner_of(run, client), run.clients[attempt.client]
     answered = fate == Fate.COMPLETED or fate == attempt.outcome
-    if manner.most_fails and taker.manner:
+    if manner.max_fails and taker.manner:
         one = manner_of(run, taker)
         if not answered:
             one.fails += 1
@@ -136,11 +136,11 @@ def waits(run, attempt_id, number):
     client_id = work_of(run, attempt_id).first_call + number
     client = run.clients[client_id]
     if client.share < DRAW_STEPS:
-        found = drawn(run, attempt.key, SHARE, number)
+        steps = drawn(run, attempt.key, SHARE, number)
         if run.even:
             client.drawn += 1
-            found = evenly(client.drawn)
-        if found >= client.share:
+            steps = evenly(client.drawn)
+        if steps >= client.share:
             return False
     if not client.unwaited:
         return True

@@ -1,13 +1,14 @@
 """A request takes a connection that is open, or opens one: where it enters, and by which ways."""
 
 from netsim.dataplane.handlers.attempt import client_of
+from netsim.dataplane.handlers.connection_pool import forget_connection
 from netsim.dataplane.handlers.dns import look_up, name_known, raced
 from netsim.dataplane.handlers.operations import Cut, Entry, Op
 from netsim.dataplane.handlers.requests import end, refused
-from netsim.dataplane.handlers.rows import at, drop_connection, todo
+from netsim.dataplane.handlers.route_cache import need
+from netsim.dataplane.handlers.rows import at, push
 from netsim.dataplane.handlers.time_parts import fill, worked
 from netsim.dataplane.handlers.transfer import hang_up, new_connection
-from netsim.dataplane.handlers.ways import need
 from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.parts import Part
 from netsim.dataplane.record import Fate
@@ -61,15 +62,14 @@ def with_slot(run, attempt_id, slot_id):
     if conn_id >= 0 and client.idle >= 0 and now - run.connections[conn_id].last > client.idle:
         hang_up(run, conn_id)
     if conn_id >= 0 and run.connections[conn_id].closed:
-        drop_connection(run, conn_id)
-        slot.connection = conn_id = -1
-    if conn_id >= 0:
+        forget_connection(run, slot)
+    elif conn_id >= 0:
         attempt.connection = conn_id
         conn = run.connections[conn_id]
         conn.attempt = attempt_id
         conn.refs += 1
         if steps.use(tables_at(run.flow_table), conn.flow, now):
-            todo(run, Op.SEND, attempt_id)
+            push(run, Op.SEND, attempt_id)
         else:
             key = fold(attempt.key, Tag.RESET, 0)
             at(run, now + max(1, conn.srtt), Phase.TIMEOUT, key, Op.END, attempt_id, Fate.RESET)
@@ -140,7 +140,7 @@ def connect(run, attempt_id):
     conn.key = fold(client.hash, Tag.RESET, client.flows)
     attempt.sent = run.now
     if attempt.kind != DATAGRAM:
-        todo(run, Op.SYN, attempt_id)
+        push(run, Op.SYN, attempt_id)
     return True
 
 

@@ -1,10 +1,10 @@
 """Messages of the control plane between nodes, as Python sends them (`netsim.dataplane.control_messages`)."""
 
-from netsim.dataplane.handlers.attempt import new_exchange
+from netsim.dataplane.handlers.attempt import new_attempt
 from netsim.dataplane.handlers.loop import no_room
 from netsim.dataplane.handlers.operations import Content, Peer
 from netsim.dataplane.handlers.requests import message_ended
-from netsim.dataplane.handlers.rows import drop_transfer
+from netsim.dataplane.handlers.rows import release_transfer
 from netsim.dataplane.handlers.transfer import measured, new_connection, new_transfer, start_transfer
 from netsim.dataplane.tables import NEVER
 from netsim.runtime.compiled import entry
@@ -23,11 +23,11 @@ def lose_messages(run, node):
 
 
 @entry
-def begin_message(run, ways_id, src, dst, flow, key, srtt, size, number, watched, room, most_ended):
+def begin_message(run, ways_id, src, dst, flow, key, srtt, size, number, watched, room, max_ended):
     """A control message leaves over its daemons' connection. False: make room, then again."""
-    if no_room(run, room, most_ended):
+    if no_room(run, room, max_ended):
         return False
-    attempt_id = new_exchange(run, -1, -1, key)
+    attempt_id = new_attempt(run, -1, -1, key)
     conn_id = new_connection(run, attempt_id, ways_id, flow, 0)
     attempt, conn = run.attempts[attempt_id], run.connections[conn_id]
     attempt.number, attempt.watched = number, watched
@@ -36,5 +36,5 @@ def begin_message(run, ways_id, src, dst, flow, key, srtt, size, number, watched
     transfer_id = new_transfer(run, conn_id, 0, size, key, Content.MESSAGE, attempt_id)
     run.transfers[transfer_id].refs += 1
     start_transfer(run, transfer_id)
-    drop_transfer(run, transfer_id)
+    release_transfer(run, transfer_id)
     return True

@@ -54,7 +54,7 @@ def stretched(run, node_id, cost):
 
 def new_thread(run, key, node_id, quota_id=-1, server_id=-1):
     """A thread of a task, or of the node itself."""
-    thread_id = rows.row(run, run.threads)
+    thread_id = rows.new_row(run, run.threads)
     thread = run.threads[thread_id]
     thread.key = key
     thread.quota = quota_id
@@ -70,7 +70,7 @@ def new_thread(run, key, node_id, quota_id=-1, server_id=-1):
 def start_work(run, thread_id, cost, kind, a, b=0):
     """Work of a thread on its node's cores, then the operation ``kind``; no work at all is done at once."""
     if cost == 0:
-        rows.todo(run, kind, a, b)
+        rows.push(run, kind, a, b)
         return
     rows.hold(run, kind, a)
     thread = run.threads[thread_id]
@@ -146,8 +146,8 @@ def forget_work(run, thread_id):
     thread.remaining = 0
     kind, a = thread.kind, thread.a
     if kind in (Op.DID_SERVER_TLS, Op.DID_ANSWER_NAME, Op.DID_COMPUTE, Op.DID_DAEMON_WORK):
-        rows.give_back(run, run.threads, thread_id)
-    rows.let_go(run, kind, a)
+        rows.free_row(run, run.threads, thread_id)
+    rows.release(run, kind, a)
 
 
 def lose(run, core_id, thread_id):
@@ -345,12 +345,12 @@ def core_end(run, core_id, serial):
         call_over(run, thread.a, thread_id)
     elif thread.kind == Op.DID_PAY:
         call_over(run, run.transfers[thread.a].attempt, thread_id)
-    rows.put(run, thread.kind, thread.a, thread.b, wait)
+    rows.push_held(run, thread.kind, thread.a, thread.b, wait)
 
 
 def call_over(run, attempt_id, thread_id):
     """A call that has ended while its caller's thread was at work ends after what follows from that."""
     attempt = run.attempts[attempt_id]
     if attempt.ends > 0 and caller_of(run, attempt_id) == thread_id:
-        rows.todo(run, Op.END, attempt_id, attempt.ends - 1)
+        rows.push(run, Op.END, attempt_id, attempt.ends - 1)
         attempt.ends = 0

@@ -3,8 +3,8 @@
 from netsim.dataplane.handlers.attempt import chance, client_of, thread_of
 from netsim.dataplane.handlers.cpu import new_thread, start_work
 from netsim.dataplane.handlers.operations import Op
-from netsim.dataplane.handlers.rows import give_back, later
-from netsim.dataplane.handlers.time_parts import owe, worked
+from netsim.dataplane.handlers.rows import free_row, later
+from netsim.dataplane.handlers.time_parts import add_cost, worked
 from netsim.dataplane.keys import Phase, Tag, fold, name_key
 from netsim.dataplane.parts import Part
 from netsim.dataplane.tables import DNS_ONE, DNS_PICK, KEPT, NEVER
@@ -30,12 +30,12 @@ def records(run, asker):
 def look_up(run, attempt_id):
     """The client asks DNS for the name."""
     client = client_of(run, attempt_id)
-    found = records(run, client)
-    run.attempts[attempt_id].looking_up = found + 1
+    count = records(run, client)
+    run.attempts[attempt_id].looking_up = count + 1
     lookup = run.lookups[client.dns_cost]
-    more = found > lookup.over
-    cost = owe(run, attempt_id, Part.DNS_QUERY, lookup.query * (1 + more))
-    cost += owe(run, attempt_id, Part.DNS_TCP, lookup.tcp * more)
+    more = count > lookup.over
+    cost = add_cost(run, attempt_id, Part.DNS_QUERY, lookup.query * (1 + more))
+    cost += add_cost(run, attempt_id, Part.DNS_TCP, lookup.tcp * more)
     start_work(run, thread_of(run, attempt_id), cost, Op.DID_ASK_NAME, attempt_id)
 
 
@@ -53,23 +53,23 @@ def engine_asked(run, attempt_id):
     attempt, client = run.attempts[attempt_id], client_of(run, attempt_id)
     lookup = run.lookups[client.dns_cost]
     thread_id = new_thread(run, fold(attempt.key, Tag.LOOKUP, 1), client.node)
-    found = attempt.looking_up - 1
-    cost = (lookup.answer + lookup.record * found) * (1 + (found > lookup.over))
-    owe(run, attempt_id, Part.DNS_ANSWER, cost)
+    count = attempt.looking_up - 1
+    cost = (lookup.answer + lookup.record * count) * (1 + (count > lookup.over))
+    add_cost(run, attempt_id, Part.DNS_ANSWER, cost)
     start_work(run, thread_id, cost, Op.DID_ANSWER_NAME, attempt_id, thread_id)
 
 
 def engine_answered(run, attempt_id, thread_id):
     """The engine has answered, or waits for the world outside."""
     worked(run, attempt_id)
-    give_back(run, run.threads, thread_id)
+    free_row(run, run.threads, thread_id)
     lookup = run.lookups[client_of(run, attempt_id).dns_cost]
-    found = run.attempts[attempt_id].looking_up - 1
-    outside = lookup.upstream if found else lookup.absent
-    wait = owe(run, attempt_id, Part.CORE_WAKE, lookup.wake * (1 + (found > lookup.over)))
-    wait += owe(run, attempt_id, Part.OUTSIDE, outside)
-    wait += owe(run, attempt_id, Part.DNS_RETRY, raced(run, attempt_id) * run.dns_retry)
-    if lookup.most and outside:
+    count = run.attempts[attempt_id].looking_up - 1
+    outside = lookup.upstream if count else lookup.absent
+    wait = add_cost(run, attempt_id, Part.CORE_WAKE, lookup.wake * (1 + (count > lookup.over)))
+    wait += add_cost(run, attempt_id, Part.OUTSIDE, outside)
+    wait += add_cost(run, attempt_id, Part.DNS_RETRY, raced(run, attempt_id) * run.dns_retry)
+    if lookup.max_forwarded and outside:
         wait += forwarded(run, attempt_id, lookup, outside)
     later(run, wait, Phase.FINISH, fold(run.attempts[attempt_id].key, Tag.LOOKUP, 0), Op.ADDRESS, attempt_id)
 
@@ -81,31 +81,33 @@ def forwarded(run, attempt_id, lookup, takes):
     if server.bound == 0:
         return 0
     bound = run.bounds[server.bound - 1]
-    wait = max(0, bound.forwarded + 1 - lookup.most) * takes // lookup.most  # so often one is answered
+    wait = (
+        max(0, bound.forwarded + 1 - lookup.max_forwarded) * takes // lookup.max_forwarded
+    )  # so often one is answered
     if wait > lookup.patience:
         run.attempts[attempt_id].looking_up = -1
-        return owe(run, attempt_id, Part.DNS_RETRY, lookup.patience)
+        return add_cost(run, attempt_id, Part.DNS_RETRY, lookup.patience)
     bound.forwarded += 1
     run.attempts[attempt_id].forwarded = 1
-    return owe(run, attempt_id, Part.DNS_RETRY, wait)
+    return add_cost(run, attempt_id, Part.DNS_RETRY, wait)
 
 
 def name_known(run, attempt_id):
-    """The answer of a query made for an exchange, in random order, of which the client takes the first address. False: there
+    """The answer of a query made for an attempt, in random order, of which the client takes the first address. False: there
     is none."""
     attempt, client = run.attempts[attempt_id], client_of(run, attempt_id)
     client.by = client.answer
     by = run.clients[client.by]
-    found = records(run, client)
+    count = records(run, client)
     client.record = 0
     if by.dns == DNS_PICK:
-        place = int(chance(run, attempt.key, RECORD) * found)
+        place = int(chance(run, attempt.key, RECORD) * count)
         if by.names >= 0:
             if client.manner:
                 place = call_at(run.choice_code, run, Op.SEND, attempt_id, place)
             place = offered_place(tables_at(run.flow_table), by.names, by.candidates, place)
         client.record = place
     client.known_until = -NEVER
-    if found:
+    if count:
         client.known_until = NEVER if client.cache == KEPT else run.now + run.dns_ttl
-    return found > 0
+    return count > 0

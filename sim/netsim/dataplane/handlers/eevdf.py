@@ -7,7 +7,7 @@ is eligible, and of these the one with the earliest deadline is next, a time sli
 """
 
 #: Time slices that a lag is at most (entity_lag in fair.c).
-MOST_LAG = 2
+MAX_LAG = 2
 
 
 def due(thread, vruntime):
@@ -35,7 +35,7 @@ def leave(core, thread):
     core.count -= 1
     core.total -= thread.vruntime - core.zero
     if core.count == 0:
-        core.zero = thread.vruntime + MOST_LAG * thread.slice
+        core.zero = thread.vruntime + MAX_LAG * thread.slice
 
 
 def place(core, thread, ran):
@@ -50,7 +50,7 @@ def place(core, thread, ran):
 
 def sleep(core, thread):
     """A thread has nothing more to do."""
-    most = MOST_LAG * thread.slice
+    most = MAX_LAG * thread.slice
     thread.lag = min(most, max(-most, mean(core, 0) - thread.vruntime))
     leave(core, thread)
 
@@ -91,15 +91,15 @@ def granted(core, thread):
 
 def push_last(run, core, thread_id):
     """A thread waits, behind others of its deadline."""
-    push(run, core, thread_id, run.threads[thread_id].deadline + 1)
+    insert(run, core, thread_id, run.threads[thread_id].deadline + 1)
 
 
 def push_first(run, core, thread_id):
     """A thread waits, before others of its deadline."""
-    push(run, core, thread_id, run.threads[thread_id].deadline)
+    insert(run, core, thread_id, run.threads[thread_id].deadline)
 
 
-def push(run, core, thread_id, deadline):
+def insert(run, core, thread_id, deadline):
     """A thread waits behind all with an earlier deadline than this. Who comes last has the latest one mostly, so the last one is looked
     at first: thousands may wait."""
     before, after = -1, -1

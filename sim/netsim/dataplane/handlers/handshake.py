@@ -4,11 +4,11 @@ from netsim.dataplane.handlers.attempt import client_of, thread_of
 from netsim.dataplane.handlers.connect import enters_anew
 from netsim.dataplane.handlers.cpu import start_work
 from netsim.dataplane.handlers.operations import Carried, Cut, Op, Peer
-from netsim.dataplane.handlers.rows import at, copy_numbers, todo
-from netsim.dataplane.handlers.skb import new_unit, onward, stage_cost
+from netsim.dataplane.handlers.route_cache import need
+from netsim.dataplane.handlers.rows import at, copy_numbers, push
+from netsim.dataplane.handlers.skb import new_skb, onward, stage_cost
 from netsim.dataplane.handlers.time_parts import message_cost, take
 from netsim.dataplane.handlers.transfer import measured, ways_of
-from netsim.dataplane.handlers.ways import need
 from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.parts import NS, Part
 from netsim.dataplane.record import Fate
@@ -43,7 +43,7 @@ def balanced(run, conn_id):
         if ways < 0:
             return NO_WAYS
         conn.ways = ways
-        conn.hash = run.ways[ways].hidden or conn.hash
+        conn.hash = run.ways[ways].hidden or conn.hash  # of ESP, cards see only the nodes
     return FINE
 
 
@@ -82,14 +82,14 @@ def syn(run, attempt_id, number):
         if not enters_anew(run, attempt_id, conn_id, client):
             return False
         if conn.flow < 0:
-            todo(run, Op.END, attempt_id, Fate.PORTS_EXHAUSTED)
+            push(run, Op.END, attempt_id, Fate.PORTS_EXHAUSTED)
             return True
     if client.at_send:
         met = choose(run, conn_id)
         if met == NO_WAYS:
             return False
         if met == NOBODY:
-            todo(run, Op.END, attempt_id, Fate.NO_BACKEND)
+            push(run, Op.END, attempt_id, Fate.NO_BACKEND)
             return True
         if met < 0:
             syn_again(run, attempt_id, number)
@@ -112,7 +112,7 @@ def launch(run, attempt_id, number, wait):
     conn_id = attempt.connection
     route_id, flow = ways_of(run, conn_id).syn, run.connections[conn_id].hash
     key = fold(attempt.key, Tag.SYN, number)
-    skb_id = new_unit(run, route_id, 0, key, flow, Carried.SYN, attempt_id, number, 0, 1)
+    skb_id = new_skb(run, route_id, 0, key, flow, Carried.SYN, attempt_id, number, 0, 1)
     if thread_of(run, attempt_id) >= 0:
         p, route = run.skb_parts[skb_id], run.routes[route_id]
         for stage_id in range(route.first_send, route.first_send + route.sends):
@@ -128,7 +128,7 @@ def syn_again(run, attempt_id, number):
     if conn.closed:
         return
     if number >= run.syn_retries:
-        todo(run, Op.END, attempt_id, hindered(conn))
+        push(run, Op.END, attempt_id, hindered(conn))
         return
     key = fold(attempt.key, Tag.RETRY, number)
     when = max(run.now + 1, attempt.sent + (run.syn_timeout << min(number, 7)))
@@ -145,7 +145,7 @@ def full_of_connections(run, server):
     if server.bound == 0:
         return False
     bound = run.bounds[server.bound - 1]
-    return bound.most_open > 0 and bound.open >= bound.most_open
+    return bound.max_open > 0 and bound.open >= bound.max_open
 
 
 def silent(run, conn, server_id):
@@ -178,7 +178,7 @@ def syn_arrived(run, attempt_id, number, skb_id):
         server = run.servers[server_id]
         if port_closed(run, attempt_id, conn, server) or full_of_connections(run, server):
             steps.refused(tables_at(run.flow_table), conn.flow, run.now)
-            rst = new_unit(run, ways.syn_ack, 0, key, conn.hash, Carried.REFUSED, attempt_id, number, 0, 0)
+            rst = new_skb(run, ways.syn_ack, 0, key, conn.hash, Carried.REFUSED, attempt_id, number, 0, 0)
             onward(run, rst, run.now)
             return
         if server.waiting > server.backlog:  # as many and one more wait (sk_acceptq_is_full in net/sock.h)
@@ -192,7 +192,7 @@ def syn_arrived(run, attempt_id, number, skb_id):
     conn.server = server_id
     conn.peer = Peer.ALIVE
     steps.answered(tables_at(run.flow_table), conn.flow, run.now)
-    syn_ack = new_unit(run, ways.syn_ack, 0, key, conn.hash, Carried.SYN_ACK, attempt_id, number, 0, 1)
+    syn_ack = new_skb(run, ways.syn_ack, 0, key, conn.hash, Carried.SYN_ACK, attempt_id, number, 0, 1)
     copy_numbers(run.skb_parts[syn_ack], run.skb_parts[skb_id], NS)
     onward(run, syn_ack, run.now)
 
@@ -208,11 +208,11 @@ def opened(run, attempt_id, skb_id):
     conn.last = run.now
     attempt.opening = 0
     if not client_of(run, attempt_id).tls:
-        todo(run, Op.SEND, attempt_id)
+        push(run, Op.SEND, attempt_id)
         return
     thread_id = thread_of(run, attempt_id)
     if thread_id < 0:
-        todo(run, Op.DID_HELLO, attempt_id, -1)
+        push(run, Op.DID_HELLO, attempt_id, -1)
         return
     cost = message_cost(run, attempt_id, ways_of(run, conn_id).request, run.tls_hello_bytes, True)
     start_work(run, thread_id, cost, Op.DID_HELLO, attempt_id)

@@ -1,6 +1,6 @@
 """Transmitters: NIC transmit queues and switch ports, FIFO, with trains of wire packets.
 
-A unit of several wire packets leaves as a train: the next hop sees its first packet as soon as that is out, and the
+An skb of several wire packets leaves as a train: the next hop sees its first packet as soon as that is out, and the
 station is busy until the last one is, which cannot be before that one has come in. All but the last are full.
 """
 
@@ -21,7 +21,7 @@ from netsim.runtime.rows import memory_of
 
 
 def link_of(run, skb_id, visit):
-    """The transmitter that a unit takes at a visit: one, or that of its flow among several side by side."""
+    """The transmitter that an skb takes at a visit: one, or that of its flow among several side by side."""
     first = visit.where
     if visit.lanes == 1:
         return first
@@ -51,7 +51,7 @@ def settle_link(run, link_id):
 
 
 def memory_takes(run, link, wire):
-    """Whether the buffer that a settled port shares takes a unit. The other ports are settled only if it may not."""
+    """Whether the buffer that a settled port shares takes an skb. The other ports are settled only if it may not."""
     b, queue = run.shared[link.shared], link.bytes
     if shaping.takes(queue, wire, b.used, b.size, b.alpha):
         return True
@@ -73,8 +73,8 @@ def ring_full(link, packets):
 
 
 def wait_for_credit(link, start, wire):
-    """Picoseconds that a unit waits for burst credit, which is then used."""
-    credit, since = shaping.credit_now(link.credit, link.credit_since, start, link.baseline, link.most_credit)
+    """Picoseconds that an skb waits for burst credit, which is then used."""
+    credit, since = shaping.credit_now(link.credit, link.credit_since, start, link.baseline, link.max_credit)
     credit, since, wait = shaping.spend(credit, since, wire, link.baseline)
     if wait > 0 and link.credit_out == tables.NEVER:
         link.credit_out = start
@@ -84,12 +84,12 @@ def wait_for_credit(link, start, wire):
 
 
 def pieces_of(skb, visit):
-    """Frames on a link for each wire packet of a unit."""
-    return visit.fragments if skb.payload > visit.most else 1
+    """Frames on a link for each wire packet of an skb."""
+    return visit.fragments if skb.payload > visit.max_bytes else 1
 
 
 def lost_packets(run, skb_id, link, pieces):
-    """How many of a unit's wire packets the wire behind the transmitter of this row loses: those of which a frame is lost."""
+    """How many of an skb's wire packets the wire behind the transmitter of this row loses: those of which a frame is lost."""
     skb = run.skbs[skb_id]
     if link.loss == 0:
         return 0
@@ -103,7 +103,7 @@ def lost_packets(run, skb_id, link, pieces):
 
 
 def cut_short(run, skb_id, link, over):
-    """A port has no room for all packets of a unit: those that find none are taken off it, and stand under `Run.gone`. Whether
+    """A port has no room for all packets of an skb: those that find none are taken off it, and stand under `Run.gone`. Whether
     some find room. ``over``: what each has besides its payload."""
     skb = run.skbs[skb_id]
     packets, mss = skb.packets, run.routes[skb.route].mss
@@ -120,14 +120,14 @@ def cut_short(run, skb_id, link, over):
 
 
 def take_off(skb, packets, mss):
-    """A unit goes on with so many full packets less."""
+    """An skb goes on with so many full packets less."""
     skb.packets -= packets
     skb.payload -= packets * mss
     skb.size -= packets * mss
 
 
 def alternate(run, skb, link, until, one):
-    """A unit that leaves a transmitter by then takes turns with the flows that have something there."""
+    """An skb that leaves a transmitter by then takes turns with the flows that have something there."""
     turns, flows = run.turns[link.turns - 1], 0
     turns[turn_of(skb.flow)] = until
     for turn in range(TURNS):
@@ -137,7 +137,7 @@ def alternate(run, skb, link, until, one):
 
 
 def front_at(run, link):
-    """When a unit of a flow with nothing at this settled transmitter is served, if that is later than now."""
+    """When an skb of a flow with nothing at this settled transmitter is served, if that is later than now."""
     if link.fair == 0 or link.newest == 0:
         return link.free_at
     entry_id, left = link.queued.head, run.card_units - 1
@@ -149,7 +149,7 @@ def front_at(run, link):
 
 
 def go_ahead(run, link, start, service):
-    """A unit of a flow with nothing there is served before what waits. That is not moved; what comes later is."""
+    """An skb of a flow with nothing there is served before what waits. That is not moved; what comes later is."""
     station_id = link.station
     busy(run, station_id, link.free_at, link.free_at + service)
     waited(run, station_id, run.now, start - run.now)
@@ -159,7 +159,7 @@ def go_ahead(run, link, start, service):
 
 
 def link(run, skb_id, visit_id, troubled):
-    """A unit's first packet reaches a transmitter, which is a visit that stands there among all. Whether some packets get
+    """An skb's first packet reaches a transmitter, which is a visit that stands there among all. Whether some packets get
     further. `Run.gone`: how many found no room, though others did; if some link is ``troubled``, `Run.lost`: how many of those
     that are left the wire loses."""
     memory = memory_of(run)

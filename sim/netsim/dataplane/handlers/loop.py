@@ -8,17 +8,17 @@ from netsim.dataplane.events.queue import first, take, tune
 from netsim.dataplane.handlers import messages, requests, server
 from netsim.dataplane.handlers.arrivals import arrival, count
 from netsim.dataplane.handlers.attempt import alive, client_of
-from netsim.dataplane.handlers.bulk import is_flow, is_flow_unit
+from netsim.dataplane.handlers.bulk import is_flow, is_flow_skb
 from netsim.dataplane.handlers.connect import address, with_slot
+from netsim.dataplane.handlers.connection_pool import release_slot
 from netsim.dataplane.handlers.cpu import back, core_end
 from netsim.dataplane.handlers.dns import engine_answered, engine_asked
 from netsim.dataplane.handlers.handshake import NO_WAYS, balance_syn, hindered, launch, syn
 from netsim.dataplane.handlers.link import link
 from netsim.dataplane.handlers.loss import acked, thinned, timer
-from netsim.dataplane.handlers.operations import Carried, Content, Exchange, Op, Status
-from netsim.dataplane.handlers.pool import release_slot
+from netsim.dataplane.handlers.operations import Carried, Content, Op, Serving, Status
 from netsim.dataplane.handlers.receive import receive
-from netsim.dataplane.handlers.rows import find_slice, give_back, let_go, put, todo
+from netsim.dataplane.handlers.rows import find_slice, free_row, push, push_held, release
 from netsim.dataplane.handlers.skb import datagram, next_visit, spend, untold
 from netsim.dataplane.handlers.time_parts import fill, worked
 from netsim.dataplane.handlers.transfer import paid, pump, start_transfer
@@ -43,7 +43,7 @@ def at_link(run, skb_id, visit_id):
             thinned(run, skb_id, run.gone, 1)
             run.gone = 0
     if not goes_on:
-        messages.unit_dropped(run, skb_id)
+        messages.skb_dropped(run, skb_id)
 
 
 def at_station(run, op, a, b):
@@ -61,10 +61,10 @@ def do(run, op, a, b, c):
     """One operation that is not at a station. False: ways have to be made, then the same again."""
     if op == Op.ARRIVED:
         spend(run, a, Part.WIRE, run.skbs[a].last_in)
-        if is_flow_unit(run, a):
+        if is_flow_skb(run, a):
             call_at(run.bulk_code, run, op, a, b)
         else:
-            messages.unit_arrived(run, a)
+            messages.skb_arrived(run, a)
     elif op == Op.START_TRANSFER:
         start_transfer(run, a)
     elif op == Op.ATTEMPT:
@@ -99,7 +99,7 @@ def do(run, op, a, b, c):
         server.answer(run, a)
     elif op == Op.DID_WRITE:
         worked(run, a)
-        run.connections[run.attempts[a].connection].stage = Exchange.WRITTEN
+        run.connections[run.attempts[a].connection].stage = Serving.WRITTEN
         messages.begin_transfer(run, a, 1, b, Tag.ANSWER, Content.ANSWER)
         messages.worker_done(run, a)
     elif op == Op.RELEASE_WORKER:
@@ -147,7 +147,7 @@ def rare(run, op, a, b, c):
         if alive(run, a):
             fill(run, a, Part.SYN_RETRY)
             run.attempts[a].sent = run.now
-            todo(run, Op.SYN, a, b)
+            push(run, Op.SYN, a, b)
     elif op == Op.DID_HELLO:
         if b >= 0:
             worked(run, a)
@@ -155,12 +155,12 @@ def rare(run, op, a, b, c):
             messages.begin_transfer(run, a, 0, run.tls_hello_bytes, Tag.HELLO, Content.HELLO)
     elif op == Op.DID_SERVER_TLS:
         worked(run, a)
-        give_back(run, run.threads, b)
+        free_row(run, run.threads, b)
         messages.begin_transfer(run, a, 1, run.tls_answer_bytes, Tag.HELLO_ANSWER, Content.HELLO_ANSWER)
     elif op == Op.DID_CLIENT_TLS:
         worked(run, a)
         if alive(run, a):
-            todo(run, Op.SEND, a)
+            push(run, Op.SEND, a)
     elif op == Op.RTO:
         timer(run, a, b)
     elif op == Op.PACE:
@@ -178,8 +178,8 @@ def rare(run, op, a, b, c):
             requests.next_attempt(run, a)
     elif op == Op.DID_PAY:
         if paid(run, a, b):
-            messages.let_go_of_worker(run, a)
-    elif op == Op.DID_READ_UNIT:
+            messages.release_writer(run, a)
+    elif op == Op.DID_READ_SKB:
         call_at(run.bulk_code, run, op, a, b)
     elif op == Op.FLOW:
         request_id = call_at(run.bulk_code, run, op, a, b)
@@ -188,15 +188,15 @@ def rare(run, op, a, b, c):
             run.open_requests -= run.requests[request_id].counted  # nobody waits for it at the end of a run
     elif op == Op.ABORT:
         if not run.transfers[a].sending:
-            messages.let_go_of_worker(run, a)
+            messages.release_writer(run, a)
     elif op == Op.LOST:
         untold(run, a)
-        messages.unit_dropped(run, a)
+        messages.skb_dropped(run, a)
     elif op in (Op.DID_COMPUTE, Op.DID_DAEMON_WORK):
-        give_back(run, run.threads, a)
+        free_row(run, run.threads, a)
     elif op == Op.REFUSED:
         requests.end(run, a, b)
-    elif op in (Op.PUT, Op.DID_PUT):
+    elif op in (Op.SENDMSG, Op.DID_SENDMSG):
         return call_at(run.datagram_code, run, op, a, b) != 0
     elif op == Op.ENQUEUE:
         back(run, a, b)
@@ -239,13 +239,13 @@ def give_up(run, attempt_id):
 
 
 def softirq_visit(run, skb_id, visit_id):
-    """A unit comes to a node's receive work, where a balancer may choose for it. False: ways have to be made, then again."""
+    """An skb comes to a node's receive work, where a balancer may choose for it. False: ways have to be made, then again."""
     skb, visit, met = run.skbs[skb_id], run.visit_rows[visit_id], FINE
     if run.nodes[visit.where].down:
         untold(run, skb_id)
-        messages.unit_dropped(run, skb_id)
+        messages.skb_dropped(run, skb_id)
         return True
-    if visit.chooses and skb.kind in (Carried.SYN, Carried.PUT):
+    if visit.chooses and skb.kind in (Carried.SYN, Carried.UDP):
         is_syn = skb.kind == Carried.SYN
         met = balance_syn(run, skb) if is_syn else call_at(run.datagram_code, run, Op.SOFTIRQ, skb_id, 0)
         if met == NO_WAYS:
@@ -253,21 +253,21 @@ def softirq_visit(run, skb_id, visit_id):
         visit = next_visit(run, skb)
     run.visits += 1
     if met < 0 or not receive(run, skb_id, visit):
-        messages.unit_dropped(run, skb_id, met == NOBODY)
+        messages.skb_dropped(run, skb_id, met == NOBODY)
     return True
 
 
 @entry
-def advance(run, until, room, most, most_ended):
-    """Run events before ``until``, at most ``most``. Returns Status.DONE (with what is left of ``most`` unused), Status.GROW
+def advance(run, until, room, max_events, max_ended):
+    """Run events before ``until``, at most ``max_events``. Returns Status.DONE (with what is left of ``max_events`` unused), Status.GROW
     when less than ``room`` rows are left somewhere, Status.FULL when ended requests have to be counted, or Status.NEED_WAYS."""
     run.until = until
     sure = 0  # events that find room whatever they do
     while True:
-        if run.todo_count > 0:
-            run.todo_count -= 1
-            todo = run.todo[run.todo_count]
-            op, a, b, c = todo.operation, todo.a, todo.b, todo.c
+        if run.stack_depth > 0:
+            run.stack_depth -= 1
+            top = run.stack[run.stack_depth]
+            op, a, b, c = top.operation, top.a, top.b, top.c
         else:
             if run.watched:
                 run.watched = 0
@@ -276,20 +276,20 @@ def advance(run, until, room, most, most_ended):
             if event_id < 0 or run.events[event_id].time >= until:
                 run.now = max(run.now, until)
                 return Status.DONE
-            if most == 0:
+            if max_events == 0:
                 return Status.PAUSE
             if sure == 0:
-                sure = least_left(run) // room
+                sure = min_left(run) // room
                 if sure <= 0:
                     return Status.GROW
-                sure = min(sure, (most_ended - run.ended_count) // room)
+                sure = min(sure, (max_ended - run.ended_count) // room)
                 if sure == 0:
                     return Status.FULL
                 run.until_tuning -= sure
                 if run.until_tuning <= 0:
                     tune(run)
                     continue
-            most -= 1
+            max_events -= 1
             sure -= 1
             event = take(run, event_id)
             run.now = event.time
@@ -300,12 +300,12 @@ def advance(run, until, room, most, most_ended):
             at_link(run, a, b)
         elif op <= Op.CORE_END:
             if not at_station(run, op, a, b):
-                put(run, op, a, b, c)
+                push_held(run, op, a, b, c)
                 return Status.NEED_WAYS
         elif do(run, op, a, b, c):
-            let_go(run, op, a)
+            release(run, op, a)
         else:
-            put(run, op, a, b, c)
+            push_held(run, op, a, b, c)
             return Status.NEED_WAYS
 
 
@@ -315,18 +315,13 @@ def events_left(run: Any) -> Any:
     return run.events.left - held_back
 
 
-def least_left(run):
+def min_left(run: Any) -> Any:
     """The fewest free rows of any table."""
     packets = min(run.skbs.left, run.queued.left, events_left(run), run.transfers.left)
     asked = min(run.attempts.left, run.requests.left, run.connections.left, run.slots.left)
     return min(packets, asked, run.threads.left, run.workers.left, tables_at(run.flow_table).left)
 
 
-def short(run: Any, room: int) -> Any:
-    """Whether some table is nearly full."""
-    return least_left(run) < room
-
-
-def no_room(run, room, most_ended):
+def no_room(run, room, max_ended):
     """Whether Python has to make room before more is begun or ended (`netsim.dataplane.memory.Memory.repeat`)."""
-    return short(run, room) or run.ended_count + room > most_ended
+    return min_left(run) < room or run.ended_count + room > max_ended

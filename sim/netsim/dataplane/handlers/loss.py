@@ -2,8 +2,8 @@
 of something that was sent later, a tail loss probe if nothing was, or by the retransmission timer."""
 
 from netsim.dataplane.handlers.operations import Op
-from netsim.dataplane.handlers.rows import append, at, pop_front, todo
-from netsim.dataplane.handlers.transfer import grow, mss_of, pump, rto, send_unit, window_of
+from netsim.dataplane.handlers.rows import append, at, pop_front, push
+from netsim.dataplane.handlers.transfer import grow, mss_of, pump, rto, send_skb, window_of
 from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.record import Fate
 from netsim.dataplane.tables import NEVER
@@ -11,8 +11,8 @@ from netsim.kernel.congestion import steps
 from netsim.kernel.conntrack.layout import tables_at
 from netsim.kernel.conntrack.steps import use
 
-#: A unit that is lost more often is counted anew, under another number.
-MOST_LOSSES = 62
+#: An skb that is lost more often is counted anew, under another number.
+MAX_LOSSES = 62
 
 
 def acked(run, transfer_id, size, sent, rtt, again):
@@ -51,15 +51,15 @@ def ack_lost(run, transfer_id, size, code, sent):
 
 
 def data_lost(run, transfer_id, size, code, sent):
-    """A unit was dropped. Where TCP gives up, its packets were too large, or nobody knows why."""
+    """An skb was dropped. Where TCP gives up, its packets were too large, or nobody knows why."""
     transfer = run.transfers[transfer_id]
     conn = run.connections[transfer.connection]
     if conn.closed:
         return
     if transfer.backoff >= run.retries2:
-        todo(run, Op.END, transfer.attempt, Fate.MTU if conn.too_large else Fate.TIMEOUT)
+        push(run, Op.END, transfer.attempt, Fate.MTU if conn.too_large else Fate.TIMEOUT)
         return
-    if code & 63 == MOST_LOSSES:
+    if code & 63 == MAX_LOSSES:
         transfer.count += 1
         code = transfer.count * 64
     append(run, transfer.unknown, size, code + 1, sent)
@@ -68,7 +68,7 @@ def data_lost(run, transfer_id, size, code, sent):
 
 
 def thinned(run, skb_id, packets, last):
-    """A unit has lost so many packets, its ``last`` ones or any: a unit of their own from here on."""
+    """An skb has lost so many packets, its ``last`` ones or any: an skb of their own from here on."""
     skb = run.skbs[skb_id]
     transfer_id, size = skb.owner, packets * run.routes[skb.route].mss
     transfer = run.transfers[transfer_id]
@@ -115,7 +115,7 @@ def probe(run, transfer_id):
         pop_front(run, transfer.unknown)
     transfer.count += 1
     transfer.holes -= packet
-    send_unit(run, transfer_id, packet, transfer.count, 0)
+    send_skb(run, transfer_id, packet, transfer.count, 0)
     transfer.probed = window_of(run, transfer_id).stamp
     if transfer.unknown.head >= 0:
         arm(run, transfer_id)

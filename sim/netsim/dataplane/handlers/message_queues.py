@@ -5,19 +5,9 @@ are kept, and as many at a time as that task has workers (RabbitMQ's prefetch). 
 process ends before has not done it, and the message goes back to the front. So what waits here waits as in M/M/c.
 """
 
+from netsim.dataplane.handlers import rows
 from netsim.dataplane.handlers.operations import Op
 from netsim.dataplane.handlers.requests import new_request
-from netsim.dataplane.handlers.rows import (
-    append,
-    busy,
-    came,
-    drop_exchange,
-    dropped,
-    measuring,
-    pop_front,
-    todo,
-    waited,
-)
 from netsim.dataplane.keys import Tag, fold
 from netsim.dataplane.record import Fate
 from netsim.dataplane.tables import BLOCK, REJECT
@@ -30,14 +20,14 @@ def publish(run, attempt_id, queue_id):
     if queue.depth >= queue.size:
         if queue.full == BLOCK:
             run.attempts[attempt_id].refs += 1
-            append(run, queue.blocked, attempt_id)
+            rows.append(run, queue.blocked, attempt_id)
             return False
         if queue.full == REJECT:
-            queue.rejected += measuring(run)
+            queue.rejected += rows.measuring(run)
             run.attempts[attempt_id].served_outcome = Fate.REJECTED
             return True
         lose_first(run, queue)
-        queue.dropped += measuring(run)
+        queue.dropped += rows.measuring(run)
     put_in(run, queue)
     while work_off(run, queue_id):
         pass
@@ -46,35 +36,35 @@ def publish(run, attempt_id, queue_id):
 
 def put_in(run, queue):
     """A new message stands at the end."""
-    append(run, queue.messages, run.now, queue.number)
+    rows.append(run, queue.messages, run.now, queue.number)
     queue.number += 1
-    queue.published += measuring(run)
+    queue.published += rows.measuring(run)
     longer(run, queue)
 
 
 def longer(run, queue):
     """One message more waits."""
-    came(run, queue.station)
+    rows.came(run, queue.station)
     queue.depth += 1
-    queue.most = max(queue.most, queue.depth * measuring(run))
+    queue.max_depth = max(queue.max_depth, queue.depth * rows.measuring(run))
 
 
 def lose_first(run, queue):
     """The message that has waited longest is gone."""
-    since = pop_front(run, queue.messages).first
+    since = rows.pop_front(run, queue.messages).first
     queue.depth -= 1
-    busy(run, queue.station, since, run.now)
-    dropped(run, queue.station)
+    rows.busy(run, queue.station, since, run.now)
+    rows.dropped(run, queue.station)
 
 
 def work_off(run, queue_id):
     """One message goes to a consumer, or one that waited for room comes in. False: nothing can be done."""
     queue = run.message_queues[queue_id]
     if queue.blocked.head >= 0 and queue.depth < queue.size:
-        attempt_id = pop_front(run, queue.blocked).first
+        attempt_id = rows.pop_front(run, queue.blocked).first
         put_in(run, queue)
-        todo(run, Op.BACK, attempt_id)
-        drop_exchange(run, attempt_id)
+        rows.push(run, Op.BACK, attempt_id)
+        rows.release_attempt(run, attempt_id)
         return True
     client_id = ready(run, queue) if queue.depth else -1
     if client_id < 0:
@@ -98,15 +88,15 @@ def ready(run, queue):
 def deliver(run, queue_id, client_id):
     """The first message goes to a consumer."""
     queue, client = run.message_queues[queue_id], run.clients[client_id]
-    message = pop_front(run, queue.messages)
+    message = rows.pop_front(run, queue.messages)
     since, number, tries = message.first, message.second, message.third
     queue.depth -= 1
     client.free_workers -= 1
-    if measuring(run):
+    if rows.measuring(run):
         queue.oldest = max(queue.oldest, run.now - since)
     run.stations[queue.station].served += 1
-    busy(run, queue.station, since, run.now)
-    waited(run, queue.station, since, run.now - since)
+    rows.busy(run, queue.station, since, run.now)
+    rows.waited(run, queue.station, since, run.now - since)
     key = fold(fold(queue.key, Tag.MESSAGE, number), Tag.MESSAGE, tries)
     request = run.requests[new_request(run, client_id, key, -1, number, since)]
     request.call, request.copy, request.serial = queue_id, tries, run.servers[client.consumer].life
@@ -117,15 +107,15 @@ def delivered(run, request_id, fate):
     request = run.requests[request_id]
     client, queue = run.clients[request.client], run.message_queues[request.call]
     if client.life & 1:  # the broker's process has ended, and it with it
-        queue.lost += measuring(run)
+        queue.lost += rows.measuring(run)
         return
     client.free_workers += 1
     if fate == Fate.COMPLETED:
-        queue.done += measuring(run)
+        queue.done += rows.measuring(run)
     elif run.servers[client.consumer].life != request.serial:
         back_in_front(run, queue, request.user, request.index, request.copy + 1)
     else:
-        queue.failed += measuring(run)
+        queue.failed += rows.measuring(run)
     while work_off(run, request.call):
         pass
 
@@ -135,7 +125,7 @@ def back_in_front(run, queue, since, number, tries):
     behind = queue.messages.head
     queue.messages.head = -1
     last = queue.messages.tail
-    append(run, queue.messages, since, number, tries)
+    rows.append(run, queue.messages, since, number, tries)
     if behind >= 0:
         run.queued[queue.messages.head].next = behind
         queue.messages.tail = last
@@ -151,9 +141,9 @@ def broker_ended(run, server_id):
             continue
         while queue.depth:
             lose_first(run, queue)
-            queue.lost += measuring(run)
+            queue.lost += rows.measuring(run)
         while queue.blocked.head >= 0:
-            drop_exchange(run, pop_front(run, queue.blocked).first)
+            rows.release_attempt(run, rows.pop_front(run, queue.blocked).first)
 
 
 @entry

@@ -1,16 +1,16 @@
-"""Units arrive or are lost, and what follows when a whole message is there."""
+"""Skbs arrive or are lost, and what follows when a whole message is there."""
 
-from netsim.dataplane.handlers.attempt import alive, client_of, forsaken, server_of, thread_of
+from netsim.dataplane.handlers.attempt import alive, client_of, server_ended, server_of, thread_of
+from netsim.dataplane.handlers.connection_pool import spare_thread
 from netsim.dataplane.handlers.cpu import start_work
 from netsim.dataplane.handlers.handshake import opened, syn_again, syn_arrived
 from netsim.dataplane.handlers.loss import ack_lost, acked, data_lost
-from netsim.dataplane.handlers.operations import Carried, Content, Exchange, Op, Peer
-from netsim.dataplane.handlers.pool import spare_thread
+from netsim.dataplane.handlers.operations import Carried, Content, Op, Peer, Serving
 from netsim.dataplane.handlers.requests import message_ended
-from netsim.dataplane.handlers.rows import drop_transfer, todo
-from netsim.dataplane.handlers.skb import free_unit, new_unit, onward
+from netsim.dataplane.handlers.rows import push, release_transfer
+from netsim.dataplane.handlers.skb import free_skb, new_skb, onward
 from netsim.dataplane.handlers.small_queues import dropped_inside
-from netsim.dataplane.handlers.time_parts import message_cost, owe, stages_cost, take
+from netsim.dataplane.handlers.time_parts import add_cost, message_cost, stages_cost, take
 from netsim.dataplane.handlers.transfer import (
     close,
     data_read,
@@ -32,16 +32,16 @@ def begin_transfer(run, attempt_id, back, size, tag, kind):
     attempt = run.attempts[attempt_id]
     key = fold(attempt.key, tag, 0)
     transfer_id = new_transfer(run, attempt.connection, back, size, key, kind, attempt_id)
-    todo(run, Op.START_TRANSFER, transfer_id)
+    push(run, Op.START_TRANSFER, transfer_id)
     return transfer_id
 
 
 def worker_done(run, attempt_id):
     """The worker of an attempt is free next."""
-    todo(run, Op.RELEASE_WORKER, server_of(run, attempt_id), run.attempts[attempt_id].worker)
+    push(run, Op.RELEASE_WORKER, server_of(run, attempt_id), run.attempts[attempt_id].worker)
 
 
-def let_go_of_worker(run, transfer_id):
+def release_writer(run, transfer_id):
     """A large answer is there, or its client is gone: the worker that wrote it is free, once."""
     transfer = run.transfers[transfer_id]
     if not transfer.writes:
@@ -49,9 +49,9 @@ def let_go_of_worker(run, transfer_id):
     transfer.writes = 0
     run.connections[transfer.connection].writer = -1
     attempt_id = transfer.attempt
-    if not forsaken(run, attempt_id):
+    if not server_ended(run, attempt_id):
         worker_done(run, attempt_id)
-    drop_transfer(run, transfer_id)
+    release_transfer(run, transfer_id)
 
 
 def send_request(run, attempt_id):
@@ -68,7 +68,7 @@ def send_request(run, attempt_id):
 
 def record_cost(run, attempt_id, node_id, size):
     node = run.nodes[node_id]
-    return owe(run, attempt_id, Part.TLS_RECORD, node.tls_record + node.tls_record_fs * size // 1000)
+    return add_cost(run, attempt_id, Part.TLS_RECORD, node.tls_record + node.tls_record_fs * size // 1000)
 
 
 def transferred(run, transfer_id, skb_id):
@@ -85,8 +85,8 @@ def transferred(run, transfer_id, skb_id):
     take(run, attempt_id, run.skb_parts[skb_id], Part.QUEUE_TCP_WINDOW)
     if kind == Content.REQUEST:
         if conn.server >= 0:
-            conn.stage = Exchange.SERVED
-            todo(run, Op.SERVE, attempt_id)
+            conn.stage = Serving.SERVED
+            push(run, Op.SERVE, attempt_id)
         else:
             begin_transfer(run, attempt_id, 1, client.response, Tag.ANSWER, Content.ANSWER)
     elif kind == Content.ANSWER:
@@ -95,7 +95,7 @@ def transferred(run, transfer_id, skb_id):
             use(tables_at(run.flow_table), conn.flow, run.now)
         thread_id = thread_of(run, attempt_id)
         if thread_id < 0:
-            todo(run, Op.END, attempt_id, attempt.outcome, 1)
+            push(run, Op.END, attempt_id, attempt.outcome, 1)
             return
         size = client.response if attempt.outcome == Fate.COMPLETED else 0
         cost = message_cost(run, attempt_id, ways_of(run, conn_id).reply, size, False)
@@ -108,15 +108,15 @@ def transferred(run, transfer_id, skb_id):
             begin_transfer(run, attempt_id, 1, run.tls_answer_bytes, Tag.HELLO_ANSWER, Content.HELLO_ANSWER)
             return
         node_id = run.servers[server_id].node
-        cost = owe(run, attempt_id, Part.TLS_HANDSHAKE, run.nodes[node_id].tls)
+        cost = add_cost(run, attempt_id, Part.TLS_HANDSHAKE, run.nodes[node_id].tls)
         thread_id = spare_thread(run, server_id)
         start_work(run, thread_id, cost, Op.DID_SERVER_TLS, attempt_id, thread_id)
     else:
         thread_id = thread_of(run, attempt_id)
         if thread_id < 0:
-            todo(run, Op.SEND, attempt_id)
+            push(run, Op.SEND, attempt_id)
             return
-        cost = owe(run, attempt_id, Part.TLS_HANDSHAKE, run.nodes[client.node].tls)
+        cost = add_cost(run, attempt_id, Part.TLS_HANDSHAKE, run.nodes[client.node].tls)
         route = run.routes[ways_of(run, conn_id).reply]
         cost += stages_cost(run, attempt_id, route, route.first_recv, route.recvs, run.tls_answer_bytes)
         start_work(run, thread_id, cost, Op.DID_CLIENT_TLS, attempt_id)
@@ -132,7 +132,7 @@ def reset_flow(run, conn_id):
 def send_reset(run, conn_id, key):
     """The server's kernel says that its end is gone."""
     route_id = ways_of(run, conn_id).request_ack
-    skb_id = new_unit(run, route_id, 0, key, run.connections[conn_id].hash, Carried.RESET, conn_id, 0, 0, 0)
+    skb_id = new_skb(run, route_id, 0, key, run.connections[conn_id].hash, Carried.RESET, conn_id, 0, 0, 0)
     onward(run, skb_id, run.now)
 
 
@@ -143,11 +143,11 @@ def broken(run, conn_id):
         return
     close(run, conn_id)
     if conn.attempt >= 0:
-        todo(run, Op.END, conn.attempt, Fate.RESET)
+        push(run, Op.END, conn.attempt, Fate.RESET)
 
 
 def reaches_peer(run, transfer_id, size, code, sent):
-    """Whether the end that a unit of data came to is still there: then it has arrived."""
+    """Whether the end that an skb of data came to is still there: then it has arrived."""
     transfer = run.transfers[transfer_id]
     conn_id = transfer.connection
     peer = run.connections[conn_id].peer
@@ -162,12 +162,12 @@ def reaches_peer(run, transfer_id, size, code, sent):
     return False
 
 
-def unit_dropped(run, skb_id, refused=False):
-    """A unit gets no further; ``refused``: a SYN for which its balancer has nobody."""
+def skb_dropped(run, skb_id, refused=False):
+    """An skb gets no further; ``refused``: a SYN for which its balancer has nobody."""
     skb = run.skbs[skb_id]
     kind, a, b, c = skb.kind, skb.owner, skb.size, skb.code
     if kind == Carried.SYN and refused:
-        todo(run, Op.END, a, Fate.NO_BACKEND)
+        push(run, Op.END, a, Fate.NO_BACKEND)
     elif kind in (Carried.SYN, Carried.REFUSED):
         syn_again(run, a, b)
     elif kind == Carried.SYN_ACK:
@@ -184,17 +184,17 @@ def unit_dropped(run, skb_id, refused=False):
         run.streams[a].lost += 1
     elif kind == Carried.ACK:
         ack_lost(run, a, b, c, skb.sent)
-    elif kind == Carried.PUT:
+    elif kind == Carried.UDP:
         call_at(run.datagram_code, run, Op.LOST, skb_id, 0)
-    free_unit(run, skb_id)
+    free_skb(run, skb_id)
 
 
-def unit_arrived(run, skb_id):
+def skb_arrived(run, skb_id):
     skb = run.skbs[skb_id]
     kind, a, b, c = skb.kind, skb.owner, skb.size, skb.code
     if kind == Carried.DATA:
         if reaches_peer(run, a, b, c, skb.sent) and data_read(run, a, b, c, skb.sent):
-            let_go_of_worker(run, a)  # after all that follows from its arrival
+            release_writer(run, a)  # after all that follows from its arrival
             transferred(run, a, skb_id)
     elif kind == Carried.ACK:
         acked(run, a, b, skb.sent, run.now - skb.sent, c & 63 > 0)
@@ -209,8 +209,8 @@ def unit_arrived(run, skb_id):
     elif kind == Carried.FIN:
         if b == 0:
             send_fin(run, a, 1)
-    elif kind == Carried.PUT:
+    elif kind == Carried.UDP:
         call_at(run.datagram_code, run, Op.ARRIVED, skb_id, 0)
     elif alive(run, a):
-        todo(run, Op.END, a, Fate.REFUSED)
-    free_unit(run, skb_id)
+        push(run, Op.END, a, Fate.REFUSED)
+    free_skb(run, skb_id)

@@ -11,7 +11,7 @@ from netsim.runtime.compiled import entry
 
 @entry
 def link_free_at(run, link_id):
-    """When a unit of a flow with nothing at a transmitter would be served there, if that is later than now."""
+    """When an skb of a flow with nothing at a transmitter would be served there, if that is later than now."""
     settle_link(run, link_id)
     return front_at(run, run.links[link_id])
 

@@ -3,23 +3,23 @@
 
 class Op:
     """Operations: at stations up to ``CORE_END``, other events, and what follows from them at the same time. ``DID_``: a thread has done its work
-    on that. From ``START_TRANSFER`` on their first argument is a transfer, from ``REFUSED`` on an exchange: rows that stay as long as an
+    on that. From ``START_TRANSFER`` on their first argument is a transfer, from ``REFUSED`` on an attempt: rows that stay as long as an
     operation names them."""
 
     (
         LINK, SOFTIRQ, DATAGRAM, CORE_END, ARRIVED, ENQUEUE, ARRIVAL, USER_ASK, TIMEOUT, RETRY, ATTEMPT,
         RELEASE_SLOT, RELEASE_WORKER, LOST, FLOW, NOTHING, DID_COMPUTE, DID_DAEMON_WORK,
-        START_TRANSFER, RTO, PACE, ACKED, ABORT, DID_PAY, DID_READ_UNIT,
+        START_TRANSFER, RTO, PACE, ACKED, ABORT, DID_PAY, DID_READ_SKB,
         REFUSED, SYN_RETRY, WAITED, WITH_SLOT, SEND, SERVE, START_SERVICE, END, OWNER_ENDED, NEXT_CALLS,
         CALL, BACK, ANSWER, SYN, DID_SYN, DID_HELLO, DID_SERVER_TLS, DID_CLIENT_TLS, DID_SEND, DID_READ, DID_WORK, DID_WRITE,
-        DID_ASK_NAME, DID_ANSWER_NAME, ADDRESS, PUT, DID_PUT,
+        DID_ASK_NAME, DID_ANSWER_NAME, ADDRESS, SENDMSG, DID_SENDMSG,
     ) = range(52)  # fmt: skip
 
 
 class Carried:
-    """What is in an skb. Up to ``REFUSED`` its first number is an exchange, then a transfer; from ``RESET`` on it is a connection, and of a ``DATAGRAM`` its stream."""
+    """What is in an skb. Up to ``REFUSED`` its first number is an attempt, then a transfer; from ``RESET`` on it is a connection, and of a ``DATAGRAM`` its stream."""
 
-    SYN, SYN_ACK, PUT, REFUSED, DATA, ACK, DATAGRAM, RESET, FIN = range(9)
+    SYN, SYN_ACK, UDP, REFUSED, DATA, ACK, DATAGRAM, RESET, FIN = range(9)
 
 
 class Content:
@@ -34,7 +34,7 @@ class Peer:
     ALIVE, CLOSING, RESET, SILENT = range(4)
 
 
-class Exchange:
+class Serving:
     """Where the request on a connection is, as its server sees it."""
 
     IDLE, SERVED, WRITTEN = range(3)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.dataplane.handlers import choices as chosen
 from netsim.dataplane.handlers import message_queues, udp
-from netsim.dataplane.handlers.bulk import begin_flow, end_flow, flow_arrived, send_flow, unit_read
+from netsim.dataplane.handlers.bulk import begin_flow, end_flow, flow_arrived, send_flow, skb_read
 from netsim.dataplane.handlers.operations import Op
 from netsim.dataplane.handlers.trouble import elsewhere, troubled_link, turned_away
 from netsim.dataplane.tables import run_at
@@ -24,8 +24,8 @@ def bulk(memory, op, a, b):
         send_flow(run, a)
     elif op == Op.END:
         end_flow(run, a, b)
-    elif op == Op.DID_READ_UNIT:
-        unit_read(run, a)
+    elif op == Op.DID_READ_SKB:
+        skb_read(run, a)
     else:
         return begin_flow(run, a, b)
     return 0
@@ -33,7 +33,7 @@ def bulk(memory, op, a, b):
 
 @Unit
 def trouble(memory, skb_id, visit_id, c):
-    """A unit reaches a transmitter while some link is in trouble, or the entry is an address that moves. 0 if it is lost."""
+    """An skb reaches a transmitter while some link is in trouble, or the entry is an address that moves. 0 if it is lost."""
     run = run_at(memory)
     if run.entry_holder and elsewhere(run, skb_id):
         return turned_away(run, skb_id)
@@ -47,11 +47,11 @@ def datagrams(memory, op, a, b):
     run = run_at(memory)
     if op == Op.ARRIVAL:
         return udp.arrives(run, a, b)
-    if op == Op.PUT:
-        return udp.put(run, a)
+    if op == Op.SENDMSG:
+        return udp.sendmsg(run, a)
     if op == Op.SOFTIRQ:
         return udp.balances(run, a)
-    if op == Op.DID_PUT:
+    if op == Op.DID_SENDMSG:
         udp.leave(run, a, b)
     elif op == Op.ARRIVED:
         udp.received(run, a)
@@ -103,10 +103,10 @@ def from_the_start(scenario: Scenario) -> dict[str, Unit]:
 
 def needed(scenario: Scenario) -> list[Unit]:
     """What a scenario will need, to be compiled beforehand. What is missing here is compiled when it is needed."""
-    found = list(from_the_start(scenario).values())
+    units = list(from_the_start(scenario).values())
     # Advice lets a node die, if there is another one.
     if (scenario.changes or scenario.outside.loses or len(scenario.node_names()) > 1) and scenario.load:
-        found.append(trouble)
+        units.append(trouble)
     for scheduler in {service.ipvs.scheduler for service in scenario.services.values()} & set(dispatch.NAMES):
-        found += dispatch.units(scheduler).values()
-    return found
+        units += dispatch.units(scheduler).values()
+    return units

@@ -1,4 +1,4 @@
-"""Receive queues: units in a card's ring, or the backlog of a core, until softirq takes them off."""
+"""Receive queues: skbs in a card's ring, or the backlog of a core, until softirq takes them off."""
 
 from netsim.dataplane.handlers.core import core_row
 from netsim.dataplane.handlers.cpu import softirq, stretched
@@ -33,7 +33,7 @@ def settle_ring(run, ring):
 
 
 def steered(run, skb, node_id, core):
-    """The core that receives a unit of this row at a card with RFS: that of a thread which has the connection for itself,
+    """The core that receives an skb of this row at a card with RFS: that of a thread which has the connection for itself,
     or the ring's own."""
     if Carried.DATA <= skb.kind <= Carried.ACK:
         transfer = run.transfers[skb.owner]
@@ -46,7 +46,7 @@ def steered(run, skb, node_id, core):
 
 
 def interrupt(run, ring, node_id, core, poll):
-    """What the interrupt costs that a unit raises: none while the core takes what came before off the ring (NAPI polls),
+    """What the interrupt costs that an skb raises: none while the core takes what came before off the ring (NAPI polls),
     nor before the last one's time is over."""
     now = run.now
     if core_row(run, node_id, core).softirq_until > now or now < ring.raised + ring.moderation:
@@ -57,15 +57,15 @@ def interrupt(run, ring, node_id, core, poll):
 
 def flows_next(run, ring, flow):
     """How many flows, this one among them, have some of the packets that the next poll takes."""
-    found, left, entry_id = 1 << turn_of(flow), run.poll_packets, ring.queued.head
+    turns, left, entry_id = 1 << turn_of(flow), run.poll_packets, ring.queued.head
     while entry_id >= 0 and left > 0:
         entry = run.queued[entry_id]
-        found |= 1 << entry.third
+        turns |= 1 << entry.third
         left -= entry.second
         entry_id = entry.next
     count = 0
-    while found != 0:
-        found &= found - 1
+    while turns != 0:
+        turns &= turns - 1
         count += 1
     return count
 
@@ -94,7 +94,7 @@ def apart(run, skb, visit, ring, core):
 
 
 def receive(run, skb_id, visit):
-    """A unit reaches softirq on its receive queue's core, at the visit of this row. Whether the ring took it."""
+    """An skb reaches softirq on its receive queue's core, at the visit of this row. Whether the ring took it."""
     skb = run.skbs[skb_id]
     now, packets, payload = run.now, skb.packets, skb.payload
     taken = packets
@@ -108,7 +108,7 @@ def receive(run, skb_id, visit):
     station_id = ring.station
     came(run, station_id)
     settle_ring(run, ring)
-    if payload > visit.most:  # its packets are larger than the card takes
+    if payload > visit.max_bytes:  # its packets are larger than the card takes
         if skb.kind == Carried.DATA:
             run.connections[run.transfers[skb.owner].connection].too_large = 1
         dropped(run, station_id)

@@ -2,21 +2,11 @@
 
 import numpy as np
 
-from netsim.dataplane.handlers.attempt import caller_of, chance, client_of, draw, forsaken, new_exchange
+from netsim.dataplane.handlers import rows
+from netsim.dataplane.handlers.attempt import caller_of, chance, client_of, draw, new_attempt, server_ended
+from netsim.dataplane.handlers.connection_pool import acquire, leave_slot
 from netsim.dataplane.handlers.operations import Op
-from netsim.dataplane.handlers.pool import acquire, leave_slot
-from netsim.dataplane.handlers.rows import (
-    append,
-    at,
-    clear_parts,
-    drop_exchange,
-    give_back,
-    later,
-    measuring,
-    row,
-    todo,
-)
-from netsim.dataplane.handlers.time_parts import take
+from netsim.dataplane.handlers.time_parts import add_parts, take
 from netsim.dataplane.handlers.transfer import close
 from netsim.dataplane.keys import Phase, Tag, fold, name_key
 from netsim.dataplane.parts import NS, Part
@@ -41,8 +31,8 @@ def source(run, workload, number):
 
 def request_row(run, client_id, key, workload_id, index, user=-1):
     """Request ``index`` of a workload or of one of its users; -1: of none."""
-    request_id = row(run, run.requests)
-    clear_parts(run.request_parts[request_id])
+    request_id = rows.new_row(run, run.requests)
+    rows.clear_parts(run.request_parts[request_id])
     request, client = run.requests[request_id], run.clients[client_id]
     clear(request)
     request.client = client_id
@@ -62,7 +52,7 @@ def request_row(run, client_id, key, workload_id, index, user=-1):
 def new_request(run, client_id, key, workload_id, index, user=-1):
     """The same, whose first attempt is made next."""
     request_id = request_row(run, client_id, key, workload_id, index, user)
-    todo(run, Op.ATTEMPT, request_id)
+    rows.push(run, Op.ATTEMPT, request_id)
     return request_id
 
 
@@ -81,7 +71,7 @@ def only_attempt(run, client_id, key, workload_id, index, kind):
     """A request that is never repeated, a bulk flow or a datagram: its attempt."""
     request_id = request_row(run, client_id, key, workload_id, index)
     run.requests[request_id].tries = 1
-    attempt_id = new_exchange(run, request_id, client_id, key)
+    attempt_id = new_attempt(run, request_id, client_id, key)
     run.attempts[attempt_id].kind = kind
     return attempt_id
 
@@ -94,7 +84,7 @@ def next_attempt(run, request_id):
     key = fold(request.key, Tag.ATTEMPT, request.tries)
     if client.dns == DNS_SHOWN:
         client_id = call_at(run.choice_code, run, Op.ADDRESS, request_id, 0)
-    attempt_id = new_exchange(run, request_id, max(client_id, 0), key)
+    attempt_id = new_attempt(run, request_id, max(client_id, 0), key)
     if client.timeout >= 0:
         attempt = run.attempts[attempt_id]
         attempt.timed = 1
@@ -112,10 +102,10 @@ def refused(run, attempt_id, fate):
     """There can be no connection; a client that may ask again hears of it a little later."""
     attempt = run.attempts[attempt_id]
     if attempt.kind != REQUEST:
-        todo(run, Op.END, attempt_id, fate)
+        rows.push(run, Op.END, attempt_id, fate)
         return
     key = fold(attempt.key, Tag.REFUSAL, 0)
-    at(run, run.now + REFUSAL_PS, Phase.TIMEOUT, key, Op.REFUSED, attempt_id, fate)
+    rows.at(run, run.now + REFUSAL_PS, Phase.TIMEOUT, key, Op.REFUSED, attempt_id, fate)
 
 
 def time_out_at(run, fifo_id, attempt_id):
@@ -151,7 +141,7 @@ def look_at(run, fifo_id):
     if due < fifo.time or (due == fifo.time and key < fifo.key):
         fifo.time = due
         fifo.key = key
-        at(run, due, Phase.TIMEOUT, key, Op.TIMEOUT, fifo_id, due, key)
+        rows.at(run, due, Phase.TIMEOUT, key, Op.TIMEOUT, fifo_id, due, key)
 
 
 def forget_time_out(run, fifo_id, attempt_id):
@@ -171,11 +161,11 @@ def message_ended(run, attempt_id, time):
     """A control message is there, or lost (NEVER): written down for Python."""
     attempt = run.attempts[attempt_id]
     attempt.over = 1
-    append(run, run.messages, attempt.number, time)
+    rows.append(run, run.messages, attempt.number, time)
     if attempt.watched:
         run.watched = 1
     close(run, attempt.connection)
-    drop_exchange(run, attempt_id)
+    rows.release_attempt(run, attempt_id)
 
 
 def end(run, attempt_id, fate, answered=0):
@@ -194,10 +184,10 @@ def end(run, attempt_id, fate, answered=0):
         attempt.ends = fate + 1
         return
     attempt.over = 1
-    todo(run, Op.OWNER_ENDED, attempt_id, fate)
+    rows.push(run, Op.OWNER_ENDED, attempt_id, fate)
     if attempt.slot >= 0:
         leave_slot(run, attempt_id, answered)
-    drop_exchange(run, attempt_id)
+    rows.release_attempt(run, attempt_id)
 
 
 def in_vain(run, request_id):
@@ -212,18 +202,15 @@ def in_vain(run, request_id):
 def owner_ended(run, attempt_id, fate):
     """An attempt ended: the request with it, or one more attempt."""
     request_id = run.attempts[attempt_id].request
-    request, now, p = run.requests[request_id], run.now, run.request_parts[request_id]
+    request = run.requests[request_id]
     client = run.clients[request.client]
     retries = client.retries
     if client.manner:
         retries = call_at(run.choice_code, run, Op.OWNER_ENDED, attempt_id, fate)
     if fate == Fate.COMPLETED:
-        q, total = run.attempt_parts[attempt_id], 0
-        for k in range(NS):
-            p[k] += q[k]
-            total += q[k]
-        p[Part.QUEUE_OTHER] += now - request.accounted - total
-        request.accounted = now
+        add_parts(
+            run, request, run.request_parts[request_id], run.attempt_parts[attempt_id], Part.QUEUE_OTHER
+        )
         finished(run, request_id, fate)
         return
     spent = in_vain(run, request_id)
@@ -234,7 +221,7 @@ def owner_ended(run, attempt_id, fate):
     jitter = floats_at(run.floats)[client.jitter]
     if jitter != 0.0 and wait:
         wait = int(np.rint(wait * (1 - jitter * chance(run, request.key, BACKOFF, request.tries))))
-    later(run, wait, Phase.TIMEOUT, fold(request.key, Tag.RETRY, request.tries), Op.RETRY, request_id)
+    rows.later(run, wait, Phase.TIMEOUT, fold(request.key, Tag.RETRY, request.tries), Op.RETRY, request_id)
 
 
 def finished(run, request_id, fate):
@@ -242,49 +229,51 @@ def finished(run, request_id, fate):
     request = run.requests[request_id]
     if request.parent >= 0:
         call_ended(run, request_id, fate)
-        drop_exchange(run, request.parent)
+        rows.release_attempt(run, request.parent)
     elif request.workload >= 0:
-        workload = run.workloads[request.workload]
-        if fate == Fate.COMPLETED and measuring(run):
-            workload.completed += 1
-            workload.goodput += workload.response
-            if workload.routes >= 0:
-                of_route = run.workloads[workload.routes + request.route]
-                of_route.completed += 1
-                of_route.goodput += workload.response
-        if request.counted:
-            run.open_requests -= 1
-            write_down(run, request_id, fate, request.workload)
-            if workload.routes >= 0:
-                write_down(run, request_id, fate, workload.routes + request.route)
+        run.open_requests -= request.counted
+        count_end(run, request_id, fate, request.workload)
+        routes = run.workloads[request.workload].routes
+        if routes >= 0:
+            count_end(run, request_id, fate, routes + request.route)
         if request.user >= 0:
             think(run, request.workload, request.user, request.index + 1, 0)
     elif run.clients[request.client].queue:
         call_at(run.queue_code, run, Op.OWNER_ENDED, request_id, fate)
-    give_back(run, run.requests, request_id)
+    rows.free_row(run, run.requests, request_id)
 
 
-def write_down(run, request_id, fate, workload_id):
-    """A measured request ended: its row for the statistics."""
-    request, e = run.requests[request_id], run.ended[run.ended_count]
+def count_end(run, request_id, fate, workload_id):
+    """A request's end counts for its workload, or for a route of it."""
+    workload = run.workloads[workload_id]
+    if fate == Fate.COMPLETED and rows.measuring(run):
+        workload.completed += 1
+        workload.goodput += workload.response
+    if run.requests[request_id].counted:
+        write_down(run, request_id, fate, workload_id, workload.response)
+
+
+def write_down(run, request_id, fate, workload_id, size):
+    """A measured request ended: its row for the statistics; ``size``: bytes that it brings if it is completed."""
+    request, ended = run.requests[request_id], run.ended[run.ended_count]
     run.ended_count += 1
-    e[E_WL] = workload_id
-    e[E_SERIAL] = request.serial
-    e[E_START] = request.start
-    e[E_FINISH] = run.now
-    e[E_FATE] = fate
-    e[E_TRIES] = request.tries
-    e[E_BYTES] = run.workloads[workload_id].response if fate == Fate.COMPLETED else 0
-    p = run.request_parts[request_id]
-    for k in range(NS):
-        e[W_ENDED + k] = p[k]
+    ended[E_WL] = workload_id
+    ended[E_SERIAL] = request.serial
+    ended[E_START] = request.start
+    ended[E_FINISH] = run.now
+    ended[E_FATE] = fate
+    ended[E_TRIES] = request.tries
+    ended[E_BYTES] = size if fate == Fate.COMPLETED else 0
+    parts = run.request_parts[request_id]
+    for part in range(NS):
+        ended[W_ENDED + part] = parts[part]
 
 
 def call_ended(run, request_id, fate):
     """Who made a call goes on."""
     request = run.requests[request_id]
     attempt_id, attempt = request.parent, run.attempts[request.parent]
-    if forsaken(run, attempt_id):
+    if server_ended(run, attempt_id):
         return
     if fate != Fate.COMPLETED:
         attempt.served_outcome = fate
@@ -295,11 +284,11 @@ def call_ended(run, request_id, fate):
             return
     take(run, attempt_id, run.request_parts[request_id], Part.QUEUE_OTHER)
     if not client.parallel and fate != Fate.COMPLETED:
-        todo(run, Op.BACK, attempt_id)
+        rows.push(run, Op.BACK, attempt_id)
     elif not client.parallel and request.copy + 1 < client.count:
-        todo(run, Op.CALL, attempt_id, request.call, request.copy + 1)
+        rows.push(run, Op.CALL, attempt_id, request.call, request.copy + 1)
     else:
-        todo(run, Op.NEXT_CALLS, attempt_id)
+        rows.push(run, Op.NEXT_CALLS, attempt_id)
 
 
 @entry
@@ -311,4 +300,4 @@ def think(run, workload_id, user, index, more):
     when = max(run.now, workload.begin) + pause + more
     if when < workload.end:
         key = fold(key, Tag.ARRIVAL, index)
-        at(run, when, Phase.ARRIVAL, key, Op.USER_ASK, workload_id, user, index)
+        rows.at(run, when, Phase.ARRIVAL, key, Op.USER_ASK, workload_id, user, index)

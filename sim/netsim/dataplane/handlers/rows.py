@@ -9,7 +9,7 @@ from netsim.runtime.compiled import within
 from netsim.runtime.rows import counts_at, memory_of
 
 
-def row(run, table):
+def new_row(run, table):
     """Take a free row of a table, whose first fields link the free ones: its number."""
     number = table.free
     table.free = memory_of(run)[table.first + number * table.width]
@@ -17,7 +17,7 @@ def row(run, table):
     return number
 
 
-def give_back(run, table, number):
+def free_row(run, table, number):
     """The row is free again."""
     memory_of(run)[table.first + number * table.width] = table.free
     table.free = number
@@ -38,23 +38,23 @@ def clear_parts(parts):
 
 
 def hold(run, op, a):
-    """An operation names a transfer or an exchange: its row stays."""
+    """An operation names a transfer or an attempt: its row stays."""
     if op >= Op.REFUSED:
         run.attempts[a].refs += 1
     elif op >= Op.START_TRANSFER:
         run.transfers[a].refs += 1
 
 
-def let_go(run, op, a):
+def release(run, op, a):
     """The operation is done."""
     if op >= Op.REFUSED:
-        drop_exchange(run, a)
+        release_attempt(run, a)
     elif op >= Op.START_TRANSFER:
-        drop_transfer(run, a)
+        release_transfer(run, a)
 
 
-def drop_exchange(run, attempt_id):
-    """One name less; the last one frees the exchange, its connection and the place that it was left with."""
+def release_attempt(run, attempt_id):
+    """One name less; the last one frees the attempt, its connection and the place that it was left with."""
     attempt = run.attempts[attempt_id]
     attempt.refs -= 1
     if attempt.refs > 0:
@@ -63,54 +63,54 @@ def drop_exchange(run, attempt_id):
     if slot_id >= 0:
         slot = run.slots[slot_id]
         if slot.connection >= 0:
-            drop_connection(run, slot.connection)
+            release_connection(run, slot.connection)
         if slot.thread >= 0:
-            give_back(run, run.threads, slot.thread)
-        give_back(run, run.slots, slot_id)
+            free_row(run, run.threads, slot.thread)
+        free_row(run, run.slots, slot_id)
     if attempt.connection >= 0:
-        drop_connection(run, attempt.connection)
-    give_back(run, run.attempts, attempt_id)
+        release_connection(run, attempt.connection)
+    free_row(run, run.attempts, attempt_id)
 
 
-def drop_transfer(run, transfer_id):
-    """One unit, timer or operation of a transfer less; without any it is over."""
+def release_transfer(run, transfer_id):
+    """One skb, timer or operation of a transfer less; without any it is over."""
     transfer = run.transfers[transfer_id]
     transfer.refs -= 1
     if transfer.refs == 0:
-        drop_exchange(run, transfer.attempt)
+        release_attempt(run, transfer.attempt)
         empty(run, transfer.unread)
         empty(run, transfer.unknown)
         empty(run, transfer.lost)
         empty(run, transfer.leaving)
         if transfer.reader >= 0:
-            give_back(run, run.threads, transfer.reader)
-        give_back(run, run.transfers, transfer_id)
+            free_row(run, run.threads, transfer.reader)
+        free_row(run, run.transfers, transfer_id)
 
 
-def drop_connection(run, conn_id):
-    """A place or an exchange less that knows it."""
+def release_connection(run, conn_id):
+    """A place or an attempt less that knows it."""
     conn = run.connections[conn_id]
     conn.refs -= 1
     if conn.refs == 0:
         empty(run, conn.there.kept)
         empty(run, conn.back.kept)
-        give_back(run, run.connections, conn_id)
+        free_row(run, run.connections, conn_id)
 
 
-def todo(run, op, a, b=0, c=0):
+def push(run, op, a, b=0, c=0):
     """Do this next: before everything that was put here earlier."""
     hold(run, op, a)
-    put(run, op, a, b, c)
+    push_held(run, op, a, b, c)
 
 
-def put(run, op, a, b, c):
+def push_held(run, op, a, b, c):
     """The same for an operation whose rows are held already."""
-    todo = run.todo[run.todo_count]
-    todo.operation = op
-    todo.a = a
-    todo.b = b
-    todo.c = c
-    run.todo_count += 1
+    top = run.stack[run.stack_depth]
+    top.operation = op
+    top.a = a
+    top.b = b
+    top.c = c
+    run.stack_depth += 1
 
 
 @within
@@ -123,7 +123,7 @@ def at(run, time, phase, key, op, a, b=0, c=0):
 def later(run, wait, phase, key, op, a):
     """An event in so long a time; without any, the operation is done next."""
     if wait <= 0:
-        todo(run, op, a)
+        push(run, op, a)
     else:
         at(run, run.now + wait, phase, key, op, a)
 

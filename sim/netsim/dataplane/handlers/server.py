@@ -1,22 +1,12 @@
 """What a task does with a request: a worker takes it, works, waits, calls others, answers."""
 
-from netsim.dataplane.handlers.attempt import client_of, draw, forsaken, server_of
+from netsim.dataplane.handlers import rows
+from netsim.dataplane.handlers.attempt import client_of, draw, server_ended, server_of
 from netsim.dataplane.handlers.cpu import new_thread, start_work
 from netsim.dataplane.handlers.messages import begin_transfer, record_cost, worker_done
 from netsim.dataplane.handlers.operations import Content, Op
 from netsim.dataplane.handlers.requests import end
-from netsim.dataplane.handlers.rows import (
-    append,
-    busy,
-    came,
-    drop_exchange,
-    later,
-    pop_front,
-    row,
-    todo,
-    waited,
-)
-from netsim.dataplane.handlers.time_parts import fill, message_cost, owe
+from netsim.dataplane.handlers.time_parts import add_cost, fill, message_cost
 from netsim.dataplane.handlers.transfer import accepts, ways_of
 from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.parts import Part
@@ -26,16 +16,16 @@ from netsim.runtime.compiled import call_at
 
 
 def acquire_worker(run, attempt_id, op):
-    """A worker for the exchange, then ``op``."""
+    """A worker for the attempt, then ``op``."""
     server_id = server_of(run, attempt_id)
     server = run.servers[server_id]
-    came(run, server.station)
+    rows.came(run, server.station)
     worker_id = free_worker(run, server_id)
     if worker_id >= 0:
         worker_taken(run, worker_id, run.now, attempt_id, op)
     else:
         run.attempts[attempt_id].refs += 1
-        append(run, server.queued, run.now, attempt_id, op)
+        rows.append(run, server.queued, run.now, attempt_id, op)
 
 
 def free_worker(run, server_id):
@@ -47,7 +37,7 @@ def free_worker(run, server_id):
         return worker_id
     if server.made >= server.workers or server.life & 1:
         return -1
-    worker_id = row(run, run.workers)
+    worker_id = rows.new_row(run, run.workers)
     worker = run.workers[worker_id]
     key = fold(server.key, Tag.WORKER, server.made)
     worker.thread = new_thread(run, key, server.node, server.quota, server_id)
@@ -61,13 +51,13 @@ def worker_taken(run, worker_id, arrived, attempt_id, op):
     run.workers[worker_id].since = run.now
     run.attempts[attempt_id].queued = arrived
     run.attempts[attempt_id].worker = worker_id
-    todo(run, op, attempt_id, worker_id)
+    rows.push(run, op, attempt_id, worker_id)
 
 
 def waited_in_line(run, attempt_id):
-    """A worker has taken an exchange, which has waited for one until now."""
+    """A worker has taken an attempt, which has waited for one until now."""
     queued = run.attempts[attempt_id].queued
-    waited(run, run.servers[server_of(run, attempt_id)].station, queued, run.now - queued)
+    rows.waited(run, run.servers[server_of(run, attempt_id)].station, queued, run.now - queued)
     fill(run, attempt_id, Part.QUEUE_WORKERS)
 
 
@@ -76,12 +66,12 @@ def release_worker(run, server_id, worker_id):
     station_id = server.station
     run.stations[station_id].served += 1
     worker = run.workers[worker_id]
-    busy(run, station_id, worker.since, run.now)
+    rows.busy(run, station_id, worker.since, run.now)
     if server.queued.head >= 0:
-        entry = pop_front(run, server.queued)
+        entry = rows.pop_front(run, server.queued)
         attempt_id = entry.second
         worker_taken(run, worker_id, entry.first, attempt_id, entry.third)
-        drop_exchange(run, attempt_id)
+        rows.release_attempt(run, attempt_id)
     else:
         worker.since = NEVER
         worker.next = server.free
@@ -97,11 +87,11 @@ def service_starts(run, attempt_id, worker_id):
         server.buffered -= attempt.charged
     cost = 0
     if accepts(run, conn):
-        cost = owe(run, attempt_id, Part.TCP_SOCKET, run.nodes[server.node].socket)
+        cost = add_cost(run, attempt_id, Part.TCP_SOCKET, run.nodes[server.node].socket)
     ways = run.ways[attempt.ways if attempt.kind == DATAGRAM else conn.ways]
     cost += message_cost(run, attempt_id, ways.request, client.request, False)
     work_ps = draw(run, work.cpu_kind, work.cpu, attempt.key, server.cpu_purpose)
-    cost += owe(run, attempt_id, Part.APP_WORK, work_ps)
+    cost += add_cost(run, attempt_id, Part.APP_WORK, work_ps)
     if client.tls:
         cost += record_cost(run, attempt_id, server.node, client.request + client.response)
     start_work(run, run.workers[worker_id].thread, cost, Op.DID_WORK, attempt_id)
@@ -112,22 +102,22 @@ def waits(run, attempt_id):
     server = run.servers[server_of(run, attempt_id)]
     work = run.works[server.first_work + attempt.route]
     wait = draw(run, work.wait_kind, work.wait, attempt.key, server.wait_purpose)
-    later(run, wait, Phase.FINISH, fold(attempt.key, Tag.WAIT, 0), Op.WAITED, attempt_id)
+    rows.later(run, wait, Phase.FINISH, fold(attempt.key, Tag.WAIT, 0), Op.WAITED, attempt_id)
 
 
 def waited_for(run, attempt_id):
     """The application's wait is over; a worker that is not held while others are asked is free."""
-    if forsaken(run, attempt_id):
+    if server_ended(run, attempt_id):
         return
     fill(run, attempt_id, Part.APP_WAIT)
-    todo(run, Op.NEXT_CALLS, attempt_id)
+    rows.push(run, Op.NEXT_CALLS, attempt_id)
     if work_of(run, attempt_id).calls and not run.servers[server_of(run, attempt_id)].blocking:
         worker_done(run, attempt_id)
         run.attempts[attempt_id].worker = -1
 
 
 def work_of(run, attempt_id):
-    """What is done for an exchange's route."""
+    """What is done for an attempt's route."""
     server = run.servers[server_of(run, attempt_id)]
     return run.works[server.first_work + run.attempts[attempt_id].route]
 
@@ -147,12 +137,12 @@ def next_calls(run, attempt_id):
         while first < count and not waits_for(run, attempt_id, first):
             first += 1
     if first >= count or attempt.served_outcome != Fate.COMPLETED:
-        todo(run, Op.BACK, attempt_id)
+        rows.push(run, Op.BACK, attempt_id)
         return
     base = work.first_call
     if not run.clients[base + first].parallel:
         attempt.next_call = first + 1
-        todo(run, Op.CALL, attempt_id, first)
+        rows.push(run, Op.CALL, attempt_id, first)
         return
     last, jobs = first, 0
     while last + 1 < count and run.clients[base + last + 1].parallel:
@@ -162,7 +152,7 @@ def next_calls(run, attempt_id):
         if number > first and work.choosy and not waits_for(run, attempt_id, number):
             continue
         for copy in range(copies - 1, -1, -1):
-            todo(run, Op.CALL, attempt_id, number, copy)
+            rows.push(run, Op.CALL, attempt_id, number, copy)
         jobs += copies
     attempt.next_call = last + 1
     attempt.calls_left = jobs

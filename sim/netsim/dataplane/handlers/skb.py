@@ -1,8 +1,14 @@
-"""Units on their way over the stations: an skb each, and where its time went. Transmitters: netsim.dataplane.handlers.link;
+"""Skbs on their way over the stations, and where their time went. Transmitters: netsim.dataplane.handlers.link;
 receive queues: netsim.dataplane.handlers.receive."""
 
 from netsim.dataplane.handlers.operations import Carried, Op
-from netsim.dataplane.handlers.rows import at, clear_parts, drop_connection, drop_exchange, drop_transfer
+from netsim.dataplane.handlers.rows import (
+    at,
+    clear_parts,
+    release_attempt,
+    release_connection,
+    release_transfer,
+)
 from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.tables import BY_NOBODY
 from netsim.kernel.conntrack.layout import node_at as tracked_at
@@ -13,8 +19,8 @@ from netsim.runtime.compiled import entry
 from netsim.runtime.rows import behind
 
 
-def new_unit(run, route_id, payload, key, flow, kind, a, b, c, split):
-    """A unit that stands before its first visit."""
+def new_skb(run, route_id, payload, key, flow, kind, a, b, c, split):
+    """An skb that stands before its first visit."""
     skb_id = run.skbs.free
     skb = run.skbs[skb_id]
     run.skbs.free = skb.route
@@ -55,33 +61,33 @@ def datagram(run, stream_id, number):
     if following < stream.until:
         at(run, following, Phase.ARRIVAL, key, Op.DATAGRAM, stream_id, number + 1)
     stream.sent += 1
-    skb_id = new_unit(run, stream.route, stream.bytes, key, number, Carried.DATAGRAM, stream_id, 0, 0, 0)
+    skb_id = new_skb(run, stream.route, stream.bytes, key, number, Carried.DATAGRAM, stream_id, 0, 0, 0)
     onward(run, skb_id, run.now)
 
 
-def free_unit(run, skb_id):
+def free_skb(run, skb_id):
     """It is there, or lost, and what follows from that is known."""
     skb = run.skbs[skb_id]
     if skb.kind <= Carried.REFUSED:
-        drop_exchange(run, skb.owner)
+        release_attempt(run, skb.owner)
     elif skb.kind <= Carried.ACK:
-        drop_transfer(run, skb.owner)
+        release_transfer(run, skb.owner)
     elif skb.kind >= Carried.RESET:
-        drop_connection(run, skb.owner)
+        release_connection(run, skb.owner)
     skb.route = run.skbs.free
     run.skbs.free = skb_id
     run.skbs.left += 1
 
 
 def untold(run, skb_id):
-    """A unit is lost where nobody lacked room for it: of a datagram that is known."""
+    """An skb is lost where nobody lacked room for it: of a datagram that is known."""
     skb = run.skbs[skb_id]
-    if skb.kind == Carried.PUT:
+    if skb.kind == Carried.UDP:
         skb.code = BY_NOBODY
 
 
 def spend(run, skb_id, part, until):
-    """A unit whose time is split spends it on this part, up to then."""
+    """An skb whose time is split spends it on this part, up to then."""
     skb = run.skbs[skb_id]
     if skb.split and until > skb.accounted:
         run.skb_parts[skb_id][part] += until - skb.accounted
@@ -101,7 +107,7 @@ def visit_row(run, route, step):
 
 
 def next_visit(run, skb):
-    """The visit that a unit stands before."""
+    """The visit that an skb stands before."""
     return visit_row(run, run.routes[skb.route], skb.at)
 
 
@@ -178,7 +184,7 @@ def onward(run, skb_id, first_in):
         skb.at += 1
     if skb.kind == Carried.DATAGRAM and skb.last_in < run.until:
         run.streams[skb.owner].arrived += 1  # nobody waits for it: no event is needed
-        free_unit(run, skb_id)
+        free_skb(run, skb_id)
         return
     key = fold(skb.key, Tag.VISIT, skb.at)
     at(run, skb.last_in, Phase.ARRIVAL, key, Op.ARRIVED, skb_id)

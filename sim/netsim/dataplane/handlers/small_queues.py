@@ -1,6 +1,6 @@
 """What a transfer has in its own host's queues, as far as the card (TCP small queues).
 
-When that is more than the limit, the next unit waits until some has left (tcp_small_queue_check in net/ipv4/tcp_output.c).
+When that is more than the limit, the next skb waits until some has left (tcp_small_queue_check in net/ipv4/tcp_output.c).
 """
 
 from netsim.dataplane.handlers.operations import Op
@@ -10,7 +10,7 @@ from netsim.kernel.congestion import steps
 
 
 def wait(run, transfer_id, until):
-    """It is not time for the next unit."""
+    """It is not time for the next skb."""
     transfer = run.transfers[transfer_id]
     if not transfer.waits:
         transfer.waits = 1
@@ -20,7 +20,7 @@ def wait(run, transfer_id, until):
 
 
 def unstick(run, transfer_id, when):
-    """The sender need not wait for a unit to get to its card any more."""
+    """The sender need not wait for an skb to get to its card any more."""
     transfer = run.transfers[transfer_id]
     if transfer.stuck:
         transfer.stuck = 0
@@ -28,7 +28,7 @@ def unstick(run, transfer_id, when):
 
 
 def throttled(run, transfer_id, window, size, mss):
-    """Whether so much is in the own host's queues that a unit of ``size`` bytes waits until some has left (TCP small
+    """Whether so much is in the own host's queues that an skb of ``size`` bytes waits until some has left (TCP small
     queues). What is sent again may find twice as much there (tcp_xmit_retransmit_queue)."""
     transfer = run.transfers[transfer_id]
     while transfer.leaving.head >= 0 and run.queued[transfer.leaving.head].first <= run.now:
@@ -49,7 +49,7 @@ def throttled(run, transfer_id, window, size, mss):
 
 
 def leaves(run, skb_id, when):
-    """A unit is in its sender's card's queue, and will have left by then."""
+    """An skb is in its sender's card's queue, and will have left by then."""
     skb = run.skbs[skb_id]
     transfer_id = skb.owner
     transfer = run.transfers[transfer_id]
@@ -59,7 +59,7 @@ def leaves(run, skb_id, when):
 
 
 def dropped_inside(run, skb_id):
-    """A unit got no further than its sender's card."""
+    """An skb got no further than its sender's card."""
     skb = run.skbs[skb_id]
     transfer_id = skb.owner
     run.transfers[transfer_id].queued -= skb.size

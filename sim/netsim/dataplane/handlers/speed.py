@@ -1,6 +1,6 @@
 """A speed changes: what is under way on a node whose processors others take, or at a link with another rate, goes on at the new one.
 
-Work and units know when they end as they begin, so these times are moved: what is left until then becomes ``share`` of itself.
+Work and skbs know when they end as they begin, so these times are moved: what is left until then becomes ``share`` of itself.
 """
 
 from netsim.dataplane.events.queue import queue
@@ -102,7 +102,7 @@ def leaves_by(run, transfer_id, link_id):
 
 
 def move_units(run, node_id, link_id, share):
-    """Units that a node's softirq, or a transmitter, has taken and that are not out yet come at other times."""
+    """Skbs that a node's softirq, or a transmitter, has taken and that are not out yet come at other times."""
     run.retimed += 1
     for number in range(run.events.rows):
         event = run.events[number]
@@ -123,7 +123,7 @@ def move_units(run, node_id, link_id, share):
 
 
 def since_station(run, skb_id, node_id, link_id):
-    """How long a unit is on wires since this station; -1 if it was not the last one that it met."""
+    """How long an skb is on wires since this station; -1 if it was not the last one that it met."""
     skb, delay = run.skbs[skb_id], 0
     route = run.routes[skb.route]
     for place in range(skb.at - 1, -1, -1):
@@ -139,7 +139,7 @@ def since_station(run, skb_id, node_id, link_id):
 
 
 def spend_less(run, skb_id, ps):
-    """The parts of a unit's time that have been noted already: waiting for a processor first."""
+    """The parts of an skb's time that have been noted already: waiting for a processor first."""
     skb, parts = run.skbs[skb_id], run.skb_parts[skb_id]
     skb.accounted -= ps
     if ps < 0:

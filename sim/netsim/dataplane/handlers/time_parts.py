@@ -2,6 +2,7 @@
 
 from netsim.dataplane.handlers.skb import stage_cost
 from netsim.dataplane.parts import NS, Part
+from netsim.runtime.compiled import within
 
 
 def fill(run, attempt_id, part):
@@ -15,14 +16,19 @@ def fill(run, attempt_id, part):
 
 def take(run, attempt_id, split, rest):
     """The time up to now is what ``split`` has; what is left is ``rest``."""
-    attempt, p, now = run.attempts[attempt_id], run.attempt_parts[attempt_id], run.now
+    add_parts(run, run.attempts[attempt_id], run.attempt_parts[attempt_id], split, rest)
+
+
+@within
+def add_parts(run, whose, parts, split, rest):
+    """The same of an attempt or a request, by its row and its ``parts``."""
     total = 0
-    for k in range(NS):
-        ps = split[k]
-        p[k] += ps
+    for part in range(NS):
+        ps = split[part]
+        parts[part] += ps
         total += ps
-    p[rest] += now - attempt.accounted - total
-    attempt.accounted = now
+    parts[rest] += run.now - whose.accounted - total
+    whose.accounted = run.now
 
 
 def worked(run, attempt_id):
@@ -33,23 +39,25 @@ def worked(run, attempt_id):
     attempt.accounted = now
 
 
-def owe(run, attempt_id, part, ps):
-    """A thread will spend this on the exchange."""
+def add_cost(run, attempt_id, part, ps):
+    """A thread will spend this on the attempt."""
     run.attempt_parts[attempt_id][part] += ps
     run.attempts[attempt_id].pending += ps
     return ps
 
 
 def stages_cost(run, attempt_id, route, first, count, size):
-    """Thread time of so many stages at one end of a route for a single skb, owed to the exchange."""
+    """Thread time of so many stages at one end of a route for a single skb, owed to the attempt."""
     packets, total = max(1, -(-size // route.mss)), 0
     for stage_id in range(first, first + count):
-        total += owe(run, attempt_id, run.stages[stage_id].part, stage_cost(run, stage_id, size, packets))
+        total += add_cost(
+            run, attempt_id, run.stages[stage_id].part, stage_cost(run, stage_id, size, packets)
+        )
     return total
 
 
 def message_cost(run, attempt_id, route_id, size, sending):
-    """Thread time of a whole message, owed to the exchange: one pass for each skb."""
+    """Thread time of a whole message, owed to the attempt: one pass for each skb."""
     route = run.routes[route_id]
     first = route.first_send if sending else route.first_recv
     count = route.sends if sending else route.recvs
@@ -63,5 +71,5 @@ def message_cost(run, attempt_id, route_id, size, sending):
         if rest or not whole:
             ps += stage_cost(run, stage_id, rest, max(1, -(-rest // mss)))
         stage = run.stages[stage_id]
-        total += owe(run, attempt_id, stage.part, ps + stage.quiet)
+        total += add_cost(run, attempt_id, stage.part, ps + stage.quiet)
     return total

@@ -1,14 +1,14 @@
 """One message over an open connection: what is sent when, and how it is acknowledged.
 
-The receiver acknowledges units only while the sender still has some to send; what comes after carries
+The receiver acknowledges skbs only while the sender still has some to send; what comes after carries
 the last acknowledgements. The window is that of a congestion control (`netsim.kernel.congestion`). What was lost
 (`netsim.dataplane.handlers.loss`) is sent again before anything new, within the window.
 """
 
 from netsim.dataplane.handlers.cpu import start_work
 from netsim.dataplane.handlers.operations import Carried, Op, Peer
-from netsim.dataplane.handlers.rows import append, at, pop_front, row
-from netsim.dataplane.handlers.skb import new_unit, onward, stage_cost
+from netsim.dataplane.handlers.rows import append, at, new_row, pop_front
+from netsim.dataplane.handlers.skb import new_skb, onward, stage_cost
 from netsim.dataplane.handlers.small_queues import throttled, wait
 from netsim.dataplane.keys import Phase, Tag, fold
 from netsim.dataplane.tables import NEVER, SPLIT_QUEUED
@@ -19,7 +19,7 @@ from netsim.kernel.writes import cut_in_two, unit_of_write
 from netsim.runtime.rows import clear
 
 #: That leave in one picosecond; the others a picosecond later, so that memory is looked at meanwhile.
-MOST_UNITS = 100
+MAX_SKBS = 100
 
 
 def rto(run, srtt, backoff):
@@ -27,7 +27,7 @@ def rto(run, srtt, backoff):
 
 
 def new_transfer(run, conn_id, back, size, key, kind, attempt_id):
-    transfer_id = row(run, run.transfers)
+    transfer_id = new_row(run, run.transfers)
     run.attempts[attempt_id].refs += 1
     transfer = run.transfers[transfer_id]
     clear(transfer)
@@ -46,7 +46,7 @@ def new_transfer(run, conn_id, back, size, key, kind, attempt_id):
 
 def new_connection(run, attempt_id, ways_id, flow_hash, control):
     """A connection that an attempt uses and no server has yet, with its windows in both directions."""
-    conn_id = row(run, run.connections)
+    conn_id = new_row(run, run.connections)
     conn = run.connections[conn_id]
     clear(conn)
     conn.ways = ways_id
@@ -76,7 +76,7 @@ def window_of(run, transfer_id):
 
 
 def route_row(run, transfer_id):
-    """The route of a transfer's units."""
+    """The route of a transfer's skbs."""
     transfer = run.transfers[transfer_id]
     ways = ways_of(run, transfer.connection)
     return run.routes[ways.reply if transfer.back else ways.request]
@@ -111,10 +111,10 @@ def start_transfer(run, transfer_id):
 
 def pump(run, transfer_id, writing):
     """Send what is lost and then what is new, as far as the windows allow; ``writing``: new data are not there before the
-    thread writes them. Of a sender that had to wait for its window, the next unit is full whatever it writes."""
+    thread writes them. Of a sender that had to wait for its window, the next skb is full whatever it writes."""
     transfer, window, mss = run.transfers[transfer_id], window_of(run, transfer_id), mss_of(run, transfer_id)
     conn = run.connections[transfer.connection]
-    units, held, most = 0, False, 0
+    skbs, held, most = 0, False, 0
     while not conn.closed:
         allowed = window.packets * mss
         if transfer.lost.head >= 0:
@@ -136,8 +136,8 @@ def pump(run, transfer_id, writing):
             return
         if size == 0 or (transfer.small > 0 and throttled(run, transfer_id, window, size, mss)):
             return
-        units += 1
-        if window.ready > run.now or units > MOST_UNITS:
+        skbs += 1
+        if window.ready > run.now or skbs > MAX_SKBS:
             wait(run, transfer_id, max(window.ready, run.now + 1))
             return
         steps.pace(window, run.now, -(-size // mss))
@@ -148,13 +148,13 @@ def pump(run, transfer_id, writing):
         transfer.in_flight += size
         transfer.count += 1
         if transfer.thread < 0:
-            send_unit(run, transfer_id, size, transfer.count, 0)
+            send_skb(run, transfer_id, size, transfer.count, 0)
         else:
             pay(run, transfer_id, size, most, held)
 
 
 def largest(run, transfer, window, mss):
-    """The largest unit: what TSO takes, or less where the connection is slow and the message more than one unit."""
+    """The largest skb: what TSO takes, or less where the connection is slow and the message more than one skb."""
     whole = run.unit_bytes // mss * mss
     if transfer.size <= whole:
         return whole
@@ -162,7 +162,7 @@ def largest(run, transfer, window, mss):
 
 
 def fitting(transfer, size, window, mss):
-    """How many bytes of a unit the window takes; one segment, if nothing is on its way."""
+    """How many bytes of an skb the window takes; one segment, if nothing is on its way."""
     room = window - transfer.in_flight
     if size > room:
         size = min(size, max(room // mss * mss, 0 if transfer.in_flight else mss))
@@ -170,7 +170,7 @@ def fitting(transfer, size, window, mss):
 
 
 def send_again(run, transfer_id, size):
-    """Send what was lost first once more; a part of it is a unit of its own."""
+    """Send what was lost first once more; a part of it is an skb of its own."""
     transfer = run.transfers[transfer_id]
     entry = run.queued[transfer.lost.head]
     code = entry.second
@@ -182,7 +182,7 @@ def send_again(run, transfer_id, size):
         pop_front(run, transfer.lost)
     transfer.holes -= size
     transfer.in_flight += size
-    send_unit(run, transfer_id, size, code >> 6, code & 63)
+    send_skb(run, transfer_id, size, code >> 6, code & 63)
 
 
 def end_cost(run, route, first, count, size, goes_on):
@@ -196,8 +196,8 @@ def end_cost(run, route, first, count, size, goes_on):
 
 
 def pay(run, transfer_id, size, unit, held):
-    """The sending thread pays for a unit of a large message before it leaves. ``unit``: bytes of the unit that would begin here; ``held``: it is the
-    first of two into which the end of a write is cut. A piece of a unit that the thread is at already costs none of what a unit does."""
+    """The sending thread pays for an skb of a large message before it leaves. ``unit``: bytes of the skb that would begin here; ``held``: it is the
+    first of two into which the end of a write is cut. A piece of an skb that the thread is at already costs none of what an skb does."""
     transfer = run.transfers[transfer_id]
     transfer.sending = 1
     transfer.number = transfer.count
@@ -214,17 +214,17 @@ def pay(run, transfer_id, size, unit, held):
 
 
 def paid(run, transfer_id, size):
-    """The unit leaves. Whether the connection is closed instead."""
+    """The skb leaves. Whether the connection is closed instead."""
     transfer = run.transfers[transfer_id]
     transfer.sending = 0
     if run.connections[transfer.connection].closed:
         return True
-    send_unit(run, transfer_id, size, transfer.number, 0)
+    send_skb(run, transfer_id, size, transfer.number, 0)
     pump(run, transfer_id, True)
     return False
 
 
-def send_unit(run, transfer_id, size, number, losses):
+def send_skb(run, transfer_id, size, number, losses):
     transfer = run.transfers[transfer_id]
     conn_id = transfer.connection
     conn = run.connections[conn_id]
@@ -234,7 +234,7 @@ def send_unit(run, transfer_id, size, number, losses):
     route_id = ways.reply if transfer.back else ways.request
     code = number * 64 + losses
     key = fold(transfer.key, Tag.UNIT, code)
-    skb_id = new_unit(run, route_id, size, key, conn.hash, Carried.DATA, transfer_id, size, code, 1)
+    skb_id = new_skb(run, route_id, size, key, conn.hash, Carried.DATA, transfer_id, size, code, 1)
     if transfer.small > 0:
         transfer.queued += size
         run.skbs[skb_id].split = SPLIT_QUEUED
@@ -258,27 +258,27 @@ def grow(run, transfer_id, size, sent, rtt, again):
 
 
 def recall(run, window, sent, rtt):
-    """What was kept of a unit that is acknowledged; of those before it, nothing is needed any more."""
+    """What was kept of an skb that is acknowledged; of those before it, nothing is needed any more."""
     window.prior = -1
     while window.kept.head >= 0 and run.queued[window.kept.head].first <= sent:
         entry = pop_front(run, window.kept)
-        found = entry.first == sent and rtt >= 0
-        if found:
+        timed = entry.first == sent and rtt >= 0
+        if timed:
             window.prior = entry.second
             window.prior_at = entry.third
         entry = pop_front(run, window.kept)
-        if found:
+        if timed:
             window.prior_first = entry.first
 
 
 def data_read(run, transfer_id, size, code, sent):
-    """A unit that was there is acknowledged. Whether it was the last one."""
+    """An skb that was there is acknowledged. Whether it was the last one."""
     transfer = run.transfers[transfer_id]
     if transfer.sent < transfer.size or transfer.holes > 0:
         conn, ways = run.connections[transfer.connection], ways_of(run, transfer.connection)
         route_id = ways.reply_ack if transfer.back else ways.request_ack
         key = fold(transfer.key, Tag.ACK, code >> 6)
-        skb_id = new_unit(run, route_id, 0, key, conn.hash, Carried.ACK, transfer_id, size, code, 0)
+        skb_id = new_skb(run, route_id, 0, key, conn.hash, Carried.ACK, transfer_id, size, code, 0)
         run.skbs[skb_id].sent = sent
         onward(run, skb_id, run.now)
         return False
@@ -322,7 +322,7 @@ def send_fin(run, conn_id, back):
     conn, ways = run.connections[conn_id], ways_of(run, conn_id)
     route_id = ways.request_ack if back else ways.reply_ack
     key = fold(conn.key, Tag.FIN, back)
-    skb_id = new_unit(run, route_id, 0, key, conn.hash, Carried.FIN, conn_id, back, 0, 0)
+    skb_id = new_skb(run, route_id, 0, key, conn.hash, Carried.FIN, conn_id, back, 0, 0)
     run.skbs[skb_id].packets = 1 if back else 3
     onward(run, skb_id, run.now)
 

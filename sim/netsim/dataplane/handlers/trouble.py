@@ -1,10 +1,10 @@
-"""Links in trouble, nodes without power, tasks that end: what units meet there."""
+"""Links in trouble, nodes without power, tasks that end: what skbs meet there."""
 
 from netsim.dataplane.handlers.link import link, link_of, settle_link
 from netsim.dataplane.handlers.loss import thinned
 from netsim.dataplane.handlers.operations import Carried, Op
 from netsim.dataplane.handlers.rows import at, came, dropped
-from netsim.dataplane.handlers.skb import free_unit, next_visit, untold, visit_row
+from netsim.dataplane.handlers.skb import free_skb, next_visit, untold, visit_row
 from netsim.dataplane.keys import Phase, Tag, fold, name_key
 from netsim.dataplane.record import Fate
 from netsim.dataplane.streams import DRAW_STEPS, uniform
@@ -15,12 +15,12 @@ LATE = name_key("late")
 
 
 def link_before(run, skb_id):
-    """The transmitter that a unit stands before."""
+    """The transmitter that an skb stands before."""
     return link_of(run, skb_id, next_visit(run, run.skbs[skb_id]))
 
 
 def origin_of(run, skb_id):
-    """The node whose card a unit on its way to a port left last, through whatever switches and cards of hypervisors, or -1."""
+    """The node whose card an skb on its way to a port left last, through whatever switches and cards of hypervisors, or -1."""
     skb = run.skbs[skb_id]
     for place in range(skb.at - 1, -1, -1):
         visit = visit_row(run, run.routes[skb.route], place)
@@ -34,19 +34,19 @@ def origin_of(run, skb_id):
 
 
 def elsewhere(run, skb_id):
-    """Whether a unit that a client outside sent stands before the first node and the entry's virtual address is not there
+    """Whether an skb that a client outside sent stands before the first node and the entry's virtual address is not there
     (`Run.entry_holder`)."""
     skb = run.skbs[skb_id]
     if skb.kind in (Carried.DATA, Carried.ACK):
         if run.transfers[skb.owner].back != (skb.kind == Carried.ACK):
             return False
-    elif skb.kind not in (Carried.SYN, Carried.PUT):
+    elif skb.kind not in (Carried.SYN, Carried.UDP):
         return False
     return run.links[link_before(run, skb_id)].node != run.entry_holder - 1 and from_outside(run, skb_id)
 
 
 def from_outside(run, skb_id):
-    """Whether a unit at a transmitter comes from the world outside and is about to enter its first node."""
+    """Whether an skb at a transmitter comes from the world outside and is about to enter its first node."""
     skb, link = run.skbs[skb_id], run.links[link_before(run, skb_id)]
     if not link.port or link.node < 0:
         return False
@@ -60,22 +60,22 @@ def from_outside(run, skb_id):
 
 
 def turned_away(run, skb_id):
-    """What became of such a unit: whoever has the address answers what is no SYN with RST, which is there half a round trip
+    """What became of such an skb: whoever has the address answers what is no SYN with RST, which is there half a round trip
     later (another node has the address now and knows nothing of the connection). False: it is lost."""
     skb = run.skbs[skb_id]
-    if skb.kind in (Carried.SYN, Carried.PUT) or run.entry_holder < 0:
+    if skb.kind in (Carried.SYN, Carried.UDP) or run.entry_holder < 0:
         untold(run, skb_id)
         return False
     transfer = run.transfers[skb.owner]
     when = run.now + run.connections[transfer.connection].srtt // 2 + 1
     key = fold(transfer.key, Tag.RESET, skb.code)
     at(run, when, Phase.TIMEOUT, key, Op.END, transfer.attempt, Fate.RESET)
-    free_unit(run, skb_id)
+    free_skb(run, skb_id)
     return True
 
 
 def passes(run, skb_id):
-    """Whether a transmitter takes a unit at all."""
+    """Whether a transmitter takes an skb at all."""
     link = run.links[link_before(run, skb_id)]
     origin = origin_of(run, skb_id) if link.apart else -1
     if link.cut or origin < 0:
@@ -85,7 +85,7 @@ def passes(run, skb_id):
 
 
 def troubled_link(run, skb_id, visit_id):
-    """A unit's first packet reaches a transmitter while some link is in trouble. Whether anything goes on."""
+    """An skb's first packet reaches a transmitter while some link is in trouble. Whether anything goes on."""
     where = link_before(run, skb_id)
     if not passes(run, skb_id):
         run.visits += 1
@@ -113,7 +113,7 @@ def troubled_link(run, skb_id, visit_id):
 
 
 def late(run, skb_id, node_id):
-    """Some packets of a unit come a second time, long after the first. Conntrack of kernels before 6.1 takes them for invalid (6e250dcbff1d), so they
+    """Some packets of an skb come a second time, long after the first. Conntrack of kernels before 6.1 takes them for invalid (6e250dcbff1d), so they
     are not translated: the node itself answers with RST, and the connection is reset."""
     skb = run.skbs[skb_id]
     if skb.kind != Carried.DATA or not run.outside_late or not run.nodes[node_id].strict:
@@ -132,7 +132,7 @@ def late(run, skb_id, node_id):
 
 
 def stands_in(run, skb_id, node_id):
-    """Whether a unit on its way is in a node or in its card: before one of its stations, or, at the end of its route or before a switch
+    """Whether an skb on its way is in a node or in its card: before one of its stations, or, at the end of its route or before a switch
     port, behind one."""
     skb = run.skbs[skb_id]
     route, place = run.routes[skb.route], skb.at

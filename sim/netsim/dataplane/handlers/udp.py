@@ -10,17 +10,17 @@ goes on as a new flow by another node, since that is what a proxy in front of a 
 """
 
 from netsim.dataplane.handlers.connect import connect, not_out
+from netsim.dataplane.handlers.connection_pool import forget_connection, new_slot
 from netsim.dataplane.handlers.cpu import start_work
 from netsim.dataplane.handlers.dns import name_known
 from netsim.dataplane.handlers.handshake import NO_WAYS, balanced, hindered, port_closed, silent
-from netsim.dataplane.handlers.operations import Carried, Cut, Exchange, Op
-from netsim.dataplane.handlers.pool import new_slot
+from netsim.dataplane.handlers.operations import Carried, Cut, Op, Serving
 from netsim.dataplane.handlers.requests import end, only_attempt
-from netsim.dataplane.handlers.rows import append, came, drop_connection, dropped, pop_front, todo
+from netsim.dataplane.handlers.rows import append, came, dropped, pop_front, push
 from netsim.dataplane.handlers.server import done_with
-from netsim.dataplane.handlers.skb import new_unit, next_visit, onward
+from netsim.dataplane.handlers.skb import new_skb, next_visit, onward
 from netsim.dataplane.handlers.time_parts import fill, stages_cost, take, worked
-from netsim.dataplane.handlers.transfer import close, ways_of
+from netsim.dataplane.handlers.transfer import ways_of
 from netsim.dataplane.keys import Tag, fold
 from netsim.dataplane.parts import Part
 from netsim.dataplane.record import Fate
@@ -49,7 +49,7 @@ def arrives(run, workload_id, index):
     run.attempts[attempt_id].socket = socket_id
     append(run, socket.queued, attempt_id)
     if socket.queued.head == socket.queued.tail:
-        todo(run, Op.PUT, attempt_id)
+        push(run, Op.SENDMSG, attempt_id)
     return run.attempts[attempt_id].request
 
 
@@ -57,7 +57,7 @@ def following(run, socket):
     """The socket's thread takes the next one."""
     pop_front(run, socket.queued)
     if socket.queued.head >= 0:
-        todo(run, Op.PUT, run.queued[socket.queued.head].first)
+        push(run, Op.SENDMSG, run.queued[socket.queued.head].first)
 
 
 def left(run, conn_id):
@@ -80,22 +80,22 @@ def meets(run, conn_id):
     conn, tables = run.connections[conn_id], tables_at(run.flow_table)
     if conn.closed:
         return FINE
-    found = meet(tables, conn.flow, run.now)
-    if found == UNKNOWN:
+    entry = meet(tables, conn.flow, run.now)
+    if entry == UNKNOWN:
         if run.now < conn.served:
             conn.served = run.now + state_at(tables, STREAM).timeout
             return NOBODY
         met = balanced(run, conn_id)
         if met != FINE:
-            if met == NOBODY and conn.stage == Exchange.IDLE:
+            if met == NOBODY and conn.stage == Serving.IDLE:
                 strays(run, conn)
             return met
         ways = ways_of(run, conn_id)
         met = pass_datagram(tables, conn.flow, ways.namespaces, ways.space, run.now)
         conn.met = met
         return UNKNOWN if met == FINE else met
-    conn.met = found
-    return found
+    conn.met = entry
+    return entry
 
 
 def strays(run, conn):
@@ -120,7 +120,7 @@ def balances(run, skb_id):
     if met < 0:
         skb.code = BY_TABLES
         return met
-    conn.stage = Exchange.SERVED
+    conn.stage = Serving.SERVED
     attempt.ways = conn.ways
     ways = ways_of(run, attempt.connection)
     skb.route = ways.syn if met == UNKNOWN else ways.request
@@ -148,7 +148,7 @@ def opens(run, attempt_id):
     return True
 
 
-def put(run, attempt_id):
+def sendmsg(run, attempt_id):
     """The socket's thread takes a datagram. False: ways have to be made, then again."""
     attempt, socket = run.attempts[attempt_id], socket_of(run, attempt_id)
     fill(run, attempt_id, Part.QUEUE_CONNECTION)
@@ -156,9 +156,7 @@ def put(run, attempt_id):
         socket.slot = new_slot(run, socket.client, socket.number)
     slot = run.slots[socket.slot]
     if slot.connection >= 0 and left(run, slot.connection):
-        close(run, slot.connection)
-        drop_connection(run, slot.connection)
-        slot.connection = -1
+        forget_connection(run, slot)
     if slot.connection < 0:
         if not opens(run, attempt_id):
             return False
@@ -170,7 +168,7 @@ def put(run, attempt_id):
     if attempt.connection < 0:
         attempt.connection = conn_id
         conn.refs += 1
-    first = conn.stage == Exchange.IDLE
+    first = conn.stage == Serving.IDLE
     if run.clients[conn.client].at_send:
         met = meets(run, conn_id)
         if met == NO_WAYS:
@@ -179,7 +177,7 @@ def put(run, attempt_id):
             following(run, socket)
             end(run, attempt_id, hindered(conn))
             return True
-        conn.stage = Exchange.SERVED
+        conn.stage = Serving.SERVED
         first = met == UNKNOWN
     attempt.ways = conn.ways
     ways = ways_of(run, conn_id)
@@ -194,7 +192,7 @@ def send(run, attempt_id, thread_id, route_id):
         return
     route, size = run.routes[route_id], socket_of(run, attempt_id).bytes
     cost = stages_cost(run, attempt_id, route, route.first_send, route.sends, size)
-    start_work(run, thread_id, cost, Op.DID_PUT, attempt_id, route_id)
+    start_work(run, thread_id, cost, Op.DID_SENDMSG, attempt_id, route_id)
 
 
 def leave(run, attempt_id, route_id):
@@ -202,7 +200,7 @@ def leave(run, attempt_id, route_id):
     attempt, socket = run.attempts[attempt_id], socket_of(run, attempt_id)
     worked(run, attempt_id)
     key, flow = fold(attempt.key, Tag.UNIT, 0), run.connections[attempt.connection].hash
-    skb_id = new_unit(run, route_id, socket.bytes, key, flow, Carried.PUT, attempt_id, 0, 0, 1)
+    skb_id = new_skb(run, route_id, socket.bytes, key, flow, Carried.UDP, attempt_id, 0, 0, 1)
     onward(run, skb_id, run.now)
     following(run, socket)
 
@@ -229,7 +227,7 @@ def received(run, skb_id):
         server.buffered += size
         attempt.charged = size
         attempt.held = server.life + 1
-        todo(run, Op.SERVE, attempt_id)
+        push(run, Op.SERVE, attempt_id)
     else:
         came(run, server.station)
         dropped(run, server.station)
@@ -248,7 +246,7 @@ def lost(run, skb_id):
         visit = next_visit(run, skb)
         if visit.context == Context.LINK:
             fate = Fate.QUEUE_FULL
-        elif skb.payload > visit.most:
+        elif skb.payload > visit.max_bytes:
             fate = Fate.MTU
         else:
             fate = Fate.RING_FULL

@@ -80,17 +80,15 @@ class Builder:
         self.network_rows: dict[tuple[Client, str], int] = {}
         self.client_rows: dict[Client, int] = {}
         self.changes: list[tuple[str, int, dict[str, int]]] = []
-        self.most_calls = 1
+        self.max_calls = 1
         self._with_networks = 0  # so many of the world's clients have rows for all their networks
         self._stations(list(world.stations.all.values()))
         add_links(self)
         add_nodes(self)
         self._servers(list(world.servers.values()))
         for stream in streams:
-            route, key = self.routes.route(stream.route), name_key(stream.name)
-            self.streams.add(
-                route=route, bytes=stream.payload_bytes, gap=stream.gap_ps, key=key, until=stream.until_ps
-            )
+            route, key, size = self.routes.route(stream.route), name_key(stream.name), stream.payload_bytes
+            self.streams.add(route=route, bytes=size, gap=stream.gap_ps, key=key, until=stream.until_ps)
         self.sources = Sources(self)
         self._other_networks()
 
@@ -159,16 +157,16 @@ class Builder:
             quota=index, station=self.station_index[f"{server.name}/workers"], listens=server.listens,
             bound=self._bound(server.name) if server.work.connections else self.bound_rows.get(server.name, 0),
         )  # fmt: skip
-        self.most_calls = max(self.most_calls, sum(client.count for client in server.clients))
+        self.max_calls = max(self.max_calls, sum(client.count for client in server.clients))
 
     def _common(self, server: Server) -> Numbers:
         """What a server's row has in common with those of its service on the same kernel."""
-        work, profile = server.work, server.task.node.profile
-        alike = server.task.party, id(server.task.spec), id(profile)
+        work, party, profile = server.work, server.task.party, server.task.node.profile
+        alike = party, id(server.task.spec), id(profile)
         if alike not in self.same_servers:
             own, kernel = work.receive_buffer, profile.kernel
             self.same_servers[alike] = self.servers.row(
-                workers=work.workers, blocking=work.blocking, backlog=work.backlog, cpu_purpose=server.cpu_purpose, wait_purpose=server.wait_purpose,
+                workers=work.workers, blocking=work.blocking, backlog=work.backlog, cpu_purpose=name_key(f"{party}.cpu"), wait_purpose=name_key(f"{party}.wait"),
                 newest=-1, free=-1, queued=-1, buffer=int(kernel["rmem_default"]) if own is None else own, has_to_fit=has_to_fit(kernel["version"]),
             )  # fmt: skip
         return self.same_servers[alike]
@@ -191,7 +189,7 @@ class Builder:
         """One more than the row of a task's bounds, which is made if need be; its server's row may be there already."""
         if task not in self.bound_rows:
             most = self.world.servers[task].work.connections or 0
-            self.bound_rows[task] = 1 + self.bounds.add(most_open=most)
+            self.bound_rows[task] = 1 + self.bounds.add(max_open=most)
             if self.server_index[task] < len(self.servers.rows):
                 self.servers.set(self.server_index[task], bound=self.bound_rows[task])
         return self.bound_rows[task]
@@ -208,26 +206,22 @@ class Builder:
 
     def _asked(self, client: Client) -> dict[str, int]:
         """The columns of a client that say which routes of its target it asks for, and how often."""
-        found: dict[str, int] = {"share": round(client.share * DRAW_STEPS), "unwaited": not client.waits}
+        columns: dict[str, int] = {"share": round(client.share * DRAW_STEPS), "unwaited": not client.waits}
         if client.takes_from is not None:
-            queue, consumer = self.queue_rows[client.takes_from, client.source], client.ask.target
-            found |= {
-                "queue": queue + 1,
-                "consumer": self.server_index[consumer],
-                "free_workers": client.limit,
-            }
+            columns["queue"] = 1 + self.queue_rows[client.takes_from, client.source]
+            columns |= {"consumer": self.server_index[client.ask.target], "free_workers": client.limit}
         party = party_of(self.world.scenario, client.ask.target, client.node)
         service = self.world.scenario.services.get(party)
         if service is not None and client.ask.publish is not None:
             place = queues_at(self.world.scenario, party).index(client.ask.publish)
-            return {**found, "route": len(served(service)) + place}
+            return {**columns, "route": len(served(service)) + place}
         if service is None or not service.routes:
-            return found
+            return columns
         works = served(service)
         if client.ask.route is not None:
-            return {**found, "route": [one.route for one in works].index(client.ask.route)}
+            return {**columns, "route": [one.route for one in works].index(client.ask.route)}
         shares = self.listed(round(share * DRAW_STEPS) for share in accumulate(one.share for one in works))
-        return {**found, "routes": len(works), "shares": shares}
+        return {**columns, "routes": len(works), "shares": shares}
 
     def client(self, client: Client) -> int:
         """One client's row; its lists of entries, candidates and pointers."""
@@ -260,7 +254,7 @@ class Builder:
         retries, passive = ask.retries, ask.passive_check
         return 1 + self.manners.add(
             nearest=ask.dns.takes == "nearest", repeats=("any", "no-answer", "no-connection").index(retries.after),
-            stays=retries.same, each=retries.each, most_fails=0 if passive is None else passive.max_fails,
+            stays=retries.same, each=retries.each, max_fails=0 if passive is None else passive.max_fails,
             fail_timeout=0 if passive is None else passive.fail_timeout, failed=-tables.NEVER, checked=-tables.NEVER,
         )  # fmt: skip
 
@@ -280,32 +274,32 @@ class Builder:
 
     def _way_in(self, client: Client, network: str) -> dict[str, int]:
         """The columns of a client that say how it reaches its target by a network."""
-        ask, world, found = client.ask, self.world, client.reach(network)
-        state, tasks, where = world.state, world.model.tasks, found.vias or (client.node,)
-        balancers = self.listed(state.balancer(name, ask.target, found) for name in where)
-        towards = self.listed(state.at(name, ask.target, found, "") for name in where)
-        places = [tasks[name].node.name if name in tasks else name for name in found.vias or found.candidates]
+        ask, world, reach = client.ask, self.world, client.reach(network)
+        state, tasks, where = world.state, world.model.tasks, reach.vias or (client.node,)
+        balancers = self.listed(state.balancer(name, ask.target, reach) for name in where)
+        towards = self.listed(state.at(name, ask.target, reach, "") for name in where)
+        places = [tasks[name].node.name if name in tasks else name for name in reach.vias or reach.candidates]
         entries = self.listed(self.node_index.get(name, -1) for name in places)
-        balanced, asked = found.balancer is not None, client.asked is not None
+        balanced, asked = reach.balancer is not None, client.asked is not None
         dns = tables.DNS_NONE if not asked else tables.DNS_ONE if balanced else tables.DNS_PICK
-        names = state.names(client.node, ask.target, found) if asked else -1
+        names = state.names(client.node, ask.target, reach) if asked else -1
         if ask.discovery is not None:
             drawn = stream_key(world.seed, world.replication, client.source, "discovery")
             first = 0 if ask.discovery == ONCE else drawn % ask.discovery
-            dns, names = tables.DNS_SHOWN, state.shown(client.source, ask.target, found, ask.discovery, first)
+            dns, names = tables.DNS_SHOWN, state.shown(client.source, ask.target, reach, ask.discovery, first)
         if client.source == OUTSIDE:
-            names = state.entries(ask.target, found)
+            names = state.entries(ask.target, reach)
         return {
-            "balanced": tables.MESHED if balanced and found.network == world.model.mesh else balanced,
-            "at_send": not balanced or found.kind == "vip", "vias": len(found.vias), "candidates": len(found.candidates),
-            "alike": self.patterns.alike(client.node, found, ask.udp), "targets": self._targets(found.candidates),
+            "balanced": tables.MESHED if balanced and reach.network == world.model.mesh else balanced,
+            "at_send": not balanced or reach.kind == "vip", "vias": len(reach.vias), "candidates": len(reach.candidates),
+            "alike": self.patterns.alike(client.node, reach, ask.udp), "targets": self._targets(reach.candidates),
             "balancers": balancers, "towards": towards, "entries": entries, "dns": dns,
-            "address": state.address(client.source, found.network), "host": found.kind == "host" and not balanced,
-            "names": names, "at_node": stands_for_node(world.model, found),
+            "address": state.address(client.source, reach.network), "host": reach.kind == "host" and not balanced,
+            "names": names, "at_node": stands_for_node(world.model, reach),
         }  # fmt: skip
 
     def target(self, name: str) -> int:
-        """Who is asked, as `netsim.dataplane.handlers.ways.target_node` knows it."""
+        """Who is asked, as `netsim.dataplane.handlers.route_cache.target_node` knows it."""
         if name in self.server_index:
             return self.server_index[name]
         return -2 - self.node_index[name] if name in self.node_index else -1
@@ -325,6 +319,6 @@ class Builder:
             self.lookup_cache[key] = self.lookups.add(
                 query=one.query_ps, tcp=two.tcp_ps, answer=none.answer_ps, record=one.answer_ps - none.answer_ps,
                 wake=one.wake_ps, upstream=one.upstream_ps, absent=none.upstream_ps, over=over, race=one.race_ppb,
-                most=dns_table().forwarded if asked.engine else 0, patience=dns_table().patience_ps,
+                max_forwarded=dns_table().forwarded if asked.engine else 0, patience=dns_table().patience_ps,
             )  # fmt: skip
         return self.lookup_cache[key]

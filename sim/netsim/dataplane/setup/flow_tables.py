@@ -37,8 +37,8 @@ _FLAGS = {"fallback": FALLBACK, "port": BY_PORT}
 Virtual = tuple[str, str, str]
 
 
-def _virtual(where: str, target: str, found: Reach) -> str:
-    return f"{where}|{target}" + (f"|{found.by}" if found.by else "")
+def _virtual(where: str, target: str, reach: Reach) -> str:
+    return f"{where}|{target}" + (f"|{reach.by}" if reach.by else "")
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,12 +52,12 @@ class Passed:
 
 def passed(path: Path) -> Passed:
     """The host's conntrack, the balancing sandbox's, or the task's own, where its published port is rewritten."""
-    found, stages = [], path.stages
+    entries, stages = [], path.stages
     for stage, after in zip(stages, (*stages[1:], None), strict=True):
         if stage.stage == "conntrack.new":
             following = "" if after is None else after.stage
-            found.append((stage.node, {"ipvs.new": SANDBOX, "nat.redirect": TASK}.get(following, HOST)))
-    return Passed(tuple(found), next((stage.node for stage in stages if stage.stage == "nat.snat"), None))
+            entries.append((stage.node, {"ipvs.new": SANDBOX, "nat.redirect": TASK}.get(following, HOST)))
+    return Passed(tuple(entries), next((stage.node for stage in stages if stage.stage == "nat.snat"), None))
 
 
 @dataclass(slots=True)
@@ -65,15 +65,15 @@ class Lists:
     """The lists of one target that nodes keep: equal but for the times at which they hear of changes. ``places``: of tasks in them;
     ``rows`` and ``nodes``: where each stands in the tables, and the number of its node."""
 
-    found: Reach
+    reach: Reach
     places: dict[str, int]
     rows: list[int]
     nodes: list[int]
 
-    def are_of(self, found: Reach) -> bool:
+    def are_of(self, reach: Reach) -> bool:
         """Whether they have these candidates."""
-        own = self.found
-        return own is found or (own.network == found.network and own.candidates == found.candidates)
+        own = self.reach
+        return own is reach or (own.network == reach.network and own.candidates == reach.candidates)
 
 
 class NetState:
@@ -91,8 +91,8 @@ class NetState:
 
     def setting(self, node: str, name: str) -> float:
         """What a node's kernel is set to; the outside has the defaults."""
-        found = self.model.nodes[node].profile.kernel if node in self.model.nodes else sysctls.settings()
-        return found[name]
+        kernel = self.model.nodes[node].profile.kernel if node in self.model.nodes else sysctls.settings()
+        return kernel[name]
 
     def ports(self, node: str) -> tuple[int, int]:
         """The first ephemeral port of a node, and how many there are."""
@@ -104,27 +104,27 @@ class NetState:
         if source == OUTSIDE:
             return FIRST_OUTSIDE
         task = self.model.tasks.get(source)
-        found = task.addresses.get(network, "") if task is not None else ""
-        return as_number(found) if found else 0
+        address = task.addresses.get(network, "") if task is not None else ""
+        return as_number(address) if address else 0
 
-    def at(self, where: str, target: str, found: Reach, dst: str) -> int:
+    def at(self, where: str, target: str, reach: Reach, dst: str) -> int:
         """Towards whom a client's ports are unique: the virtual address on a node, or who answers."""
-        return name_key(_virtual(where, target, found) if found.balancer is not None else dst)
+        return name_key(_virtual(where, target, reach) if reach.balancer is not None else dst)
 
-    def balancer(self, where: str, target: str, found: Reach) -> int:
+    def balancer(self, where: str, target: str, reach: Reach) -> int:
         """The IPVS service for a target on a node, with its own list and pointer; -1 without one."""
-        if found.balancer is None:
+        if reach.balancer is None:
             return -1
-        key = (where, target, found.by)
+        key = (where, target, reach.by)
         if key not in self._balancers:
             party = target.partition(":")[0]
             service = self.model.scenario.services.get(party)
             scheduler = "rr" if service is None else service.ipvs.scheduler
             flags = 0 if service is None else sum(_FLAGS[word] for word in service.ipvs.flags)
-            vip = self.model.addresses[found.network].vips.get(party, "")
+            vip = self.model.addresses[reach.network].vips.get(party, "")
             row = self.table.balancer(
-                name_key(_virtual(where, target, found)), scheduler, flags, as_number(vip) if vip else 0,
-                len(found.candidates) if scheduler == "rr" else self._list(found),
+                name_key(_virtual(where, target, reach)), scheduler, flags, as_number(vip) if vip else 0,
+                len(reach.candidates) if scheduler == "rr" else self._list(reach),
                 reuse_mode=int(self.setting(where, "conn_reuse_mode")),
                 drops=sysctls.drops_reused_syn(self.setting(where, "version")),
                 expire_nodest=bool(self.setting(where, "expire_nodest_conn")),
@@ -133,49 +133,49 @@ class NetState:
                 node=self.nodes[where],
                 lingers=sysctls.keeps_without_destination(self.setting(where, "version")),
             )  # fmt: skip
-            self._keep(key, row, found)
+            self._keep(key, row, reach)
         return self._balancers[key]
 
-    def names(self, where: str, target: str, found: Reach) -> int:
+    def names(self, where: str, target: str, reach: Reach) -> int:
         """The list by which a node's engine answers a service's name: the balancer's if it has a virtual address, else one of
         its own; -1 of names that have no list, since they are a container's or no engine's."""
-        if found.kind == "vip":
-            return self.balancer(where, target, found)
+        if reach.kind == "vip":
+            return self.balancer(where, target, reach)
         name = target.partition(":")[0]
         service = self.model.tasks[name].service if name in self.model.tasks else party_of(self.model, name)
-        if found.kind != "direct" or service not in self.model.services or where not in self.nodes:
+        if reach.kind != "direct" or service not in self.model.services or where not in self.nodes:
             return -1
-        return self._addresses(where, target, found)
+        return self._addresses(where, target, reach)
 
-    def entries(self, target: str, found: Reach) -> int:
+    def entries(self, target: str, reach: Reach) -> int:
         """The entry's list for a port of a service in mode host; -1 of others."""
-        if found.kind != "host" or target.partition(":")[0] not in self.model.services:
+        if reach.kind != "host" or target.partition(":")[0] not in self.model.services:
             return -1
-        return self._addresses(OUTSIDE, target, found)
+        return self._addresses(OUTSIDE, target, reach)
 
-    def shown(self, source: str, target: str, found: Reach, every_ps: int, first_ps: int) -> int:
+    def shown(self, source: str, target: str, reach: Reach, every_ps: int, first_ps: int) -> int:
         """The list of running tasks that a task keeps, which asks a manager so often, or once as it begins; ``first_ps``: at one of these times."""
-        self._asked[source, target, found.by] = every_ps, first_ps
-        return self._addresses(source, target, found)
+        self._asked[source, target, reach.by] = every_ps, first_ps
+        return self._addresses(source, target, reach)
 
-    def _addresses(self, where: str, target: str, found: Reach) -> int:
-        key = (where, target, found.by)
+    def _addresses(self, where: str, target: str, reach: Reach) -> int:
+        key = (where, target, reach.by)
         if key not in self._balancers:
             row = self.table.balancer(
-                name_key(_virtual(where, target, found)), "rr", 0, 0, self._list(found),
+                name_key(_virtual(where, target, reach)), "rr", 0, 0, self._list(reach),
                 reuse_mode=0, drops=False, expire_nodest=False, node=self.nodes.get(where, 0),
             )  # fmt: skip
-            self._keep(key, row, found)
+            self._keep(key, row, reach)
         return self._balancers[key]
 
-    def _keep(self, key: Virtual, row: int, found: Reach) -> None:
+    def _keep(self, key: Virtual, row: int, reach: Reach) -> None:
         """A list that is made when it is first used has the changes that were told before."""
         where, target, by = key
         alike = where if key in self._asked or where not in self.nodes else "", target, by
         groups = self._groups.setdefault(alike, [])
-        group = next((one for one in groups if one.are_of(found)), None)
+        group = next((one for one in groups if one.are_of(reach)), None)
         if group is None:
-            group = Lists(found, {name: place for place, name in enumerate(found.candidates)}, [], [])
+            group = Lists(reach, {name: place for place, name in enumerate(reach.candidates)}, [], [])
             groups.append(group)
         self._balancers[key] = row
         index = self.model.nodes[where].index if where in self.nodes else 0
@@ -184,11 +184,11 @@ class NetState:
         group.rows.append(row)
         group.nodes.append(index)
 
-    def _list(self, found: Reach) -> Ints:
+    def _list(self, reach: Reach) -> Ints:
         """Who may be chosen, as `FlowTable.balancer` takes it: the same on every node."""
-        key = (found.network, found.candidates)
+        key = (reach.network, reach.candidates)
         if key not in self._lists:
-            dests = [(self.address(name, found.network), 1) for name in found.candidates]
+            dests = [(self.address(name, reach.network), 1) for name in reach.candidates]
             self._lists[key] = np.array(dests, np.int64)
         return self._lists[key]
 
@@ -204,7 +204,7 @@ class NetState:
         task = self.model.tasks[change.subject]
         groups = [(key, group) for key, groups in self._groups.items() for group in groups]
         for key, group in groups:
-            there = self._told(key, change) and group.found.network in (*task.networks, self.model.mesh)
+            there = self._told(key, change) and group.reach.network in (*task.networks, self.model.mesh)
             if key[1].partition(":")[0] == task.party and change.subject not in group.places and there:
                 raise ValueError(f"{change.subject} came at run time and cannot enter the lists of {key[1]}")
         self._changes.append(change)
@@ -226,7 +226,7 @@ class NetState:
         """A change comes to lists, to each when its node hears of it. ``before``: it was told before there were such lists."""
         if change.subject not in group.places or not self._told(key, change):
             return
-        if change.network and change.network != group.found.network:
+        if change.network and change.network != group.reach.network:
             return
         times = change.times_ps
         due = np.full(len(group.rows), change.at_ps) if times is None else times[group.nodes]
@@ -245,7 +245,7 @@ class NetState:
     def limits(self, node: str) -> dict[str, int]:
         """What a node's kernel keeps of connections in a namespace at the most; see `netsim.dataplane.tables.Node`."""
         evicts = sysctls.evicts_closing(self.setting(node, "version"))
-        return {"most_tracked": int(self.setting(node, "nf_conntrack_max")), "evicts": evicts}
+        return {"max_tracked": int(self.setting(node, "nf_conntrack_max")), "evicts": evicts}
 
     def tracked(self, node: str) -> tuple[int, int]:
         """Entries that a node's conntrack has in all its namespaces, and the buckets of its table."""
@@ -254,8 +254,8 @@ class NetState:
 
     def peaks(self) -> dict[str, int]:
         """The most entries that each node had at once in all its namespaces."""
-        found = {name: y.node_at(self.table.memory, row).peak for name, row in self.nodes.items()}
-        return {name: peak for name, peak in sorted(found.items()) if peak}
+        peaks = {name: y.node_at(self.table.memory, row).peak for name, row in self.nodes.items()}
+        return {name: peak for name, peak in sorted(peaks.items()) if peak}
 
     def warnings(self) -> list[str]:
         """What broke connections without a request's error naming it, and what helps."""

@@ -18,8 +18,8 @@ from netsim.path.stage import LinkSpec
 if TYPE_CHECKING:
     from netsim.dataplane.setup.builder import Builder
 
-#: A GSO unit of 64 KiB with its headers on each packet.
-LARGEST_UNIT_BYTES = 72_000
+#: A GSO skb of 64 KiB with its headers on each packet.
+MAX_SKB_BYTES = 72_000
 
 
 def add_links(builder: Builder) -> None:
@@ -61,11 +61,11 @@ def _limits(builder: Builder, station: Station, spec: LinkSpec, shared: int, mer
         columns |= {"turns": len(builder.turns), "alternate": flows}
         limits |= tables.LIMIT_TURNS
     if spec.baseline_bps is not None:
-        # While a unit is on its way, credit for the next one gathers, or the baseline would not be reached.
-        most = max(spec.credit_bytes, LARGEST_UNIT_BYTES) * MILLION
+        # While an skb is on its way, credit for the next one gathers, or the baseline would not be reached.
+        most = max(spec.credit_bytes, MAX_SKB_BYTES) * MILLION
         columns |= {
             "baseline": max(1, spec.baseline_bps // 8),
-            "most_credit": most,
+            "max_credit": most,
             "credit_out": tables.NEVER,
         }
         columns |= {"credit": spec.credit_bytes * MILLION, "credit_since": -builder.world.scenario.warmup_ps}

@@ -27,7 +27,7 @@ class Visit:
     """Consecutive stages on one station."""
 
     __slots__ = (
-        "context", "station", "node", "stages", "overhead_bytes", "chooses", "most_bytes", "fragments", "crowded", "poll_ps", "steered",
+        "context", "station", "node", "stages", "overhead_bytes", "chooses", "max_bytes", "fragments", "crowded", "poll_ps", "steered",
         "stations", "_costs",
     )  # fmt: skip
 
@@ -41,9 +41,9 @@ class Visit:
         self.overhead_bytes = overhead_bytes  # per wire packet, when it leaves this visit
         self.chooses = first.chooses
         most = first.most_bytes
-        #: A unit of more bytes has packets that are too large for the card that it came to; of a link, that have been cut
+        #: An skb of more bytes has packets that are too large for the card that it came to; of a link, that have been cut
         #: into so many fragments before it.
-        self.most_bytes = ANY_SIZE if most is None or mss_bytes <= most else most
+        self.max_bytes = ANY_SIZE if most is None or mss_bytes <= most else most
         self.fragments = first.fragments
         self.crowded = first.crowded
         self.poll_ps = first.poll_ps
@@ -68,8 +68,8 @@ class Visit:
         return sum(s.fixed_ps for s in self.stages if s.stage != "nic.rx")
 
     def pieces(self, payload_bytes: int) -> int:
-        """Frames on this link for each wire packet of a unit: the last one of a unit counts as the others."""
-        return self.fragments if payload_bytes > self.most_bytes else 1
+        """Frames on this link for each wire packet of an skb: the last one of an skb counts as the others."""
+        return self.fragments if payload_bytes > self.max_bytes else 1
 
     def costs(self, payload_bytes: int, packets: int) -> Cost:
         """Time by stage, at least 1 ps in all. Kept, since most messages have one of a few sizes."""
@@ -102,7 +102,7 @@ class Route:
         self.send = stages[:first]
         self.recv = stages[last:]
         costly = all(any(s.per_byte_fs for s in end) for end in (self.send, self.recv))
-        #: Wire packets of a bulk flow that go on together, 0: a whole unit. Nobody need know where both ends cost nothing.
+        #: Wire packets of a bulk flow that go on together, 0: a whole skb. Nobody need know where both ends cost nothing.
         self.pieces = path.pieces if costly else 0
         overhead = sum(s.bytes_added for s in self.send)
         self.visits: list[Visit] = []

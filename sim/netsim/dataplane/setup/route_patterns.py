@@ -1,7 +1,7 @@
 """Patterns of ways between nodes that are alike: made once stage by stage, with places left open.
 
 A swarm of hundreds of nodes has ten thousands of triples (source, entry, target), but its nodes come in groups with one
-profile and one card: what differs from way to way is whose links and cores are used. `netsim.dataplane.handlers.ways` fills that in.
+profile and one card: what differs from way to way is whose links and cores are used. `netsim.dataplane.handlers.route_cache` fills that in.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from netsim.dataplane.handlers import ways as route_cache
+from netsim.dataplane.handlers import route_cache
 from netsim.dataplane.setup.client import Client
 from netsim.dataplane.setup.connection_routes import Ways
 from netsim.dataplane.setup.flow_tables import SANDBOX, TASK, Passed
@@ -63,12 +63,12 @@ class Patterns:
         """What a node's row says of what it has in common with others, and of its links."""
         model, links = self.builder.world.model, self.builder.link_index
         place, machine = f"{rack_of(model, node)} {site_of(model, node)}", node.machine if node.uplink else ""
-        found = {
+        alike = {
             "like": self.like(node.name),
             "place": self._places.setdefault(place, len(self._places)),
             "machine": self._machines.setdefault(machine, len(self._machines)),
         }
-        return found | {
+        return alike | {
             field: next((links[name] for name in names if name in links), -1)
             for field, names in zip(LINKS, self._links(node), strict=True)
         }
@@ -145,7 +145,7 @@ class Patterns:
         return places
 
     def _visit(self, visit: Visit, places: dict[str, tuple[int, int]]) -> int:
-        """A visit's number in a pattern, see `netsim.dataplane.handlers.ways.placed`."""
+        """A visit's number in a pattern, see `netsim.dataplane.handlers.route_cache.placed`."""
         routes = self.builder.routes
         if self._name(visit) not in places:
             return routes.visit_row(routes.fields(visit)) << route_cache.WHERE_BITS

@@ -36,23 +36,23 @@ class RouteTables:
 
     def route_row(self, visits: tuple[int, ...], rest: tuple[int, ...]) -> int:
         """The row of a route of the visits in these rows."""
-        found = self._known_routes.get((visits, rest))
-        if found is None:
+        row = self._known_routes.get((visits, rest))
+        if row is None:
             rows = self.routes.rows
-            found = self._known_routes[visits, rest] = len(rows)
+            row = self._known_routes[visits, rest] = len(rows)
             rows.append(numbers((len(visits), *rest)))
             for first in range(0, len(visits), tables.Route.WIDTH):
                 some = visits[first : first + tables.Route.WIDTH]
                 rows.append(numbers((*some, *[0] * (tables.Route.WIDTH - len(some)))))
-        return found
+        return row
 
     def visit_row(self, visit: tuple[int, ...]) -> int:
         """The row of a visit with these fields up to ``again``."""
-        found = self._known_visits.get(visit)
-        if found is None:
-            found = self._known_visits[visit] = len(self.visits.rows)
+        row = self._known_visits.get(visit)
+        if row is None:
+            row = self._known_visits[visit] = len(self.visits.rows)
             self.visits.rows.append(numbers((*visit, -1, *[0] * (tables.Visit.WIDTH - len(visit) - 1))))
-        return found
+        return row
 
     def fields(self, visit: Visit) -> tuple[int, ...]:
         """The fields of `netsim.dataplane.tables.Visit` up to ``again``."""
@@ -64,7 +64,7 @@ class RouteTables:
     def anywhere(self, visit: Visit) -> tuple[int, ...]:
         """The fields from ``overhead`` on, which are the same wherever the visit is."""
         return (
-            visit.overhead_bytes, int(visit.chooses), visit.most_bytes, int(visit.crowded), *self.stage_rows(visit.stages), visit.poll_ps,
+            visit.overhead_bytes, int(visit.chooses), visit.max_bytes, int(visit.crowded), *self.stage_rows(visit.stages), visit.poll_ps,
             visit.fragments, visit.steered, visit.again_ps if visit.context == Context.SOFTIRQ else 0,
         )  # fmt: skip
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from netsim.dataplane.border import NEVER_PS
@@ -13,12 +12,6 @@ from netsim.kernel.processors import QUOTA_PERIOD_PS
 if TYPE_CHECKING:
     from netsim.dataplane.setup.client import Client
     from netsim.model.entities import Task
-
-
-@lru_cache(maxsize=1024)
-def _purposes(party: str) -> tuple[int, int]:
-    """Of draws for a service's processor time, and for its waiting."""
-    return name_key(f"{party}.cpu"), name_key(f"{party}.wait")
 
 
 class Server:
@@ -32,7 +25,6 @@ class Server:
         self.node = task.node.name
         self.work = task.spec.work
         self.key = name_key(task.name)
-        self.cpu_purpose, self.wait_purpose = _purposes(task.party)
         cpus = task.spec.resources.limits.cpus
         #: Processor time in each 100 ms; None: all that there is.
         self.quota_ps = None if cpus is None else max(1, round(cpus * QUOTA_PERIOD_PS))

@@ -71,8 +71,8 @@ class Stations:
 
     def add(self, name: str, kind: str, node: str, servers: int = 1) -> Station:
         """One more station."""
-        found = self.all[name] = Station(name, kind, node, servers)
-        return found
+        station = self.all[name] = Station(name, kind, node, servers)
+        return station
 
     def _node(self, node: Node, taken: dict[str, int]) -> None:
         """A node's cores and rings. Nodes of one hypervisor are held on its cores one after the other, in the order of the

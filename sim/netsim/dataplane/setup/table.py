@@ -53,5 +53,4 @@ class Table:
 
     def get(self, number: int, name: str) -> int:
         """A field of a row."""
-        found: int = self.rows[number][self.kind.PLACES[name]]
-        return found
+        return self.rows[number][self.kind.PLACES[name]]

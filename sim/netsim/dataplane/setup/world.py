@@ -89,9 +89,9 @@ class World:
     def _taker(self, client: Client, number: int, task: str) -> Client:
         """The client by which a task is asked that a manager told, with connections of its own."""
         ask = replace(client.ask, target=task, discovery=None)
-        found = Client(self, f"{client.source}/{number}>{task}", client.source, ask, pool=client.limit)
-        found.asked, found.taker = None, True
-        return found
+        taker = Client(self, f"{client.source}/{number}>{task}", client.source, ask, pool=client.limit)
+        taker.asked, taker.taker = None, True
+        return taker
 
     def _call(self, server: Server, number: int, call: Call) -> Client:
         ask = Ask(
@@ -126,7 +126,7 @@ class World:
         calls = [call for one in self.scenario.services.values() for _, call in written_calls(one)]
         size = max((call.request for call in calls if call.publish == queue), default=0)
         ask = Ask(to.name, size, ACK_BYTES, Connection("pool", to.work.workers, None), None, Retries())
-        found = Client(self, f"{queue}@{broker.name}/{to.name}", broker.name, ask, pool=to.work.workers)
-        found.takes_from, found.asked = queue, None
-        broker.sources.append(found)
-        self.deliveries[queue, broker.name].append(found)
+        client = Client(self, f"{queue}@{broker.name}/{to.name}", broker.name, ask, pool=to.work.workers)
+        client.takes_from, client.asked = queue, None
+        broker.sources.append(client)
+        self.deliveries[queue, broker.name].append(client)

@@ -2,7 +2,7 @@
 
 Times are picoseconds on the scenario's clock, sizes bytes, shares millionths, where nothing else is said; a field that names a row
 of another table holds its number there, -1 for none. `Run` stands first in memory: counters, settings, and where the tables
-begin. The rows are in `machines`, `ways`, `parties` and `traffic`, and all are to be had here: handlers get `Run` as ``run``, and rows by their
+begin. The rows are in `machines`, `routes`, `parties` and `traffic`, and all are to be had here: handlers get `Run` as ``run``, and rows by their
 number, ``run.attempts[attempt_id].due``.
 """
 
@@ -14,15 +14,15 @@ from __future__ import annotations
 from netsim.dataplane.parts import NS
 from netsim.dataplane.tables.machines import *
 from netsim.dataplane.tables.parties import *
+from netsim.dataplane.tables.routes import *
 from netsim.dataplane.tables.traffic import *
-from netsim.dataplane.tables.ways import *
 from netsim.dataplane.tally import W_ROW
 from netsim.kernel.congestion.window import Window as Window
 from netsim.kernel.gro import TURNS
 from netsim.runtime.rows import LINE, Queue, Row, Table, first_of
 
 NEVER = 1 << 62
-#: Of a unit, an attempt or a request: the parts of its time, in whole cache lines.
+#: Of an skb, an attempt or a request: the parts of its time, in whole cache lines.
 W_PARTS = -(-NS // LINE) * LINE
 W_HEAP = 3  # time, order, event
 
@@ -36,7 +36,7 @@ class Queued(Row, line=False):
     next: int
 
 
-class Todo(Row, line=False):
+class Operation(Row, line=False):
     """An operation with its three arguments."""
 
     operation: int
@@ -45,7 +45,7 @@ class Todo(Row, line=False):
     c: int
 
 
-class Event(Todo):
+class Event(Operation):
     """The same, and when it is due."""
 
     time: int
@@ -63,7 +63,7 @@ class Run(Row):
     now: int
     in_heap: int  # events
     visits: int  # of stations, so far
-    todo_count: int
+    stack_depth: int
     duration: int
     slice: int  # length of a time slice,
     slices: int
@@ -106,7 +106,7 @@ class Run(Row):
     dns_tries: int
     deepest: int  # calls of calls that are made where a circle of them never ends; 0: there is none
     troubles: int  # links in trouble
-    gone: int  # packets of the unit at hand that found no room,
+    gone: int  # packets of the skb at hand that found no room,
     lost: int  # and that the wire lost
     other_receivers: int  # cores, beside the one at hand
     watched: int  # whether a message that somebody waits for has ended
@@ -126,7 +126,7 @@ class Run(Row):
     first_tied: int  # events of one picosecond, and their time
     tied: int
     tied_time: int
-    retimed: int  # how often units under way have got other times
+    retimed: int  # how often skbs under way have got other times
     stations: Table[Station]
     slices_busy: Table[1]
     links: Table[Link]
@@ -172,7 +172,7 @@ class Run(Row):
     buckets: Table[1]
     bits: Table[1]
     ties: Table[1]
-    todo: Table[Todo]
+    stack: Table[Operation]
     ended: Table[W_ROW]
 
 

@@ -23,18 +23,18 @@ class Station(Row):
 
 
 class Link(Row):
-    """A transmitter. What every unit needs stands first. The newest unit is in the row itself, until it leaves."""
+    """A transmitter. What every skb needs stands first. The newest skb is in the row itself, until it leaves."""
 
     station: int
     limits: int  # LIMIT_ bits: without any, the fields from packet on are not looked at
     buffer: int  # -1: none
     ring: int  # packets; -1: no end
-    free_at: int  # when the newest unit has left
+    free_at: int  # when the newest skb has left
     bytes: int  # that wait or are being sent
     packets: int
     newest: int  # its packets; 0: it has left
     newest_bytes: int
-    wire: int  # of which a unit was asked last,
+    wire: int  # of which an skb was asked last,
     service: int  # and how long it took
     queued: Queue  # when it has left, its bytes and packets
     rate: int  # bit/s; 0: never a bottleneck
@@ -46,7 +46,7 @@ class Link(Row):
     apart: int  # whether what comes from another side of a partition is lost
     packet: int  # the least for each wire packet
     baseline: int  # bytes per second beside burst credit, which is in millionths of a byte
-    most_credit: int
+    max_credit: int
     credit: int
     credit_since: int
     credit_out: int  # when somebody waited for credit first
@@ -65,7 +65,7 @@ LIMIT_PACKETS, LIMIT_CREDIT, LIMIT_SHARED, LIMIT_TURNS, LIMIT_FAIR = 1, 2, 4, 8,
 
 
 class SharedBuffer(Row, line=False):
-    """The memory of a switch. What is used counts units that have left by now until their port is settled."""
+    """The memory of a switch. What is used counts skbs that have left by now until their port is settled."""
 
     size: int
     alpha: int  # thousandths
@@ -131,7 +131,7 @@ class Node(Row):
     site_wan: int
     host_card: int
     host_port: int
-    most_tracked: int  # nf_conntrack_max
+    max_tracked: int  # nf_conntrack_max
     evicts: int  # netsim.kernel.conntrack.layout.Namespace
     strict: int  # whether conntrack takes packets for invalid that come late
 

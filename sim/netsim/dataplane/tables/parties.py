@@ -17,7 +17,7 @@ class Client(Row):
     answer: int  # and that by which they go once the name is looked up again
     candidates: int
     alike: int  # those of one number have the same ways, from the same node to the same target
-    targets: int  # in the lists: for each candidate, who that is (netsim.dataplane.handlers.ways.target_node)
+    targets: int  # in the lists: for each candidate, who that is (netsim.dataplane.handlers.route_cache.target_node)
     balancers: int  # in the lists: the service in the tables of flows, for each entry
     request: int  # bytes
     response: int
@@ -89,7 +89,7 @@ class Manner(Row, line=False):
     repeats: int  # AFTER_ANY, ...
     stays: int  # whether it repeats an attempt at the same address
     each: int  # whether each address that it knows may be tried once, however many they are
-    most_fails: int  # failures after which an address is left out; 0: never,
+    max_fails: int  # failures after which an address is left out; 0: never,
     fail_timeout: int  # and for how long
     fails: int
     failed: int  # when the last one was known
@@ -121,7 +121,9 @@ class Lookup(Row, line=False):
     absent: int  # and for a name without records
     over: int  # the most records over UDP
     race: int  # answers that are lost to a race in the resolver (1/10**9)
-    most: int  # queries for names outside that the engine has in flight for one container; 0: it is not asked
+    max_forwarded: (
+        int  # queries for names outside that the engine has in flight for one container; 0: it is not asked
+    )
     patience: int  # how long one waits for its turn
 
 
@@ -157,7 +159,7 @@ class Bound(Row, line=False):
     """What a task has at once of something that its program or its engine limits."""
 
     open: int  # connections,
-    most_open: int  # and how many it takes; 0: no end
+    max_open: int  # and how many it takes; 0: no end
     forwarded: int  # queries for names outside that its engine has in flight or in line
 
 
@@ -195,7 +197,7 @@ class MessageQueue(Row):
     rejected: int
     dropped: int
     lost: int  # since the broker's process ended
-    most: int
+    max_depth: int
     oldest: int  # how long a message waited at the most
 
 

@@ -7,7 +7,7 @@ from netsim.runtime.rows import Queue, Row
 
 
 class Skb(Row):
-    """A unit on its way: as the kernel handles it, up to 64 KiB in one or several wire packets."""
+    """An skb on its way: as the kernel handles it, up to 64 KiB in one or several wire packets."""
 
     route: int
     at: int  # which visit is next
@@ -28,7 +28,7 @@ class Skb(Row):
 
 
 TURN_BITS = 7  # of Skb.turns
-SPLIT_QUEUED = 2  # Skb.split of a unit whose time is split and that counts as in its sender's own queues
+SPLIT_QUEUED = 2  # Skb.split of an skb whose time is split and that counts as in its sender's own queues
 # Of a datagram that is lost, in Skb.code: where no station had room, nobody told, or by the tables
 BY_STATION, BY_NOBODY, BY_TABLES = range(3)
 
@@ -49,7 +49,7 @@ class Attempt(Row):
     calls_left: int  # of a row of parallel ones
     served_outcome: int  # of its calls so far
     route: int  # of its request
-    queued: int  # when it came to its worker's pool
+    queued: int  # when it came to its server's workers
     pending: int  # time in the parts already that a thread has still to spend
     client: int
     refs: int  # who names this row
@@ -117,7 +117,7 @@ class Connection(Row):
     key: int
     attempt: int  # that uses it
     peer: int  # netsim.dataplane.handlers.operations.Peer
-    stage: int  # netsim.dataplane.handlers.operations.Exchange
+    stage: int  # netsim.dataplane.handlers.operations.Serving
     met: int  # what its last SYN met in the tables
     source: int  # of a message: node
     target: int
@@ -141,10 +141,10 @@ class Transfer(Row):
     sent: int  # bytes that have left for the first time
     in_flight: int
     arrived: int
-    count: int  # units
+    count: int  # skbs
     refs: int
     thread: int  # that writes; -1: all is in the kernel
-    sending: int  # whether it is at a unit
+    sending: int  # whether it is at an skb
     number: int  # of that
     writes: int  # whether a worker is held by it
     reader: int  # thread that reads a bulk flow
@@ -156,12 +156,12 @@ class Transfer(Row):
     timers: int  # and how many it has had
     waits: int  # whether it waits to go on,
     waited: int  # and how often it has
-    begun: int  # bytes that are left of the unit that its thread is at
-    write: int  # bytes that its thread writes at a time; 0: a unit at the least
+    begun: int  # bytes that are left of the skb that its thread is at
+    write: int  # bytes that its thread writes at a time; 0: an skb at the least
     heard: int  # the last acknowledgement
     probed: int  # the last tail loss probe
     backoff: int  # time-outs since the last acknowledgement
     small: int  # what may be in its own host's queues; 0: anything
     queued: int  # what is there
     leaving: Queue  # when it has left, and its bytes
-    stuck: int  # whether it waits for a unit that has not got to its card
+    stuck: int  # whether it waits for an skb that has not got to its card

@@ -6,7 +6,7 @@ from netsim.runtime.rows import Row
 
 
 class Route(Row):
-    """A way of units. Which visits it has stands behind its row, in as many rows as they need."""
+    """A way of skbs. Which visits it has stands behind its row, in as many rows as they need."""
 
     visits: int
     mss: int
@@ -14,7 +14,7 @@ class Route(Row):
     sends: int
     first_recv: int  # and of the receiving one
     recvs: int
-    pieces: int  # wire packets of a bulk flow that go on together; 0: a whole unit
+    pieces: int  # wire packets of a bulk flow that go on together; 0: a whole skb
     queue: int  # what its sender may have in its own host's queues
 
 
@@ -26,7 +26,7 @@ class Visit(Row):
     lanes: int  # transmitters side by side
     overhead: int  # of each wire packet, when it leaves
     chooses: int  # whether a balancer chooses here
-    most: int  # a unit of more bytes is too large, or has been cut into fragments
+    max_bytes: int  # an skb of more bytes is too large, or has been cut into fragments
     crowded: int  # whether some stage takes longer beside others
     first_stage: int
     stages: int
@@ -77,7 +77,7 @@ class Ways(Routes):
 
 
 class Pattern(Routes, behind=7):
-    """All ways between nodes that are like these. Visits of its routes are numbers of `netsim.dataplane.handlers.ways.placed`."""
+    """All ways between nodes that are like these. Visits of its routes are numbers of `netsim.dataplane.handlers.route_cache.placed`."""
 
     hides: int  # whether ESP hides the ports of connections between two nodes
     space: int  # of translated ports: NO_SPACE, BY_DESTINATION, or SPACE_OF + at whose address
@@ -93,4 +93,4 @@ class Known(Row, line=False):
 
     first: int  # 0: nothing stands here
     second: int
-    found: int
+    value: int

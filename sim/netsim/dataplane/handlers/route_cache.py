@@ -23,7 +23,7 @@ KIND, OF = 60, 40  # bits above which that stands, and the number of who asks
 #: What has to be asked of Python each time (`netsim.dataplane.address_holders`).
 ASK = -2
 #: Free rows that new ways find: of routes, of visits, and of what is known.
-ROUTES, VISITS, MOST_KNOWN = 256, 256, 512
+ROUTES, VISITS, MAX_KNOWN = 256, 256, 512
 #: Namespaces that a SYN passes (`Pattern.passed`): its node's own, a task's, and from 3 on that of a network's balancer on the node.
 HOST_SPACE, TASK_SPACE = 1, 2
 #: Where a visit of a pattern is: always in the same place, at a node, or at the link that stands so far behind `Node.card`.
@@ -49,17 +49,17 @@ def place_of(run, first, second):
 def recall(run, first, second):
     """What is known under two numbers; -1: nothing."""
     known = run.known[place_of(run, first, second)]
-    return known.found if known.first else -1
+    return known.value if known.first else -1
 
 
-def note(run, first, second, found):
+def note(run, first, second, value):
     """This is known from now on."""
     known = run.known[place_of(run, first, second)]
     if known.first == 0:
         run.known.left -= 1
     known.first = first
     known.second = second
-    known.found = found
+    known.value = value
 
 
 def add_rows(table, count):
@@ -99,17 +99,17 @@ def need(run, client_id, via, cand):
     """The ways to a candidate by one of a client's rows, or -1: Python has to see to it first (`netsim.dataplane.memory.Memory.make_ways`)."""
     client = run.clients[client_id]
     entry_id, target = entry_of(run, client, via), run.lists[client.targets + cand]
-    found = recall(run, by_target(client, target), ends(client, entry_id))
-    if found == -1:
-        found = make(run, client, entry_id, target)
-        if found >= 0:
-            note(run, by_target(client, target), ends(client, entry_id), found)
-    if found < 0:
+    ways_id = recall(run, by_target(client, target), ends(client, entry_id))
+    if ways_id == -1:
+        ways_id = make(run, client, entry_id, target)
+        if ways_id >= 0:
+            note(run, by_target(client, target), ends(client, entry_id), ways_id)
+    if ways_id < 0:
         run.need_client = client_id
         run.need_via = via
         run.need_candidate = cand
         return -1
-    return found
+    return ways_id
 
 
 def cramped(run: Any) -> Any:
@@ -119,7 +119,7 @@ def cramped(run: Any) -> Any:
         or run.patterns.left < 2
         or run.routes.left < ROUTES
         or run.visit_rows.left < VISITS
-        or run.known.left < MOST_KNOWN
+        or run.known.left < MAX_KNOWN
     )
 
 
@@ -209,44 +209,44 @@ def placed(run, number, source, entry_id, where):
     place = whose(role, source, entry_id, where)
     if at >= AT_LINK:
         place = memory_of(run.nodes[place])[FIRST_LINK + at - AT_LINK]
-    found = recall(run, VISIT << KIND | visit_id, place)
-    if found < 0:
-        found = add_rows(run.visit_rows, 1)
-        copy_numbers(memory_of(run.visit_rows[found]), memory_of(run.visit_rows[visit_id]), Visit.WIDTH)
-        run.visit_rows[found].where = place
-        note(run, VISIT << KIND | visit_id, place, found)
-    return found
+    placed_id = recall(run, VISIT << KIND | visit_id, place)
+    if placed_id < 0:
+        placed_id = add_rows(run.visit_rows, 1)
+        copy_numbers(memory_of(run.visit_rows[placed_id]), memory_of(run.visit_rows[visit_id]), Visit.WIDTH)
+        run.visit_rows[placed_id].where = place
+        note(run, VISIT << KIND | visit_id, place, placed_id)
+    return placed_id
 
 
 def namespaces(run, pattern, source, entry_id, target):
     """The set of namespaces whose conntrack a SYN passes, in the tables of flows."""
     tables = tables_at(run.flow_table)
-    found, passed = take_row(tables), memory_of(pattern)
-    ids = list_at(tables, found)
+    set_id, passed = take_row(tables), memory_of(pattern)
+    ids = list_at(tables, set_id)
     for i in range(NAMESPACES):
         kind = passed[PASSED + 2 * i]
         ids[i] = 0
         if kind:
             node = whose(passed[PASSED + 2 * i + 1], source, entry_id, target_node(run, target))
             ids[i] = namespace(run, kind, node, target)
-    return found
+    return set_id
 
 
 def namespace(run, kind, node_id, target):
     """One of these, which is made when it is first passed."""
     first, second = SPACE << KIND | kind, target if kind == TASK_SPACE else node_id
-    found = recall(run, first, second)
-    if found < 0:
+    namespace_id = recall(run, first, second)
+    if namespace_id < 0:
         tables, node = tables_at(run.flow_table), run.nodes[node_id]
-        found = take_row(tables)
-        row = namespace_at(tables, found)
+        namespace_id = take_row(tables)
+        row = namespace_at(tables, namespace_id)
         clear(row)
-        row.most = node.most_tracked
+        row.most = node.max_tracked
         row.node_id = node.tracked
         row.evicts = node.evicts
         row.sandbox = 1 if kind > TASK_SPACE else 0
-        note(run, first, second, found)
-    return found
+        note(run, first, second, namespace_id)
+    return namespace_id
 
 
 @entry
@@ -272,8 +272,8 @@ def note_ways(run, client_id, via, target, what, number):
 
 
 @entry
-def note_again(run, found):
+def note_again(run, known):
     """What was known in a smaller table, three numbers each."""
-    for i in range(0, len(found), 3):
-        if found[i]:
-            note(run, found[i], found[i + 1], found[i + 2])
+    for i in range(0, len(known), 3):
+        if known[i]:
+            note(run, known[i], known[i + 1], known[i + 2])

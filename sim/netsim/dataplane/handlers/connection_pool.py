@@ -1,8 +1,16 @@
 """A client's places for connections and their threads."""
 
 from netsim.dataplane.handlers.cpu import new_thread
-from netsim.dataplane.handlers.operations import Exchange, Op, Peer
-from netsim.dataplane.handlers.rows import append, drop_connection, drop_exchange, pop_front, put, row, todo
+from netsim.dataplane.handlers.operations import Op, Peer, Serving
+from netsim.dataplane.handlers.rows import (
+    append,
+    new_row,
+    pop_front,
+    push,
+    push_held,
+    release_attempt,
+    release_connection,
+)
 from netsim.dataplane.handlers.transfer import close, hang_up
 from netsim.dataplane.keys import Tag, fold
 from netsim.dataplane.tables import IN_TURN
@@ -18,10 +26,10 @@ def acquire(run, client_id, attempt_id):
     if client.first_free >= 0 and (full or pooled != IN_TURN):
         slot_id = client.first_free
         client.first_free = run.slots[slot_id].next
-        todo(run, Op.WITH_SLOT, attempt_id, slot_id)
+        push(run, Op.WITH_SLOT, attempt_id, slot_id)
         return
     client.made += 1
-    todo(run, Op.WITH_SLOT, attempt_id, new_slot(run, client_id, client.made))
+    push(run, Op.WITH_SLOT, attempt_id, new_slot(run, client_id, client.made))
 
 
 def client_thread(run, client_id):
@@ -44,7 +52,7 @@ def spare_thread(run, server_id):
 
 
 def new_slot(run, client_id, number):
-    slot_id = row(run, run.slots)
+    slot_id = new_row(run, run.slots)
     slot = run.slots[slot_id]
     slot.number = number
     slot.connection = -1
@@ -65,7 +73,7 @@ def leave_slot(run, attempt_id, answered):
     elif conn_id >= 0 or attempt.looking_up:
         give_up_slot(run, attempt)
         slot_id = new_slot(run, attempt.client, slot.number)
-    todo(run, Op.RELEASE_SLOT, attempt.client, slot_id, keep)
+    push(run, Op.RELEASE_SLOT, attempt.client, slot_id, keep)
 
 
 def give_up_slot(run, attempt):
@@ -77,24 +85,30 @@ def give_up_slot(run, attempt):
         close(run, conn_id)
 
 
+def forget_connection(run, slot):
+    """A place has its connection no more, which is closed if it is not yet."""
+    close(run, slot.connection)
+    release_connection(run, slot.connection)
+    slot.connection = -1
+
+
 def release_slot(run, client_id, slot_id, keep):
     client, slot = run.clients[client_id], run.slots[slot_id]
     conn_id = slot.connection
     if conn_id >= 0:
         conn = run.connections[conn_id]
         conn.served += 1
-        conn.stage = Exchange.IDLE
+        conn.stage = Serving.IDLE
         worn = client.requests >= 0 and conn.served >= client.requests
         if worn or not keep or not client.pooled or conn.peer != Peer.ALIVE:
             hang_up(run, conn_id)
-            drop_connection(run, conn_id)
-            slot.connection = -1
+            forget_connection(run, slot)
     while client.waiting.head >= 0:
         attempt_id = pop_front(run, client.waiting).first
         if not run.attempts[attempt_id].over:
-            put(run, Op.WITH_SLOT, attempt_id, slot_id, 0)  # which holds its row as the queue did
+            push_held(run, Op.WITH_SLOT, attempt_id, slot_id, 0)  # which holds its row as the queue did
             return
-        drop_exchange(run, attempt_id)
+        release_attempt(run, attempt_id)
     slot.next = -1
     if client.first_free < 0:
         client.first_free = slot_id
