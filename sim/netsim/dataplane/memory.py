@@ -144,6 +144,7 @@ class Memory:
         run.deepest = deepest(world.scenario)
         for field, unit in optional.from_the_start(world.scenario).items():
             setattr(run, field, self.address(unit))
+        run.looked_until = -tables.NEVER if run.lookahead_code and self.plain is None else tables.NEVER
 
     def _known(self) -> dict[str, Rows]:
         """What the builder knows of each table: rows, or numbers."""
@@ -161,7 +162,7 @@ class Memory:
         return {
             **{name: len(rows) for name, rows in known.items()}, **self.rows, **{name: self.rows[whose] for name, whose in PARTS.items()},
             "slices_busy": len(self.builder.station_names) * self.run.slices, "heap": self.rows["events"], "buckets": tables.NEAR,
-            "bits": tables.NEAR >> 6, "ties": 4 * tables.TIES + 3 * tables.VECTOR, "ended": self.max_ended, "stack": self.stack_rows,
+            "bits": tables.NEAR >> 6, "ties": 4 * tables.TIES + 3 * tables.VECTOR, "upcoming": tables.AHEAD, "ended": self.max_ended, "stack": self.stack_rows,
             "known": self.max_known,
         }  # fmt: skip
 

@@ -63,10 +63,10 @@ def _kind(value: Any) -> Kind:
 
 
 def _field_kind(value: Any) -> Kind:
-    """The kind of what stands in a named tuple, which may be a row or an array of rows, too."""
+    """The kind of what stands in a named tuple, which may be an array of rows, too."""
     if isinstance(value, np.ndarray) and value.dtype.metadata and value.flags.c_contiguous:
         return kinds.records(value.dtype.metadata["row"], value.ndim)
-    return kinds.record(value.ROW) if hasattr(value, "ROW") else _kind(value)
+    return _kind(value)
 
 
 class Compiled:
@@ -277,3 +277,25 @@ def lowest_bit(number: Any) -> int:
 def _lowest_bit(body: Expressions, args: list[Value]) -> Value:
     body.declare("llvm.cttz.i64", "i64", "i64", "i1")
     return Value(INT, body.do(f"call i64 @llvm.cttz.i64(i64 {body.whole(args[0]).text}, i1 true)"))
+
+
+def prefetch(row: Any, lines: int) -> None:
+    """So many cache lines from the begin of a row on will be needed soon. It may be no row at all: nothing is read."""
+
+
+#: Cache lines at a time. Once the number of a call is known, LLVM keeps so many instructions and no branch.
+MAX_PREFETCHED = 8
+
+
+@written_for(prefetch)
+def _prefetch(body: Expressions, args: list[Value]) -> Value:
+    body.declare("llvm.prefetch.p0", "void", "ptr", "i32", "i32", "i32")
+    end = f"prefetched.{body.number()}"
+    for line in range(args[1].known or MAX_PREFETCHED):
+        place = body.do(f"getelementptr i8, ptr {args[0].text}, i64 {64 * line}")
+        body.lines.append(f"call void @llvm.prefetch.p0(ptr {place}, i32 0, i32 2, i32 1)")
+        more = body.do(f"icmp sgt i64 {args[1].text}, {line + 1}")
+        body.lines.append(f"br i1 {more}, label %{end}.{line}, label %{end}\n{end}.{line}:")
+    body.lines.append(f"br label %{end}\n{end}:")
+    body.here = end
+    return Value(NOTHING, "")

@@ -24,6 +24,7 @@ def softirq(run, node_id, index, cost):
     core = cores.core_row(run, node_id, index)
     start = max(run.now, core.softirq_until)
     core.softirq_until = start + cost
+    run.nodes[node_id].softirq_until = max(run.nodes[node_id].softirq_until, start + cost)
     if core.thread >= 0:
         core.end += cost
     rows.busy(run, core.station, start, start + cost)

@@ -289,6 +289,8 @@ def advance(run, until, room, max_events, max_ended):
                 if run.until_tuning <= 0:
                     tune(run)
                     continue
+            if run.now >= run.looked_until:
+                call_at(run.lookahead_code, run, 0, 0, 0)
             max_events -= 1
             sure -= 1
             event = take(run, event_id)

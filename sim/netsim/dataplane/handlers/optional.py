@@ -5,6 +5,7 @@ from __future__ import annotations
 from netsim.dataplane.handlers import choices as chosen
 from netsim.dataplane.handlers import message_queues, udp
 from netsim.dataplane.handlers.bulk import begin_flow, end_flow, flow_arrived, send_flow, skb_read
+from netsim.dataplane.handlers.lookahead import look_ahead
 from netsim.dataplane.handlers.operations import Op
 from netsim.dataplane.handlers.trouble import elsewhere, troubled_link, turned_away
 from netsim.dataplane.tables import run_at
@@ -85,8 +86,16 @@ def queues(memory, op, a, b):
     return 0
 
 
+@Unit
+def lookahead(memory, a, b, c):
+    """The rows of the next events are fetched."""
+    look_ahead(run_at(memory))
+
+
+#: Nodes whose rows stay in the processor's cache, so that fetching them ahead would only cost (docs/benchmarks.md).
+CACHED_NODES = 32
 SCHEDULERS = tuple(unit for name in dispatch.NAMES for unit in dispatch.units(name).values())
-ALL = (queues, bulk, datagrams, trouble, choices, *SCHEDULERS)
+ALL = (queues, bulk, datagrams, trouble, choices, lookahead, *SCHEDULERS)
 
 
 def from_the_start(scenario: Scenario) -> dict[str, Unit]:
@@ -97,6 +106,7 @@ def from_the_start(scenario: Scenario) -> dict[str, Unit]:
         ("datagram_code", datagrams, any(load.datagram is not None for load in loads)),
         ("choice_code", choices, chooses(scenario)),
         ("queue_code", queues, bool(scenario.queues)),
+        ("lookahead_code", lookahead, len(scenario.node_names()) > CACHED_NODES),
     )
     return {field: unit for field, unit, used in units if used}
 

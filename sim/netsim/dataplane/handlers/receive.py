@@ -14,7 +14,7 @@ from netsim.path.stage import backlog_of
 def beside(run, node_id, core):
     """Note how many of a node's other cores do receive work now."""
     node, count = run.nodes[node_id], 0
-    first, rings = node.first_ring, node.rings
+    first, rings = node.first_ring, node.rings if node.shared or node.softirq_until > run.now else 0
     if rings > node.queues:  # the backlogs are those of all cores
         first += node.queues
     for ring_id in range(first, first + min(rings, node.cores)):

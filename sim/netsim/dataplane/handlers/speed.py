@@ -38,6 +38,7 @@ def change_speed(run, node_id, share):
         if not node.shared:
             before = core.softirq_until
             core.softirq_until = moved(run, before, share)
+            node.softirq_until = max(node.softirq_until, core.softirq_until)
             no_longer_busy(run, core.station, core.softirq_until, before)
         if core.thread >= 0:
             give_way(run, core, ran(run, core))

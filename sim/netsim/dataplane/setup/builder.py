@@ -68,6 +68,7 @@ class Builder:
         self.lookup_cache: dict[Any, int] = {}
         self.time_outs: dict[int, int] = {}
         self.floats: list[float] = [0.0]
+        self._spreads: dict[tuple[float, ...], int] = {}  # where equal ones stand there, once
         self.station_names: list[str] = []
         self.station_index: dict[str, int] = {}
         self.node_index = {name: i for i, name in enumerate(world.model.nodes)}
@@ -119,8 +120,11 @@ class Builder:
 
     def spread(self, what: Distribution) -> tuple[int, int]:
         """Kind of a distribution and where its numbers stand."""
-        self.floats += [float(what.mean), what.cv, float(what.low), float(what.high)]
-        return int(Kind[what.kind.upper()]), len(self.floats) - 4
+        numbers = float(what.mean), what.cv, float(what.low), float(what.high)
+        if numbers not in self._spreads:
+            self._spreads[numbers] = len(self.floats)
+            self.floats += numbers
+        return int(Kind[what.kind.upper()]), self._spreads[numbers]
 
     def _servers(self, servers: Sequence[Server]) -> None:
         """Rows of tasks, and of the clients by which they call, ask the tasks that managers tell, and take messages to consumers."""

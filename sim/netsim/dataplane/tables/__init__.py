@@ -119,6 +119,7 @@ class Run(Row):
     datagram_code: int
     choice_code: int
     queue_code: int
+    lookahead_code: int
     bucket_shift: int  # the width of a bucket of the wheel, as a power of two
     words: int  # which words of bits have any
     until_tuning: int  # events
@@ -126,6 +127,10 @@ class Run(Row):
     first_tied: int  # events of one picosecond, and their time
     tied: int
     tied_time: int
+    looked_until: (
+        int  # up to when the rows of events have been fetched (`netsim.dataplane.handlers.lookahead`)
+    )
+    asked: int  # rows that are being fetched
     retimed: int  # how often skbs under way have got other times
     stations: Table[Station]
     slices_busy: Table[1]
@@ -172,14 +177,16 @@ class Run(Row):
     buckets: Table[1]
     bits: Table[1]
     ties: Table[1]
+    upcoming: Table[Operation]
     stack: Table[Operation]
     ended: Table[W_ROW]
 
 
 #: What waits to be read (`Transfer.unread`): its size, and above these bits into how many skbs it came.
 READ_BITS = 32
-NEAR = 1 << 10  # buckets of the wheel of events
+NEAR = 1 << 12  # buckets of the wheel of events
 TIES = 1 << 8  # events of one picosecond that are sorted at once
+AHEAD = 1 << 10  # rows that are fetched together
 VECTOR = 8  # numbers that are compared together
 
 run_at = first_of(Run)

@@ -119,6 +119,7 @@ class Node(Row):
     tracked: int  # its row in the tables of flows
     buckets: int  # of its conntrack
     rfs: int
+    softirq_until: int  # none of its cores has receive work of its own after that
     queues: int  # rings of its card; those behind them are the backlogs of its cores
     socket: int  # of a connection that a task there accepts
     like: int  # nodes of one number differ by their names only, and by

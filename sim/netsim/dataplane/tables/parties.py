@@ -10,15 +10,6 @@ class Client(Row):
 
     node: int
     server: int  # the task that it belongs to
-    balanced: int  # whether IPVS chooses; MESHED: at a port whose rules are there while anybody serves it
-    at_send: int  # whether the back end is chosen as the SYN leaves
-    by: int  # the row by which new connections go,
-    vias: int  # entries that it may choose among
-    answer: int  # and that by which they go once the name is looked up again
-    candidates: int
-    alike: int  # those of one number have the same ways, from the same node to the same target
-    targets: int  # in the lists: for each candidate, who that is (netsim.dataplane.handlers.route_cache.target_node)
-    balancers: int  # in the lists: the service in the tables of flows, for each entry
     request: int  # bytes
     response: int
     pooled: int  # 0: each connection is for one request; IN_TURN, IDLE_FIRST
@@ -28,23 +19,36 @@ class Client(Row):
     tls: int
     timeout: int
     retries: int
-    backoff: int  # below 0: it does not double, and counts from the begin of the last attempt
-    jitter: int  # where it stands in the floats
     count: int  # of equal calls
     parallel: int  # with the next one
-    has_thread: int
-    clients: int  # machines that the outside is
     made: int  # places for connections
     first_free: int  # of them
     last_free: int
     waiting: Queue  # attempts that wait for one
+    fifo: int  # its time-outs
+    life: int  # odd: its process has ended; one more when it begins anew
+    dns: int  # DNS_ONE, ...
+    route: int  # that it asks for; of its target's, where their shares are drawn, the first,
+    routes: int  # how many these are; 0: none is drawn
+    manner: int  # one more than its row of manners; 0: it has none
+    # So far the three cache lines that a request on an open connection needs.
+    balanced: int  # whether IPVS chooses; MESHED: at a port whose rules are there while anybody serves it
+    at_send: int  # whether the back end is chosen as the SYN leaves
+    by: int  # the row by which new connections go,
+    vias: int  # entries that it may choose among
+    answer: int  # and that by which they go once the name is looked up again
+    candidates: int
+    alike: int  # those of one number have the same ways, from the same node to the same target
+    targets: int  # in the lists: for each candidate, who that is (netsim.dataplane.handlers.route_cache.target_node)
+    balancers: int  # in the lists: the service in the tables of flows, for each entry
+    backoff: int  # below 0: it does not double, and counts from the begin of the last attempt
+    jitter: int  # where it stands in the floats
+    has_thread: int
+    clients: int  # machines that the outside is
     hash: int  # what flow hashes are drawn from
     flows: int  # that it has had
     host: int  # whether it asks a port in mode host
-    fifo: int  # its time-outs
     entries: int  # in the lists: nodes of the entries, or of the candidates
-    life: int  # odd: its process has ended; one more when it begins anew
-    dns: int  # DNS_ONE, ...
     dns_cost: int  # a row of lookups
     cache: int  # whether answers are kept for their time to live, or for ever (KEPT)
     record: int  # which address was put first
@@ -56,9 +60,7 @@ class Client(Row):
     towards: int  # whom ports are unique, in the lists, for each entry
     cut: int  # netsim.dataplane.handlers.operations.Cut
     control: int  # congestion control
-    route: int  # that it asks for; of its target's, where their shares are drawn, the first,
-    routes: int  # how many these are; 0: none is drawn
-    shares: int  # in the lists: up to which of 2**52 each of them goes
+    shares: int  # in the lists: up to which of 2**52 each of its routes goes
     share: int  # of the requests that make this call (of 2**52)
     drawn: int  # of an idle data plane: how many shares were drawn for it,
     routed: int  # and how many routes
@@ -70,7 +72,6 @@ class Client(Row):
     names: int  # the list of its node that its name is answered from, or the entry's of ports in mode host; -1: what is always there
     at_node: int  # whether the node's kernel answers with RST when nobody has the port
     connect_timeout: int  # after its first SYN; -1: as long as the kernel tries
-    manner: int  # one more than its row of manners; 0: it has none
 
 
 # Client.dns: not at all, for a virtual address, for one of those of tasks; or a manager has told these

@@ -43,10 +43,8 @@ class Attempt(Row):
     connection: int
     over: int  # whether the client has stopped waiting
     outcome: int  # that the client will see
-    sent: int  # when the first SYN left
     worker: int
     next_call: int
-    calls_left: int  # of a row of parallel ones
     served_outcome: int  # of its calls so far
     route: int  # of its request
     queued: int  # when it came to its server's workers
@@ -59,8 +57,13 @@ class Attempt(Row):
     due_key: int
     before: int  # in the row of time-outs
     after: int
-    looking_up: int  # one more than the records of the name that is being looked up
     kind: int  # REQUEST, DATAGRAM, or of a bulk flow its workload + 1
+    ends: int  # one more than how it ends as soon as its caller's thread is done with what it is at; 0: it does not
+    depth: int  # of its request
+    # So far the three cache lines that a request on an open connection needs.
+    sent: int  # when the first SYN left
+    calls_left: int  # of a row of parallel ones
+    looking_up: int  # one more than the records of the name that is being looked up
     bytes: int  # of a bulk flow
     ways: int  # of a datagram
     held: int  # whether a datagram waits at its task, or that is at work on it: the server's life then, plus one
@@ -68,10 +71,8 @@ class Attempt(Row):
     charged: int  # and what a receive buffer is charged with
     number: int  # of a message, for who sent it,
     watched: int  # who waits for it
-    ends: int  # one more than how it ends as soon as its caller's thread is done with what it is at; 0: it does not
     opening: int  # whether it has no connection yet
     forwarded: int  # whether its engine asks outside for the name
-    depth: int  # of its request
 
 
 REQUEST, DATAGRAM = 0, -1
