@@ -108,7 +108,11 @@ def happens(plane: DataPlane, step: Step, number: int) -> object:
             plane.send([Message(number, src, dst, step["bytes"], step.get("watched", False))])
             return delay
     elif "control" in step:
-        plane.background({name: rate for name, rate in step["control"].items() if name in model.nodes})
+        for name, node in model.nodes.items():
+            rate = round(step["control"].get(name, 0)) * len(node.tx_stations)
+            plane.apply(
+                [Change(What.BACKGROUND, name, plane.now_ps, rate, link=LinkState(direction="sends"))]
+            )
     else:
         change = as_change(step, model)
         if possible(change, plane):

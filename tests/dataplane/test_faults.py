@@ -251,11 +251,12 @@ def test_a_message_waits_for_a_way_and_dies_with_its_sender(tmp_path: Path) -> N
 def test_the_background_takes_its_rate_of_a_card(tmp_path: Path) -> None:
     running = messages(tmp_path)
     alone = running.path_delay("m-1", "m-2", 1_250_000)
-    running.background({"m-1": 9e9})
+    gossip = Change(What.BACKGROUND, "m-1", value=9 * 10**9, link=LinkState(direction="sends"))
+    running.apply([gossip])
     loaded = running.path_delay("m-1", "m-2", 1_250_000)
     assert alone is not None and loaded is not None
     assert 1.0e9 < alone < 1.1e9 and 10.0e9 < loaded < 10.7e9
-    running.background({})
+    running.apply([replace(gossip, value=0)])
     assert running.path_delay("m-1", "m-2", 1_250_000) == alone
 
 

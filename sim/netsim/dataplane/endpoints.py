@@ -8,10 +8,9 @@ it (`What.NAME_REMOVE`). What was open stays dead when it comes back, since it c
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from netsim.dataplane.border import HANDLERS, NEVER_PS, Change, What
+from netsim.dataplane.border import HANDLERS, Change, What
 from netsim.dataplane.handlers.changes import silence_cut
 from netsim.dataplane.handlers.operations import Cut
 from netsim.dataplane.setup.client import Client
@@ -84,19 +83,7 @@ def _moved(plane: DataPlane, change: Change) -> None:
 @HANDLERS.takes(*ROWS)
 def _known(plane: DataPlane, change: Change) -> None:
     """A container's name, or the way to its address, comes or goes on the nodes: for some clients now, other nodes hear of it later."""
-    nodes, missed = plane.world.model.nodes, ROWS[change.what]
-    waiting: dict[int, set[str]] = {}
+    told, missed = plane.told_now(change), ROWS[change.what]
     for client, row, end in _over(plane, change):
-        if (
-            end == Cut.OWN
-            or client.node not in nodes
-            or (change.groups and client.node not in change.groups[0])
-        ):
-            continue
-        due = change.at_ps if change.times_ps is None else int(change.times_ps[nodes[client.node].index])
-        if due <= plane.now_ps:
+        if end != Cut.OWN and client.node in told:
             row.cut = row.cut | missed if change.what in GOING else row.cut & ~missed
-        elif due < NEVER_PS:
-            waiting.setdefault(due, set()).add(client.node)
-    for due, told in sorted(waiting.items()):
-        plane.remember(replace(change, at_ps=due, times_ps=None, groups=(tuple(sorted(told)),)))

@@ -5,7 +5,8 @@ Its memory and event loop are in `netsim.dataplane.memory`; the control plane kn
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 from heapq import heappop, heappush
 
 import numpy as np
@@ -14,7 +15,7 @@ import numpy.typing as npt
 from netsim.collector import looking_seldom
 from netsim.dataplane import address_holders, changes, endpoints  # noqa: F401 (they take up changes)
 from netsim.dataplane.books import run_record
-from netsim.dataplane.border import HANDLERS, ROWS, Change, Message, Outcome
+from netsim.dataplane.border import HANDLERS, NEVER_PS, ROWS, Change, Message, Outcome
 from netsim.dataplane.control_messages import ControlMessages
 from netsim.dataplane.handlers import meters
 from netsim.dataplane.memory import Memory
@@ -72,12 +73,6 @@ class DataPlane:
         """How long a message would take now (ps), by the backlog on its way; None where there is no way."""
         return self.messages.path_delay(src, dst, size_bytes)
 
-    def background(self, rates_bps: Mapping[str, float]) -> None:
-        """Bulk control traffic as a rate that each node sends: its card has so much less for all else. Replaces the
-        last one. Raises ``KeyError`` for unknown nodes, ``ValueError`` for negative rates."""
-        self.wiring.set_background(rates_bps)
-        changes.rewire(self)
-
     def advance(self, until_ps: int) -> int:
         """Do all data events before ``until_ps`` and the changes that are due, or up to the end of a watched
         message; the time reached."""
@@ -117,6 +112,14 @@ class DataPlane:
         """Take up a change at ``at_ps``."""
         self._asked += 1
         heappush(self._later, (change.at_ps, self._asked, change))
+
+    def told_now(self, change: Change) -> set[str]:
+        """The nodes that have heard of a change of rows by now; for the others it is taken up again when they do."""
+        nodes = self.world.model.nodes
+        times = np.full(len(nodes), change.at_ps) if change.times_ps is None else change.times_ps
+        for at in np.unique(times[(times > self.now_ps) & (times < NEVER_PS)]).tolist():
+            self.remember(replace(change, at_ps=at, times_ps=np.where(times == at, at, NEVER_PS)))
+        return {name for name, node in nodes.items() if times[node.index] <= self.now_ps}
 
     @property
     def now_ps(self) -> int:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 from netsim.dataplane.border import Change, LinkState
 from netsim.dataplane.setup.world import World
 
@@ -21,8 +19,7 @@ class Wiring:
         self.down: set[str] = set()
         self.cables: set[tuple[str, int]] = set()  # those of bonds that are unplugged
         self.steal: dict[str, int] = {}  # millionths of a node's processor time
-        self.background: dict[str, float] = {}  # bit/s that control traffic takes of a card
-        self.taken: dict[str, int] = {}  # the same that changes have told, by station
+        self.taken: dict[str, int] = {}  # bit/s that control traffic takes, by station
         links = [world.stations.all[name] for name in world.stations.links]
         self.places = {link.name: (link.node, link.kind == "switch") for link in links}
         self.rates = {name: link.rate_bps for name, link in world.stations.links.items()}
@@ -58,20 +55,11 @@ class Wiring:
     def rate_bps(self, station: str) -> int | None:
         """What a link's rate is for everything but the background, which leaves a hundredth at least; None: no bottleneck."""
         node, port = self.places[station]
-        rate, taken = self.rates[station], float(self.taken.get(station, 0))
+        rate, taken = self.rates[station], self.taken.get(station, 0)
         if node in self.nodes:
             left = self.state(node, port).rate_bps
             rate = self.nodes[node].nic.rate if left is None else left
-            taken += 0.0 if port else self.background.get(node, 0.0)
-        return max(rate // 100, rate - round(taken), 1) if taken and rate is not None else rate
-
-    def set_background(self, rates_bps: Mapping[str, float]) -> None:
-        """Raises ``KeyError`` for a node that does not exist, ``ValueError`` for a negative rate."""
-        for name, rate in rates_bps.items():
-            if rate < 0:
-                raise ValueError(f"expected at least 0 bit/s from {self.nodes[name].name}, got {rate}")
-            self.nodes[name]
-        self.background = dict(rates_bps)
+        return max(rate // 100, rate - taken, 1) if taken and rate is not None else rate
 
     def take_share(self, change: Change) -> list[str]:
         """Control traffic takes so much of a link of a node, or of a transmitter that belongs to none, from now on; the

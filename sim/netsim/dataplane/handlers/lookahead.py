@@ -35,10 +35,8 @@ def look_ahead(run):
     run.looked_until, run.asked, done = word + 1 << 6 << run.bucket_shift, 0, 0
     bits = memory[run.bits.first + (word & (NEAR >> 6) - 1)]
     while bits != 0:
-        event_id, bits = (
-            memory[run.buckets.first + (word << 6 & NEAR - 1) + lowest_bit(bits)],
-            bits & bits - 1,
-        )
+        event_id = memory[run.buckets.first + (word << 6 & NEAR - 1) + lowest_bit(bits)]
+        bits &= bits - 1
         ask(run, run.events[event_id], 1, EVENT, event_id)
     for place in range(run.heap.first, run.heap.first + W_HEAP * min(run.in_heap, HEAP_TOP), W_HEAP):
         if memory[place] < run.looked_until:
@@ -102,15 +100,8 @@ def at_attempt(run, kind, n, op):
     elif kind == ARRIVED and run.skbs[n].kind == Carried.DATA:
         ask(run, run.transfers[run.skbs[n].owner], 5, TRANSFER, run.skbs[n].owner)
     elif kind == TRANSFER:
-        transfer = run.transfers[n]
-        ask(
-            run,
-            run.attempts[transfer.attempt],
-            3,
-            ATTEMPT,
-            transfer.attempt,
-            Op.END if transfer.back else Op.SERVE,
-        )
+        attempt_id, op = run.transfers[n].attempt, Op.END if run.transfers[n].back else Op.SERVE
+        ask(run, run.attempts[attempt_id], 3, ATTEMPT, attempt_id, op)
     elif kind == ATTEMPT:
         attempt = run.attempts[n]
         prefetch(run.attempt_parts[n], PART_LINES)
@@ -152,21 +143,14 @@ def behind_connection(run, kind, n, op):
         prefetch(balancer_at(tables, flow_at(tables, n).balancer_id), 3)
         prefetch(dest_at(tables, flow_at(tables, n).dest_id), 1)
     elif kind == WAYS:
-        prefetch(
-            run.routes[run.ways[n].request if op in (Op.SEND, Op.DID_SEND, Op.SERVE) else run.ways[n].reply],
-            2,
-        )
+        asks = op in (Op.SEND, Op.DID_SEND, Op.SERVE)
+        prefetch(run.routes[run.ways[n].request if asks else run.ways[n].reply], 2)
     elif kind == SERVER:
         server, work = run.servers[n], run.works[run.servers[n].first_work]
         prefetch(run.stations[server.station], 1)
         ask(run, run.workers[server.free], 1, WORKER, server.free if op == Op.SERVE else -1)
-        ask(
-            run,
-            run.clients[work.first_call],
-            3,
-            CLIENT,
-            work.first_call if op == Op.DID_WORK and work.calls else -1,
-        )
+        if op == Op.DID_WORK and work.calls:
+            ask(run, run.clients[work.first_call], 3, CLIENT, work.first_call)
     elif kind == WORKER:
         ask(run, run.threads[run.workers[n].thread], 2, THREAD, run.workers[n].thread)
     else:
