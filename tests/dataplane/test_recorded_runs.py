@@ -14,6 +14,7 @@ import pytest
 from random_scenarios import random_case
 from recorded_runs import Case, everything, results
 
+from netsim.dataplane.handlers import optional
 from netsim.dataplane.plane import plain_plane
 
 EVERY = int(os.environ.get("NETSIM_EVERY", "9"))
@@ -32,6 +33,13 @@ def test_every_run_has_a_result_and_every_result_a_run() -> None:
 @pytest.mark.parametrize("name", list(RESULTS)[::EVERY])
 def test_is_as_recorded(name: str) -> None:
     """Every ninth of them; NETSIM_EVERY=1 takes all."""
+    assert RUNS[name].summary() == RESULTS[name]
+
+
+@pytest.mark.parametrize("name", list(RESULTS)[4 % EVERY :: EVERY])
+def test_rows_that_are_fetched_ahead_change_nothing(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """As in large swarms, where nothing else looks at rows of events that have not come yet."""
+    monkeypatch.setattr(optional, "CACHED_NODES", 0)
     assert RUNS[name].summary() == RESULTS[name]
 
 
