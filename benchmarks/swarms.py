@@ -2,7 +2,6 @@
 
 ``FOLDER`` is the ``sim`` of the other build. Every run is a process of its own; processor time and memory are those of the whole
 process, start and result included, and the best of all rounds counts, since the first may compile. Without ``--old`` this build stands alone.
-``foretold``: what ``--engine auto`` says before it runs; without load there is nothing to choose.
 """
 
 from __future__ import annotations
@@ -56,6 +55,12 @@ def scenario(kind: str, nodes: int, crash: str, each: int = EACH, per_s: int = 1
     return "\n".join(lines) + "\n"
 
 
+def peak_mb() -> float:
+    """The most memory that this program has had. Linux's ``ru_maxrss`` begins with that of who started it."""
+    status = Path("/proc/self/status").read_text(encoding="ascii")
+    return int(status.partition("VmHWM:")[2].split()[0]) / 1024
+
+
 def one(path: str, replications: int) -> None:
     """Run a scenario with the build that is found, and print what it cost."""
     import inspect
@@ -63,20 +68,20 @@ def one(path: str, replications: int) -> None:
     import netsim
 
     known = inspect.signature(netsim.run).parameters
-    options = {"advice": "none", "engine": "auto"} if "advice" in known else {}  # auto foretells the time
+    options = {"advice": "none", "engine": "auto"} if "advice" in known else {}
     found = netsim.run(path, replications=replications, **options)  # type: ignore[arg-type]
     used = resource.getrusage(resource.RUSAGE_SELF)
-    numbers = {"cpu_s": used.ru_utime + used.ru_stime, "peak_mb": used.ru_maxrss / 1024}
+    numbers = {"cpu_s": used.ru_utime + used.ru_stime, "peak_mb": peak_mb()}
     told = found.data["manifest"]
-    foretold = told.get("choice", {}).get("predicted_s", {}).get("fast")
-    print(json.dumps(numbers | {"visits": told["events"], "foretold_s": foretold}))
+    print(json.dumps(numbers | {"visits": told["events"], "engine": told["engine"]}))
 
 
-def measure(build: Path, text: str, replications: int = 1) -> dict[str, float]:
-    """One run of a scenario with a build."""
+def measure(build: Path, source: Path | str, replications: int = 1) -> dict[str, float]:
+    """One run of a scenario's file or text with a build."""
     with tempfile.TemporaryDirectory() as folder:
-        path = Path(folder) / "swarm.yaml"
-        path.write_text(text, encoding="utf-8")
+        path = source if isinstance(source, Path) else Path(folder) / "swarm.yaml"
+        if isinstance(source, str):
+            path.write_text(source, encoding="utf-8")
         command = [sys.executable, __file__, "--one", str(path), str(replications)]
         # An installed package has its bytecode; where Python may not keep any, half a second of reading sources would be measured.
         env = os.environ | {"PYTHONPATH": str(build), "PYTHONDONTWRITEBYTECODE": ""}
@@ -87,9 +92,7 @@ def measure(build: Path, text: str, replications: int = 1) -> dict[str, float]:
 
 def show(found: dict[tuple[str, str], dict[str, float]]) -> None:
     """One table, old beside new."""
-    table = Table(
-        "swarm", "old: s", "MB", "new: s", "MB", "foretold: s", "visits", "times less time", "memory"
-    )
+    table = Table("swarm", "old: s", "MB", "new: s", "MB", "visits", "times less time", "memory")
     for name, (*_, beside) in CASES.items():
         new, old = found.get(("new", name)), found.get(("old", beside or ""))
         if new is None:
@@ -103,7 +106,6 @@ def show(found: dict[tuple[str, str], dict[str, float]]) -> None:
             *before,
             f"{new['cpu_s']:.1f}",
             f"{new['peak_mb']:.0f}",
-            f"{new['foretold_s']:.1f}" if new["foretold_s"] else "",
             f"{new['visits']:,}",
             *ratios,
         )

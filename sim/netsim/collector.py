@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -35,3 +36,18 @@ def all_stays() -> Iterator[None]:
         gc.freeze()
         if looked:
             gc.enable()
+
+
+#: Between two looks of `free_cycles` passes at least so many times what the last one took.
+SPARING = 50
+_next_look = 0.0
+
+
+def free_cycles() -> None:
+    """Free a data plane that is done with, unless looking would be more than a fiftieth of the time: it is few objects in cycles that hold large arrays, so that
+    Python sees no reason to look."""
+    global _next_look
+    began = time.perf_counter()
+    if began >= _next_look:
+        gc.collect()
+        _next_look = began + SPARING * (time.perf_counter() - began)

@@ -20,6 +20,7 @@ import netsim
 from netsim.results import executor
 from netsim.results.errors import EngineError
 from netsim.runtime.workers import workers
+from netsim.scenario.load import loads
 
 SCENARIO = ROOT / "scenarios" / "single-host-bridge.yaml"
 
@@ -45,12 +46,38 @@ def test_any_number_of_jobs_gives_the_same_bytes_and_the_progress_of_all(engine:
 def test_a_process_that_dies_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     scenario = netsim.load(SCENARIO)
     monkeypatch.setattr(executor, "_replicate", _die)
-    with pytest.raises(EngineError, match="died"), executor.Pool(scenario, "fast", 1, 2, 2) as pool:
-        pool.run(range(2), lambda: False, None)
+    with pytest.raises(EngineError, match="died"), executor.pool_at(2, scenario, "fast", 1, 2) as pool:
+        pool.run(range(2), lambda: False, lambda clocks: None)
 
 
 def _die(*_: object) -> None:
     os.kill(os.getpid(), signal.SIGKILL)
+
+
+@pytest.mark.slow
+def test_a_dask_cluster_that_loses_a_worker_gives_the_same_bytes() -> None:
+    """A swarm of 200 nodes of which one dies, on two workers of which one is killed after the first replication."""
+    distributed = pytest.importorskip("distributed")
+    scenario = loads(
+        "netsim: 1\nduration: 20s\nwarmup: 0s\nreplications: 8\nswarm: {default_addr_pool_mask_length: 18}\n"
+        "nodes: {m: {role: manager}, w: {count: 199}}\nnetworks: {app: {}}\nservices: {web: {replicas: 2000, networks: [app], ports: ['80:80']}}\n"
+        "load: {users: {from: outside, to: 'web:80', arrivals: 500/s}}\nfaults: [{at: 1s, crash: w-7}]\n"
+    )
+    here, killed = netsim.run(scenario, advice="none").to_dict(), []
+    with distributed.LocalCluster(
+        n_workers=2, threads_per_worker=1, dashboard_address=None, host="127.0.0.1"
+    ) as cluster:
+
+        def progress(done: float) -> None:
+            if done and not killed:
+                killed.append(done)
+                os.kill(next(iter(cluster.workers.values())).process.pid, signal.SIGKILL)
+
+        there = netsim.run(
+            scenario, advice="none", dask_address=cluster.scheduler_address, on_progress=progress
+        ).to_dict()
+    assert killed[0] < 1 and here["manifest"].pop("wall_s") != there["manifest"].pop("wall_s")
+    assert json.dumps(there) == json.dumps(here)
 
 
 def test_ctrl_c_leaves_nobody_behind(tmp_path: Path) -> None:

@@ -210,7 +210,7 @@ def test_a_dask_cluster_that_loses_a_worker_gives_the_same_bytes(folder: Path) -
 
 def test_no_dask_scheduler_there(folder: Path) -> None:
     """The command, less patient than users have it."""
-    start = "import sys; from netsim.sweep import executors; executors.ANSWERS_WITHIN_S = 0.2; from netsim.cli.main import main; sys.exit(main())"
+    start = "import sys; from netsim.results import executor; executor.ANSWERS_WITHIN_S = 0.2; from netsim.cli.main import main; sys.exit(main())"
     words = [sys.executable, "-c", start, *command(folder, "--dask", "tcp://127.0.0.1:1", "--jobs", "1")[3:]]
     done = subprocess.run(words, env=environment(folder), capture_output=True, text=True, check=False)
     assert done.returncode == 2 and "Traceback" not in done.stderr

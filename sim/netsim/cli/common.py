@@ -78,6 +78,10 @@ Engine = Annotated[str, typer.Option(metavar="NAME", help="fast, reference, flow
 Jobs = Annotated[
     int, typer.Option(min=0, help="Processes that simulate at the same time; 0: one for each core.")
 ]
+Dask = Annotated[
+    str | None,
+    typer.Option(metavar="ADDRESS", help="Simulate on the Dask cluster of the scheduler at this address."),
+]
 Output = Annotated[Format, typer.Option("--format", help="Text to read, or JSON to process.")]
 Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Only errors and warnings.")]
 

@@ -6,14 +6,15 @@ import math
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, ClassVar
+from datetime import timedelta
+from typing import ClassVar
 
 import typer
 
 from netsim.cli.common import say, terminal
 
-if TYPE_CHECKING:
-    from netsim.results.run import Progress
+#: Of a run: when so much is done, what it took counts as much as its forecast.
+TRUST = 0.1
 
 
 class Compiling:
@@ -70,16 +71,56 @@ def _rounded(seconds: float) -> str:
     return f"{max(1, round(seconds / 10)) * 10} s" if seconds < 100 else f"{seconds / 60:.0f} min"
 
 
+class TimeLeft:
+    """How far a run is, and about how long it still takes: at first by the forecast, since nothing moves while a large swarm is set up, and more and more by how
+    long it has taken so far. ``clock``: seconds."""
+
+    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
+        self.clock = clock
+        self.began = clock()
+        self.done = self.took_s = 0.0
+        self.foretold_s: float | None = None
+
+    def expect(self, seconds: float) -> None:
+        """It begins now, and is foretold to take so long."""
+        self.began, self.foretold_s = self.clock(), seconds
+
+    def __call__(self, done: float) -> None:
+        """So much of it is done (0 to 1)."""
+        if done > self.done:
+            self.done, self.took_s = done, self.clock() - self.began
+
+    def seconds(self) -> float | None:
+        """None while nothing is known, and when it takes longer than was thought."""
+        if self.foretold_s is None:
+            whole_s = self.took_s / self.done if self.done else 0.0
+        else:
+            whole_s = (self.took_s + TRUST * self.foretold_s) / (self.done + TRUST)
+        left_s = (1 - self.done) * whole_s - (self.clock() - self.began - self.took_s)
+        return left_s if left_s > 0 else None
+
+    def __rich__(self) -> str:
+        left_s = self.seconds()
+        return "time left unknown" if left_s is None else f"about {timedelta(seconds=math.ceil(left_s))} left"
+
+
 @contextmanager
-def progress_bar(shown: bool) -> Iterator[Progress | None]:
+def progress_bar(shown: bool) -> Iterator[TimeLeft | None]:
     """A bar on standard error while the block runs, or nothing."""
     if not shown:
         yield None
         return
     from rich.console import Console
-    from rich.progress import BarColumn, Progress, TaskProgressColumn, TextColumn, TimeRemainingColumn
+    from rich.live import Live
+    from rich.progress_bar import ProgressBar
+    from rich.table import Table
 
-    columns = (TextColumn("simulating"), BarColumn(), TaskProgressColumn(), TimeRemainingColumn())
-    with Progress(*columns, console=Console(stderr=True), transient=True) as bar:
-        task = bar.add_task("simulating", total=1.0)
-        yield lambda done: bar.update(task, completed=done)
+    left = TimeLeft()
+
+    def line() -> Table:
+        grid = Table.grid(padding=(0, 1))
+        grid.add_row("simulating", ProgressBar(1.0, left.done, width=40), f"{left.done:4.0%}", left)
+        return grid
+
+    with Live(console=Console(stderr=True), transient=True, get_renderable=line, refresh_per_second=10):
+        yield left

@@ -10,6 +10,7 @@ import typer
 from netsim.cli.common import (
     Additions,
     Code,
+    Dask,
     Engine,
     Factor,
     Format,
@@ -67,6 +68,7 @@ def command(
         ),
     ] = None,
     jobs: Jobs = 1,
+    dask: Dask = None,
     overrides: Overrides = None,
     additions: Additions = None,
     load_factor: Factor = None,
@@ -134,6 +136,8 @@ def command(
             check=check,
             advice=advice,
             on_choice=(lambda line: say(f"netsim: {line}")) if terminal() and not quiet else None,
+            dask_address=dask,
+            on_forecast=None if progress is None else progress.expect,
         )
     with writing(out):
         paths = result.save(out) if out is not None else []

@@ -13,6 +13,7 @@ import typer
 from netsim.cli.common import (
     Additions,
     Code,
+    Dask,
     Engine,
     Format,
     Jobs,
@@ -46,10 +47,7 @@ def command(
     ] = None,
     engine: Engine = "auto",
     jobs: Jobs = 0,
-    dask: Annotated[
-        str | None,
-        typer.Option(metavar="ADDRESS", help="Run on the Dask cluster of the scheduler at this address."),
-    ] = None,
+    dask: Dask = None,
     overrides: Overrides = None,
     additions: Additions = None,
     no_cache: Annotated[

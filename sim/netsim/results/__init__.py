@@ -1,6 +1,7 @@
 """From a scenario to ``result.json``.
 
-1. `run` has the model built, chooses an engine (`engine_choice`), and simulates replications until there are enough (`stopping`; `executor`: side by side).
+1. `run` has the model built, counts what it asks for (`demand`) and foretells time and memory (`forecast`), chooses an engine (`engine_choice`),
+   and simulates replications until there are enough (`stopping`; `executor`: side by side).
    Each leaves a `netsim.dataplane.record.RunRecord`.
 2. `numbers` makes estimates of all records: `workloads` (with `latency`, `outage`, `attribution`), `stations`, `failovers`.
 3. `judging` holds the scenario's expectations against them.

@@ -9,9 +9,9 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
-from netsim.collector import all_stays, looking_seldom
+from netsim.collector import all_stays, free_cycles, looking_seldom
 from netsim.results.errors import EngineError, Interrupted
 
 if TYPE_CHECKING:
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from netsim.controlplane.coupling.control_events import SameSwarm
     from netsim.dataplane.record import RunRecord
     from netsim.model.entities import Model
+    from netsim.results.demand import Demand
     from netsim.results.engine_choice import Choice
     from netsim.results.result import Result
     from netsim.results.stopping import Rounds
@@ -26,9 +27,19 @@ if TYPE_CHECKING:
 
 #: Called with the share of the whole run that is done (0 to 1).
 Progress = Callable[[float], None]
+#: Called with the number of all replications, of those that are over, and the clocks of others (ps).
+Clocks = Callable[[int, int, list[int]], None]
 #: Of the time that a run takes with the trials after it.
 RUN_SHARE = 0.5
 ENGINES = ("fast", "reference", "flow", "auto")
+
+
+class Work(NamedTuple):
+    """What all replications of a run have in common; ``engine``: as `simulator` takes it."""
+
+    model: Model
+    engine: str
+    seed: int
 
 
 class Simulator(Protocol):
@@ -116,13 +127,13 @@ def _watched(scenario: Scenario, engine: str) -> bool:
     return several and bool(scenario.services) and engine in ("fast", "reference")
 
 
-def _chosen(engine: str, scenario: Scenario, model: Model, replications: int) -> Choice | None:
+def _chosen(engine: str, model: Model, asked: Demand, replications: int) -> Choice | None:
     """What ``auto`` chooses; None if an engine is asked for, or there is no load to choose one by."""
-    if engine != "auto" or not scenario.load:
+    if engine != "auto" or not model.scenario.load:
         return None
     from netsim.results.engine_choice import choose
 
-    return choose(scenario, model, replications, _unfit_for_flow(scenario, model))
+    return choose(asked, replications, _unfit_for_flow(model.scenario, model))
 
 
 @looking_seldom(unfreeze=True)
@@ -141,29 +152,33 @@ def run(
     check: float | None = None,
     on_choice: Callable[[str], None] | None = None,
     advice: str | None = None,
+    dask_address: str | None = None,
+    on_forecast: Callable[[float], None] | None = None,
 ) -> Result:
     """Simulate a scenario, or the file that holds it, and return the answer.
 
     ``seed`` and ``replications`` replace those of the scenario. ``on_progress`` is told the share of
     the work that is done (0 to 1), ``on_compile`` how much is compiled (0 to 1) and about how many
     seconds that still takes (the first run ever).
-    ``on_choice`` is told in a line which engine ``auto`` is and why.
-    ``jobs``: processes at the same time; the numbers do not depend on it. Ctrl-C ends the run after what is complete; the result says so.
+    ``on_choice`` is told in a line which engine ``auto`` is and why, ``on_forecast`` about how many seconds the run will take.
+    ``jobs``: processes at the same time; ``dask_address``: a Dask scheduler whose workers simulate instead; the numbers depend on neither. Ctrl-C ends the run after what is complete; the result says so.
     ``precision`` (share) repeats until throughput, mean latency and p99 of every workload are known that well, at
     most ``max_replications`` times, and begins none after ``max_time_s`` of computing; all three replace the
     scenario's words. ``replications`` alone are exactly as many.
     ``check`` replays so many percent of the measured time with the fast engine and tells how far flow is from it.
     Expectations against a baseline read ``baseline``, a result or where it is stored. ``advice``: how much is tried to say what
     limits the load and what to change, none, quick or full; left out, what `NETSIM_ADVICE` says, else quick. Raises
-    `ScenarioError`, `EngineError`, `ResultError`, or `KeyboardInterrupt` if no replication was complete.
+    `ScenarioError`, `EngineError` (also for a run that needs more memory than there is), `ResultError`, or `KeyboardInterrupt` if no replication was complete.
     """
     with all_stays():
         from netsim.advice.answer import Simulated
         from netsim.model.build import build_model
         from netsim.results.build import build_result
         from netsim.results.command import command_of
+        from netsim.results.demand import demand
         from netsim.results.flow_check import check as check_windows
         from netsim.results.flow_check import check_warnings, refuse_unfit
+        from netsim.results.forecast import forecast, refuse_too_large
         from netsim.results.judging import check_stations
         from netsim.results.stations import station_names
         from netsim.results.stopping import rounds
@@ -180,10 +195,13 @@ def run(
         plan = rounds(scenario, replications, precision, max_replications, max_time_s)
         used_seed = scenario.seed if seed is None else seed
         model = build_model(scenario)
-        choice = _chosen(engine, scenario, model, plan.total)
+        asked = demand(model)
+        choice = _chosen(engine, model, asked, plan.total)
         if choice is not None and on_choice is not None:
             on_choice(choice.line)
         resolved = fitting_engine(resolved if choice is None else choice.engine, scenario, model)
+        refuse_too_large(model, asked, resolved, plan.total, 0 if dask_address else jobs)
+        foretold = forecast(asked, resolved)
         if check is not None:
             refuse_unfit(scenario, resolved, check)
         managed = bool(scenario.load and (scenario.changes or _watched(scenario, resolved)))
@@ -195,9 +213,12 @@ def run(
     check_stations(scenario, station_names(model))
     used = f"{resolved}-swarm" if managed else resolved
     on_run, on_trial = _shared(on_progress, level != "none")
+    if on_forecast is not None:
+        on_forecast(foretold.seconds(plan.total, jobs) / (1 if level == "none" else RUN_SHARE))
     plan.began = time.perf_counter()
     with stop_flag() as flag:
-        complete, interrupted = _replicate(scenario, model, used, used_seed, plan, jobs, on_run, flag.is_set)
+        work, clocks = Work(model, used, used_seed), _clocks(scenario, foretold.set_up_share, on_run)
+        complete, interrupted = _replicate(work, plan, dask_address or jobs, clocks, flag.is_set)
         checked = None
         if check is not None and complete and not interrupted:
             checked = check_windows(scenario, used_seed, check, flag.is_set)
@@ -252,16 +273,10 @@ def _answer(done: Simulated, level: Level, on_trial: Callable[[int], None]) -> t
 
 
 def _replicate(
-    scenario: Scenario,
-    model: Model,
-    engine: str,
-    seed: int,
-    plan: Rounds,
-    jobs: int,
-    on_progress: Progress | None,
-    interrupted: Callable[[], bool],
+    work: Work, plan: Rounds, where: int | str, clocks: Clocks, interrupted: Callable[[], bool]
 ) -> tuple[list[RunRecord], bool]:
-    """The complete replications of all rounds, and whether the user stopped them."""
+    """The complete replications of all rounds, and whether the user stopped them. ``where``: in so many processes, or on the Dask cluster at this address."""
+    scenario = work.model.scenario
 
     def stop() -> bool:
         return interrupted() or plan.over()
@@ -269,17 +284,17 @@ def _replicate(
     records: list[RunRecord] = []
     with ExitStack() as ending:
         pool = None
-        if jobs > 1 and plan.total > 1:
-            from netsim.results.executor import Pool
+        if isinstance(where, str) or (where > 1 and plan.total > 1):
+            from netsim.results.executor import pool_at
 
             most = plan.total if plan.precision is None else plan.most
-            pool = ending.enter_context(Pool(scenario, engine, seed, jobs, most))
+            pool = ending.enter_context(pool_at(where, scenario, work.engine, work.seed, most))
         while True:
             numbers = range(len(records), plan.total)
             if pool is not None:
-                records += pool.run(numbers, stop, _clocks(scenario, plan.total, on_progress))
+                records += pool.run(numbers, stop, partial(clocks, plan.total, 0))
             else:
-                records += _one_by_one(scenario, model, engine, seed, numbers, on_progress, stop)
+                records += _one_by_one(work, numbers, clocks, stop)
             complete = [record for record in records if record.complete]
             if len(complete) < plan.total and interrupted():
                 return complete, True
@@ -291,20 +306,18 @@ def _replicate(
                 return complete, False
 
 
-def _one_by_one(
-    scenario: Scenario,
-    model: Model,
-    engine: str,
-    seed: int,
-    numbers: range,
-    on_progress: Progress | None,
-    stop: Callable[[], bool],
-) -> list[RunRecord]:
+def _one_by_one(work: Work, numbers: range, clocks: Clocks, stop: Callable[[], bool]) -> list[RunRecord]:
     """Replications in this process, until one is stopped."""
-    simulate, records = simulator(engine), []
+    simulate = simulator(work.engine)
+    records: list[RunRecord] = []
+
+    def watch(now_ps: int) -> None:
+        clocks(numbers.stop, numbers.start + len(records), [now_ps])
+
     for number in numbers:
-        watch = _clock(scenario, number, numbers.stop, on_progress)
-        records.append(simulate(scenario, model, seed, number, watch, stop))
+        if number:
+            free_cycles()
+        records.append(simulate(work.model.scenario, work.model, work.seed, number, watch, stop))
         if not records[-1].complete or stop():
             break
     return records
@@ -315,31 +328,16 @@ def _unbroken(complete: list[RunRecord]) -> list[RunRecord]:
     return [record for k, record in enumerate(complete) if record.replication == k]
 
 
-def _clock(
-    scenario: Scenario, replication: int, count: int, on_progress: Progress | None
-) -> Callable[[int], None] | None:
-    """Turns the clock of one replication (ps, from -warm-up to the end) into the share of all."""
-    if on_progress is None:
-        return None
+def _clocks(scenario: Scenario, set_up_share: float, on_progress: Progress | None) -> Clocks:
+    """A replication whose clock has begun to move (from -warm-up to the end) has its set-up behind it."""
     warmup, span = scenario.warmup_ps, scenario.warmup_ps + scenario.duration
 
-    def told(now_ps: int) -> None:
-        done = min(max((now_ps + warmup) / span, 0.0), 1.0)
-        on_progress((replication + done) / count)
-
-    return told
-
-
-def _clocks(
-    scenario: Scenario, count: int, on_progress: Progress | None
-) -> Callable[[list[int]], None] | None:
-    """Turns the clocks of all replications into the share of all."""
-    if on_progress is None:
-        return None
-    warmup, span = scenario.warmup_ps, scenario.warmup_ps + scenario.duration
-
-    def told(clocks: list[int]) -> None:
-        on_progress(sum(min(max((now + warmup) / span, 0.0), 1.0) for now in clocks) / count)
+    def told(count: int, over: int, clocks: list[int]) -> None:
+        if on_progress is not None:
+            moved = [min((now + warmup) / span, 1.0) for now in clocks if now > -warmup]
+            on_progress(
+                min(1.0, (over + set_up_share * len(moved) + (1 - set_up_share) * sum(moved)) / count)
+            )
 
     return told
 

@@ -1,6 +1,5 @@
 """Where points run: processes of this machine, or the workers of a Dask cluster; both as `concurrent.futures`."""
 
-# mypy: disable-error-code="no-untyped-call"
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
@@ -9,17 +8,12 @@ from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager
 from typing import Any
 
-from netsim.results.errors import EngineError
+from netsim.results.executor import LOOK_EVERY_S, MAX_DEATHS, dask_client
 from netsim.runtime.workers import workers
 from netsim.sweep.work import FAILED, run_point
 
 #: A job: its number, and the arguments of `run_point`.
 Job = tuple[int, tuple[Any, ...]]
-LOOK_EVERY_S = 0.2
-#: A point in whose company processes died this often is given up.
-MAX_DEATHS = 3
-#: A Dask scheduler that is there answers within so many seconds, even if the first packets are lost.
-ANSWERS_WITHIN_S = 5.0
 
 
 @contextmanager
@@ -34,20 +28,9 @@ def local(jobs: int) -> Iterator[Executor]:
 
 @contextmanager
 def dask(address: str) -> Iterator[Executor]:
-    """The workers of a Dask cluster. Its workers need netsim, and the scenario's own profile files at the same
-    place. Raises `EngineError` without Dask or a scheduler at this address."""
-    try:
-        from distributed import Client
-    except ImportError:
-        raise EngineError("--dask needs Dask: pip install 'swarm-netsim[dask]'") from None
-    try:
-        client = Client(address, timeout=ANSWERS_WITHIN_S, set_as_default=False)
-    except (OSError, ValueError, TimeoutError) as error:
-        raise EngineError(f"no Dask scheduler at {address}: {str(error).splitlines()[0]}") from None
-    try:
+    """The workers of a Dask cluster. Raises `EngineError`."""
+    with dask_client(address) as client:
         yield client.get_executor(pure=False, retries=MAX_DEATHS)
-    finally:
-        client.close()
 
 
 def run_all(

@@ -114,12 +114,12 @@ def scenario_read(text: str, folder: Path) -> Verdict:
 
 def scenario(text: str, folder: Path) -> Verdict:
     """Read, checked, and run on all engines that take it."""
-    from netsim.results.engine_choice import choose
+    from netsim.results.demand import demand
     from netsim.results.run import _unfit_for_flow, run
 
     parsed, model = _set_up(text, folder)
     unfit = _unfit_for_flow(parsed, model)
-    visits = choose(parsed, model, 1, unfit).visits
+    visits = demand(model)["visit"]
     if visits > MAX_VISITS:
         return Verdict("too large")
     plain = ("reference",) if visits <= MAX_PLAIN_VISITS else ()

@@ -1,8 +1,11 @@
-"""``--engine auto``: the predicted visits against counted ones, and which engine that leads to."""
+"""Forecasts: the predicted visits against counted ones, which engine ``auto`` takes by that, and what does not fit into memory."""
 
 from __future__ import annotations
 
 import json
+import re
+import subprocess
+import sys
 from pathlib import Path
 
 import jsonschema
@@ -11,8 +14,11 @@ import pytest
 import netsim
 from netsim.flow import probe
 from netsim.model.build import build_model
-from netsim.results.engine_choice import Choice, choose, costs
+from netsim.results import forecast as forecasts
+from netsim.results.demand import costs, demand
+from netsim.results.engine_choice import Choice, choose
 from netsim.results.files import schema
+from netsim.results.forecast import forecast
 from netsim.scenario.load import load, loads
 from netsim.scenario.schema import Scenario
 
@@ -39,7 +45,7 @@ load:
 
 
 def chosen(scenario: Scenario, unfit: str | None = None) -> Choice:
-    return choose(scenario, build_model(scenario), scenario.replications, unfit)
+    return choose(demand(build_model(scenario)), scenario.replications, unfit)
 
 
 #: Outside of a third: 24 hours of hardly any load, most of which are probes of idle connections; transfers that processors hold
@@ -63,18 +69,21 @@ def test_visits_of_shipped_scenarios(name: str) -> None:
     told = json.loads((SCENARIOS.parent / "reports" / name / "result.json").read_text())["manifest"]
     if told["engine"] != "fast":
         pytest.skip("without load there is nothing to choose")
-    found = choose(scenario, build_model(scenario), told["replications"], None)
+    found = choose(demand(build_model(scenario)), told["replications"], None)
     assert found.visits == pytest.approx(told["events"], rel=1 / 3)
 
 
 def test_a_run_with_changes_pays_for_the_control_plane_and_the_replay() -> None:
     calm, moved = chosen(busy(100)), chosen(busy(100, more="faults: [{at: 10s, crash: worker-2}]"))
     assert moved.visits == calm.visits
-    each_node = costs()["control_node_s"] * 3605 + costs()["control_event_s"]
-    control = 5 * (costs()["control_s"] + each_node * 10)
-    assert moved.seconds["fast"] - calm.seconds["fast"] == pytest.approx(control)
-    replayed = 80_000 / (100 * 3605) * costs()["fast_visit_s"] * calm.visits
-    assert moved.seconds["flow"] - calm.seconds["flow"] == pytest.approx(control + replayed)
+    more = {engine: moved.seconds[engine] - calm.seconds[engine] for engine in ("fast", "flow")}
+    assert more["fast"] == pytest.approx(
+        5 * 10 * 3605 * costs()["member_second_s"], rel=0.2
+    )  # mostly heartbeats
+    # 80,000 of its requests are replayed.
+    assert more["flow"] - more["fast"] == pytest.approx(
+        80_000 / (100 * 3605) * calm.seconds["fast"], rel=0.02
+    )
 
 
 def test_visits_grow_with_load_time_and_replications() -> None:
@@ -82,8 +91,7 @@ def test_visits_grow_with_load_time_and_replications() -> None:
     assert chosen(busy(300)).visits == pytest.approx(3 * one.visits)
     longer = chosen(busy(100, "2h"))
     assert longer.visits == pytest.approx(one.visits * 7205 / 3605)
-    begins = costs()["start_s"] + 5 * (10 * costs()["node_s"] + 50 * costs()["task_s"])
-    assert longer.seconds["fast"] == pytest.approx(begins + costs()["fast_visit_s"] * longer.visits)
+    assert longer.seconds["fast"] == pytest.approx(2 * one.seconds["fast"], rel=0.02)
 
 
 def test_short_runs_are_exact_and_long_ones_computed() -> None:
@@ -140,3 +148,72 @@ def test_flow_runs_what_is_only_just_over_a_table(monkeypatch: pytest.MonkeyPatc
     assert netsim.run(loads(text.replace("RATE", "7100")), engine="flow").data["manifest"]["engine"] == "flow"
     with pytest.raises(netsim.EngineError, match="client-ports"):
         netsim.run(loads(text.replace("RATE", "8500")), engine="flow")
+
+
+def large(nodes: int, replications: int = 1) -> str:
+    return f"""netsim: 1
+duration: 2s
+warmup: 0s
+replications: {replications}
+swarm: {{default_addr_pool_mask_length: 14}}
+nodes: {{manager: {{role: manager}}, worker: {{count: {nodes - 1}, cores: 8}}}}
+networks: {{app: {{subnet: 10.64.0.0/14}}}}
+services: {{web: {{replicas: {10 * nodes}, networks: [app], ports: ["8080:80"]}}}}
+load: {{users: {{from: outside, to: "web:8080", arrivals: {nodes}/s, connection: new}}}}
+"""
+
+
+def refusal(monkeypatch: pytest.MonkeyPatch, memory: str, text: str, **options: int) -> str:
+    monkeypatch.setenv("NETSIM_MEMORY", memory)
+    with pytest.raises(netsim.EngineError) as told:
+        netsim.run(loads(text), advice="none", **options)  # type: ignore[arg-type]
+    return str(told.value)
+
+
+def test_what_does_not_fit_into_memory_is_refused_with_what_would(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert refusal(monkeypatch, "1GiB", large(1000, 8), jobs=8) == (
+        "this run needs about 2.14GiB of memory (a forecast, right within half to twice), and there is 1GiB\n"
+        "  what would fit: --jobs 2\n"
+        "  to try it all the same, say that there is more: NETSIM_MEMORY=1TiB"
+    )
+    assert "what would fit: --replications 5, or about" in refusal(monkeypatch, "512MiB", large(1000, 8))
+    assert "no smaller run would fit" in refusal(monkeypatch, "64MiB", large(10))
+    assert (
+        refusal(monkeypatch, "much", large(10))
+        == "expected an amount of memory like 64GiB in NETSIM_MEMORY, got much"
+    )
+
+
+def test_the_swarm_that_would_fit_does(monkeypatch: pytest.MonkeyPatch) -> None:
+    told = re.search(r"about ([\d,]+) nodes", refusal(monkeypatch, "160MiB", large(1000)))
+    assert told is not None
+    nodes = int(told[1])
+    assert 100 < nodes < 1000 and netsim.run(loads(large(nodes)), advice="none").data["manifest"]["events"]
+
+
+def test_a_container_has_no_more_than_its_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    limit = tmp_path / "memory.max"
+    monkeypatch.setattr(forecasts, "LIMITS", (str(limit), str(tmp_path / "none")))
+    limit.write_text("max\n")
+    assert forecasts.machine_memory() > 1 << 29
+    limit.write_text("536870912\n")
+    assert forecasts.machine_memory() == 1 << 29
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+def test_a_thousand_nodes_take_the_memory_that_is_foretold(tmp_path: Path) -> None:
+    """Within half to twice, of what is more than Python itself."""
+    code = "import sys, netsim; netsim.run(sys.argv[1], advice='none'); print(open('/proc/self/status').read().split('VmHWM:')[1].split()[0])"
+    took, told = [], []
+    for nodes in (40, 40, 1000):  # the first one may compile
+        (tmp_path / "s.yaml").write_text(large(nodes))
+        took.append(1024 * int(subprocess.check_output([sys.executable, "-c", code, tmp_path / "s.yaml"])))
+        told.append(forecast(demand(build_model(loads(large(nodes)))), "fast").memory_bytes(1))
+    assert 0.5 < (told[2] - told[1]) / (took[2] - took[1]) < 2
+
+
+def test_progress_knows_that_a_large_swarm_is_set_up_before_its_clock_moves() -> None:
+    shares, foretold = list[float](), list[float]()
+    netsim.run(loads(large(300)), advice="none", on_progress=shares.append, on_forecast=foretold.append)
+    assert len(foretold) == 1 and foretold[0] > costs()["start_s"]
+    assert shares == sorted(shares) and next(share for share in shares if share) > 0.5

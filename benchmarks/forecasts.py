@@ -1,0 +1,79 @@
+"""Forecasts of time and memory against what runs take: ``python benchmarks/forecasts.py [--only NAME] [--json FILE]``.
+
+All shipped scenarios that can work, the swarms of `swarms` and `sizes`, and those of `scale`, each in a process of its own, without advice and with compiled code at hand.
+It ends with exit code 1 if a forecast is beyond half to twice. ``--json`` keeps the numbers with what was counted, to which ``data/run_costs.yaml`` is fitted.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import scale
+import swarms
+from rich.console import Console
+from rich.progress import track
+from rich.table import Table
+
+from netsim.audit import audit
+from netsim.model.build import build_model
+from netsim.results.demand import demand
+from netsim.results.forecast import forecast
+from netsim.runtime.warmup import warm_up
+from netsim.scenario.load import load, loads
+
+SCENARIOS = Path(__file__).parents[1] / "scenarios"
+MB = 1 << 20
+
+
+def cases() -> Iterator[tuple[str, Path | str, int | None]]:
+    """A name, the file or its text, and replications if they are not the scenario's."""
+    for file in sorted(SCENARIOS.glob("*.yaml")):
+        if not any(limit.refused for limit in audit(build_model(load(file), audit=True))):
+            yield file.stem, file, None
+    for name, (kind, nodes, crash, replications, _) in swarms.CASES.items():
+        yield name, swarms.scenario(kind, nodes, crash), replications
+    yield "3,000 nodes, a node dies", swarms.scenario("load", 3000, "worker-7"), 1
+    yield "1,000 nodes, 10 replications", swarms.scenario("load", 1000, ""), 10
+    for each, per_s in ((1, 1000), (100, 1000), (10, 30_000)):
+        yield f"1,000 nodes with {each}, {per_s:,}/s", swarms.scenario("load", 1000, "", each, per_s), 1
+    for containers, seconds in ((200, 60), (5000, 2), (20_000, 1)):
+        yield f"{containers:,} containers for {seconds} s", scale.scenario(containers, seconds), 1
+
+
+def main() -> int:
+    """Measure, and print the table."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--only", default="", help="cases whose name begins so")
+    parser.add_argument("--json", type=Path)
+    options = parser.parse_args()
+    warm_up(everything=True)
+    table, kept, wrong = Table("run", "s", "foretold", "times", "MB", "foretold", "times"), {}, 0
+    chosen = [case for case in cases() if case[0].startswith(options.only)]
+    for name, source, replications in track(chosen, "measuring", console=Console(stderr=True)):
+        scenario = load(source) if isinstance(source, Path) else loads(source)
+        count, asked = replications or scenario.replications, demand(build_model(scenario))
+        took = swarms.measure(swarms.SIM, source, count)
+        foretold = forecast(asked, str(took["engine"]))
+        pairs = (took["cpu_s"], foretold.seconds(count)), (took["peak_mb"], foretold.memory_bytes(count) / MB)
+        table.add_row(
+            name,
+            *(
+                text
+                for real, told in pairs
+                for text in (f"{real:,.1f}", f"{told:,.1f}", f"{told / real:.2f}")
+            ),
+        )
+        wrong += not all(0.5 <= told / real <= 2 for real, told in pairs)
+        kept[name] = {**took, "replications": count, "demand": asked}
+    Console().print(table, f"{wrong} of {len(chosen)} are beyond half to twice")
+    if options.json:
+        options.json.write_text(json.dumps(kept, indent=1) + "\n", encoding="utf-8")
+    return int(wrong > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
