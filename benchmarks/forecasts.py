@@ -40,7 +40,7 @@ def cases() -> Iterator[tuple[str, Path | str, int | None]]:
     yield "1,000 nodes, 10 replications", swarms.scenario("load", 1000, ""), 10
     for each, per_s in ((1, 1000), (100, 1000), (10, 30_000)):
         yield f"1,000 nodes with {each}, {per_s:,}/s", swarms.scenario("load", 1000, "", each, per_s), 1
-    for containers, seconds in ((200, 60), (5000, 2), (20_000, 1)):
+    for containers, seconds in ((5000, 2), (20_000, 1)):
         yield f"{containers:,} containers for {seconds} s", scale.scenario(containers, seconds), 1
 
 

@@ -111,7 +111,7 @@ def ours(folder: str, what: str) -> list[str]:
 
 
 def commands(
-    folder: str, pythons: dict[str, str], only: str
+    folder: str, pythons: dict[str, str], only: tuple[str, ...]
 ) -> tuple[dict[str, dict[str, list[str]]], list[str]]:
     """What to run, by case and name, and which peers are not there."""
     found: dict[str, dict[str, list[str]]] = {}
@@ -164,6 +164,12 @@ def show(found: dict[str, dict[str, Numbers]], missing: list[str]) -> None:
                 who, f"{n['per_s']:,.0f}", visits, f"{n['wall_s']:.2f}", peak, f"{first / n['per_s']:.2f}"
             )
         Console().print(table)
+    simpy = found.get("packet star (packet-hops)", {}).get("plain SimPy")
+    chain = found.get("three-tier chain (requests)", {}).get("netsim fast")
+    if simpy and chain:
+        Console().print(
+            f"The chain makes {chain['visits'] / chain['wall_s'] / simpy['per_s']:.0f} visits for each packet-hop of plain SimPy"
+        )
     if missing:
         Console().print("Not installed here, so not measured: " + ", ".join(missing))
 
@@ -173,11 +179,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--json", type=Path)
-    parser.add_argument("--only", default="", help="cases whose name begins so")
+    parser.add_argument("--only", nargs="+", default=[""], help="cases whose name begins so")
     parser.add_argument("--python", action="append", default=[], metavar="MODULE=PATH")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
-        plan, missing = commands(folder, dict(pair.split("=", 1) for pair in options.python), options.only)
+        plan, missing = commands(
+            folder, dict(pair.split("=", 1) for pair in options.python), tuple(options.only)
+        )
         found = measure(plan, options.rounds)
         differ = apart(folder)
     show(found, missing)

@@ -2,19 +2,23 @@
 
 ``FOLDER`` is the ``sim`` of the other build. Every run is a process of its own; processor time and memory are those of the whole
 process, start and result included, and the best of all rounds counts, since the first may compile. Without ``--old`` this build stands alone.
+What one more visit costs (`visits`) follows.
 """
 
 from __future__ import annotations
 
 import argparse
 import json
+import math
 import os
 import resource
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import Any
 
+import scale
 from rich.console import Console
 from rich.progress import track
 from rich.table import Table
@@ -30,11 +34,14 @@ CASES = {
     "10,000 nodes, 100,000 tasks": ("load", 10000, "", 1, None),
     "1,000 nodes lose a rack, no load": ("rack", 1000, "rack=a", 1, "1,000 nodes lose a rack, no load"),
     "10 nodes lose their leader, 200 times": ("leader", 10, "leader", 200, "10 nodes lose their leader, 200 times"),
+    "200 containers for 60 s": ("containers", 200, "", 1, "200 containers for 60 s"),
 }  # fmt: skip
 
 
 def scenario(kind: str, nodes: int, crash: str, each: int = EACH, per_s: int = 1000) -> str:
     """A swarm with so many tasks on each worker, and a load of so many requests a second or none."""
+    if kind == "containers":
+        return scale.scenario(nodes, 60)
     mask = 32 - (each * nodes * 2).bit_length()
     lost = nodes // 25 if kind == "rack" else 0
     managers = 3 if kind == "leader" else 5
@@ -61,6 +68,13 @@ def peak_mb() -> float:
     return int(status.partition("VmHWM:")[2].split()[0]) / 1024
 
 
+def answer(data: dict[str, Any]) -> str:
+    """What both builds should agree on: how many requests were answered, or when all was whole again."""
+    if data["workloads"]:
+        return f"{sum(load['completed'] for load in data['workloads'].values()):,} answered"
+    return f"whole after {data['failovers'][0]['whole_s']['value'] or math.inf:.1f} s"
+
+
 def one(path: str, replications: int) -> None:
     """Run a scenario with the build that is found, and print what it cost."""
     import inspect
@@ -73,7 +87,11 @@ def one(path: str, replications: int) -> None:
     used = resource.getrusage(resource.RUSAGE_SELF)
     numbers = {"cpu_s": used.ru_utime + used.ru_stime, "peak_mb": peak_mb()}
     told = found.data["manifest"]
-    print(json.dumps(numbers | {"visits": told["events"], "engine": told["engine"]}))
+    print(
+        json.dumps(
+            numbers | {"visits": told["events"], "engine": told["engine"], "answer": answer(found.data)}
+        )
+    )
 
 
 def measure(build: Path, source: Path | str, replications: int = 1) -> dict[str, float]:
@@ -90,25 +108,22 @@ def measure(build: Path, source: Path | str, replications: int = 1) -> dict[str,
     return found
 
 
-def show(found: dict[tuple[str, str], dict[str, float]]) -> None:
+def show(best: dict[tuple[str, str], dict[str, Any]]) -> None:
     """One table, old beside new."""
-    table = Table("swarm", "old: s", "MB", "new: s", "MB", "visits", "times less time", "memory")
+
+    def cells(run: dict[str, Any] | None) -> list[str]:
+        return ["", ""] if run is None else [f"{run['cpu_s']:.1f} s, {run['peak_mb']:,.0f} MB", run["answer"]]
+
+    table = Table("swarm", "old", "", "new", "", "times less time", "memory")
     for name, (*_, beside) in CASES.items():
-        new, old = found.get(("new", name)), found.get(("old", beside or ""))
-        if new is None:
-            continue
-        before = ["", ""] if old is None else [f"{old['cpu_s']:.1f}", f"{old['peak_mb']:.0f}"]
-        ratios = ["", ""]
-        if old is not None:
-            ratios = [f"{old['cpu_s'] / new['cpu_s']:.1f}", f"{new['peak_mb'] / old['peak_mb']:.2f}"]
-        table.add_row(
-            name,
-            *before,
-            f"{new['cpu_s']:.1f}",
-            f"{new['peak_mb']:.0f}",
-            f"{new['visits']:,}",
-            *ratios,
-        )
+        new, old = best.get(("new", name)), best.get(("old", beside or ""))
+        if new is not None:
+            ratios = (
+                [f"{old['cpu_s'] / new['cpu_s']:.1f}", f"{new['peak_mb'] / old['peak_mb']:.2f}"]
+                if old
+                else []
+            )
+            table.add_row(name, *cells(old), *cells(new), *ratios)
     Console().print(table)
 
 
@@ -136,6 +151,10 @@ def main() -> None:
         if (who, name) not in best or numbers["cpu_s"] < best[who, name]["cpu_s"]:
             best[who, name] = numbers
     show(best)
+    if not options.only:
+        import visits  # not above: it knows this build alone
+
+        Console().print(visits.table())
 
 
 if __name__ == "__main__":
