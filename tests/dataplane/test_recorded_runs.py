@@ -43,12 +43,13 @@ def test_rows_that_are_fetched_ahead_change_nothing(name: str, monkeypatch: pyte
     assert RUNS[name].summary() == RESULTS[name]
 
 
-@pytest.mark.parametrize("name", PLAIN)
+@pytest.mark.parametrize("name", RESULTS if EVERY == 1 else PLAIN)
 def test_plain_python_does_the_same(name: str) -> None:
+    """NETSIM_EVERY=1 takes all, the shipped scenarios among them, and 300 of those below."""
     assert RUNS[name].summary(plain_plane) == RESULTS[name]
 
 
-@pytest.mark.parametrize("seed", range(2000, 2013)[::EVERY])
+@pytest.mark.parametrize("seed", range(2000, 2300) if EVERY == 1 else (2000, 2009))
 def test_plain_python_does_the_same_on_scenarios_that_nobody_has_seen(seed: int) -> None:
     case = Case(*random_case(seed))
     assert case.summary(plain_plane) == case.summary()
