@@ -1,6 +1,6 @@
 """The wait for cores beside threads that always compute.
 
-The kernel is fair (`netsim.kernel.eevdf`): while a thread wants a core, each other one there has as much of it as the thread itself, and a thread that slept
+The kernel is fair (`netsim.dataplane.handlers.eevdf`): while a thread wants a core, each other one there has as much of it as the thread itself, and a thread that slept
 with less brings that along. So a work waits for each such thread as long as it lasts, in the mean, however short it is: most works of a
 few microseconds do not wait at all, and one in many waits for the rest of a time slice. Works that are there together wait for one another, too, as in
 processor sharing with permanent customers (Kleinrock, Queueing Systems II, 4.4), where a work lasts (threads + 1) / (1 - u) times as long.
