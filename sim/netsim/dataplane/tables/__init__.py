@@ -7,15 +7,23 @@ number, ``run.attempts[attempt_id].due``.
 """
 
 # mypy: disable-error-code="valid-type,type-arg,misc"
-
-# ruff: noqa: F403, F405
+# ruff: noqa: F401, I001
 from __future__ import annotations
 
 from netsim.dataplane.parts import NS
-from netsim.dataplane.tables.machines import *
-from netsim.dataplane.tables.parties import *
-from netsim.dataplane.tables.routes import *
-from netsim.dataplane.tables.traffic import *
+from netsim.dataplane.tables.machines import (
+    LIMIT_CREDIT, LIMIT_FAIR, LIMIT_PACKETS, LIMIT_SHARED, LIMIT_TURNS, Core, Link, Node, Quota, Ring, SharedBuffer, Station, Thread,
+)  # fmt: skip
+from netsim.dataplane.tables.parties import (
+    AFTER_ANY, AFTER_CONNECT, AFTER_SILENCE, BLOCK, DNS_NONE, DNS_ONE, DNS_PICK, DNS_SHOWN, DROP, IDLE_FIRST, IN_TURN, KEPT, MESHED,
+    REJECT, Bound, Client, Fifo, Lookup, Manner, MessageQueue, Server, Slot, Socket, Stream, Work, Worker, Workload,
+)  # fmt: skip
+from netsim.dataplane.tables.routes import (
+    BY_DESTINATION, NO_SPACE, SPACE_OF, Known, Pattern, Route, Routes, Stage, Visit, Ways,
+)  # fmt: skip
+from netsim.dataplane.tables.traffic import (
+    BY_NOBODY, BY_STATION, BY_TABLES, DATAGRAM, REQUEST, SPLIT_QUEUED, TURN_BITS, Attempt, Connection, Request, Skb, Transfer,
+)  # fmt: skip
 from netsim.dataplane.tally import W_ROW
 from netsim.kernel.congestion.window import Window as Window
 from netsim.kernel.gro import TURNS
@@ -127,9 +135,7 @@ class Run(Row):
     first_tied: int  # events of one picosecond, and their time
     tied: int
     tied_time: int
-    looked_until: (
-        int  # up to when the rows of events have been fetched (`netsim.dataplane.handlers.lookahead`)
-    )
+    looked_until: int  # up to when the rows of events have been fetched (`handlers.lookahead`)
     asked: int  # rows that are being fetched
     retimed: int  # how often skbs under way have got other times
     stations: Table[Station]
