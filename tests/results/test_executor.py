@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from concurrent.futures import Future
 from contextlib import suppress
 from pathlib import Path
 
@@ -17,6 +18,7 @@ import pytest
 from helpers import ROOT, S
 
 import netsim
+from netsim.dataplane.record import RunRecord
 from netsim.results import executor
 from netsim.results.errors import EngineError
 from netsim.runtime.workers import workers
@@ -48,6 +50,19 @@ def test_a_process_that_dies_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(executor, "_replicate", _die)
     with pytest.raises(EngineError, match="died"), executor.pool_at(2, scenario, "fast", 1, 2) as pool:
         pool.run(range(2), lambda: False, lambda clocks: None)
+
+
+def test_a_replication_that_somebody_else_cancels_is_told() -> None:
+    """As Dask does with all when its scheduler has gone: it is not that time was over."""
+
+    def submit(_: int) -> Future[RunRecord]:
+        future = Future[RunRecord]()
+        future.cancel()
+        future.set_running_or_notify_cancel()
+        return future
+
+    with pytest.raises(EngineError, match="the Dask scheduler has gone"):
+        executor.Pool(submit, [0, 0], S).run(range(2), lambda: False, lambda clocks: None)
 
 
 def _die(*_: object) -> None:

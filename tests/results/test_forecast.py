@@ -80,10 +80,9 @@ def test_a_run_with_changes_pays_for_the_control_plane_and_the_replay() -> None:
     assert more["fast"] == pytest.approx(
         5 * 10 * 3605 * costs()["member_second_s"], rel=0.2
     )  # mostly heartbeats
-    # 80,000 of its requests are replayed.
-    assert more["flow"] - more["fast"] == pytest.approx(
-        80_000 / (100 * 3605) * calm.seconds["fast"], rel=0.02
-    )
+    # 80,000 of its requests are replayed; start and set-up are paid once.
+    requests_s = chosen(busy(200)).seconds["fast"] - calm.seconds["fast"]
+    assert more["flow"] - more["fast"] == pytest.approx(80_000 / (100 * 3605) * requests_s, rel=0.02)
 
 
 def test_visits_grow_with_load_time_and_replications() -> None:
@@ -177,7 +176,8 @@ def test_what_does_not_fit_into_memory_is_refused_with_what_would(monkeypatch: p
         "  to try it all the same, say that there is more: NETSIM_MEMORY=1TiB"
     )
     assert "what would fit: --replications 5, or about" in refusal(monkeypatch, "512MiB", large(1000, 8))
-    assert "no smaller run would fit" in refusal(monkeypatch, "64MiB", large(10))
+    for nothing_helps in (large(10), "netsim: 1\nnodes: {m: {role: manager}}\n"):
+        assert "no smaller run would fit" in refusal(monkeypatch, "64MiB", nothing_helps)
     assert (
         refusal(monkeypatch, "much", large(10))
         == "expected an amount of memory like 64GiB in NETSIM_MEMORY, got much"

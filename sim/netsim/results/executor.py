@@ -92,6 +92,11 @@ class Pool:
         while waiting:
             over, waiting = wait(waiting, LOOK_EVERY_S, FIRST_COMPLETED)
             for future in over:
+                if future.cancelled():  # not by us: those are not waited for
+                    raise EngineError(
+                        "the Dask scheduler has gone, or has cancelled a replication: is it still running?"
+                    )
+                future.result()  # what went wrong is told now, not after all others
                 self.clocks[numbered[future]] = self.end_ps
             on_clocks(self.clocks[: numbers.stop])
             if stop():

@@ -113,7 +113,7 @@ def refuse_too_large(model: Model, demand: Demand, engine: str, replications: in
     if engine == "fast" and forecast(demand, "flow").memory_bytes(replications, jobs) <= there:
         fits.append("--engine flow")
     start = costs()["start_bytes"]
-    share = (there - start) / (needs.memory_bytes(replications, alone) - start)
+    share = (there - start) / max(1, needs.memory_bytes(replications, alone) - start)
     if 1 <= share * len(model.nodes) < len(model.nodes):
         nodes, tasks = (int(float(f"{share * len(all_):.2g}")) for all_ in (model.nodes, model.tasks))
         fits.append(f"about {nodes:,} nodes with {tasks:,} tasks and {share:.0%} of the load")
