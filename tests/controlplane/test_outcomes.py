@@ -211,6 +211,12 @@ def test_a_run_that_ends_too_early_does_not_say_never() -> None:
     assert found.cause.text == "web was not complete yet: the run ended 5 s after crash worker-1"
 
 
+def test_a_rollback_without_a_previous_form_waits_for_nothing() -> None:
+    swarm = "nodes: {m: {role: manager}}\nservices: {web: {networks: [shop]}}\n"
+    (outcome,) = outcomes(swarm + "operations: [{at: 1s, rollback: web}]\n", duration="10s")
+    assert (outcome.state, outcome.cause) == ("recovered", None)
+
+
 def test_a_task_that_waits_for_the_one_before_it_is_not_stuck() -> None:
     """The old task ignores SIGTERM, and has the port until its grace period of 10 s is over."""
     (found,) = outcomes(PORT.replace("start-first", "stop-first"), duration="10s")

@@ -120,7 +120,8 @@ def _update(operations: Operations, operation: Operation) -> Steps:
 def _rollback(operations: Operations, operation: Operation) -> Steps:
     swarm, name = operations.swarm, operation.rollback or ""
     operations.mark(f"rollback {name}", counts=(name,))
-    swarm.clock.marks[-1].tasks = tuple(swarm.running(name))
+    if swarm.services[name].previous is not None:  # else no task is replaced, and none is waited for
+        swarm.clock.marks[-1].tasks = tuple(swarm.running(name))
     yield from swarm.updater.rollback(name)
 
 
