@@ -84,7 +84,8 @@ def test_names_come_back(case: str, fault: str, dark_s: int, engine: str) -> Non
     trials = names_back_of_all(case, engine)
     if not trials:
         pytest.skip("not measured")
-    told = names_back(engine, fault, dark_s, 40)
+    # The median of three trials lies as low as any tenth of all once in 36 times: 40 replications do not know that tenth well enough.
+    told = names_back(engine, fault, dark_s, 40 if len(trials) > 3 else 160)
     fits(np.array([max(times) for times in trials]), list(told.max(axis=1)), polled_s=0.15)
     if case == "blip8":  # of swarms alone: the code by itself needs no time for what it does
         others = [sorted(times)[2:4] for times in real(case, engine, "names_back_s")]

@@ -199,7 +199,7 @@ class Memberlist:
         self.env.process(self._run())
 
     def restart(self, node: int) -> None:
-        """The node's daemon starts anew: it knows itself, in a new incarnation, and asks a manager for the rest."""
+        """The node's daemon starts anew: it is in a new incarnation, and holds all for alive until its probes or others say otherwise."""
         slot, own, gossip = self.enrol(node), self.nodes[node], self.gossip
         gossip.beliefs["state"][:, node] = ALIVE
         gossip.beliefs["incarnation"][slot, node] += 1
