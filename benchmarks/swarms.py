@@ -19,9 +19,6 @@ from pathlib import Path
 from typing import Any
 
 import scale
-from rich.console import Console
-from rich.progress import track
-from rich.table import Table
 
 SIM = Path(__file__).parents[1] / "sim"
 #: Tasks on a node in the mean.
@@ -110,6 +107,8 @@ def measure(build: Path, source: Path | str, replications: int = 1) -> dict[str,
 
 def show(best: dict[tuple[str, str], dict[str, Any]]) -> None:
     """One table, old beside new."""
+    from rich.console import Console
+    from rich.table import Table
 
     def cells(run: dict[str, Any] | None) -> list[str]:
         return ["", ""] if run is None else [f"{run['cpu_s']:.1f} s, {run['peak_mb']:,.0f} MB", run["answer"]]
@@ -132,13 +131,16 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--old", type=Path)
     parser.add_argument("--rounds", type=int, default=2)
-    parser.add_argument("--only", default="", help="cases whose name begins so")
+    parser.add_argument("--only", nargs="+", help="cases whose name begins so")
     parser.add_argument("--one", nargs=2, help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.one:
         one(options.one[0], int(options.one[1]))
         return
-    names = [name for name in CASES if name.startswith(options.only)]
+    from rich.console import Console  # not in the processes that are measured
+    from rich.progress import track
+
+    names = [name for name in CASES if name.startswith(tuple(options.only or [""]))]
     runs = [("new", SIM, name) for name in names]
     if options.old is not None:
         runs += [

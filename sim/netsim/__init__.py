@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
@@ -22,6 +23,9 @@ if TYPE_CHECKING:
     from netsim.scenario.schema import Scenario
     from netsim.stack.importing import import_stack
     from netsim.sweep.plan import Plan, plan
+
+# Each thread of NumPy's and SciPy's OpenBLAS spins for 2**28 cycles after it is loaded, waiting for work that netsim has none of. They still work for who has some.
+os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")
 
 #: Public name -> the module that holds it, imported when first used.
 _HOMES = {

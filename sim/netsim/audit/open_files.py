@@ -38,9 +38,8 @@ def most(model: Model, party: str, releases: Iterable[str]) -> int:
 def open_files(model: Model) -> Iterator[Limit]:
     """A process may raise its limit, as many programs do; so it is a risk, told only where it is near."""
     for party, used in held(model).items():
-        room_for = most(
-            model, party, {model.scenario.release(task.node.group) for task in model.party_tasks(party)}
-        )
+        groups = {task.node.group for task in model.party_tasks(party)}
+        room_for = most(model, party, set(map(model.scenario.release, groups)))
         if used > NEAR * room_for > 0:
             room = "services" if party in model.scenario.services else "containers"
             yield Limit("open-files", f"a task of {party}", round(used), room_for, (room, party), False,

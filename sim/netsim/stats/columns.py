@@ -76,12 +76,13 @@ def unknown(count: int, reason: str | None = None) -> Estimates:
 
 def _sum(rows: Floats) -> Floats:
     """Over the first axis, as ``math.fsum``: what each addition loses is added in the end (Knuth's TwoSum)."""
-    total, lost = np.zeros((2, *rows.shape[1:]))
-    for row in rows:
-        new = total + row
-        added = new - total
-        lost += (total - (new - added)) + (row - added)
-        total = new
+    total, lost, new, added, kept = np.zeros((5, *rows.shape[1:]))
+    for row in np.ascontiguousarray(rows):  # in place: rows of thousands of stations stay in the cache
+        np.subtract(np.add(total, row, out=new), total, out=added)
+        total -= np.subtract(new, added, out=kept)
+        total += np.subtract(row, added, out=added)
+        lost += total
+        total, new = new, total
     sums: Floats = total + lost
     return sums
 
