@@ -314,10 +314,11 @@ def _one_by_one(work: Work, numbers: range, clocks: Clocks, stop: Callable[[], b
     def watch(now_ps: int) -> None:
         clocks(numbers.stop, numbers.start + len(records), [now_ps])
 
+    watching = None if clocks is _unwatched else watch
     for number in numbers:
         if number:
             free_cycles()
-        records.append(simulate(work.model.scenario, work.model, work.seed, number, watch, stop))
+        records.append(simulate(work.model.scenario, work.model, work.seed, number, watching, stop))
         if not records[-1].complete or stop():
             break
     return records
@@ -328,16 +329,19 @@ def _unbroken(complete: list[RunRecord]) -> list[RunRecord]:
     return [record for k, record in enumerate(complete) if record.replication == k]
 
 
+def _unwatched(count: int, over: int, clocks: list[int]) -> None:
+    """Nobody asks how far a run is."""
+
+
 def _clocks(scenario: Scenario, set_up_share: float, on_progress: Progress | None) -> Clocks:
     """A replication whose clock has begun to move (from -warm-up to the end) has its set-up behind it."""
+    if on_progress is None:
+        return _unwatched
     warmup, span = scenario.warmup_ps, scenario.warmup_ps + scenario.duration
 
     def told(count: int, over: int, clocks: list[int]) -> None:
-        if on_progress is not None:
-            moved = [min((now + warmup) / span, 1.0) for now in clocks if now > -warmup]
-            on_progress(
-                min(1.0, (over + set_up_share * len(moved) + (1 - set_up_share) * sum(moved)) / count)
-            )
+        moved = [min((now + warmup) / span, 1.0) for now in clocks if now > -warmup]
+        on_progress(min(1.0, (over + set_up_share * len(moved) + (1 - set_up_share) * sum(moved)) / count))
 
     return told
 
