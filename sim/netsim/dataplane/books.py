@@ -12,6 +12,7 @@ from netsim.dataplane.record import QueueRecord, RunRecord, WorkloadRecord
 from netsim.dataplane.station_table import COUNTS, StationTable
 from netsim.dataplane.tally import Ints, request_rows
 from netsim.kernel.shaping import MILLION, credit_now
+from netsim.runtime.rows import rows_of
 from netsim.scenario.calls import routes_of
 
 #: Histograms that are looked at together: more would take memory, fewer time.
@@ -66,7 +67,7 @@ def station_records(memory: Memory) -> StationTable:
     b, run = memory.builder, memory.run
     memory.call(close_books)
     stations = [memory.world.stations.all[name] for name in b.station_names]
-    count, first = len(stations), run.slices_busy.first
+    count = len(stations)
     rows, waits = memory.table("stations", tables.Station), _waits(memory)
     counts = {
         "servers": [one.servers for one in stations], "busy_ps": rows["busy"], "wait_sum_ps": rows["waited"], "waits": rows["waits"],
@@ -76,7 +77,7 @@ def station_records(memory: Memory) -> StationTable:
     }  # fmt: skip
     return StationTable(
         list(b.station_names), [one.kind for one in stations], [one.node for one in stations],
-        np.array([counts[name] for name in COUNTS], np.int64), memory.M[first : first + count * run.slices].reshape(count, -1).copy(),
+        np.array([counts[name] for name in COUNTS], np.int64), rows_of(memory.M, run.slices_busy, 0, count * run.slices).reshape(count, -1).copy(),
         np.ones(count, np.bool_), waits, _credit(memory),
     )  # fmt: skip
 

@@ -22,14 +22,14 @@ from netsim.dataplane.setup.route import Route
 from netsim.dataplane.setup.table import Numbers, numbers
 from netsim.dataplane.setup.world import World
 from netsim.dataplane.streams import DRAW_STEPS, stream_key
-from netsim.dataplane.tally import W_ROW, Ints
+from netsim.dataplane.tally import Ints
 from netsim.kernel.gro import poll_packets
 from netsim.kernel.qdisc import card_units
 from netsim.model.entities import OUTSIDE
 from netsim.path.dns import dns_table
 from netsim.runtime.compiled import Unit
 from netsim.runtime.plain import Plain
-from netsim.runtime.rows import LINE, Row, tables_of
+from netsim.runtime.rows import LINE, Row, rows_of, tables_of
 from netsim.scenario.calls import deepest
 
 BATCH = 2_000_000  # events between two looks at the clock and at Ctrl-C
@@ -118,7 +118,7 @@ class Memory:
     def table(self, name: str, kind: type[Row]) -> Any:
         """A whole table, with its fields as columns."""
         table = getattr(self.run, name)
-        return self.M[table.first : table.first + table.rows * table.width].view(kind.DTYPE)
+        return rows_of(self.M, table, 0, table.rows).ravel().view(kind.DTYPE)
 
     def _settings(self) -> None:
         run, world, tcp, dns = self.run, self.world, self.world.tcp, dns_table()
@@ -176,9 +176,11 @@ class Memory:
             self._move(laid)
         for name, width in WIDTHS.items():
             table, had, size = getattr(self.run, name), laid.get(name, 0), self.laid[name]
-            if name in known and size > had:  # rows that the builder has added since
-                self.M[table.first + had : table.first + size] = _joined(known[name][had // width :])
             table.rows, table.width = counts[name], width
+            if name in known and size > had:  # rows that the builder has added since
+                rows_of(self.M, table, had // width, table.rows).ravel()[:] = _joined(
+                    known[name][had // width :]
+                )
             if name in self.ways:
                 table.free, table.left = table.rows, self.spaces[name] // width - table.rows
         for name, link in FREE_LISTS.items():
@@ -196,7 +198,14 @@ class Memory:
 
     def _move(self, laid: dict[str, int]) -> None:
         """All tables into a new array; ``laid``: how many numbers of each were in the old one."""
-        old, before = self.M, {name: getattr(self.run, name).first for name in WIDTHS}
+        old, before = (
+            self.M,
+            {
+                name: rows_of(self.M, getattr(self.run, name), 0, size // WIDTHS[name])
+                for name, size in laid.items()
+                if size
+            },
+        )
         self.spaces = {name: self._space(name) for name in WIDTHS}
         self.M = _aligned(tables.Run.WIDTH + sum(self.spaces.values()))
         self.M[: tables.Run.WIDTH] = old[: tables.Run.WIDTH]
@@ -204,25 +213,24 @@ class Memory:
         first, known = tables.Run.WIDTH, run.known
         for name, space in self.spaces.items():
             getattr(run, name).first = first
-            had = laid.get(name, 0)
-            if name != "known" or had == space:
-                self.M[first : first + had] = old[before[name] : before[name] + had]
+            if name in before and (name != "known" or laid[name] == space):
+                rows_of(self.M, getattr(run, name), 0, len(before[name]))[:] = before[name]
             first += space
         self.run = tables.run_at(self.M)  # which knows now where its tables begin
         had = laid.get("known", 0)
         if had != self.spaces["known"]:
             known.rows, known.width, known.left = self.max_known, tables.Known.WIDTH, self.max_known // 2
             if had:
-                self.call(route_cache.note_again, old[before["known"] : before["known"] + had])
+                self.call(route_cache.note_again, before["known"].ravel())
 
     def _link_free(self, name: str, link: int, first: int) -> None:
         """Rows from ``first`` on are new, and free."""
         table = getattr(self.run, name)
-        count, width = table.rows, table.width
+        count = table.rows
         if count > first:
             following = np.arange(first + 1, count + 1)
             following[-1] = table.free if first else -1
-            self.M[table.first + first * width + link : table.first + count * width : width] = following
+            rows_of(self.M, table, first, count)[:, link] = following
             table.free = first
             table.left += count - first
 
@@ -263,8 +271,7 @@ class Memory:
                 self._lay_out()
                 return
             if new:
-                first = rows.first + rows.free * width
-                self.M[first : first + len(new) * width] = _joined(new)
+                rows_of(self.M, rows, rows.free, rows.free + len(new)).ravel()[:] = _joined(new)
                 rows.free += len(new)
                 rows.left -= len(new)
                 self.laid[name] = rows.free * width
@@ -302,8 +309,7 @@ class Memory:
                 )
         if holder != Holder.TASK:  # nobody is there, or a stranger
             self._catch_up()
-            ways = self.run.ways
-            row = numbers(self.M[ways.first + way * ways.width :][: ways.width].tolist())
+            row = numbers(rows_of(self.M, self.run.ways, way, way + 1)[0].tolist())
             way = b.ways.add(row, server=b.elsewhere[holder])
             self._add_ways()
         self.note_ways(client, via, cand, way)
@@ -377,8 +383,7 @@ class Memory:
 
     def count(self) -> None:
         """Count the requests that have ended."""
-        first, rows = self.run.ended.first, self.run.ended_count
-        self.world.tally.add(self.M[first : first + rows * W_ROW].reshape(-1, W_ROW))
+        self.world.tally.add(rows_of(self.M, self.run.ended, 0, self.run.ended_count))
         self.run.ended_count = 0
 
     def advance(self, until: int, progress: Callable[[int], bool]) -> bool:

@@ -205,6 +205,12 @@ numbers_at, counts_at = _numbers(ctypes.c_int64, "q", "i64"), _numbers(ctypes.c_
 floats_at = _numbers(ctypes.c_double, "d", "double")
 
 
+def rows_of(memory: Any, table: Table, begin: int, end: int) -> Any:
+    """Rows of a table as an array (rows, width) of the memory's own numbers, for Python to read or write them all at once."""
+    width = table.width
+    return memory[table.first + begin * width : table.first + end * width].reshape(-1, width)
+
+
 def address_of(memory: Any) -> int:
     """Where a row, an array or a view of integers begins; an address is one already."""
     if isinstance(memory, ctypes.Structure):
