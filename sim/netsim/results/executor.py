@@ -84,7 +84,7 @@ class Pool:
     halt: Callable[[], None] = lambda: None
 
     def run(
-        self, numbers: range, stop: Callable[[], bool], on_clocks: Callable[[list[int]], None]
+        self, numbers: range, stop: Callable[[], bool], on_clocks: Callable[[list[int]], None] | None
     ) -> list[RunRecord]:
         """The replications of these numbers, in their order; fewer if ``stop()`` said so. ``on_clocks`` gets the clock of every replication from 0 on now and then."""
         numbered = {self.submit(number): number for number in numbers}
@@ -98,7 +98,8 @@ class Pool:
                     )
                 future.result()  # what went wrong is told now, not after all others
                 self.clocks[numbered[future]] = self.end_ps
-            on_clocks(self.clocks[: numbers.stop])
+            if on_clocks is not None:
+                on_clocks(self.clocks[: numbers.stop])
             if stop():
                 self.halt()
                 waiting = {future for future in waiting if not future.cancel()}

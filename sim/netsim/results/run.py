@@ -273,7 +273,7 @@ def _answer(done: Simulated, level: Level, on_trial: Callable[[int], None]) -> t
 
 
 def _replicate(
-    work: Work, plan: Rounds, where: int | str, clocks: Clocks, interrupted: Callable[[], bool]
+    work: Work, plan: Rounds, where: int | str, clocks: Clocks | None, interrupted: Callable[[], bool]
 ) -> tuple[list[RunRecord], bool]:
     """The complete replications of all rounds, and whether the user stopped them. ``where``: in so many processes, or on the Dask cluster at this address."""
     scenario = work.model.scenario
@@ -292,7 +292,7 @@ def _replicate(
         while True:
             numbers = range(len(records), plan.total)
             if pool is not None:
-                records += pool.run(numbers, stop, partial(clocks, plan.total, 0))
+                records += pool.run(numbers, stop, None if clocks is None else partial(clocks, plan.total, 0))
             else:
                 records += _one_by_one(work, numbers, clocks, stop)
             complete = [record for record in records if record.complete]
@@ -306,15 +306,17 @@ def _replicate(
                 return complete, False
 
 
-def _one_by_one(work: Work, numbers: range, clocks: Clocks, stop: Callable[[], bool]) -> list[RunRecord]:
+def _one_by_one(
+    work: Work, numbers: range, clocks: Clocks | None, stop: Callable[[], bool]
+) -> list[RunRecord]:
     """Replications in this process, until one is stopped."""
     simulate = simulator(work.engine)
     records: list[RunRecord] = []
 
-    def watch(now_ps: int) -> None:
-        clocks(numbers.stop, numbers.start + len(records), [now_ps])
+    def watch(told: Clocks, now_ps: int) -> None:
+        told(numbers.stop, numbers.start + len(records), [now_ps])
 
-    watching = None if clocks is _unwatched else watch
+    watching = None if clocks is None else partial(watch, clocks)
     for number in numbers:
         if number:
             free_cycles()
@@ -329,14 +331,10 @@ def _unbroken(complete: list[RunRecord]) -> list[RunRecord]:
     return [record for k, record in enumerate(complete) if record.replication == k]
 
 
-def _unwatched(count: int, over: int, clocks: list[int]) -> None:
-    """Nobody asks how far a run is."""
-
-
-def _clocks(scenario: Scenario, set_up_share: float, on_progress: Progress | None) -> Clocks:
+def _clocks(scenario: Scenario, set_up_share: float, on_progress: Progress | None) -> Clocks | None:
     """A replication whose clock has begun to move (from -warm-up to the end) has its set-up behind it."""
     if on_progress is None:
-        return _unwatched
+        return None
     warmup, span = scenario.warmup_ps, scenario.warmup_ps + scenario.duration
 
     def told(count: int, over: int, clocks: list[int]) -> None:
