@@ -8,6 +8,7 @@ from typing import Any
 from fake_results import result
 
 from netsim.results.result import Result
+from netsim.results.station_columns import StationColumns
 
 CLOCK = {"exit_seen_s": 0.2, "gossip_removed_s": 4.5, "node_down_s": 16.0, "leader_elected_s": None,
          "replaced_s": 19.0, "whole_s": 21.5, "node_back_s": None}  # fmt: skip
@@ -76,4 +77,4 @@ def large(workers: int, faults: int = 0) -> Result:
     data["timeline"] = [
         {"t_s": 2.0 + k, "what": "fault", "who": f"crash worker-{k + 1}", "detail": ""} for k in range(faults)
     ]
-    return Result(data, lambda: stations, small.series_rows)
+    return Result(data, lambda: StationColumns.of(stations), small.series_rows)

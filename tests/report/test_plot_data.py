@@ -18,6 +18,7 @@ from netsim.report.latencies import spread, spread_chart, waterfall, waterfall_r
 from netsim.report.overtime import clock_chart, errors, errors_chart, marks, phases
 from netsim.report.topology import band, groups, topology_chart
 from netsim.results.result import Result
+from netsim.results.station_columns import StationColumns
 
 
 def test_spread_counts_every_completed_request_where_it_belongs() -> None:
@@ -123,7 +124,7 @@ def test_places_that_idle_are_not_told_one_by_one() -> None:
         "the cores of worker-1"
     ]  # 1 %, its other resources less
     idle = large(1)
-    idle.stations_all.clear()
+    idle.stations_all = StationColumns()
     assert places(idle) == [] and places_chart(idle).reading == "Nothing was busy."
 
 

@@ -24,6 +24,7 @@ from netsim.report.palette import stage_colours
 from netsim.report.svg import latency_svg
 from netsim.results.result import Result
 from netsim.results.run import run
+from netsim.results.station_columns import StationColumns
 from netsim.scenario import loads
 
 NEVER = {"code": "no_majority", "where": "managers", "text": "redis was never replaced"}
@@ -119,7 +120,8 @@ def test_no_text_of_the_user_becomes_markup() -> None:
     data["workloads"][evil] = data["workloads"].pop("users")
     data["workloads"][evil]["attribution"]["p99"][evil] = {"value": 1.0, "low": None, "high": None}
     hurt.series_rows[:] = [replace(row, workload=evil) for row in hurt.series_rows]
-    hurt.stations_all[evil] = hurt.stations_all.pop("worker-1/cpu")
+    stations = {evil if name == "worker-1/cpu" else name: one for name, one in hurt.stations_all.items()}
+    hurt.stations_all = StationColumns.of(stations)
     data["bottleneck"]["station"] = evil
     text = render(hurt)
     assert evil not in text and "<b>x</b>" not in text
@@ -171,7 +173,7 @@ def test_nothing_completed_and_no_load_still_make_a_report() -> None:
     empty = result()
     empty.data["workloads"] = {}
     empty.data["setup"]["loads"] = []
-    bare = Result(empty.data, dict, [])
+    bare = Result(empty.data)
     assert "What users felt" not in Page(render(bare)).text
 
 

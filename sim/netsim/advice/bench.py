@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
     from netsim.controlplane.coupling.control_events import SameSwarm
     from netsim.dataplane.record import RunRecord
+    from netsim.model.entities import Model
     from netsim.scenario.schema import Scenario
 
 LOOK_EVERY_S = 0.2
@@ -90,7 +91,7 @@ class Bench:
         records: list[RunRecord] = []
         judged = Outcome("open")
         for total in self.looks:
-            records += self._run(scenario, engine, range(len(records), total))
+            records += self._run(model, engine, range(len(records), total))
             if len(records) < total:
                 break  # stopped
             alone = self.looks[-1] == 1
@@ -111,12 +112,12 @@ class Bench:
         self._count([record])
         return record if record.complete else None
 
-    def _run(self, scenario: Scenario, engine: str, numbers: range) -> list[RunRecord]:
+    def _run(self, model: Model, engine: str, numbers: range) -> list[RunRecord]:
         """The replications of these numbers; fewer when stopped."""
         records = (
-            self._side_by_side(scenario, engine, numbers)
+            self._side_by_side(model.scenario, engine, numbers)
             if self.pool
-            else self._in_turn(scenario, engine, numbers)
+            else self._in_turn(model, engine, numbers)
         )
         self._count(records)
         return records
@@ -132,13 +133,12 @@ class Bench:
         if self.on_trial is not None:
             self.on_trial(self.replications)
 
-    def _in_turn(self, scenario: Scenario, engine: str, numbers: range) -> list[RunRecord]:
-        from netsim.model.build import build_model
+    def _in_turn(self, model: Model, engine: str, numbers: range) -> list[RunRecord]:
         from netsim.results.run import simulator
 
         records: list[RunRecord] = []
         for number in numbers:
-            record = simulator(engine)(scenario, build_model(scenario), self.seed, number, None, self.stop)
+            record = simulator(engine)(model.scenario, model, self.seed, number, None, self.stop)
             if not record.complete:
                 break
             records.append(record)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
-from netsim.model.entities import Model
+from netsim.model.entities import Model, once_per_model
 from netsim.scenario.problems import PathTuple, show_path
 
 #: Above this share of its maximum a limit is near.
@@ -59,7 +59,8 @@ def rule(function: Rule) -> Rule:
     return function
 
 
-def audit(model: Model) -> list[Limit]:
+@once_per_model
+def audit(model: Model) -> Sequence[Limit]:
     """Every limit of the model, the worst first, then in the order of the rules.
 
     ``model``: built with ``audit=True``, so that what does not fit is there to be counted.

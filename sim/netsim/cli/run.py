@@ -31,6 +31,7 @@ from netsim.cli.common import (
 from netsim.cli.progress import Compiling, progress_bar
 
 if TYPE_CHECKING:
+    from netsim.model.entities import Model
     from netsim.results.result import Result
     from netsim.scenario.schema import Scenario
 
@@ -119,12 +120,12 @@ def command(
     stored = load_result(baseline) if baseline is not None else None
     scenario = load(str(file), parse_overrides(overrides, additions, load_factor))
     budget = read_budget(scenario, precision, max_replications, max_time)
-    refuse_what_cannot_work(str(file), scenario, ignore_limits)
+    model = model_that_can_work(str(file), scenario, ignore_limits)
     if out is not None:
         prepare_folder(out)
     with progress_bar(not quiet and terminal()) as progress:
         result = runner.run(
-            scenario,
+            model,
             seed,
             replications,
             engine,
@@ -201,13 +202,16 @@ def read_budget(
     return share, most, seconds
 
 
-def refuse_what_cannot_work(file: str, scenario: Scenario, ignore: bool) -> None:
+def model_that_can_work(file: str, scenario: Scenario, ignore: bool) -> Model:
     """Exits with the limits that are exceeded. If they are to be ignored, the scenario is told so instead."""
     from netsim.audit import audit, to_dict
     from netsim.cli.check import tell_exceeded
-    from netsim.model.build import build_model
+    from netsim.model.build import ModelError, build_model
 
-    model = build_model(scenario, audit=True)
+    try:
+        model, whole = build_model(scenario), True
+    except ModelError:  # what is a matter of limits is told as such
+        model, whole = build_model(scenario, audit=True), False
     if ignore:
         scenario.tolerate()
         if model.starved:
@@ -216,6 +220,7 @@ def refuse_what_cannot_work(file: str, scenario: Scenario, ignore: bool) -> None
     elif tell_exceeded(file, [to_dict(limit, model) for limit in audit(model) if limit.refused]):
         say("netsim run --ignore-limits goes on as far as it can")
         raise typer.Exit(Code.LIMIT)
+    return model if whole else build_model(scenario)
 
 
 def exit_code(result: Result) -> Code:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -83,7 +84,7 @@ class StationTable(Mapping[str, StationRecord]):
 
     def waits(self, number: int) -> dict[int, int]:
         """How often somebody waited how long at a station, by bucket."""
-        first, end = np.searchsorted(self.histogram[:, 0], (number, number + 1))
+        first, end = (bisect_left(self.histogram[:, 0], row) for row in (number, number + 1))
         at_once, counts = int(self.counts[-1, number]), dict[int, int]()
         if at_once:
             counts[0] = at_once

@@ -81,20 +81,23 @@ def pool_of(plan: NetworkPlan, fixed: Iterable[str] = ()) -> Pool:
 class Giver:
     """Gives out the addresses of one network, or of its part on one node, upwards; fixed ones are kept free."""
 
-    def __init__(self, plan: NetworkPlan, fixed: Iterable[str] = (), node: str = "") -> None:
+    def __init__(self, plan: NetworkPlan, members: Iterable[Task], node: str = "") -> None:
         self.plan = plan
         self.node = node
-        self.fixed = set(fixed)
-        self.pool = plan.pools[node] = pool_of(plan, self.fixed)
-        self.give(plan.gateway)
+        #: By container, the address that it asks for.
+        self.fixed = {
+            task.name: address
+            for task in members
+            if task.service is None and (address := _fixed(task, plan.name))
+        }
+        self.pool = plan.pools[node] = pool_of(plan, self.fixed.values())
+        plan.wanted[node] = 1 + len(self.fixed)  # with the gateway's
 
-    def give(self, fixed: str | None = None) -> str | None:
-        """The address that is asked for or the next one; None when the subnet is used up."""
-        self.plan.wanted[self.node] = self.plan.wanted.get(self.node, 0) + 1
-        if fixed is not None:
-            return fixed
-        number = self.pool.take()
-        return None if number is None else dotted(number)
+    def give(self, count: int) -> list[str | None]:
+        """The next addresses; None for each that is wanted when the subnet is used up."""
+        self.plan.wanted[self.node] += count
+        numbers = self.pool.take_many(count)
+        return [*map(dotted, numbers), *[None] * (count - len(numbers))]
 
 
 class AddressPlan:
@@ -147,29 +150,25 @@ class AddressPlan:
         for task in members:
             by_node.setdefault(task.node.name, []).append(task)
         for node, here in by_node.items():
-            giver = Giver(plan, [address for task in here for address in _fixed(task, plan.name)], node)
+            giver = Giver(plan, here, node)
             if plan.name == GWBRIDGE:
-                giver.give()  # the ingress sandbox takes the first address after the gateway
-            where = f"{plan.name} on {node}"
-            for task in here:
-                self._task(plan, giver, task, where)
+                giver.give(1)  # the ingress sandbox takes the first address after the gateway
+            self._tasks(giver, here, f"{plan.name} on {node}")
 
     def _shared(self, plan: NetworkPlan, members: list[Task]) -> None:
-        giver = Giver(plan, [address for task in members for address in _fixed(task, plan.name)])
+        giver = Giver(plan, members)
         without: set[str] = set()
-        for into, key in self._infrastructure(plan, members):
-            address = giver.give()
+        wanting = list(self._infrastructure(plan, members))
+        for (into, key), address in zip(wanting, giver.give(len(wanting)), strict=True):
             if address is None:
                 self.full[plan.name] = plan.name
                 without.add(key)
             else:
                 into[key] = address
-        for task in members:
-            if task.service in without or task.node.name in without:
-                giver.give()
-                self.starved.add(task.name)
-            else:
-                self._task(plan, giver, task, plan.name)
+        cut_off = {task.name for task in members if task.service in without or task.node.name in without}
+        giver.give(len(cut_off - giver.fixed.keys()))  # they count as wanted; none is left
+        self.starved |= cut_off
+        self._tasks(giver, [task for task in members if task.name not in cut_off], plan.name)
 
     def _infrastructure(self, plan: NetworkPlan, members: list[Task]) -> Iterator[tuple[dict[str, str], str]]:
         """Virtual addresses of services and load balancers of nodes: where to put them, and for whom."""
@@ -183,14 +182,16 @@ class AddressPlan:
             if node in present or (plan.name == self.mesh and self.meshed):
                 yield plan.balancers, node
 
-    def _task(self, plan: NetworkPlan, giver: Giver, task: Task, where: str) -> None:
-        fixed = next(iter(_fixed(task, plan.name)), None) if giver.fixed else None
-        address = giver.give(fixed)
-        if address is None:
-            self.full[plan.name] = where
-            self.starved.add(task.name)
-        else:
-            task.addresses[plan.name] = address
+    def _tasks(self, giver: Giver, tasks: list[Task], where: str) -> None:
+        network, fixed = giver.plan.name, giver.fixed
+        given = iter(giver.give(sum(task.name not in fixed for task in tasks)))
+        for task in tasks:
+            address = fixed.get(task.name) or next(given)
+            if address is None:
+                self.full[network] = where
+                self.starved.add(task.name)
+            else:
+                task.addresses[network] = address
 
 
 def attachments(networks: Iterable[str], egress: str | None, mesh: str | None) -> set[str]:
@@ -198,12 +199,9 @@ def attachments(networks: Iterable[str], egress: str | None, mesh: str | None) -
     return {*networks, *(name for name in (mesh, egress) if name is not None)}
 
 
-def _fixed(task: Task, network: str) -> list[str]:
-    """The address that the task asks for on a network, if it asks for one, as only containers can."""
-    if task.service is not None:
-        return []
-    addresses = (fixed_address(name) for name in task.networks if name == network)
-    return [address for address in addresses if address is not None]
+def _fixed(container: Task, network: str) -> str | None:
+    """The address that a container asks for on a network, as tasks of services cannot."""
+    return next(filter(None, (fixed_address(name) for name in container.networks if name == network)), None)
 
 
 def _virtual(task: Task) -> bool:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import wraps
+from typing import Any, TypeVar
 
 from netsim.drivers.base import Driver
 from netsim.drivers.registry import DEFAULT_BRIDGE, GWBRIDGE, INGRESS, driver_of
@@ -28,6 +30,7 @@ __all__ = [
 ]
 
 OUTSIDE = "outside"
+Derived = TypeVar("Derived")
 
 
 def side_by_side(station: str, count: int) -> tuple[str, ...]:
@@ -142,11 +145,11 @@ class Task:
 def endpoints(tasks: Iterable[Task]) -> dict[str, Counter[str]]:
     """How many of some tasks have an address on each network, by node; networks and nodes in the order in which tasks name them."""
     alike = Counter((task.node.name, *task.addresses) for task in tasks)
-    counts: dict[str, Counter[str]] = {}
+    counts: dict[str, Counter[str]] = defaultdict(Counter)
     for (node, *networks), count in alike.items():
         for name in networks:
-            counts.setdefault(name, Counter())[node] += count
-    return counts
+            counts[name][node] = counts[name].get(node, 0) + count
+    return dict(counts)
 
 
 @dataclass(slots=True)
@@ -192,7 +195,7 @@ class Model:
     ``tasks``: by name, tasks of services and standalone containers; ``services``: tasks by service, in slot
     order; ``containers``: the standalone ones; ``addresses``: networks by name; ``ports``: all published;
     ``mesh``: the network of the routing mesh. ``starved``: tasks that get no address and so never run; they are
-    in none of the other tables.
+    in none of the other tables. ``derived``: see `once_per_model`.
     """
 
     scenario: Scenario
@@ -206,14 +209,12 @@ class Model:
     ports: tuple[PublishedPort, ...]
     mesh: str = INGRESS
     starved: tuple[str, ...] = ()
-    _endpoints: dict[str, Counter[str]] | None = field(default=None, init=False, repr=False, compare=False)
+    derived: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     @property
     def endpoints(self) -> dict[str, Counter[str]]:
         """`endpoints` of the tasks that the scenario places."""
-        if self._endpoints is None:
-            self._endpoints = endpoints(self.tasks.values())
-        return self._endpoints
+        return _placed_endpoints(self)
 
     def party_tasks(self, name: str) -> list[Task]:
         """The tasks of a service, or the one container of that name; empty for other names."""
@@ -233,3 +234,22 @@ class Model:
         if vrrp is None:
             return names
         return tuple(sorted(names, key=lambda name: (vrrp.usual(name), self.nodes[name].index), reverse=True))
+
+
+def once_per_model(derive: Callable[[Model], Derived]) -> Callable[[Model], Derived]:
+    """For what follows from a model alone and takes a walk over all its nodes or tasks. All who ask get the same object, and leave it as it is."""
+    name = f"{derive.__module__}.{derive.__qualname__}"
+
+    @wraps(derive)
+    def kept(model: Model) -> Derived:
+        if name not in model.derived:
+            model.derived[name] = derive(model)
+        derived: Derived = model.derived[name]
+        return derived
+
+    return kept
+
+
+@once_per_model
+def _placed_endpoints(model: Model) -> dict[str, Counter[str]]:
+    return endpoints(model.tasks.values())

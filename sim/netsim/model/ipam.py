@@ -83,6 +83,16 @@ class Pool:
         self.next = offset + 1
         return offset
 
+    def take_many(self, count: int) -> list[int]:
+        """What `take` gives so many times; fewer if all are taken then."""
+        row = range(self.next, self.next + count)
+        if row.stop > self.last + 1 or not self.taken.isdisjoint(row):
+            return [number for _ in range(count) if (number := self.take()) is not None]
+        self.taken.update(row)
+        self.left -= count
+        self.next = row.stop
+        return list(row)
+
     def _free(self, number: int) -> int:
         """The first free one from here on, perhaps behind the last one."""
         while number in self.taken:

@@ -16,6 +16,7 @@ _BETWEEN = {
     DOWN: "the link from the spine down to {}",
     WAN: "the link of {} to the other sites",
 }
+_SLOT = re.compile(r"\.[0-9]+$")
 _PORT = re.compile(rf"switch/(?P<place>.+)\.(?P<way>{UP}|{DOWN}|{WAN})\d*")
 
 
@@ -29,7 +30,7 @@ def place_text(kind: str, station: str, node: str = "") -> str:
     if kind == "switch":
         return _port_text(station)
     if kind == "workers":
-        return f"the workers of {re.sub(r'[.][0-9]+$', '', owner)}"
+        return f"the workers of {_SLOT.sub('', owner)}"
     if kind == "cpu" and part.removeprefix("cpu").isdigit():
         return f"core {part.removeprefix('cpu')} of {node or owner}"
     words = {

@@ -156,9 +156,13 @@ class Ranking:
             if not rank:
                 break
             mine, total, index, node = rank[0]
-            self.take(node, service, here)
+            if asks:
+                self.take(node, service, here)
             placed.append(node)
             heapq.heapreplace(rank, (mine + 1, total + 1, index, node))
+        for name, more in Counter(() if asks else (node.name for node in placed)).items():
+            here[name] += more  # it holds nothing else there
+            self.total[name] += more
         return placed
 
     def take(self, node: Node, service: Service, here: Counter[str], count: int = 1) -> None:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 
 from netsim.drivers.ingress import Ingress
 from netsim.kernel.qdisc import queues
 from netsim.kernel.settings import tunnels_tell
 from netsim.kernel.tcp import tcp_table
-from netsim.model.entities import OUTSIDE, Model, NetworkPlan, Node, card_station
+from netsim.model.entities import OUTSIDE, Model, NetworkPlan, Node, card_station, once_per_model
 from netsim.model.fabric import fabric_ports
 from netsim.model.oversize import told_in_vain
 from netsim.path.reach import HOST, Reach, ReachError, reach
@@ -262,7 +263,8 @@ def _mtu(
     return min(mtus)
 
 
-def link_specs(model: Model) -> dict[str, LinkSpec]:
+@once_per_model
+def link_specs(model: Model) -> Mapping[str, LinkSpec]:
     """Every LINK station. A cloud's caps hold for each direction of a card by itself."""
     specs: dict[str, LinkSpec] = {}
     cards: dict[int, tuple[LinkSpec, LinkSpec]] = {}  # those of a group are one object

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
 from dataclasses import dataclass
-from typing import Any
 
-from netsim.model.place_text import station_text
+from netsim.model.place_text import place_text, station_text
 from netsim.report.chart import Chart
 from netsim.results.result import Result
 from netsim.results.text import quantity, with_interval
@@ -41,37 +40,36 @@ class Place:
     drops: int
 
 
-def group_of(result: Result, node: str) -> Mapping[str, Any] | None:
-    """The node's group in ``setup``: nodes are called like their group, with ``-N`` if it has several."""
-    groups = {group["group"]: group for group in result.data.get("setup", {}).get("nodes", [])}
-    group: Mapping[str, Any] | None = groups.get(node) or groups.get(node.rpartition("-")[0])
-    return group
+def group_names(result: Result) -> dict[str, str]:
+    """The name of each node's group in ``setup``: nodes are called like their group, with ``-N`` if it has several. A node without one stands for itself."""
+    groups = {group["group"] for group in result.data.get("setup", {}).get("nodes", [])}
+    stems = ((node, node.rpartition("-")[0]) for node in result.data["nodes"])
+    return {node: stem if stem in groups and node not in groups else node for node, stem in stems}
 
 
 def places(result: Result, most: int = MAX_PLACES) -> list[Place]:
     """The busiest place of each kind, service and group of nodes. Single cores are left out: their node stands for them."""
-    alike: dict[tuple[str, str], list[str]] = {}
-    for name, station in result.stations_all.items():
-        if station["kind"] == "cpu" or station["utilisation"]["value"] is None:
-            continue
-        group = group_of(result, station["node"])
-        owner = group["group"] if group else station["node"]
-        if station["kind"] == "workers":
-            owner = station_text(result, name)
-        alike.setdefault((station["kind"], owner), []).append(name)
-    busiest = [_busiest_of(result, names) for names in alike.values()]
+    groups, stations = group_names(result), result.stations_all
+    alike: dict[tuple[str, str], list[int]] = defaultdict(list)
+    for row, (name, kind, node, use) in enumerate(stations.each("station", "kind", "node", "utilisation")):
+        if kind != "cpu" and use is not None:
+            alike[kind, place_text(kind, name, node) if kind == "workers" else groups.get(node, node)].append(
+                row
+            )
+    busiest = [_busiest_of(result, rows) for rows in alike.values()]
     busiest.sort(key=lambda place: (-place.utilisation, place.words))
     return [place for place in busiest[:most] if place.utilisation >= IDLE] or busiest[:1]
 
 
-def _busiest_of(result: Result, names: list[str]) -> Place:
-    name = max(names, key=lambda one: result.stations_all[one]["utilisation"]["value"])
+def _busiest_of(result: Result, rows: list[int]) -> Place:
+    columns = result.stations_all.columns
+    name = columns["station"][max(rows, key=columns["utilisation"].__getitem__)]
     station = result.stations_all[name]
     use = station["utilisation"]
     low, high = (use["value"] if use[end] is None else use[end] for end in ("low", "high"))
-    drops = sum(result.stations_all[one]["drops"] for one in names)
+    drops = sum(map(columns["drops"].__getitem__, rows))
     wait = with_interval(station["wait_s"]["mean"], "s")
-    return Place(station_text(result, name), len(names), use["value"], low, high, wait, drops)
+    return Place(station_text(result, name), len(rows), use["value"], low, high, wait, drops)
 
 
 def busiest_node(result: Result) -> str:
@@ -101,9 +99,8 @@ def heatmap(result: Result, most: int = MAX_COLUMNS) -> list[Column]:
         return [Column(name, 1, shares) for name, shares in values.items()]
     size = -(-len(nodes) // most)
     groups: dict[str, list[str]] = {}
-    for name in nodes:
-        group = group_of(result, name)
-        groups.setdefault(group["group"] if group else name, []).append(name)
+    for name, group in group_names(result).items():
+        groups.setdefault(group, []).append(name)
     columns = []
     for group_name, members in groups.items():
         members.sort(key=lambda name: -max((x for x in values[name] if x is not None), default=0.0))

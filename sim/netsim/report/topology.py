@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from netsim.report.busy import group_of
+from netsim.report.busy import group_names
 from netsim.report.chart import Chart
 from netsim.results.result import Result
 from netsim.results.setup import rate_text
@@ -61,12 +62,12 @@ def band(share: float) -> int:
 def groups(result: Result) -> list[Group]:
     """The groups of nodes in the order of the scenario."""
     members: dict[str, list[Machine]] = {}
+    group_of = group_names(result)
     for name, numbers in result.data["nodes"].items():
-        of = group_of(result, name)
         cpu = numbers["cpu"]["value"] or 0.0
         link = max(numbers["nic_tx"]["value"] or 0.0, numbers["nic_rx"]["value"] or 0.0)
-        members.setdefault(of["group"] if of else name, []).append(Machine(name, cpu, link, band(cpu)))
-    placed = _services(result)
+        members.setdefault(group_of[name], []).append(Machine(name, cpu, link, band(cpu)))
+    placed = _services(result, group_of)
     setup = result.data.get("setup", {})
     specs = {spec["group"]: spec for spec in setup.get("nodes", [])}
     return [
@@ -98,18 +99,17 @@ def _group(
     )  # fmt: skip
 
 
-def _services(result: Result) -> dict[str, dict[str, int]]:
+def _services(result: Result, group_of: dict[str, str]) -> dict[str, dict[str, int]]:
     """Tasks by group and service: each task has a worker pool on its node."""
     by_group: dict[str, dict[str, int]] = {}
     services = {service["name"] for service in result.data.get("setup", {}).get("services", [])}
-    for name, station in result.stations_all.items():
-        if station["kind"] != "workers":
-            continue
-        task = name.removesuffix("/workers")
-        party = task.rpartition(".")[0] if task.rpartition(".")[0] in services else task
-        of = group_of(result, station["node"])
-        counts = by_group.setdefault(of["group"] if of else station["node"], {})
-        counts[party] = counts.get(party, 0) + 1
+    pools = Counter(
+        (group_of.get(node, node), stem if (stem := name.rpartition(".")[0]) in services else name.removesuffix("/workers"))
+        for name, kind, node in result.stations_all.each("station", "kind", "node")
+        if kind == "workers"
+    )  # fmt: skip
+    for (group, party), count in pools.items():
+        by_group.setdefault(group, {})[party] = count
     return by_group
 
 

@@ -80,7 +80,7 @@ def build_result(
             "validity": [*validity(scenario, engine), *cost_ranges(model, workloads)],
         },
         "workloads": {name: entry.to_dict() for name, entry in workloads.items()},
-        "stations": stations.to_dict(MAX_STATIONS),
+        "stations": dict(stations.columns(MAX_STATIONS)),
         "nodes": {name: node.to_dict() for name, node in numbers.nodes.items()},
         "bottleneck": busiest.to_dict() | _place(scenario, busiest.station, stations),
         **{key: rows for key, rows in ground.items() if rows},
@@ -96,7 +96,7 @@ def build_result(
         "unknown": unknown(workloads, stations),
         "samples": each,
     }
-    return Result(data, stations.to_dict, series(complete), scenario.source)
+    return Result(data, stations.columns, series(complete), scenario.source)
 
 
 def _grounds(

@@ -8,20 +8,24 @@ import json
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import partial
 from importlib.resources import files
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
 from netsim.results.errors import ResultError
 from netsim.results.junit import junit_xml
-from netsim.results.result import SCHEMA_VERSION, SERIES_COLUMNS, Result, columns_of, flatten
+from netsim.results.result import SCHEMA_VERSION, SERIES_COLUMNS, Result
 from netsim.results.series import SeriesRow
+from netsim.results.station_columns import COLUMNS, NUMBERS, StationColumns
 from netsim.runtime.whole_files import replace_files
 from netsim.scenario.legible import legible_lines
 
 #: What may begin with a sign in a table and is no formula: -5ms, +3 %.
 _QUANTITY = re.compile(r"[+-]?[0-9.]+ ?[A-Za-z%/]*")
+_FORMULA = tuple("=+-@\t\r")
+#: Significant ones of a number in a table.
+DIGITS = 9
 RESULT = "result.json"
 TIMESERIES = "timeseries.csv"
 STATIONS = "stations.csv"
@@ -93,22 +97,25 @@ def timeseries_text(result: Result) -> str:
 
 def stations_text(result: Result) -> str:
     """``stations.csv``: all stations, the busiest first."""
-    flat = [{"station": name, **flatten(station)} for name, station in result.stations_all.items()]
-    columns = columns_of(flat) or ["station"]
-    return csv_text(columns, ([row.get(column) for column in columns] for row in flat))
+    # What stands in a column several times is made text once: most of 30,000 stations never keep anybody waiting.
+    columns = result.stations_all.columns.values()
+    cells = (map({one: _cell(one, DIGITS) for one in set(column)}.get, column) for column in columns)
+    return _text(chain([COLUMNS], zip(*cells, strict=True)))
 
 
-def csv_text(columns: Sequence[str], rows: Iterable[Sequence[Any]], digits: int = 9) -> str:
+def csv_text(columns: Sequence[str], rows: Iterable[Sequence[Any]], digits: int = DIGITS) -> str:
     """A table: numbers with so many digits, nothing where there is none, and no text that a spreadsheet would take for a formula."""
+    return _text([_cell(value, digits) for value in row] for row in (columns, *rows))
+
+
+def _text(rows: Iterable[Sequence[Any]]) -> str:
     stream = io.StringIO()
-    writer = csv.writer(stream, lineterminator="\n")
-    for row in (columns, *rows):
-        writer.writerow([_cell(value, digits) for value in row])
+    csv.writer(stream, lineterminator="\n").writerows(rows)
     return stream.getvalue()
 
 
 def _cell(value: Any, digits: int) -> Any:
-    if isinstance(value, str) and value[:1] in tuple("=+-@\t\r") and not _QUANTITY.fullmatch(value):
+    if isinstance(value, str) and value.startswith(_FORMULA) and not _QUANTITY.fullmatch(value):
         return f"'{value}"
     return f"{value:.{digits}g}" if isinstance(value, float) else value
 
@@ -137,8 +144,8 @@ def load_result(path: str | os.PathLike[str]) -> Result:
         )
     _refuse_damaged(file, data)
     try:
-        stations = legible_lines(_read_stations(file.parent / STATIONS)) or data["stations"]
-        return Result(data, partial(dict, stations), _read_series(file.parent / TIMESERIES))
+        stations = _read_stations(file.parent / STATIONS) or StationColumns.of(data["stations"])
+        return Result(data, lambda: stations, _read_series(file.parent / TIMESERIES))
     except (OSError, ValueError, KeyError, csv.Error) as error:
         raise ResultError(f"{file.parent}: expected the tables of netsim run, got {error}") from None
 
@@ -202,28 +209,13 @@ def _read_series(file: Path) -> list[SeriesRow]:
         ]
 
 
-def _read_stations(file: Path) -> dict[str, dict[str, Any]]:
+def _read_stations(file: Path) -> StationColumns:
     if not file.exists():
-        return {}
+        return StationColumns()
     with file.open(encoding="utf-8", newline="") as stream:
-        return {
-            row["station"]: {
-                "kind": row["kind"],
-                "node": row["node"],
-                "utilisation": _estimate(row, "utilisation"),
-                "wait_s": {"mean": _estimate(row, "wait_s_mean"), "p99": _estimate(row, "wait_s_p99")},
-                "drops": int(row["drops"]),
-            }
-            for row in csv.DictReader(stream)
-        }
-
-
-def _estimate(row: Mapping[str, str], column: str) -> dict[str, float | None]:
-    return {
-        "value": _number(row[column]),
-        "low": _number(row[f"{column}_low"]),
-        "high": _number(row[f"{column}_high"]),
-    }
+        rows = list(csv.DictReader(stream, restval=""))
+    readers = dict.fromkeys(COLUMNS, legible_lines) | dict.fromkeys(NUMBERS, _number) | {"drops": int}
+    return StationColumns({name: [read(row[name]) for row in rows] for name, read in readers.items()})
 
 
 def _number(text: str) -> float | None:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import astuple, dataclass, field, fields
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, cast
 
 from netsim.results.series import SeriesRow
+from netsim.results.station_columns import ENDINGS, StationColumns
 from netsim.stats.expect import Status, verdict
 
 if TYPE_CHECKING:
@@ -18,7 +19,6 @@ if TYPE_CHECKING:
 SCHEMA_VERSION = 1
 #: ``result.json`` holds this many stations, the busiest; ``stations.csv`` holds all.
 MAX_STATIONS = 200
-ENDS = ("value", "low", "high")
 
 
 @dataclass
@@ -31,12 +31,12 @@ class Result:
     """
 
     data: dict[str, Any]
-    make_stations: Callable[[], dict[str, dict[str, Any]]] = dict
+    make_stations: Callable[[], StationColumns] = StationColumns
     series_rows: list[SeriesRow] = field(default_factory=list)
     source: str | None = None
 
     @cached_property
-    def stations_all(self) -> dict[str, dict[str, Any]]:
+    def stations_all(self) -> StationColumns:
         """All stations as in ``result.json``, the busiest first: thousands, made when somebody asks."""
         return self.make_stations()
 
@@ -133,10 +133,8 @@ def flatten(numbers: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
     for key, value in numbers.items():
         name = f"{prefix}_{key}" if prefix else key
         if isinstance(value, Mapping):
-            if set(value) == set(ENDS):
-                row[name] = value["value"]
-                row[f"{name}_low"] = value["low"]
-                row[f"{name}_high"] = value["high"]
+            if set(value) == set(ENDINGS):
+                row |= {name + ending: value[end] for end, ending in ENDINGS.items()}
             else:
                 row.update(flatten(value, name))
         else:
@@ -144,15 +142,11 @@ def flatten(numbers: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
     return row
 
 
-def columns_of(rows: Iterable[Mapping[str, Any]]) -> Sequence[str]:
-    """The columns of all rows, in order of appearance."""
-    return list(dict.fromkeys(key for row in rows for key in row))
-
-
 def frame(rows: dict[str, dict[str, Any]], index: str) -> pd.DataFrame:
     """Rows by name as a table whose index is called ``index``."""
     import pandas as pd
 
-    table = pd.DataFrame(list(rows.values()), columns=list(columns_of(rows.values())))
+    columns = dict.fromkeys(key for row in rows.values() for key in row)
+    table = pd.DataFrame(list(rows.values()), columns=list(columns))
     table.index = pd.Index(list(rows), name=index)
     return table

@@ -138,7 +138,7 @@ def _chosen(engine: str, model: Model, asked: Demand, replications: int) -> Choi
 
 @looking_seldom(unfreeze=True)
 def run(
-    scenario: Scenario | str | os.PathLike[str],
+    scenario: Scenario | Model | str | os.PathLike[str],
     seed: int | None = None,
     replications: int | None = None,
     engine: str = "fast",
@@ -155,7 +155,7 @@ def run(
     dask_address: str | None = None,
     on_forecast: Callable[[float], None] | None = None,
 ) -> Result:
-    """Simulate a scenario, or the file that holds it, and return the answer.
+    """Simulate a scenario, the file that holds it or its model, and return the answer.
 
     ``seed`` and ``replications`` replace those of the scenario. ``on_progress`` is told the share of
     the work that is done (0 to 1), ``on_compile`` how much is compiled (0 to 1) and about how many
@@ -172,7 +172,6 @@ def run(
     """
     with all_stays():
         from netsim.advice.answer import Simulated
-        from netsim.model.build import build_model
         from netsim.results.build import build_result
         from netsim.results.command import command_of
         from netsim.results.demand import demand
@@ -188,13 +187,10 @@ def run(
             from netsim.results.files import load_result
 
             baseline = load_result(baseline)
-        if isinstance(scenario, (str, os.PathLike)):
-            from netsim.scenario.load import load
-
-            scenario = load(scenario)
+        model = _model_of(scenario)
+        scenario = model.scenario
         plan = rounds(scenario, replications, precision, max_replications, max_time_s)
         used_seed = scenario.seed if seed is None else seed
-        model = build_model(scenario)
         asked = demand(model)
         choice = _chosen(engine, model, asked, plan.total)
         if choice is not None and on_choice is not None:
@@ -251,6 +247,16 @@ def run(
     if on_progress is not None and not interrupted:
         on_progress(1.0)
     return result
+
+
+def _model_of(given: Scenario | Model | str | os.PathLike[str]) -> Model:
+    from netsim.model.build import build_model
+    from netsim.model.entities import Model
+    from netsim.scenario.load import load
+
+    if isinstance(given, Model):
+        return given
+    return build_model(load(given) if isinstance(given, (str, os.PathLike)) else given)
 
 
 def _shared(on_progress: Progress | None, trials: bool) -> tuple[Progress | None, Callable[[int], None]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import takewhile
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -16,6 +17,7 @@ from netsim.kernel.processors import threads_give
 from netsim.model.entities import Model, Node
 from netsim.path.paths import link_specs
 from netsim.picoseconds import PS_PER_S
+from netsim.results.station_columns import ENDINGS, StationColumns
 from netsim.stats.columns import REASONS, Estimates
 from netsim.stats.columns import across as across_columns
 from netsim.stats.columns import batch_means as batch_means_columns
@@ -132,12 +134,14 @@ class AllStations(Mapping[str, StationNumbers]):
         )
         self.utilisation = self._utilisation(records).within(0, 1)
         self.wait_mean_s = across_columns(self._waits).within(0)
-        self._busy = busy = np.nan_to_num(self.utilisation.value).tolist()
-        self._names = names
+        busy = np.nan_to_num(self.utilisation.value)
+        self._busy, self._names = busy.tolist(), names
         by_name = np.array(sorted(range(len(names)), key=names.__getitem__), np.int64)
-        self._order: list[int] = by_name[np.argsort(-np.array(busy)[by_name], kind="stable")].tolist()
-        self._drops = [self._column(replication, "drops").tolist() for replication in range(len(tables))]
-        self._places = {names[k]: k for k in self._order}
+        self._order: list[int] = by_name[np.argsort(-busy[by_name], kind="stable")].tolist()
+        self._drops = np.array([self._column(replication, "drops") for replication in range(len(tables))])
+        self._places = dict(zip(names, range(len(names)), strict=True))
+        drops = np.sum(self._drops, axis=0)
+        self._dropped = {names[k]: int(drops[k]) for k in np.flatnonzero(drops)}
         self._made: dict[str, StationNumbers] = {}
 
     def _column(self, replication: int, name: str) -> Ints:
@@ -177,13 +181,9 @@ class AllStations(Mapping[str, StationNumbers]):
     def __getitem__(self, name: str) -> StationNumbers:
         if name not in self._made:
             number = self._places[name]
-            stands = [
-                (table, row[number])
-                for table, row in zip(self._tables, self._rows, strict=True)
-                if row[number] >= 0
-            ]
+            stands = self._stands(number)
             table, row = stands[0]
-            drops = [each[number] for each in self._drops]
+            drops = self._drops[:, number].tolist()
             self._made[name] = StationNumbers(
                 name=name, kind=table.kinds[row], node=table.nodes[row], servers=int(table.column("servers")[row]),
                 utilisation=self.utilisation[number], wait_mean_s=self.wait_mean_s[number],
@@ -195,9 +195,15 @@ class AllStations(Mapping[str, StationNumbers]):
             )  # fmt: skip
         return self._made[name]
 
+    def _stands(self, number: int) -> list[tuple[StationTable, int]]:
+        """The tables of the replications that had a station, and its row in each."""
+        tables = zip(self._tables, self._rows, strict=True)
+        return [(table, rows[number]) for table, rows in tables if rows[number] >= 0]
+
     def use(self, name: str) -> float:
         """How busy a station is; 0 of one that there is not."""
-        return float(self._busy[self._places[name]]) if name in self._places else 0.0
+        number = self._places.get(name)
+        return 0.0 if number is None else float(self._busy[number])
 
     def estimate(self, name: str) -> Estimate:
         """The same with its interval."""
@@ -205,7 +211,7 @@ class AllStations(Mapping[str, StationNumbers]):
 
     def drops(self, name: str) -> int:
         """What was dropped at a station in all replications."""
-        return sum(each[self._places[name]] for each in self._drops) if name in self._places else 0
+        return self._dropped.get(name, 0)
 
     def of_kind(self, kind: str) -> list[str]:
         """The names of all of a kind, the busiest first."""
@@ -213,7 +219,7 @@ class AllStations(Mapping[str, StationNumbers]):
         return [self._names[k] for k in self._order if kinds[k] == kind]
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self._places)
+        return map(self._names.__getitem__, self._order)
 
     def __len__(self) -> int:
         return len(self._names)
@@ -221,20 +227,19 @@ class AllStations(Mapping[str, StationNumbers]):
     def __contains__(self, name: object) -> bool:
         return name in self._places
 
-    def to_dict(self, most: int | None = None) -> dict[str, dict[str, object]]:
-        """Each, or the ``most`` busiest, as in ``result.json``."""
+    def columns(self, most: int | None = None) -> StationColumns:
+        """Each, or the ``most`` busiest."""
         order = self._order[:most]
-        kinds, nodes = (self._first(name) for name in ("kinds", "nodes"))
-        use, wait = self.utilisation.rounded(order), self.wait_mean_s.rounded(order)
         told = self._told_p99()
-        return {
-            self._names[k]: {
-                "kind": kinds[k], "node": nodes[k], "utilisation": busy,
-                "wait_s": {"mean": mean, "p99": (self[self._names[k]].wait_p99_s if told[k] else NO_P99).to_dict()},
-                "drops": sum(each[k] for each in self._drops),
-            }
-            for k, busy, mean in zip(order, use, wait, strict=True)
-        }  # fmt: skip
+        p99s = [_wait_p99(self._stands(k)) if told[k] else NO_P99 for k in order]
+        words = {"station": self._names, "kind": self._first("kinds"), "node": self._first("nodes")}
+        columns: dict[str, list[Any]] = {name: [column[k] for k in order] for name, column in words.items()}
+        columns["drops"] = np.sum(self._drops, axis=0)[order].tolist()
+        for end, ending in ENDINGS.items():
+            columns[f"utilisation{ending}"] = self.utilisation.known(end, order)
+            columns[f"wait_s_mean{ending}"] = self.wait_mean_s.known(end, order)
+            columns[f"wait_s_p99{ending}"] = [getattr(one, end) for one in p99s]
+        return StationColumns(columns)
 
     def _first(self, name: str) -> list[str]:
         """A column of words, of the first replication that had the station."""
@@ -326,8 +331,11 @@ def _busy_batches(table: StationTable, record: RunRecord) -> Floats:
     size = whole // MIN_BATCHES
     if size == 0:
         return np.zeros((0, len(table.names)))
-    busy = table.slices[:, : MIN_BATCHES * size].reshape(-1, MIN_BATCHES, size).sum(axis=2)
-    shares: Floats = busy.T / (float(size * record.slice_ps) * np.maximum(table.column("servers"), 1))
+    # Slice by slice: NumPy is slow in adding up thousands of very short rows.
+    busy = sum(table.slices[:, first : MIN_BATCHES * size : size] for first in range(size))
+    shares: Floats = np.ascontiguousarray(np.transpose(busy)) / (
+        float(size * record.slice_ps) * np.maximum(table.column("servers"), 1)
+    )
     return shares
 
 

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import starmap
 
 import numpy as np
 import numpy.typing as npt
@@ -44,28 +42,19 @@ class Estimates:
         return Estimates(self.value, low, high, self.reason)
 
     def __getitem__(self, number: int) -> Estimate:
-        value, low, high = (_known(column[number].item()) for column in (self.value, self.low, self.high))
-        return Estimate(value, low, high, REASONS[self.reason[number]])
+        value, low, high = self.value.item(number), self.low.item(number), self.high.item(number)
+        return Estimate(_known(value), _known(low), _known(high), REASONS[self.reason.item(number)])
 
-    def rounded(self, places: list[int]) -> Iterator[dict[str, float | None]]:
-        """`Estimate.to_dict` of those at some places."""
-        ends = (column[places].tolist() for column in (self.value, self.low, self.high))
-        return starmap(_to_dict, zip(*ends, strict=True))
+    def known(self, end: str, places: list[int]) -> list[float | None]:
+        """``value``, ``low`` or ``high`` of those at some places; None where it is unknown."""
+        numbers = getattr(self, end)[places]
+        told = numbers.astype(object)
+        told[np.isnan(numbers)] = None
+        return list(told)
 
 
 def _known(number: float) -> float | None:
     return None if math.isnan(number) else number
-
-
-def _to_dict(value: float, low: float, high: float) -> dict[str, float | None]:
-    if value == low == high:  # of what is idle
-        value = low = high = float(f"{value:.12g}")
-        return {"value": value, "low": low, "high": high}
-    return {
-        "value": None if value != value else float(f"{value:.12g}"),
-        "low": None if low != low else float(f"{low:.12g}"),
-        "high": None if high != high else float(f"{high:.12g}"),
-    }
 
 
 def unknown(count: int, reason: str | None = None) -> Estimates:
@@ -96,7 +85,8 @@ def across(samples: Floats) -> Estimates:
         columns = np.flatnonzero(counts == count)
         rows = samples[:, columns].T[known[:, columns].T].reshape(len(columns), count).T
         mean = _sum(rows) / count
-        estimates = _with(estimates, columns, mean, None if count == 1 else _half_width(rows, mean), ALONE)
+        half = None if count == 1 else _half_width(_squares(rows, mean), count)
+        estimates = _with(estimates, columns, mean, half, ALONE)
     return estimates
 
 
@@ -106,13 +96,17 @@ def batch_means(values: Floats, batches: Floats) -> Estimates:
     estimates.value = values.copy()
     if len(batches) < MIN_BATCHES:
         return estimates
-    joined = np.array([_sum(some) / len(some) for some in map(batches.__getitem__, neighbours(len(batches)))])
-    alone, together = ~_dependent(batches), ~_dependent(joined)
     estimates.reason[:] = REASONS.index(DEPENDENT)
-    for columns, rows in ((np.flatnonzero(alone), batches), (np.flatnonzero(~alone & together), joined)):
-        rows = rows[:, columns]
-        half = _half_width(rows, _sum(rows) / len(rows))
-        estimates = _with(estimates, columns, values[columns], half, None)
+    columns, rows = np.arange(len(values)), batches
+    for joined in (False, True):
+        if joined:
+            rows = np.array([_sum(rows[some]) / len(rows[some]) for some in neighbours(len(rows))])
+        squares = _squares(rows, _sum(rows) / len(rows))
+        # As `netsim.stats.intervals.dependent`.
+        dependent = _sum(np.diff(rows, axis=0) ** 2) < squares * fewest_steps(len(rows))
+        alone = columns[~dependent]
+        estimates = _with(estimates, alone, values[alone], _half_width(squares[~dependent], len(rows)), None)
+        columns, rows = columns[dependent], rows[:, dependent]
     return estimates
 
 
@@ -128,13 +122,10 @@ def _with(
     return Estimates(value, low, high, reasons)
 
 
-def _half_width(rows: Floats, mean: Floats) -> Floats:
-    half: Floats = np.sqrt(_sum((rows - mean) ** 2) / (len(rows) - 1)) * spreads(len(rows))
+def _squares(rows: Floats, mean: Floats) -> Floats:
+    return _sum((rows - mean) ** 2)
+
+
+def _half_width(squares: Floats, count: int) -> Floats:
+    half: Floats = np.sqrt(squares / (count - 1)) * spreads(count)
     return half
-
-
-def _dependent(rows: Floats) -> npt.NDArray[np.bool_]:
-    """See `netsim.stats.intervals.dependent`."""
-    squares, steps = _sum((rows - _sum(rows) / len(rows)) ** 2), _sum(np.diff(rows, axis=0) ** 2)
-    mask: npt.NDArray[np.bool_] = steps < squares * fewest_steps(len(rows))
-    return mask

@@ -102,10 +102,10 @@ def taken(lines: ControlLinks, names: list[str], row: int, rate_bps: int, at_ps:
 
 def at_rest(model: Model, lines: ControlLinks, table: SwarmTable, at_ps: int) -> Iterator[Change]:
     """What gossip takes of all links of a swarm in which nothing happens."""
-    steady = steady_bps(model, table)
+    steady, names = steady_bps(model, table), list(model.nodes)
     for row, rate in enumerate(np.rint(row_rates(lines, steady, steady)).astype(np.int64).tolist()):
         if rate:
-            yield from taken(lines, list(model.nodes), row, rate, at_ps)
+            yield from taken(lines, names, row, rate, at_ps)
 
 
 class Traffic:

@@ -128,11 +128,13 @@ class Builder:
 
     def _servers(self, servers: Sequence[Server]) -> None:
         """Rows of tasks, and of the clients by which they call, ask the tasks that managers tell, and take messages to consumers."""
-        for server in servers:
-            first = len(self.clients.rows)
-            for client in server.clients:
-                self.client(client)
-            self._server(server, first)
+        works = [self._calls_and_works(server) for server in servers]
+        self.servers.extend(
+            [self._common(one) for one in servers], key=[one.key for one in servers], node=[self.node_index[one.node] for one in servers],
+            first_work=works, quota=[-1 if one.quota_ps is None else self._quota(one.quota_ps) for one in servers],
+            station=[self.station_index[f"{one.name}/workers"] for one in servers], listens=[one.listens for one in servers],
+            bound=[self.bound_rows.get(one.name, 0) for one in servers],
+        )  # fmt: skip
         for server in servers:
             for client, takers in server.takers.items():
                 rows = [self.client(taker) for taker in takers]
@@ -152,16 +154,18 @@ class Builder:
         )  # fmt: skip
         return self.queue_rows[name, server.name]
 
-    def _server(self, server: Server, first: int) -> None:
-        index, quota_ps = -1, server.quota_ps
-        if quota_ps is not None:
-            index = self.quotas.add(budget=quota_ps, left=quota_ps, period=-tables.NEVER)
-        self.servers.add(
-            self._common(server), key=server.key, node=self.node_index[server.node], first_work=self._works(server, first),
-            quota=index, station=self.station_index[f"{server.name}/workers"], listens=server.listens,
-            bound=self._bound(server.name) if server.work.connections else self.bound_rows.get(server.name, 0),
-        )  # fmt: skip
-        self.max_calls = max(self.max_calls, sum(client.count for client in server.clients))
+    def _calls_and_works(self, server: Server) -> int:
+        first = len(self.clients.rows)
+        for client in server.clients:
+            self.client(client)
+        if server.clients:
+            self.max_calls = max(self.max_calls, sum(client.count for client in server.clients))
+        if server.work.connections:
+            self._bound(server.name)
+        return self._works(server, first)
+
+    def _quota(self, quota_ps: int) -> int:
+        return self.quotas.add(budget=quota_ps, left=quota_ps, period=-tables.NEVER)
 
     def _common(self, server: Server) -> Numbers:
         """What a server's row has in common with those of its service on the same kernel."""

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from netsim.dataplane import tables
 from netsim.dataplane.keys import name_key
-from netsim.dataplane.setup.stations import Station
+from netsim.dataplane.setup.stations import Ring, Station
 from netsim.dataplane.setup.table import numbers, or_none
 from netsim.kernel.gro import TURNS
 from netsim.kernel.settings import refuses_late
@@ -83,23 +83,24 @@ def add_nodes(builder: Builder) -> None:
     idle = builder.cores.row(softirq_until=-tables.NEVER, first_waiting=-1, thread=-1, last=-1)
     empty = builder.rings.row(queued=-1, raised=-tables.NEVER)
     cores = [core for machine in stations.cores.values() for core in machine]
-    rows = {
-        core: builder.cores.add(idle, key=name_key(core.name), station=index[core.name]) for core in cores
-    }
+    builder.cores.extend(
+        [idle] * len(cores), key=[name_key(one.name) for one in cores], station=[index[one.name] for one in cores]
+    )  # fmt: skip
+    rows, all_rings = {core: row for row, core in enumerate(cores)}, list[Ring]()
     for name, node in builder.world.model.nodes.items():
         cpu, rings, cost = stations.cpus[name], stations.rings[name], node.profile.cost
         machine = stations.cores[cpu.cores[0].node]
         builder.nodes.add(
             first_core=rows[machine[0]], cores=len(cpu.cores), core_shift=rows[cpu.cores[0]] - rows[machine[0]],
             core_wrap=len(machine), shared=cpu.shared, smt=round((node.smt or 0) * 1e6), quantum=cpu.quantum_ps,
-            first_ring=len(builder.rings.rows), rings=len(rings), queues=stations.queues[name], rfs="rfs" in node.nic.offloads,
+            first_ring=len(all_rings), rings=len(rings), queues=stations.queues[name], rfs="rfs" in node.nic.offloads,
             tls=cost("tls.handshake").fixed_ps, tls_record=cost("tls.record").fixed_ps,
             tls_record_fs=cost("tls.record").per_byte_fs, socket=cost("tcp.socket").fixed_ps,
             key=name_key(name), group=-1, tracked=state.nodes[name], buckets=state.tracked(name)[1],
             strict=refuses_late(node.profile.kernel["version"]), **builder.patterns.columns(node), **state.limits(name),
         )  # fmt: skip
-        for ring in rings:
-            station, size = index[ring.station.name], ring.size_packets
-            builder.rings.add(
-                empty, station=station, size=size, core=ring.core, moderation=ring.moderation_ps
-            )
+        all_rings += rings
+    builder.rings.extend(
+        [empty] * len(all_rings), station=[index[one.station.name] for one in all_rings], size=[one.size_packets for one in all_rings],
+        core=[one.core for one in all_rings], moderation=[one.moderation_ps for one in all_rings],
+    )  # fmt: skip

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import TypeAlias
+
+import numpy as np
 
 from netsim.runtime.rows import Row
 
@@ -39,6 +41,13 @@ class Table:
             row[places[name]] = value
         self.rows.append(row)
         return len(self.rows) - 1
+
+    def extend(self, like: Sequence[Numbers], /, **columns: Sequence[int]) -> None:
+        """Many rows at once: each as in another one, but for these columns."""
+        block = np.frombuffer(bytearray().join(like), np.int64).reshape(-1, self.kind.WIDTH)
+        for name, values in columns.items():
+            block[:, self._places[name]] = values
+        self.rows.extend(block)
 
     def row(self, /, **values: int) -> Numbers:
         """A row that stands nowhere yet."""

@@ -31,13 +31,13 @@ class World:
         self, scenario: Scenario, model: Model, seed: int, replication: int, keep_requests: bool = False
     ) -> None:
         self.scenario = scenario
+        self.stations = Stations(model)
         # Tasks come and go in this run alone.
         self.model = model = replace(model, tasks=dict(model.tasks))
         names = sorted(scenario.load)
         names += [f"{name} {route}" for name in names for route in routes_of(scenario, name)]
         self.tally = Tally(names, scenario.duration, keep_requests)
         self.slice_ps = self.tally.slice_ps
-        self.stations = Stations(model)
         self.tcp = tcp_table()
         self.seed, self.replication = seed, replication
         #: How a target is reached from a source, by a network where there are several: asked once for each.
