@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from typing import NamedTuple
 
 
-@dataclass(frozen=True, slots=True)
-class Cause:
+class Cause(NamedTuple):
     """``code``: a word of the list in docs/report.md, like ``no_majority``; ``where``: the service, network or node that it is
     about, or ``managers``; ``text``: what a person acts on, as ``WHAT: WHY``, like
     "redis was never replaced: 1 of 2 managers is no majority"."""

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.advice.capacity import Capacity, Trials, find_capacity
 from netsim.advice.causes import find_cause
@@ -23,8 +23,7 @@ WORTH = 1.1
 MAX_ON_TOP, SUSPECTS_ON_TOP = 3, 2
 
 
-@dataclass(frozen=True, slots=True)
-class Tried:
+class Tried(NamedTuple):
     """A change, and the capacity without and with it; ``workload``: whose latency and errors at the present load are told."""
 
     change: Change

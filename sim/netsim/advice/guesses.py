@@ -6,8 +6,7 @@ First one trial each tells which of them matter at all: dearer, and at most of t
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.advice.capacity import MAX_FACTOR, Capacity, Trials
 from netsim.results.text import roughly
@@ -28,8 +27,7 @@ MAX_TRIALS = 4
 NEAR = 5.0
 
 
-@dataclass(frozen=True, slots=True)
-class Deciding:
+class Deciding(NamedTuple):
     """A guess on which the capacity hangs: requests per second at its low and its high end."""
 
     guess: Guessed
@@ -68,8 +66,7 @@ def _measure(path: PathTuple) -> str:
     return "docker node inspect tells which there are"
 
 
-@dataclass(frozen=True, slots=True)
-class Range:
+class Range(NamedTuple):
     """How much is carried if all guesses that count are at their worse or better ends (1/s), and these, the most important first."""
 
     low: float

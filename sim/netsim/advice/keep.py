@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.advice.search import LEVEL_OF_A_LOOK, Side
 from netsim.results.errors import EngineError
@@ -24,8 +23,7 @@ CARRIED = ("throughput", "goodput", "completed", "outage", "headroom")
 FAR = 3.0
 
 
-@dataclass(frozen=True, slots=True)
-class Kept:
+class Kept(NamedTuple):
     """Expectations that have to hold; the last ``implied`` of them were not asked for."""
 
     expectations: tuple[Expectation, ...]

@@ -14,7 +14,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import Literal, NamedTuple
 
 #: 4 looks at each end, each one-sided: 1 - 2 * 4 * (1 - 0.9875) / 2 = 95 %.
 LEVEL_OF_A_LOOK = 0.9875
@@ -26,8 +26,7 @@ Side = Literal["good", "bad", "open"]
 Ending = Literal["found", "wide", "all good", "all bad", "stopped"]
 
 
-@dataclass(frozen=True, slots=True)
-class Look:
+class Look(NamedTuple):
     """What is known of a point: its side, and how far it is from the limit (above 0: on the bad side), if known.
 
     ``edge``: where the edge is as seen from there, by how much of what limits it is in use; None if that tells nothing.
@@ -38,8 +37,7 @@ class Look:
     edge: float | None = None
 
 
-@dataclass(frozen=True, slots=True)
-class Space:
+class Space(NamedTuple):
     """The points: numbers from ``low`` to ``high``, whole ones or all.
 
     ``rising``: larger is worse, as with load; else larger is better, as with nodes. ``tolerance`` (share): a bracket

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from netsim.audit.limit import Limit, rule
 from netsim.kernel.settings import entry_bytes, settings, timeouts_ps
@@ -30,8 +30,7 @@ MANY_KEPT = 1_000
 SURELY = 1.1
 
 
-@dataclass(frozen=True, slots=True)
-class Opening:
+class Opening(NamedTuple):
     """Connections that one party opens to another: ``per_s`` new ones (1/s), ``kept`` that stay. ``clients``: how many
     addresses they come from."""
 

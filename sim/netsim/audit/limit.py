@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from netsim.model.entities import Model, once_per_model
 from netsim.scenario.problems import PathTuple, show_path
@@ -12,8 +12,7 @@ from netsim.scenario.problems import PathTuple, show_path
 NEAR = 0.8
 
 
-@dataclass(frozen=True, slots=True)
-class Limit:
+class Limit(NamedTuple):
     """One limit at one place.
 
     ``used`` of ``most``; ``most`` is None where there is no number, only a risk. ``hard``: beyond it something does

@@ -8,8 +8,7 @@ packet of a connection, which conntrack does not know yet. ``netsim.testing`` ho
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
-from typing import Protocol, runtime_checkable
+from typing import NamedTuple, Protocol, runtime_checkable
 
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema_network import Network
@@ -20,8 +19,7 @@ Stages = tuple[str, ...]
 DEFAULT_MTU = 1500
 
 
-@dataclass(frozen=True, slots=True)
-class Refusal:
+class Refusal(NamedTuple):
     """What a driver does not accept of a network; ``key`` is the way below the network's name."""
 
     key: PathTuple

@@ -8,15 +8,14 @@ cuts the packet into fragments. If only the receiver's card takes less, nobody i
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from netsim.kernel.settings import RIGHT_CHECKSUM, tells_in_vain, tunnels_tell
 from netsim.model.entities import Model, NetworkPlan, Node
 from netsim.model.problems import Problems
 
 
-@dataclass(frozen=True, slots=True)
-class Sent:
+class Sent(NamedTuple):
     """The largest packet (bytes) that a network sends between nodes, and the node whose card takes least of it.
 
     Where senders are told or their kernel cuts, this is what the largest card of a sender lets pass, and where they are told in vain

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cache
+from typing import NamedTuple
 
 from netsim.model.entities import OUTSIDE, Model, Task
 from netsim.path.reach import Reach
@@ -22,8 +23,7 @@ MANY = 1 << 62
 UNNAMED = ("loopback", "host", "node", "own", "proxy")
 
 
-@dataclass(frozen=True, slots=True)
-class DnsTable:
+class DnsTable(NamedTuple):
     """Constants of DNS, sizes in bytes; sources stand in ``data/dns.yaml``."""
 
     ttl_ps: int
@@ -73,8 +73,7 @@ class Asking:
         return self.records > 1
 
 
-@dataclass(frozen=True, slots=True)
-class LookupCost:
+class LookupCost(NamedTuple):
     """Times in ps: the client's thread, of that the query over TCP, the engine's thread, cores that wake up, and the
     world outside.
     ``race_ppb``: how many of 10**9 tries lose one of their two queries, which both enter conntrack from one socket

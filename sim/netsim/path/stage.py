@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import IntEnum
+from typing import NamedTuple
 
 from netsim.picoseconds import PS_PER_S
 
@@ -86,8 +87,7 @@ class PathStage:
         return bool(self.per_core_ppt or self.chain_ps)
 
 
-@dataclass(frozen=True, slots=True)
-class Path:
+class Path(NamedTuple):
     """The way of one message between two endpoints, in order.
 
     ``mss_bytes``: TCP payload per wire packet; ``frame_overhead_bytes``: every byte of a full frame

@@ -6,7 +6,7 @@ import math
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.advice.node_loss import DIES_S, WATCHED_S
 from netsim.results.answer_lines import (
@@ -49,8 +49,7 @@ _LOSS_ENDS_S = DIES_S + WATCHED_S
 MAX_SHOWN = 3
 
 
-@dataclass(frozen=True, slots=True)
-class Effect:
+class Effect(NamedTuple):
     """One number before and after a change, as text. ``worse``: the change does harm there."""
 
     label: str
@@ -59,8 +58,7 @@ class Effect:
     worse: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class Advice:
+class Advice(NamedTuple):
     """A change that was tried, with its effects; ``command`` tries it again."""
 
     text: str

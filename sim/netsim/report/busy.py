@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from netsim.model.place_text import place_text, station_text
 from netsim.report.chart import Chart
@@ -18,8 +18,7 @@ MAX_PLACES = 10
 IDLE = 0.01
 
 
-@dataclass(frozen=True, slots=True)
-class Column:
+class Column(NamedTuple):
     """One node of the heatmap, or several of a group: the greatest utilisation of each resource (0 to 1)."""
 
     label: str
@@ -27,8 +26,7 @@ class Column:
     shares: tuple[float | None, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class Place:
+class Place(NamedTuple):
     """The busiest of ``alike`` places: a service's tasks, or one resource of a group's nodes. Shares are 0 to 1."""
 
     words: str

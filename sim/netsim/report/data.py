@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.report.glossary import stage_text
 from netsim.results.text import quantity
@@ -15,8 +14,7 @@ OTHER = "other"
 Ends = Mapping[str, float | None]
 
 
-@dataclass(frozen=True, slots=True)
-class Part:
+class Part(NamedTuple):
     """One stage's share of a latency: seconds, and the share of the whole (0 to 1)."""
 
     stage: str

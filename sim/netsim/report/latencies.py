@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.report.chart import Chart
 from netsim.report.data import OTHER, Part, parts
@@ -25,8 +25,7 @@ class Step:
     slower: float
 
 
-@dataclass(frozen=True, slots=True)
-class Fall:
+class Fall(NamedTuple):
     """One stage of a waterfall: it begins where the earlier ones end (s)."""
 
     part: Part

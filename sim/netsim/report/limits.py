@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.results.result import Result
 from netsim.results.text import limit_text
@@ -62,8 +61,7 @@ MEANINGS = {
 _LOOKS = {"exceeded": "bad", "risk": "care", "near": "care"}
 
 
-@dataclass(frozen=True, slots=True)
-class Risk:
+class Risk(NamedTuple):
     """A limit that is exceeded or near, or a risk: where, how much of it is used, what that means and what helps."""
 
     status: str

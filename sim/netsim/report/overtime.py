@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.report.chart import Chart
 from netsim.report.glossary import error_text
@@ -32,16 +31,14 @@ CLOCK = {
 MAX_FAILOVERS = 10
 
 
-@dataclass(frozen=True, slots=True)
-class Mark:
+class Mark(NamedTuple):
     """A fault or an operation at a time (s)."""
 
     t_s: float
     text: str
 
 
-@dataclass(frozen=True, slots=True)
-class Phase:
+class Phase(NamedTuple):
     """One hand of the failover clock: seconds after the fault, with the ends of its interval."""
 
     fault: str
@@ -53,8 +50,7 @@ class Phase:
     high: float | None
 
 
-@dataclass(frozen=True, slots=True)
-class View:
+class View(NamedTuple):
     """When each node had dropped the rows of what a fault took away (s after it), in the first replication."""
 
     fault: str

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.model.place_text import station_text
 from netsim.report.chart import Chart
@@ -15,8 +14,7 @@ from netsim.results.text import duration
 NS_PER_S = 1e9
 
 
-@dataclass(frozen=True, slots=True)
-class Step:
+class Step(NamedTuple):
     """Consecutive stages at one place: ``way`` is there or back, ``where`` a station, or the node where none is asked."""
 
     way: str

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.report.busy import group_names
 from netsim.report.chart import Chart
@@ -24,8 +24,7 @@ BANDS = (
 )
 
 
-@dataclass(frozen=True, slots=True)
-class Machine:
+class Machine(NamedTuple):
     """A node: how busy its cores and its link are (0 to 1), and the number of its band from 0."""
 
     name: str

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from netsim.results.user_metrics import FELT
 from netsim.scenario.expectations import Expectation
@@ -19,8 +18,7 @@ NO_BASELINE = "no baseline was given: --baseline FILE names a result.json"
 Samples = Mapping[str, Sequence[float | None]]
 
 
-@dataclass(frozen=True, slots=True)
-class Against:
+class Against(NamedTuple):
     """The samples of a run, and of the stored one if there is one; ``paired`` if they share their seed."""
 
     own: Samples

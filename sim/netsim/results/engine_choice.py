@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.results.demand import Demand, costs
 from netsim.results.forecast import forecast
@@ -12,8 +11,7 @@ if TYPE_CHECKING:
     pass
 
 
-@dataclass(frozen=True, slots=True)
-class Choice:
+class Choice(NamedTuple):
     """The engine of ``auto`` and why; ``seconds`` are predicted, by engine, of one process."""
 
     engine: str

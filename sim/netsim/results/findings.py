@@ -6,9 +6,8 @@ import json
 import os
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 from urllib.parse import quote
 
 from netsim.model.place_text import station_text
@@ -31,8 +30,7 @@ RULES = {
 _COMMANDS = {"error": "error", "warning": "warning", "note": "notice"}
 
 
-@dataclass(frozen=True, slots=True)
-class Finding:
+class Finding(NamedTuple):
     """One remark. ``line`` and ``column`` count from 1; 0 without a place in the file. ``file``: None for the scenario's own."""
 
     rule: str

@@ -9,8 +9,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.picoseconds import PS_PER_S
 from netsim.results.errors import EngineError
@@ -31,8 +30,7 @@ MIN_WINDOW_PS = PS_PER_S
 RANGES = {"throughput_per_s": 0.05, "latency_s.p50": 0.10, "latency_s.p99": 0.30}
 
 
-@dataclass(frozen=True, slots=True)
-class Window:
+class Window(NamedTuple):
     """A part of the measured time, in the scenario's clock (ps); ``changes``: it is around the first change."""
 
     start_ps: int

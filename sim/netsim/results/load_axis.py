@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.results.text import quantity, times
 
 
-@dataclass(frozen=True, slots=True)
-class LoadAxis:
+class LoadAxis(NamedTuple):
     """How many times the present load; or, where that is only guessed, requests per second of the workload that the curve is about,
     since times an invented load says nothing. ``per_factor``: what stands there at the present load."""
 

@@ -6,7 +6,8 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 
@@ -119,8 +120,7 @@ def became(record: RunRecord, k: int) -> Outcome:
     return replace(outcome, state="degraded", cause=Cause("unserved", where, text))
 
 
-@dataclass(frozen=True, slots=True)
-class Miss:
+class Miss(NamedTuple):
     """A number of the failover clock that never came in a replication. ``watched_s``: how long after the event the run went on;
     ``at_s``: when that was; ``cause``: why, if it is known; ``stands``: whether it would never have come either."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.scenario.schema_work import AT, LOCALHOST, TASKS
 
@@ -188,8 +188,7 @@ def deepest(scenario: Scenario) -> int:
     return len(specs) if any(course.endless for course in courses) else 0
 
 
-@dataclass(frozen=True, slots=True)
-class Made:
+class Made(NamedTuple):
     """A call that requests of a workload lead to: who makes it, where it is written there, and how often for one request."""
 
     party: str

@@ -6,9 +6,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from functools import cache
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.tables import table
 
@@ -29,8 +28,7 @@ published by any of these clouds: set `nic.pps` from a measurement of your own. 
 """
 
 
-@dataclass(frozen=True, slots=True)
-class Fact:
+class Fact(NamedTuple):
     """A value as a scenario writes it, where it is from, and how much it can be trusted."""
 
     value: Any

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cache
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.scenario.problems import suggest
 from netsim.scenario.units import UnitError
@@ -26,8 +26,7 @@ class Step:
     confidence: str
 
 
-@dataclass(frozen=True, slots=True)
-class Fact:
+class Fact(NamedTuple):
     """Something that is not the same in all releases. ``matters``: to whom; ``hurts``: the value that costs requests, if one does."""
 
     name: str

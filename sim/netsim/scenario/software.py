@@ -8,10 +8,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
 from functools import cache
 from importlib.resources import files
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 import yaml
 
@@ -30,8 +29,7 @@ Spec = TypeVar("Spec", Service, Container)
 LONGEST, MIN_PS = 10, PS_PER_S
 
 
-@dataclass(frozen=True, slots=True)
-class Habit:
+class Habit(NamedTuple):
     """One value of a program that a service has taken on: the word, as it is written, and how it is known."""
 
     word: str
@@ -39,8 +37,7 @@ class Habit:
     how: str
 
 
-@dataclass(frozen=True, slots=True)
-class Habits:
+class Habits(NamedTuple):
     """What a service has taken on. ``said``: the scenario names the program; else it is known by its image."""
 
     party: str

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.yaml_marks import Node
@@ -16,8 +15,7 @@ if TYPE_CHECKING:
 _COMMENT = re.compile(r"^(.*?)# guess (\S+)(?: \((\S+) to ([^)]+)\))?: (.*)$")
 
 
-@dataclass(frozen=True, slots=True)
-class Guessed:
+class Guessed(NamedTuple):
     """A value that nobody knows: where it is, what is taken, and how far the real one may be (equal ends: it is not varied)."""
 
     path: PathTuple

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from netsim.stats.intervals import LEVEL, Estimate, t_quantile
 
@@ -15,8 +15,7 @@ ONE_PAIR = "fewer than 2 replications on a side have no spread"
 Samples = Sequence[float | None]
 
 
-@dataclass(frozen=True, slots=True)
-class Change:
+class Change(NamedTuple):
     """From a to b: ``difference`` in the unit of the numbers, ``relative`` to a's mean (0.05 is 5 % more), and
     ``p``, the chance of a difference as large if there is none (two-sided); None where it cannot be told."""
 

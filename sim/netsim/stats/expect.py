@@ -5,8 +5,7 @@ from __future__ import annotations
 import math
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from netsim.scenario.expectations import Expectation, ExpectError, parse_expectation
 from netsim.stats.intervals import LEVEL, MIN_BATCHES, Estimate, spreads, t_quantile
@@ -40,8 +39,7 @@ class ExpectationError(ValueError):
         self.help = help
 
 
-@dataclass(frozen=True, slots=True)
-class Judged:
+class Judged(NamedTuple):
     """An expectation with the number that was found (in the unit of its limit) and the verdict.
 
     ``where``: which of several matching names the number belongs to. ``more``: about how many replications on top

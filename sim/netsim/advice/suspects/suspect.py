@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.scenario.problems import PathTuple, show_path
 
@@ -16,8 +16,7 @@ if TYPE_CHECKING:
 QUEUED, FULL = ("cpu", "cpu_limit", "link"), 0.95
 
 
-@dataclass(frozen=True, slots=True)
-class Change:
+class Change(NamedTuple):
     """What a person can change: ``values`` by path as the scenario holds them, ``words`` by path as ``--set`` takes them,
     and the same in a sentence: ``6 replicas of api (now 4)``."""
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from netsim.dataplane.border import NEVER_PS
 from netsim.dataplane.plane import DataPlane
@@ -51,8 +51,7 @@ class Process:
         return self.spec.resources.limits.memory or float("inf")
 
 
-@dataclass(frozen=True, slots=True)
-class Killed:
+class Killed(NamedTuple):
     """Processes that took too much for their requests at ``at_ps``, by name, each with the reason."""
 
     at_ps: int

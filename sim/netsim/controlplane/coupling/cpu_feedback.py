@@ -11,8 +11,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -40,8 +39,7 @@ MAX_USES = 3
 MIN_SHARE = 1e-3
 
 
-@dataclass(frozen=True, slots=True)
-class Use:
+class Use(NamedTuple):
     """By time between two of ``edges_ps`` and by machine: ``free``: the share of its cores that the load
     left; ``waiting``: how many of the load's threads wanted one; ``got``: of the cores that computing threads
     wanted, the share that they had (nan: never any; see `_shares`)."""

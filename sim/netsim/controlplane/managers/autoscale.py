@@ -10,8 +10,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from netsim.controlplane.agents.memory import Filling, Killed, Process
 from netsim.controlplane.constants import swarm_table
@@ -28,8 +27,7 @@ if TYPE_CHECKING:
     from netsim.controlplane.swarm import Swarm
 
 
-@dataclass(frozen=True, slots=True)
-class Decision:
+class Decision(NamedTuple):
     """A rule wants another number of replicas from ``at_ps`` on; ``why``: what it has read."""
 
     at_ps: int

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 import numpy as np
 
@@ -41,8 +42,7 @@ def _virtual(where: str, target: str, reach: Reach) -> str:
     return f"{where}|{target}" + (f"|{reach.by}" if reach.by else "")
 
 
-@dataclass(frozen=True, slots=True)
-class Passed:
+class Passed(NamedTuple):
     """What a SYN meets on its path: at which nodes it gets an entry, and in which namespace there; where its source
     is translated."""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from netsim.model.entities import Model, Node
 from netsim.model.fabric import lane_groups, shared_buffers
@@ -30,8 +31,7 @@ class Ring:
     moderation_ps: int = 0
 
 
-@dataclass(frozen=True, slots=True)
-class Cores:
+class Cores(NamedTuple):
     """The cores that a node runs on. ``shared``: other nodes of the same machine run on them, too."""
 
     cores: list[Station]
@@ -39,8 +39,7 @@ class Cores:
     shared: bool
 
 
-@dataclass(frozen=True, slots=True)
-class SharedBuffer:
+class SharedBuffer(NamedTuple):
     """The memory of a switch that its ports share. ``alpha`` in thousandths."""
 
     size_bytes: int

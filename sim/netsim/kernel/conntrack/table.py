@@ -4,8 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -117,8 +116,7 @@ def _rehash(table: Any, first: Any, rows: Any) -> None:
             put(tables, tuple_key(flow.space, flow.nat_port), flow_id)
 
 
-@dataclass(frozen=True, slots=True)
-class Persistence:
+class Persistence(NamedTuple):
     """How long clients of one network of ``prefix`` bits stay with a destination (ipvsadm -p, -M); ``quiescent``: not
     with one of weight 0 (expire_quiescent_template)."""
 

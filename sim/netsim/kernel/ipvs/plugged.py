@@ -8,10 +8,9 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable
-from dataclasses import dataclass
 from functools import cache
 from types import FunctionType
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.kernel.ipvs import dispatch
 from netsim.kernel.ipvs.layout import service_at
@@ -22,8 +21,7 @@ from netsim.runtime.kinds import Mistake
 _CALL = ctypes.CFUNCTYPE(*[ctypes.c_int64] * 5)
 
 
-@dataclass(frozen=True, slots=True)
-class Plugged:
+class Plugged(NamedTuple):
     """Addresses of a package's functions by their names, and why they are not compiled (empty: they are). ``kept`` keeps the code alive."""
 
     addresses: dict[str, int]
