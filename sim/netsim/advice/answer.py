@@ -306,5 +306,6 @@ def _draw(trials: Trials, scenario: Scenario, capacity: Capacity) -> None:
     short = replace(trials.span, requests=trials.span.requests / 3)  # queues are short there
     for at in (capacity.value * share for share in DRAWN):
         gap = not any(0.8 < factor / at < 1.25 for factor in capacity.outcomes)
-        if gap and at > min(capacity.outcomes):
+        # What a table ends may be far beyond any load that a trial can take in reasonable time.
+        if gap and min(capacity.outcomes) < at <= short.highest:
             capacity.outcomes[at] = replace(trials, span=short).outcome(scenario, at)

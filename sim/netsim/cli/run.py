@@ -29,6 +29,7 @@ from netsim.cli.common import (
     writing,
 )
 from netsim.cli.progress import Compiling, progress_bar
+from netsim.collector import all_stays
 
 if TYPE_CHECKING:
     from netsim.model.entities import Model
@@ -109,18 +110,19 @@ def command(
 
     What cannot work is refused first (exit code 4), as netsim check tells it.
     """
-    from netsim.cli.ci import tell_servers
-    from netsim.results import run as runner
-    from netsim.results.files import load_result
-    from netsim.runtime.workers import usable_cores
-    from netsim.scenario.load import load
+    with all_stays():
+        from netsim.cli.ci import tell_servers
+        from netsim.results import run as runner
+        from netsim.results.files import load_result
+        from netsim.runtime.workers import usable_cores
+        from netsim.scenario.load import load
 
-    runner.resolve_engine(engine)
-    runner.resolve_advice(advice)
-    stored = load_result(baseline) if baseline is not None else None
-    scenario = load(str(file), parse_overrides(overrides, additions, load_factor))
-    budget = read_budget(scenario, precision, max_replications, max_time)
-    model = model_that_can_work(str(file), scenario, ignore_limits)
+        runner.resolve_engine(engine)
+        runner.resolve_advice(advice)
+        stored = load_result(baseline) if baseline is not None else None
+        scenario = load(str(file), parse_overrides(overrides, additions, load_factor))
+        budget = read_budget(scenario, precision, max_replications, max_time)
+        model = model_that_can_work(str(file), scenario, ignore_limits)
     if out is not None:
         prepare_folder(out)
     with progress_bar(not quiet and terminal()) as progress:

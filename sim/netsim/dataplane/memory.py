@@ -46,8 +46,8 @@ ENDED_ROWS = 4096
 MESSAGES = 16
 #: Numbers that each table of ways has room for at first, at least, and for each node.
 FIRST_ROOM, ROOM_OF_NODE = 1 << 16, 1 << 12
-#: Places of the hash table of what is known of ways, at first: so many for one node, and more with each doubling of nodes.
-FIRST_KNOWN = 1 << 10
+#: Places of the hash table of what is known of ways, at first: at least, and for each node up to the next power of two.
+FIRST_KNOWN, KNOWN_OF_NODE = 1 << 12, 1 << 8
 #: What stands in the builder's tables for a row that is in memory alone.
 MADE = numbers(())
 #: What the builder knows of a table: rows, or numbers.
@@ -88,7 +88,7 @@ class Memory:
             "routes": builder.routes.routes, "visit_rows": builder.routes.visits, "stages": builder.routes.stages, "ways": builder.ways,
             "patterns": builder.patterns.rows,
         }  # fmt: skip
-        self.max_known = FIRST_KNOWN << len(world.model.nodes).bit_length()
+        self.max_known = max(FIRST_KNOWN, KNOWN_OF_NODE << len(world.model.nodes).bit_length())
         self.histograms: npt.NDArray[np.int32] = np.zeros(len(builder.station_names) * BUCKETS, np.int32)
         world.state.table.room(2 * self.room)
         self.laid: dict[str, int] = {}  # numbers of each table that are in memory,

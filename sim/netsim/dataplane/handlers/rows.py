@@ -200,8 +200,9 @@ def fill_slice(run):
     """All other busy time since the last call was in the slice that is the present one still."""
     for station_id in range(run.stations.rows):
         station = run.stations[station_id]
-        run.slices_busy[station_id * run.slices + run.slice_now][0] += station.busy - station.sliced
-        station.sliced = station.busy
+        if station.busy != station.sliced:
+            run.slices_busy[station_id * run.slices + run.slice_now][0] += station.busy - station.sliced
+            station.sliced = station.busy
 
 
 def find_slice(run):
