@@ -145,7 +145,7 @@ def drops(running: DataPlane, station: str) -> int:
 
 def counted(running: DataPlane, station: str, what: str) -> int:
     memory = running.memory
-    return int(getattr(memory.run.stations[memory.builder.station_index[station]], what))
+    return int(getattr(memory.run.stations[memory.world.stations.all[station].row], what))
 
 
 def test_tcp_goes_on_after_its_rto_when_a_partition_heals(tmp_path: Path) -> None:

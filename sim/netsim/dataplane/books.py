@@ -57,16 +57,15 @@ def queue_records(memory: Memory) -> dict[str, QueueRecord]:
         record.depth_end += row.depth
         record.oldest_ps = max(record.oldest_ps, row.oldest)
     for name, record in records.items():
-        station = memory.run.stations[memory.builder.station_index[name]]
+        station = memory.run.stations[memory.world.stations.all[name].row]
         record.depth_mean += station.busy / duration
     return records
 
 
 def station_records(memory: Memory) -> StationTable:
     """Close the books at the present time: every station's counters."""
-    b, run = memory.builder, memory.run
+    run, stations = memory.run, memory.world.stations.all.values()
     memory.call(close_books)
-    stations = [memory.world.stations.all[name] for name in b.station_names]
     count = len(stations)
     rows, waits = memory.table("stations", tables.Station), _waits(memory)
     counts = {
@@ -76,7 +75,7 @@ def station_records(memory: Memory) -> StationTable:
         "at_once": rows["waits"] - np.bincount(waits[:, 0], waits[:, 2], count).astype(np.int64),
     }  # fmt: skip
     return StationTable(
-        list(b.station_names), [one.kind for one in stations], [one.node for one in stations],
+        list(memory.world.stations.all), [one.kind for one in stations], [one.node for one in stations],
         np.array([counts[name] for name in COUNTS], np.int64), rows_of(memory.M, run.slices_busy, 0, count * run.slices).reshape(count, -1).copy(),
         np.ones(count, np.bool_), waits, _credit(memory),
     )  # fmt: skip

@@ -89,7 +89,7 @@ class Memory:
             "patterns": builder.patterns.rows,
         }  # fmt: skip
         self.max_known = max(FIRST_KNOWN, KNOWN_OF_NODE << len(world.model.nodes).bit_length())
-        self.histograms: npt.NDArray[np.int32] = np.zeros(len(builder.station_names) * BUCKETS, np.int32)
+        self.histograms: npt.NDArray[np.int32] = np.zeros(len(builder.stations.rows) * BUCKETS, np.int32)
         world.state.table.room(2 * self.room)
         self.laid: dict[str, int] = {}  # numbers of each table that are in memory,
         self.spaces: dict[str, int] = {}  # and that it has room for
@@ -161,7 +161,7 @@ class Memory:
         """How many rows each table needs."""
         return {
             **{name: len(rows) for name, rows in known.items()}, **self.rows, **{name: self.rows[whose] for name, whose in PARTS.items()},
-            "slices_busy": len(self.builder.station_names) * self.run.slices, "heap": self.rows["events"], "buckets": tables.NEAR,
+            "slices_busy": len(self.builder.stations.rows) * self.run.slices, "heap": self.rows["events"], "buckets": tables.NEAR,
             "bits": tables.NEAR >> 6, "ties": 4 * tables.TIES + 3 * tables.VECTOR, "upcoming": tables.AHEAD, "ended": self.max_ended, "stack": self.stack_rows,
             "known": self.max_known,
         }  # fmt: skip
@@ -246,7 +246,7 @@ class Memory:
         self.max_ended = max(self.max_ended, ENDED_ROWS + self.room)
         if len(builder.floats) > len(self.floats):
             self.floats = np.concatenate([self.floats, builder.floats[len(self.floats) :]])
-        if more := len(builder.station_names) * BUCKETS - len(self.histograms):
+        if more := len(builder.stations.rows) * BUCKETS - len(self.histograms):
             self.histograms = np.concatenate([self.histograms, np.zeros(more, np.int32)])
         self._lay_out()
         for table, row, fields in builder.changes:
@@ -355,7 +355,7 @@ class Memory:
     def start(self) -> None:
         """Threads that compute, and the first requests of every workload."""
         for server in self.world.servers.values():
-            if not server.awaited:
+            if server.work.busy and not server.awaited:
                 self.compute(server.name)
         for number, name in enumerate(sorted(self.world.scenario.load)):
             load = self.world.scenario.load[name]

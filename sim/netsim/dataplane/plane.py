@@ -161,7 +161,7 @@ class DataPlane:
 
     def pool(self, task: str) -> tuple[int, int]:
         """Requests that have come to a task's workers, and how long these were busy (ps)."""
-        row = self.memory.run.stations[self.memory.builder.station_index[f"{task}/workers"]]
+        row = self.memory.run.stations[self.world.servers[task].station.row]
         return row.arrived, row.busy
 
     def record(self, complete: bool) -> RunRecord:

@@ -64,14 +64,14 @@ class Watch:
     def look(self, plane: DataPlane) -> None:
         """Watch what happens there from now on."""
         memory, builder, stations = plane.memory, plane.memory.builder, plane.world.stations
-        self.names = builder.station_names
+        self.names = list(stations.all)
         self.duration_ps = plane.world.scenario.duration
         self.squares, self.short = [0.0] * len(self.names), [0.0] * len(self.names)
         self.quantum_s = [1e6] * len(self.names)
         for cpu in stations.cpus.values():
             for core in cpu.cores:
-                self.quantum_s[builder.station_index[core.name]] = cpu.quantum_ps / PS_PER_S
-        self.pools = {builder.station_index[f"{task}/workers"] for task in plane.world.servers}
+                self.quantum_s[core.row] = cpu.quantum_ps / PS_PER_S
+        self.pools = {server.station.row for server in plane.world.servers.values()}
         self.places = [f"{place_of(stations, node)}/cpu" for node in builder.node_index]
         self.times: dict[str, list[int]] = {}
         self.on: dict[str, int] = {}

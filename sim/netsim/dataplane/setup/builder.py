@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from itertools import accumulate
 from typing import Any
+from weakref import proxy
 
 from netsim.dataplane import tables
 from netsim.dataplane.border import Holder
@@ -69,13 +70,11 @@ class Builder:
         self.time_outs: dict[int, int] = {}
         self.floats: list[float] = [0.0]
         self._spreads: dict[tuple[float, ...], int] = {}  # where equal ones stand there, once
-        self.station_names: list[str] = []
-        self.station_index: dict[str, int] = {}
         self.node_index = {name: i for i, name in enumerate(world.model.nodes)}
         self.server_index = {name: i for i, name in enumerate(world.servers)}
         self.link_index: dict[str, int] = {}
         self.routes = RouteTables(self.node_index, self.link_index)
-        self.patterns = Patterns(self)
+        self.patterns = Patterns(proxy(self))  # as in `Client`
         self.target_lists: dict[tuple[str, ...], int] = {}
         self.client_list: list[tuple[Client, str]] = []
         self.network_rows: dict[tuple[Client, str], int] = {}
@@ -90,12 +89,12 @@ class Builder:
         for stream in streams:
             route, key, size = self.routes.route(stream.route), name_key(stream.name), stream.payload_bytes
             self.streams.add(route=route, bytes=size, gap=stream.gap_ps, key=key, until=stream.until_ps)
-        self.sources = Sources(self)
+        self.sources = Sources(proxy(self))
         self._other_networks()
 
     def add_task(self, server: Server) -> None:
         """Rows of a new task."""
-        self._stations([self.world.stations.all[f"{server.name}/workers"]])
+        self._stations([server.station])
         self.server_index[server.name] = len(self.servers.rows)
         self._servers([server])
         self.sources.add_task(server)
@@ -114,8 +113,6 @@ class Builder:
     def _stations(self, stations: Sequence[Station]) -> None:
         kinds = {station.kind for station in stations}
         rows = {kind: self.stations.row(part=PART.get(f"queue:{kind}", 0)) for kind in kinds}
-        self.station_index |= {one.name: row for row, one in enumerate(stations, len(self.station_names))}
-        self.station_names += [station.name for station in stations]
         self.stations.rows += [rows[station.kind] for station in stations]
 
     def spread(self, what: Distribution) -> tuple[int, int]:
@@ -132,7 +129,7 @@ class Builder:
         self.servers.extend(
             [self._common(one) for one in servers], key=[one.key for one in servers], node=[self.node_index[one.node] for one in servers],
             first_work=works, quota=[-1 if one.quota_ps is None else self._quota(one.quota_ps) for one in servers],
-            station=[self.station_index[f"{one.name}/workers"] for one in servers], listens=[one.listens for one in servers],
+            station=[one.station.row for one in servers], listens=[one.listens for one in servers],
             bound=[self.bound_rows.get(one.name, 0) for one in servers],
         )  # fmt: skip
         for server in servers:
@@ -148,7 +145,7 @@ class Builder:
         """The row of a queue at a broker's task."""
         spec = self.world.scenario.queues[name]
         self.queue_rows[name, server.name] = self.message_queues.add(
-            key=name_key(f"{name}@{server.name}"), server=self.server_index[server.name], station=self.station_index[name],
+            key=name_key(f"{name}@{server.name}"), server=self.server_index[server.name], station=self.world.stations.all[name].row,
             size=tables.NEVER if spec.size is None else spec.size, full=("reject", "block", "drop").index(spec.full),
             messages=-1, blocked=-1,
         )  # fmt: skip

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
+from weakref import proxy
 
 from netsim.path.choices import choices
 from netsim.path.dns import Asking, asking
@@ -42,7 +43,7 @@ class Client:
         self, world: World, name: str, source: str, ask: Ask, *, pool: int, count: int = 1,
         parallel: bool = False, share: float = 1.0, waits: bool = True,
     ) -> None:  # fmt: skip
-        self.world = world
+        self.world: World = proxy(world)  # no cycle: a world goes as soon as its run is over
         self.source, self.ask = source, ask
         self.node = world.servers[source].node if source in world.servers else source
         self.limit, self.count, self.parallel = pool, count, parallel

@@ -32,7 +32,7 @@ def add_links(builder: Builder) -> None:
     for name, spec in stations.links.items():
         station = stations.all[name]
         builder.link_index[name] = builder.links.add(
-            station=builder.station_index[name], rate=spec.rate_bps or 0, buffer=or_none(spec.buffer_bytes),
+            station=station.row, rate=spec.rate_bps or 0, buffer=or_none(spec.buffer_bytes),
             ring=or_none(spec.ring_packets), free_at=-tables.NEVER, queued=-1, ahead_at=-tables.NEVER,
             node=builder.node_index.get(station.node, -1), port=station.kind == "switch",
             **_limits(builder, station, spec, shared.get(name, -1), merges),
@@ -79,12 +79,12 @@ def _limits(builder: Builder, station: Station, spec: LinkSpec, shared: int, mer
 
 def add_nodes(builder: Builder) -> None:
     """Rows of all cores, nodes and rings."""
-    stations, state, index = builder.world.stations, builder.world.state, builder.station_index
+    stations, state = builder.world.stations, builder.world.state
     idle = builder.cores.row(softirq_until=-tables.NEVER, first_waiting=-1, thread=-1, last=-1)
     empty = builder.rings.row(queued=-1, raised=-tables.NEVER)
     cores = [core for machine in stations.cores.values() for core in machine]
     builder.cores.extend(
-        [idle] * len(cores), key=[name_key(one.name) for one in cores], station=[index[one.name] for one in cores]
+        [idle] * len(cores), key=[name_key(one.name) for one in cores], station=[one.row for one in cores]
     )  # fmt: skip
     rows, all_rings = {core: row for row, core in enumerate(cores)}, list[Ring]()
     for name, node in builder.world.model.nodes.items():
@@ -101,6 +101,6 @@ def add_nodes(builder: Builder) -> None:
         )  # fmt: skip
         all_rings += rings
     builder.rings.extend(
-        [empty] * len(all_rings), station=[index[one.station.name] for one in all_rings], size=[one.size_packets for one in all_rings],
+        [empty] * len(all_rings), station=[one.station.row for one in all_rings], size=[one.size_packets for one in all_rings],
         core=[one.core for one in all_rings], moderation=[one.moderation_ps for one in all_rings],
     )  # fmt: skip

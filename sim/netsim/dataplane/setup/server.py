@@ -28,7 +28,7 @@ class Server:
         cpus = task.spec.resources.limits.cpus
         #: Processor time in each 100 ms; None: all that there is.
         self.quota_ps = None if cpus is None else max(1, round(cpus * QUOTA_PERIOD_PS))
-        stations.add(f"{task.name}/workers", "workers", self.node, self.work.workers)
+        self.station = stations.add(f"{task.name}/workers", "workers", self.node, self.work.workers)
         self.clients: list[Client] = []
         self.sources: list[Client] = []
         #: Of clients whose targets managers tell, the one by which each of these is asked.

@@ -12,12 +12,13 @@ from netsim.path.paths import link_specs
 
 @dataclass(slots=True, eq=False)
 class Station:
-    """Its name, its kind as in ``result.json``, the node, switch or machine that it belongs to, and how many it serves at once."""
+    """Its name, its kind as in ``result.json``, the node, switch or machine that it belongs to, how many it serves at once, and its place among all."""
 
     name: str
     kind: str
     node: str
-    servers: int = 1
+    servers: int
+    row: int
 
 
 @dataclass(slots=True, eq=False)
@@ -70,7 +71,7 @@ class Stations:
 
     def add(self, name: str, kind: str, node: str, servers: int = 1) -> Station:
         """One more station."""
-        station = self.all[name] = Station(name, kind, node, servers)
+        station = self.all[name] = Station(name, kind, node, servers, len(self.all))
         return station
 
     def _node(self, node: Node, taken: dict[str, int]) -> None:

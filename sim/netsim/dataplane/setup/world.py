@@ -46,7 +46,7 @@ class World:
         self.clients: list[Client] = []
         self.state = NetState(model)
         self._written: dict[int, list[Call]] = {}  # by the identity of a service's words
-        self.servers = {name: Server(self.stations, task) for name, task in sorted(model.tasks.items())}
+        self.servers = {name: Server(self.stations, model.tasks[name]) for name in sorted(model.tasks)}
         for server in self.servers.values():
             self._calls(server)
         for name, queue in scenario.queues.items():
@@ -78,8 +78,8 @@ class World:
         spec = server.task.spec
         if id(spec) not in self._written:
             self._written[id(spec)] = [call for _, call in written_calls(spec)]
-        calls = self._written[id(spec)]
-        server.clients = [self._call(server, number, call) for number, call in enumerate(calls)]
+        for number, call in enumerate(self._written[id(spec)]):
+            server.clients.append(self._call(server, number, call))
         for number, client in enumerate(server.clients):
             if client.ask.discovery is not None:
                 tasks = client.reach(client.networks[0]).candidates
