@@ -12,6 +12,7 @@ import pytest
 
 import netsim
 from netsim.advice import answer as answers
+from netsim.advice import normal_times
 from netsim.advice.answer import Answer
 from netsim.results.answer_lines import answer_lines
 from netsim.scenario.load import loads
@@ -297,20 +298,27 @@ def test_a_time_out_is_advised_that_is_long_enough() -> None:
     assert found["node_loss"] is None
 
 
+#: Each request opens a connection from web to db, whose port rests for a minute after it: 28,232 ports are 470/s.
+NEW_TO_DB = (
+    SMALL.replace("replicas: 2", "replicas: 1")
+    .replace("{cpu: 5ms, workers: 8}", "{cpu: 10us, workers: 64}\n    calls: [{to: db, connection: new}]\n    networks: [shop]")
+    .replace("services:", "networks: {shop: {}}\nservices:\n  db: {networks: [shop], work: {cpu: 10us, workers: 64}}")
+)  # fmt: skip
+
+
 def test_no_trial_goes_far_beyond_what_a_table_of_connections_ends() -> None:
-    """Each request opens a connection from web to db, whose port rests for a minute after it: 28,232 ports are 470/s."""
-    text = SMALL.replace(
-        "work: {cpu: 5ms, workers: 8}",
-        "work: {cpu: 10us, workers: 64}\n    calls: [{to: db, connection: new}]\n    networks: [shop]",
-    )
-    text = text.replace(
-        "services:",
-        "networks: {shop: {}}\nservices:\n  db: {networks: [shop], work: {cpu: 10us, workers: 64}}",
-    )
-    found = answer(text.replace("replicas: 2", "replicas: 1"), **{"load.users.arrivals": "{poisson: 300/s}"})
+    found = answer(NEW_TO_DB, **{"load.users.arrivals": "{poisson: 300/s}"})
     assert found["capacity"]["cause"]["code"] == "ports"
     assert found["capacity"]["factor"]["value"] == pytest.approx(470 / 300, rel=0.05)
     assert max(point["factor"] for point in found["curve"]) <= 2 * 470 / 300 * 1.05
+
+
+def test_no_point_of_the_curve_is_at_a_load_that_no_trial_can_take(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A table is counted, not tried: half of what it allows may be hundreds of thousands of requests a second."""
+    monkeypatch.setattr(normal_times, "LONGEST_VISITS", 1.0)  # twice the load is tried all the same
+    found = answer(NEW_TO_DB, **{"load.users.arrivals": "{poisson: 20/s}"})
+    assert found["capacity"]["factor"]["value"] == pytest.approx(470 / 20, rel=0.05)
+    assert [point["factor"] for point in found["curve"]] == [1, 2]
 
 
 def test_a_small_pool_between_services_is_named_and_not_the_time_out_that_it_leads_to() -> None:

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from unittest.mock import Mock, patch
 
 import pytest
 from typer.testing import CliRunner
 
+from netsim.audit import limit
 from netsim.cli import main as cli
+from netsim.model import build
 from netsim.results import run as runner
 
 RUN = CliRunner()
@@ -105,3 +108,11 @@ def test_what_an_operation_makes_too_many_is_told_before_and_shown_by_a_run(tmp_
     told = " ".join(done.stdout.split())
     assert f"fails failover.replaced < 15s: never: 2 tasks of web have no address: {why} " in told
     assert RUN.invoke(cli.app, ["run", str(file), "--set", "networks.shop.subnet=10.9.0.0/27"]).exit_code == 0
+
+
+def test_a_run_places_and_counts_once(full: str) -> None:
+    """Both take seconds where there are 100,000 tasks."""
+    rule = Mock(return_value=[])
+    with patch.object(build, "Placer", wraps=build.Placer) as placer, patch.object(limit, "RULES", [rule]):
+        done = RUN.invoke(cli.app, ["run", full, "--set", "services.web.replicas=2", "--advice", "none"])
+    assert (done.exit_code, placer.call_count, rule.call_count) == (0, 1, 1)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gc
+import weakref
 from dataclasses import asdict
 from pathlib import Path
 
@@ -117,3 +119,16 @@ def test_changes_are_taken_up_in_the_order_of_their_times(
     assert taken[2:] == [(20, "a"), (30, "c"), (30, "d")] and running.now_ps == 40
     with pytest.raises(ValueError, match="nothing takes up PART in this data plane"):
         running.apply([Change(What.PART, "")])
+
+
+def test_its_memory_is_free_as_soon_as_nobody_has_it(tmp_path: Path) -> None:
+    """Python seldom looks for cycles during a run, and each pass and each trial has a data plane of its own."""
+    gc.disable()
+    try:
+        running = plane(tmp_path)
+        record = run_out(running)
+        parts = [weakref.ref(one) for one in (running.world, running.memory.builder, running.memory.M.base)]
+        del running
+        assert record.complete and [part() is None for part in parts] == [True] * 3
+    finally:
+        gc.enable()

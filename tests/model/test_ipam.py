@@ -129,3 +129,17 @@ def test_nobody_gets_what_another_has(acts: list[int], serial: bool) -> None:
                 last = found
         elif held:
             pool.release(held.pop(act % len(held)))
+
+
+@given(st.booleans(), st.sets(st.integers(1, 14)), st.lists(st.tuples(st.integers(0, 9), st.integers(0, 9))))
+def test_many_at_once_are_those_that_come_one_by_one(
+    serial: bool, fixed: set[int], steps: list[tuple[int, int]]
+) -> None:
+    at_once, single = (Pool("10.50.0.0/28", [number("10.50.0.0") + k for k in fixed], serial) for _ in "ab")
+    for count, back in steps:
+        taken = [single.take() for _ in range(count)]
+        assert at_once.take_many(count) == [one for one in taken if one is not None]
+        for one in sorted(single.taken)[::2][:back]:
+            at_once.release(one)
+            single.release(one)
+        assert (at_once.left, at_once.taken, at_once.next) == (single.left, single.taken, single.next)

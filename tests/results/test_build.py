@@ -117,7 +117,7 @@ def test_a_control_plane_alone_has_no_stations() -> None:
     alone.stations = {}
     for records in ([alone], [alone, alone]):
         found = station_numbers(records)
-        assert not found.to_dict() and not found.unknown() and bottleneck(found.values()).station is None
+        assert not found.columns() and not found.unknown() and bottleneck(found.values()).station is None
 
 
 def test_nodes() -> None:

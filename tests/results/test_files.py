@@ -13,7 +13,9 @@ import pytest
 from fake_results import result
 
 from netsim.results.errors import ResultError
-from netsim.results.files import load_result, save, write_atomic, write_texts
+from netsim.results.files import load_result, save, stations_text, write_atomic, write_texts
+from netsim.results.result import flatten
+from netsim.results.station_columns import NUMBERS, StationColumns
 
 EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.whole_s < 20s")
 
@@ -99,6 +101,21 @@ def test_tables(tmp_path: Path) -> None:
         stations = list(csv.DictReader(stream))
     assert len(stations) == 8 and stations[0]["station"] == "worker-1/cpu0"
     assert float(stations[0]["utilisation"]) == pytest.approx(0.71)
+
+
+def test_the_table_of_stations_says_what_the_result_says(tmp_path: Path) -> None:
+    found = result()
+    save(found, tmp_path)
+    assert found.stations_all == found.data["stations"]
+    for name, read in load_result(tmp_path).stations_all.items():
+        told = flatten(found.data["stations"][name]).items()
+        assert flatten(read) == {k: pytest.approx(v, rel=1e-8) if k in NUMBERS else v for k, v in told}
+
+
+def test_no_station_is_a_formula_to_a_spreadsheet() -> None:
+    found = result()
+    found.stations_all = StationColumns.of({"=1+1": found.data["stations"]["worker-1/cpu0"]})
+    assert stations_text(found).splitlines()[1].startswith("'=1+1,cpu,worker-1,0.71,")
 
 
 def test_junit(tmp_path: Path) -> None:

@@ -64,9 +64,8 @@ def queue_records(memory: Memory) -> dict[str, QueueRecord]:
 
 def station_records(memory: Memory) -> StationTable:
     """Close the books at the present time: every station's counters."""
-    run, stations = memory.run, memory.world.stations.all.values()
+    run, stations, count = memory.run, memory.world.stations.all.values(), len(memory.world.stations.all)
     memory.call(close_books)
-    count = len(stations)
     rows, waits = memory.table("stations", tables.Station), _waits(memory)
     counts = {
         "servers": [one.servers for one in stations], "busy_ps": rows["busy"], "wait_sum_ps": rows["waited"], "waits": rows["waits"],

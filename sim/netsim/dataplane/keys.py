@@ -16,7 +16,6 @@ from netsim.splitmix import mix64
 
 #: A number that names who acts.
 Key = int
-_HASH = hashlib.blake2b(digest_size=8)
 
 
 class Phase:
@@ -36,9 +35,7 @@ class Tag:
 
 def name_key(name: str) -> int:
     """The key of a name."""
-    hashed = _HASH.copy()  # takes half as long as a new one
-    hashed.update(name.encode())
-    return int.from_bytes(hashed.digest(), "little") >> 2
+    return int.from_bytes(hashlib.blake2b(name.encode(), digest_size=8).digest(), "little") >> 2
 
 
 @entry

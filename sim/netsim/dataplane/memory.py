@@ -198,14 +198,8 @@ class Memory:
 
     def _move(self, laid: dict[str, int]) -> None:
         """All tables into a new array; ``laid``: how many numbers of each were in the old one."""
-        old, before = (
-            self.M,
-            {
-                name: rows_of(self.M, getattr(self.run, name), 0, size // WIDTHS[name])
-                for name, size in laid.items()
-                if size
-            },
-        )
+        old, rows = self.M, {name: size // WIDTHS[name] for name, size in laid.items() if size}
+        before = {name: rows_of(old, getattr(self.run, name), 0, count) for name, count in rows.items()}
         self.spaces = {name: self._space(name) for name in WIDTHS}
         self.M = _aligned(tables.Run.WIDTH + sum(self.spaces.values()))
         self.M[: tables.Run.WIDTH] = old[: tables.Run.WIDTH]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 
@@ -118,15 +118,13 @@ class StationTable(Mapping[str, StationRecord]):
     def without(self, names: Container[str]) -> StationTable:
         """The others."""
         kept = [number for number, name in enumerate(self.names) if name not in names]
-        return self if len(kept) == len(self.names) else self.rows(kept)
-
-    def rows(self, kept: Sequence[int]) -> StationTable:
-        """The stations of these numbers, in their order, which is that of the numbers."""
-        new = np.full(len(self.names), -1)
-        new[kept] = np.arange(len(kept))
+        if len(kept) == len(self.names):
+            return self
+        new, rows = np.full(len(self.names), -1), np.array(kept, np.int64)
+        new[rows] = np.arange(len(kept))
         histogram = self.histogram[new[self.histogram[:, 0]] >= 0]
         histogram[:, 0] = new[histogram[:, 0]]
         return StationTable(
             [self.names[k] for k in kept], [self.kinds[k] for k in kept], [self.nodes[k] for k in kept],
-            self.counts[:, kept], self.slices[kept], self.sliced[kept], histogram, self.credit,
+            self.counts[:, rows], self.slices[rows], self.sliced[rows], histogram, self.credit,
         )  # fmt: skip

@@ -6,5 +6,5 @@
 2. `numbers` makes estimates of all records: `workloads` (with `latency`, `outage`, `attribution`), `stations`, `failovers`.
 3. `judging` holds the scenario's expectations against them.
 4. `build` writes both down under the keys of ``result.json``, with what other modules say beside them, and `netsim.advice` adds ``answer``.
-5. `files` writes it all to a folder. `compare` reads two such results.
+5. `files` writes it all to a folder, thousands of stations from `station_columns`. `compare` reads two such results.
 """

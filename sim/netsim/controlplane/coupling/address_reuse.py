@@ -78,9 +78,8 @@ class _Tenures:
             elif change.what in ROWS:
                 self._rows.setdefault(change.subject, []).append(change)
         asking = [(load.to, load.dns.cache) for load in model.scenario.load.values()]
-        asking += [
-            (call.to, call.dns.cache) for task in model.tasks.values() for _, call in written_calls(task.spec)
-        ]
+        forms = {id(task.spec): task.spec for task in model.tasks.values()}
+        asking += [(call.to, call.dns.cache) for spec in forms.values() for _, call in written_calls(spec)]
         self._kept = {party_of(model.scenario, to) for to, cache in asking if cache}
 
     def rows(self, task: str) -> list[Change]:
@@ -90,14 +89,16 @@ class _Tenures:
     def shared(self) -> Iterator[tuple[str, list[Tenure]]]:
         """Of each address of a network of the swarm that was given again, who had it, one after the other."""
         had: dict[tuple[str, str], list[Task]] = {}
-        for tasks in self.model.services.values():
-            for task in tasks:
-                for network, address in task.addresses.items():
-                    if self.model.addresses[network].driver.scope == "swarm":
-                        had.setdefault((network, address), []).append(task)
-        for (network, _), tasks in had.items():
-            if len(tasks) > 1:
-                yield network, sorted((self._tenure(task) for task in tasks), key=lambda t: t.begin_ps)
+        tasks = [task for own in self.model.services.values() for task in own]
+        given = {held for task in tasks if task.name in self._begins for held in task.addresses.items()}
+        given = {held for held in given if self.model.addresses[held[0]].driver.scope == "swarm"}
+        for task in tasks:
+            for held in task.addresses.items():
+                if held in given:
+                    had.setdefault(held, []).append(task)
+        for (network, _), holders in had.items():
+            if len(holders) > 1:
+                yield network, sorted(map(self._tenure, holders), key=lambda t: t.begin_ps)
 
     def _tenure(self, task: Task) -> Tenure:
         count, later = len(self.model.nodes), task.name in self._begins

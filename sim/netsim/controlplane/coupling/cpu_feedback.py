@@ -129,8 +129,8 @@ class Observer:
         taken[:first] = taken[first]  # stations count from 0 on
         got, had = np.full(taken.shape, np.nan), self._had()
         for place, (_, jobs) in enumerate(machines):
-            asked = np.diff(jobs.wanted(self.edges_ps))
-            if asked.any():
+            computes = any(cores for _, cores, _ in jobs.wants)  # on most machines nobody does
+            if computes and (asked := np.diff(jobs.wanted(self.edges_ps))).any():
                 got[:, place] = _shares(asked, np.diff(had[place]))
         return Use(self.edges_ps, 1 - np.clip(taken, 0, 1), looks[1:, :, 3].astype(np.float64), got)
 

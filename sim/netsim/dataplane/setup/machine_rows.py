@@ -63,11 +63,8 @@ def _limits(builder: Builder, station: Station, spec: LinkSpec, shared: int, mer
     if spec.baseline_bps is not None:
         # While an skb is on its way, credit for the next one gathers, or the baseline would not be reached.
         most = max(spec.credit_bytes, MAX_SKB_BYTES) * MILLION
-        columns |= {
-            "baseline": max(1, spec.baseline_bps // 8),
-            "max_credit": most,
-            "credit_out": tables.NEVER,
-        }
+        baseline = max(1, spec.baseline_bps // 8)
+        columns |= {"baseline": baseline, "max_credit": most, "credit_out": tables.NEVER}
         columns |= {"credit": spec.credit_bytes * MILLION, "credit_since": -builder.world.scenario.warmup_ps}
         limits |= tables.LIMIT_CREDIT
     elif spec.queues:

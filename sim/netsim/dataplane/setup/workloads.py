@@ -25,9 +25,8 @@ class Sources:
         self.names = sorted(self.world.scenario.load)  # in the order of their rows
         self.clients: dict[str, list[Client]] = {}
         self.of_nodes: dict[str, list[Client]] = {}
-        self._awaited: dict[
-            str, list[tuple[str, Client]]
-        ] = {}  # by task that begins later, with their workloads
+        #: By task that begins later, with their workloads.
+        self._awaited: dict[str, list[tuple[str, Client]]] = {}
         self._sockets: dict[str, list[int]] = {}  # rows of each workload of datagrams, by flow
         for name in self.names:
             self._first_clients(name)

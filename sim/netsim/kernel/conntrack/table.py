@@ -25,7 +25,7 @@ from netsim.runtime.compiled import entry
 Ints = npt.NDArray[np.int64]
 MAX_CURSORS = 1 << 16
 FIRST_ROWS = 4096
-FIRST_CELLS = 1 << 22  # what nobody writes takes no memory, and more of them later are a copy of all
+FIRST_CELLS = 1 << 23  # what nobody writes takes no memory, and more of them later are a copy of all
 W_FLOW, W_DEST = y.Flow.WIDTH, Destination.WIDTH
 
 
