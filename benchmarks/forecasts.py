@@ -35,7 +35,8 @@ def cases() -> Iterator[tuple[str, Path | str, int | None]]:
         if not any(limit.refused for limit in audit(build_model(load(file), audit=True))):
             yield file.stem, file, None
     for name, (kind, nodes, crash, replications, _) in swarms.CASES.items():
-        yield name, swarms.scenario(kind, nodes, crash), replications
+        if kind != "command":
+            yield name, swarms.scenario(kind, nodes, crash), replications
     yield "3,000 nodes, a node dies", swarms.scenario("load", 3000, "worker-7"), 1
     yield "1,000 nodes, 10 replications", swarms.scenario("load", 1000, ""), 10
     for each, per_s in ((1, 1000), (100, 1000), (10, 30_000)):

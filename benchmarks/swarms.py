@@ -1,7 +1,9 @@
 """What large swarms cost beside an earlier build: ``python benchmarks/swarms.py --old FOLDER [--rounds 2] [--only NAME]``.
 
 ``FOLDER`` is the ``sim`` of the other build. Every run is a process of its own; processor time and memory are those of the whole
-process, start and result included, and the best of all rounds counts, since the first may compile. Without ``--old`` this build stands alone.
+process, from its start to its end, and the best of all rounds counts, since the first may compile. It calls `netsim.run`, or is the command
+``netsim run --out``, which writes the report and all tables besides; neither tries advice, of which the other build may know nothing.
+Without ``--old`` this build stands alone.
 What one more visit costs (`visits`) follows.
 """
 
@@ -20,7 +22,7 @@ from typing import Any
 
 import scale
 
-SIM = Path(__file__).parents[1] / "sim"
+SIM = Path(__file__).resolve().parents[1] / "sim"
 #: Tasks on a node in the mean.
 EACH = 10
 #: name -> size, what happens, replications; which of the old build's cases it stands beside.
@@ -32,6 +34,7 @@ CASES = {
     "1,000 nodes lose a rack, no load": ("rack", 1000, "rack=a", 1, "1,000 nodes lose a rack, no load"),
     "10 nodes lose their leader, 200 times": ("leader", 10, "leader", 200, "10 nodes lose their leader, 200 times"),
     "200 containers for 60 s": ("containers", 200, "", 1, "200 containers for 60 s"),
+    "the command with its report, 1,000 nodes": ("command", 1000, "", 1, "the command with its report, 1,000 nodes"),
 }  # fmt: skip
 
 
@@ -39,18 +42,18 @@ def scenario(kind: str, nodes: int, crash: str, each: int = EACH, per_s: int = 1
     """A swarm with so many tasks on each worker, and a load of so many requests a second or none."""
     if kind == "containers":
         return scale.scenario(nodes, 60)
-    mask = 32 - (each * nodes * 2).bit_length()
+    loaded, mask = kind in ("load", "command"), min(14, 32 - (each * nodes * 2).bit_length())
     lost = nodes // 25 if kind == "rack" else 0
     managers = 3 if kind == "leader" else 5
-    workers = nodes - managers - lost if kind != "load" else nodes
+    workers = nodes if loaded else nodes - managers - lost
     lines = [
-        "netsim: 1", f"duration: {20 if kind == 'load' else 60}s", "warmup: 5s", "replications: 1",
+        "netsim: 1", f"duration: {20 if loaded else 60}s", "warmup: 5s", "replications: 1",
         f"swarm: {{default_addr_pool_mask_length: {mask}}}", "nodes:", f"  manager: {{count: {managers}, role: manager, cores: 8, labels: {{rack: m}}}}",
         f"  worker: {{count: {workers}, cores: 8, labels: {{rack: b}}}}", *([f"  lost: {{count: {lost}, cores: 8, labels: {{rack: a}}}}"] if lost else []),
         f"networks: {{app: {{subnet: 10.64.0.0/{mask}}}}}", "services:",
         f"  web: {{replicas: {each * nodes}, networks: [app], ports: ['8080:80'], work: {{cpu: 1ms}}}}",
     ]  # fmt: skip
-    if kind == "load":
+    if loaded:
         lines.append(
             f"load: {{users: {{from: outside, to: 'web:8080', arrivals: {{poisson: {per_s}/s}}, connection: new}}}}"
         )
@@ -72,37 +75,44 @@ def answer(data: dict[str, Any]) -> str:
     return f"whole after {data['failovers'][0]['whole_s']['value'] or math.inf:.1f} s"
 
 
-def one(path: str, replications: int) -> None:
-    """Run a scenario with the build that is found, and print what it cost."""
-    import inspect
+def one(path: str, replications: int, out: str | None = None) -> None:
+    """Run a scenario with the build that is found, and print what came of it. ``out``: by the command, which writes there."""
+    if out is None:
+        import netsim
 
-    import netsim
+        own = Path(netsim.__file__).is_relative_to(SIM)  # another build's forecasts may choose formulas
+        data = netsim.run(path, replications=replications, engine="auto" if own else "fast").data
+    else:
+        from netsim.cli.main import main as command
 
-    known = inspect.signature(netsim.run).parameters
-    options = {"advice": "none", "engine": "auto"} if "advice" in known else {}
-    found = netsim.run(path, replications=replications, **options)  # type: ignore[arg-type]
-    used = resource.getrusage(resource.RUSAGE_SELF)
-    numbers = {"cpu_s": used.ru_utime + used.ru_stime, "peak_mb": peak_mb()}
-    told = found.data["manifest"]
-    print(
-        json.dumps(
-            numbers | {"visits": told["events"], "engine": told["engine"], "answer": answer(found.data)}
-        )
-    )
+        sys.argv[1:] = ["run", path, "--replications", str(replications), "--out", out]
+        if code := command():
+            sys.exit(code)
+        data = json.loads((Path(out) / "result.json").read_text(encoding="utf-8"))
+    told = data["manifest"]
+    numbers = {"peak_mb": peak_mb(), "visits": told["events"]}
+    print(json.dumps(numbers | {"engine": told["engine"], "answer": answer(data)}))
 
 
-def measure(build: Path, source: Path | str, replications: int = 1) -> dict[str, float]:
-    """One run of a scenario's file or text with a build."""
+def children_s() -> float:
+    """Processor time of all processes that this one has started and that have ended."""
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return used.ru_utime + used.ru_stime
+
+
+def measure(build: Path, source: Path | str, replications: int = 1, files: bool = False) -> dict[str, float]:
+    """One run of a scenario's file or text with a build. ``files``: by the command."""
     with tempfile.TemporaryDirectory() as folder:
         path = source if isinstance(source, Path) else Path(folder) / "swarm.yaml"
         if isinstance(source, str):
             path.write_text(source, encoding="utf-8")
-        command = [sys.executable, __file__, "--one", str(path), str(replications)]
+        command = [sys.executable, __file__, "--one", str(path), str(replications), *[folder] * files]
         # An installed package has its bytecode; where Python may not keep any, half a second of reading sources would be measured.
-        env = os.environ | {"PYTHONPATH": str(build), "PYTHONDONTWRITEBYTECODE": ""}
+        env = os.environ | {"PYTHONPATH": str(build), "PYTHONDONTWRITEBYTECODE": "", "NETSIM_ADVICE": "none"}
+        before_s = children_s()
         done = subprocess.run(command, capture_output=True, text=True, check=True, env=env)
     found: dict[str, float] = json.loads(done.stdout.strip().splitlines()[-1])
-    return found
+    return found | {"cpu_s": children_s() - before_s}
 
 
 def show(best: dict[tuple[str, str], dict[str, Any]]) -> None:
@@ -132,24 +142,25 @@ def main() -> None:
     parser.add_argument("--old", type=Path)
     parser.add_argument("--rounds", type=int, default=2)
     parser.add_argument("--only", nargs="+", help="cases whose name begins so")
-    parser.add_argument("--one", nargs=2, help=argparse.SUPPRESS)
+    parser.add_argument("--one", nargs="+", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.one:
-        one(options.one[0], int(options.one[1]))
+        one(options.one[0], int(options.one[1]), *options.one[2:])
         return
     from rich.console import Console  # not in the processes that are measured
     from rich.progress import track
 
     names = [name for name in CASES if name.startswith(tuple(options.only or [""]))]
-    runs = [("new", SIM, name) for name in names]
-    if options.old is not None:
-        runs += [
-            ("old", options.old, beside) for beside in dict.fromkeys(CASES[n][4] for n in names) if beside
-        ]
+    runs = []
+    for name in names:  # old and new one after the other: a machine's speed changes within minutes
+        runs.append(("new", SIM, name))
+        beside = CASES[name][4]
+        if options.old is not None and beside and ("old", options.old, beside) not in runs:
+            runs.append(("old", options.old, beside))
     best: dict[tuple[str, str], dict[str, float]] = {}
     for who, build, name in track(runs * options.rounds, "measuring", console=Console(stderr=True)):
         kind, nodes, crash, replications, _ = CASES[name]
-        numbers = measure(build, scenario(kind, nodes, crash), replications)
+        numbers = measure(build, scenario(kind, nodes, crash), replications, kind == "command")
         if (who, name) not in best or numbers["cpu_s"] < best[who, name]["cpu_s"]:
             best[who, name] = numbers
     show(best)
