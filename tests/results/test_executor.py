@@ -65,6 +65,23 @@ def test_a_replication_that_somebody_else_cancels_is_told() -> None:
         executor.Pool(submit, [0, 0], S).run(range(2), lambda: False, lambda clocks: None)
 
 
+def test_who_waits_for_a_first_dask_worker_is_told_so(caplog: pytest.LogCaptureFixture) -> None:
+    distributed = pytest.importorskip("distributed")
+    with distributed.LocalCluster(
+        n_workers=0, dashboard_address=None, processes=False, protocol="tcp://"
+    ) as cluster:
+        address = cluster.scheduler_address
+        with executor.dask_client(address) as client:
+            cluster.scale(1)
+            client.wait_for_workers(1)
+        with executor.dask_client(address):  # now there is one
+            pass
+    told = [record.getMessage() for record in caplog.records if record.name == "netsim"]
+    assert told == [
+        f"netsim: the Dask scheduler at {address} has no workers yet; waiting for one (dask worker {address})"
+    ]
+
+
 def _die(*_: object) -> None:
     os.kill(os.getpid(), signal.SIGKILL)
 

@@ -4,6 +4,7 @@ columns, come back in the order of their numbers."""
 # mypy: disable-error-code="no-untyped-call"
 from __future__ import annotations
 
+import logging
 import multiprocessing
 from collections.abc import Callable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, wait
@@ -160,6 +161,10 @@ def dask_client(address: str) -> Iterator[Any]:
     except (OSError, ValueError, TimeoutError) as error:
         raise EngineError(f"no Dask scheduler at {address}: {str(error).splitlines()[0]}") from None
     try:
+        if not client.nthreads():  # no error: a cluster may start them when there is work
+            logging.getLogger("netsim").warning(
+                "netsim: the Dask scheduler at %s has no workers yet; waiting for one (dask worker %s)", address, address
+            )  # fmt: skip
         yield client
     finally:
         client.close()
