@@ -42,6 +42,13 @@ def event(
             "cause": None if cause is None else {"code": "no_majority", "where": "redis", "text": cause}}  # fmt: skip
 
 
+def test_a_load_that_was_not_tried_without_its_faults_is_not_called_idle() -> None:
+    text = "What it carries in normal times was not looked for."
+    for workload, word in (("users", "unknown"), (None, "idle")):
+        found = answered(answer={"verdict": "idle", "text": text, "workload": workload})
+        assert answer_lines(found) == [(word, text)]
+
+
 def test_answer_cause_and_advice() -> None:
     found = answered("users.errors < 1%", "users.latency.p50 < 1s")
     assert answer_lines(found) == [

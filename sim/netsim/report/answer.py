@@ -17,6 +17,7 @@ from netsim.results.answer_lines import (
     services_on,
     split_findings,
     unseen_risks,
+    verdict_word,
 )
 from netsim.results.command import command_line
 from netsim.results.result import Result
@@ -30,6 +31,8 @@ VERDICTS = {
     "full": ("Too much load", "bad"),
     "fails": ("Requests fail", "bad"),
     "idle": ("Nothing to do", "plain"),
+    "about": ("About", "plain"),
+    "unknown": ("Not searched", "plain"),
 }
 #: The worst first; without an outcome what follows the fault is still under way as the run ends.
 OUTCOMES = {
@@ -118,7 +121,7 @@ def _answer(result: Result) -> Answer:
     ends_s = (result.data.get("setup") or {}).get("duration_s", math.inf)
     faults = [fault(row, count, ends_s) for row in _worst_first(result)]
     if said is None:
-        return Answer("Not searched", "plain", UNSEARCHED, faults=faults)
+        return Answer(*VERDICTS["unknown"], UNSEARCHED, faults=faults)
     advised = [advice(result, one) for one in said["advice"]]
     if (lost := said.get("node_loss")) is not None:
         there = ", ".join(services_on(result, lost["node"]))
@@ -128,9 +131,7 @@ def _answer(result: Result) -> Answer:
         faults.append(replace(told, what=f"if {lost['node']} dies{f' ({there})' if there else ''}"))
         if lost.get("remedy"):
             advised.insert(0, _against_its_death(result, lost))
-    word, look = ("About", "plain") if said.get("load_guessed") else VERDICTS[said["verdict"]]
-    if said["verdict"] == "idle" and said.get("workload"):
-        word = "Not searched"  # somebody asked, and nothing was tried without the faults
+    word, look = VERDICTS[verdict_word(said)]
     more, between = capacity(said["capacity"])
     if span := guessed_span(said):  # times an invented load would say nothing
         more, between = f"between {span}", ""

@@ -69,12 +69,11 @@ def answer_lines(result: Result) -> list[Line]:
     text = headline(answer)
     if text and events and answer["verdict"] != "idle":
         text = f"In normal times: {text[0].lower()}{text[1:]}"
-    verdict = "about" if answer.get("load_guessed") else answer.get("verdict", "")
     blocking, others = split_findings(result)
     return [
         *finding_lines(blocking),
         *_ended_badly(events, text),
-        *([(verdict, text)] if text else []),
+        *([(verdict_word(answer), text)] if text else []),
         *finding_lines(others),
         *(("risk", text) for text in unseen_risks(result)),
         *(("guess", one["text"]) for one in answer.get("guesses", ())),
@@ -84,6 +83,13 @@ def answer_lines(result: Result) -> list[Line]:
         *(("docker", text) for text in mended_later(result.data["setup"]) if events),
         *([("node", node_loss_text(result))] if answer.get("node_loss") else []),
     ]
+
+
+def verdict_word(answer: Mapping[str, Any]) -> str:
+    """``answer.verdict``; but ``about`` where the load is a guess, and ``unknown`` where somebody asked and nothing was tried without the faults."""
+    if answer["verdict"] == "idle" and answer.get("workload"):
+        return "unknown"
+    return "about" if answer.get("load_guessed") else str(answer["verdict"])
 
 
 def unseen_risks(result: Result) -> list[str]:
