@@ -237,7 +237,7 @@ class Model:
 
 
 def once_per_model(derive: Callable[[Model], Derived]) -> Callable[[Model], Derived]:
-    """For what follows from a model alone and takes a walk over all its nodes or tasks. All who ask get the same object, and leave it as it is."""
+    """For what follows from a model alone and takes a walk over all its nodes or tasks. All who ask get the same object."""
     name = f"{derive.__module__}.{derive.__qualname__}"
 
     @wraps(derive)

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from netsim.drivers.gateway import name_order
-from netsim.model.entities import OUTSIDE, Model, NetworkPlan, PublishedPort, Task
+from netsim.model.entities import OUTSIDE, Model, NetworkPlan, PublishedPort, Task, once_per_model
 from netsim.scenario.calls import at_node
 from netsim.scenario.problems import nearest
 from netsim.scenario.schema_attach import gateway_priority
@@ -297,14 +297,27 @@ def _inside(model: Model, source: Task, name: str, by_vip: bool, by: str | None)
     first: str | None = None
     for network in shared if by is None else [by]:
         plan = model.addresses[network]
-        there = [task for task in tasks if network in task.networks]
-        able = [task for task in there if _barrier(model, plan, source, task) is None]
+        # Mostly it does not matter where the source is: thousands of tasks then get the same answer, made once.
+        near, far = _barrier(model, plan, True), _barrier(model, plan, False)
+        known, key = _reached(model), (name, network, by_vip, source.node.name if near != far else "")
+        if key in known:
+            return known[key]
+        there = [
+            (task, near if task.node is source.node else far) for task in tasks if network in task.networks
+        ]
+        able = [task for task, why in there if why is None]
         if able or not tasks:
-            return _on(model, plan, name, able, by_vip)
-        for task in there[:1]:
-            first = first or f"{network} {_barrier(model, plan, source, task)}"
+            return known.setdefault(key, _on(model, plan, name, able, by_vip))
+        for _, why in there[:1]:
+            first = first or f"{network} {why}"
     where = "one node" if tasks[0].node is source.node else "different nodes"
     raise ReachError(f"{source.name} and {name} are on {where}, and {first}")
+
+
+@once_per_model
+def _reached(model: Model) -> dict[tuple[str, str, bool, str], Reach]:
+    """What `_inside` has found so far."""
+    return {}
 
 
 def hosted(model: Model, source: Task, name: str) -> bool:
@@ -330,8 +343,8 @@ def _on(model: Model, plan: NetworkPlan, name: str, tasks: list[Task], by_vip: b
     return Reach("direct", None, tuple(task.name for task in tasks), (), plan.name)
 
 
-def _barrier(model: Model, plan: NetworkPlan, source: Task, target: Task) -> str | None:
-    same = source.node is target.node
+def _barrier(model: Model, plan: NetworkPlan, same: bool) -> str | None:
+    """Why two endpoints of a network do not reach each other, on the ``same`` node or on two."""
     why = plan.driver.barrier(plan.spec, same)
     if why is None and same and plan.driver.hairpin(plan.spec) and not model.fabric.reflective_relay:
         return "needs a switch that sends frames back (fabric: {reflective_relay: true})"
@@ -346,8 +359,15 @@ def _networks_of(model: Model, name: str) -> set[str]:
     """Of a task, or of a service as it is from the start and as updates make its tasks."""
     if name in model.tasks:
         return set(model.tasks[name].networks)
-    networks = {network for task in model.party_tasks(name) for network in task.networks}
-    return networks | set(model.scenario.services[name].networks if name in model.scenario.services else ())
+    return _networks_of_services(model).get(name, set())
+
+
+@once_per_model
+def _networks_of_services(model: Model) -> dict[str, set[str]]:
+    return {
+        name: {*spec.networks, *(network for task in model.party_tasks(name) for network in task.networks)}
+        for name, spec in model.scenario.services.items()
+    }
 
 
 def _newest_first(tasks: list[Task]) -> tuple[str, ...]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from itertools import accumulate
 from typing import Any
@@ -75,7 +75,7 @@ class Builder:
         self.link_index: dict[str, int] = {}
         self.routes = RouteTables(self.node_index, self.link_index)
         self.patterns = Patterns(proxy(self))  # as in `Client`
-        self.target_lists: dict[tuple[str, ...], int] = {}
+        self._lists_of: dict[tuple[str, tuple[str, ...]], int] = {}
         self.client_list: list[tuple[Client, str]] = []
         self.network_rows: dict[tuple[Client, str], int] = {}
         self.client_rows: dict[Client, int] = {}
@@ -280,11 +280,10 @@ class Builder:
     def _way_in(self, client: Client, network: str) -> dict[str, int]:
         """The columns of a client that say how it reaches its target by a network."""
         ask, world, reach = client.ask, self.world, client.reach(network)
-        state, tasks, where = world.state, world.model.tasks, reach.vias or (client.node,)
+        state, where = world.state, reach.vias or (client.node,)
         balancers = self.listed(state.balancer(name, ask.target, reach) for name in where)
         towards = self.listed(state.at(name, ask.target, reach, "") for name in where)
-        places = [tasks[name].node.name if name in tasks else name for name in reach.vias or reach.candidates]
-        entries = self.listed(self.node_index.get(name, -1) for name in places)
+        entries = self._once(self._node_of, reach.vias or reach.candidates)
         balanced, asked = reach.balancer is not None, client.asked is not None
         dns = tables.DNS_NONE if not asked else tables.DNS_ONE if balanced else tables.DNS_PICK
         names = state.names(client.node, ask.target, reach) if asked else -1
@@ -297,7 +296,7 @@ class Builder:
         return {
             "balanced": tables.MESHED if balanced and reach.network == world.model.mesh else balanced,
             "at_send": not balanced or reach.kind == "vip", "vias": len(reach.vias), "candidates": len(reach.candidates),
-            "alike": self.patterns.alike(client.node, reach, ask.udp), "targets": self._targets(reach.candidates),
+            "alike": self.patterns.alike(client.node, reach, ask.udp), "targets": self._once(self.target, reach.candidates),
             "balancers": balancers, "towards": towards, "entries": entries, "dns": dns,
             "address": state.address(client.source, reach.network), "host": reach.kind == "host" and not balanced,
             "names": names, "at_node": stands_for_node(world.model, reach),
@@ -309,11 +308,15 @@ class Builder:
             return self.server_index[name]
         return -2 - self.node_index[name] if name in self.node_index else -1
 
-    def _targets(self, candidates: tuple[str, ...]) -> int:
-        """Where candidates stand in the lists: once for all who ask the same ones."""
-        if candidates not in self.target_lists:
-            self.target_lists[candidates] = self.listed(map(self.target, candidates))
-        return self.target_lists[candidates]
+    def _node_of(self, name: str) -> int:
+        tasks = self.world.model.tasks
+        return self.node_index.get(tasks[name].node.name if name in tasks else name, -1)
+
+    def _once(self, number_of: Callable[[str], int], names: tuple[str, ...]) -> int:
+        """Where the numbers of some names stand in the lists: once for all who ask the same ones."""
+        if (first := self._lists_of.get(key := (number_of.__name__, names))) is None:
+            first = self._lists_of[key] = self.listed(map(number_of, names))
+        return first
 
     def _lookup(self, asked: Asking) -> int:
         """The row of what it costs to look up a name."""
