@@ -156,6 +156,15 @@ def test_what_is_no_result(tmp_path: Path, content: str | None, words: str) -> N
         load_result(tmp_path)
 
 
+@pytest.mark.parametrize("number", ["nan", "inf"])
+def test_what_is_no_number_in_the_table_of_stations(tmp_path: Path, number: str) -> None:
+    save(result(), tmp_path)
+    table = tmp_path / "stations.csv"
+    table.write_text(table.read_text().replace(",0.71,", f",{number},", 1))
+    with pytest.raises(ResultError, match=f"expected the tables of netsim run, got {number} where a number"):
+        load_result(tmp_path)
+
+
 def test_another_version_and_broken_tables(tmp_path: Path) -> None:
     save(result(), tmp_path)
     (tmp_path / "timeseries.csv").write_text("t_s,workload\n0,users\n")

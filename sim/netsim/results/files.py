@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import io
 import json
+import math
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -213,10 +214,13 @@ def _read_stations(file: Path) -> StationColumns:
     if not file.exists():
         return StationColumns()
     with file.open(encoding="utf-8", newline="") as stream:
-        rows = list(csv.DictReader(stream, restval=""))
+        rows = {row["station"]: row for row in csv.DictReader(stream, restval="")}.values()
     readers = dict.fromkeys(COLUMNS, legible_lines) | dict.fromkeys(NUMBERS, _number) | {"drops": int}
     return StationColumns({name: [read(row[name]) for row in rows] for name, read in readers.items()})
 
 
 def _number(text: str) -> float | None:
+    """Raises ``ValueError`` for what is no finite number."""
+    if text and not math.isfinite(float(text)):
+        raise ValueError(f"{text} where a number or nothing belongs")
     return float(text) if text else None
