@@ -1,6 +1,6 @@
 """Forecasts of time and memory against what runs take: ``python benchmarks/forecasts.py [--only NAME] [--json FILE]``.
 
-All shipped scenarios that can work, the swarms of `swarms` and `sizes`, and those of `scale`, each in a process of its own, without advice and with compiled code at hand.
+All shipped scenarios that can work, the swarms of `swarms` and `sizes`, those of `scale`, and services that call each other, each in a process of its own, without advice and with compiled code at hand.
 It ends with exit code 1 if a forecast is beyond half to twice. ``--json`` keeps the numbers with what was counted, to which ``data/run_costs.yaml`` is fitted.
 """
 
@@ -29,6 +29,27 @@ SCENARIOS = Path(__file__).parents[1] / "scenarios"
 MB = 1 << 20
 
 
+def shop(nodes: int, each: int, crash: str) -> str:
+    """Services that call each other, in ten racks; two of them have so many tasks on each node."""
+    return f"""netsim: 1
+duration: 30s
+warmup: 2s
+swarm: {{default_addr_pool_mask_length: 14}}
+nodes:
+  manager: {{count: 5, role: manager, cores: 8}}
+  worker: {{count: {nodes}, cores: 8, labels: {{rack: [a, b, c, d, e, f, g, h, i, j]}}}}
+networks: {{app: {{subnet: 10.64.0.0/14}}}}
+services:
+  web: {{replicas: {each * nodes}, networks: [app], ports: ["8080:80"], work: {{cpu: 1ms}}, calls: [{{to: api}}]}}
+  api: {{replicas: {each * nodes}, networks: [app], work: {{cpu: 1ms}}, calls: [{{to: db}}, {{to: cache}}]}}
+  cache: {{replicas: {nodes // 3}, networks: [app], work: {{cpu: 100us}}}}
+  db: {{replicas: {nodes // 6}, networks: [app], work: {{cpu: 1ms}}}}
+load:
+  users: {{from: outside, to: "web:8080", arrivals: {{poisson: 500/s}}, connection: new, timeout: 2s}}
+faults: [{f"{{at: 5s, crash: {crash}}}" if crash else ""}]
+"""
+
+
 def cases() -> Iterator[tuple[str, Path | str, int | None]]:
     """A name, the file or its text, and replications if they are not the scenario's."""
     for file in sorted(SCENARIOS.glob("*.yaml")):
@@ -41,6 +62,10 @@ def cases() -> Iterator[tuple[str, Path | str, int | None]]:
     yield "1,000 nodes, 10 replications", swarms.scenario("load", 1000, ""), 10
     for each, per_s in ((1, 1000), (100, 1000), (10, 30_000)):
         yield f"1,000 nodes with {each}, {per_s:,}/s", swarms.scenario("load", 1000, "", each, per_s), 1
+    for nodes, each in ((200, 5), (600, 3), (2000, 3)):
+        yield f"{nodes:,} nodes, four services", shop(nodes, each, ""), 1
+    for nodes, crash in ((200, "rack=b"), (600, "rack=b"), (2000, "worker-7")):
+        yield f"{nodes:,} nodes, four services, {crash} dies", shop(nodes, 3, crash), 1
     for containers, seconds in ((5000, 2), (20_000, 1)):
         yield f"{containers:,} containers for {seconds} s", scale.scenario(containers, seconds), 1
 

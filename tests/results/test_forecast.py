@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cProfile
 import json
 import re
 import subprocess
@@ -12,6 +13,9 @@ import jsonschema
 import pytest
 
 import netsim
+from netsim.audit import audit
+from netsim.dataplane.setup.builder import Builder
+from netsim.dataplane.setup.world import World
 from netsim.flow import probe
 from netsim.model.build import build_model
 from netsim.results import forecast as forecasts
@@ -90,7 +94,8 @@ def test_visits_grow_with_load_time_and_replications() -> None:
     assert chosen(busy(300)).visits == pytest.approx(3 * one.visits)
     longer = chosen(busy(100, "2h"))
     assert longer.visits == pytest.approx(one.visits * 7205 / 3605)
-    assert longer.seconds["fast"] == pytest.approx(2 * one.seconds["fast"], rel=0.02)
+    start_s = costs()["start_s"]
+    assert longer.seconds["fast"] - start_s == pytest.approx(2 * (one.seconds["fast"] - start_s), rel=0.02)
 
 
 def test_short_runs_are_exact_and_long_ones_computed() -> None:
@@ -171,11 +176,11 @@ def refusal(monkeypatch: pytest.MonkeyPatch, memory: str, text: str, **options: 
 
 def test_what_does_not_fit_into_memory_is_refused_with_what_would(monkeypatch: pytest.MonkeyPatch) -> None:
     assert refusal(monkeypatch, "1GiB", large(1000, 8), jobs=8) == (
-        "this run needs about 2.14GiB of memory (a forecast, right within half to twice), and there is 1GiB\n"
-        "  what would fit: --jobs 2\n"
+        "this run needs about 1.97GiB of memory (a forecast, right within half to twice), and there is 1GiB\n"
+        "  what would fit: --jobs 3\n"
         "  to try it all the same, say that there is more: NETSIM_MEMORY=1TiB"
     )
-    assert "what would fit: --replications 5, or about" in refusal(monkeypatch, "512MiB", large(1000, 8))
+    assert "what would fit: --replications 5, or about" in refusal(monkeypatch, "320MiB", large(1000, 8))
     for nothing_helps in (large(10), "netsim: 1\nnodes: {m: {role: manager}}\n"):
         assert "no smaller run would fit" in refusal(monkeypatch, "64MiB", nothing_helps)
     assert (
@@ -200,16 +205,51 @@ def test_a_container_has_no_more_than_its_limit(tmp_path: Path, monkeypatch: pyt
     assert forecasts.machine_memory() == 1 << 29
 
 
+def calling(nodes: int, faults: str = "") -> str:
+    """`large` with a service that web calls, in five racks."""
+    text = large(nodes).replace("cores: 8}", "cores: 8, labels: {rack: [a, b, c, d, e]}}")
+    more = f"calls: [{{to: api}}]}}, api: {{replicas: {5 * nodes}, networks: [app]}}}}"
+    return text.replace('"8080:80"]}}', f'"8080:80"], {more}').replace("2s", "40s") + f"faults: [{faults}]\n"
+
+
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
-def test_a_thousand_nodes_take_the_memory_that_is_foretold(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "texts", [(large(40), large(1000)), (calling(40), calling(150, "{at: 1s, crash: rack=b}"))], ids=["nodes", "rack"]
+)  # fmt: skip
+def test_large_swarms_take_the_memory_that_is_foretold(tmp_path: Path, texts: tuple[str, str]) -> None:
     """Within half to twice, of what is more than Python itself."""
     code = "import sys, netsim; netsim.run(sys.argv[1], advice='none'); print(open('/proc/self/status').read().split('VmHWM:')[1].split()[0])"
     took, told = [], []
-    for nodes in (40, 40, 1000):  # the first one may compile
-        (tmp_path / "s.yaml").write_text(large(nodes))
+    for text in (texts[0], *texts):  # the first one may compile
+        (tmp_path / "s.yaml").write_text(text)
         took.append(1024 * int(subprocess.check_output([sys.executable, "-c", code, tmp_path / "s.yaml"])))
-        told.append(forecast(demand(build_model(loads(large(nodes)))), "fast").memory_bytes(1))
+        told.append(forecast(demand(build_model(loads(text))), "fast").memory_bytes(1))
     assert 0.5 < (told[2] - told[1]) / (took[2] - took[1]) < 2
+
+
+def test_lists_that_are_told_of_a_lost_rack_take_memory_on_the_flow_engine_too() -> None:
+    """It replays requests around changes, so it is no way out where these lists are what does not fit."""
+    calm, lost = (
+        demand(build_model(loads(calling(500, fault)))) for fault in ("", "{at: 1s, crash: rack=b}")
+    )
+    assert lost["listed"] == pytest.approx(500 * 7500 / 5, rel=0.01) and not calm["listed"]
+    for engine in ("fast", "flow"):
+        assert forecast(lost, engine).memory_bytes(1) > 5 * forecast(calm, engine).memory_bytes(1)
+
+
+def test_who_calls_thousands_of_tasks_costs_no_more_than_who_calls_one() -> None:
+    """Set-up that looked at each task that is called, for each task that calls, took longer than the run."""
+
+    def set_up(nodes: int) -> tuple[int, int]:
+        scenario, profile = loads(calling(nodes)), cProfile.Profile()
+        with profile:
+            model = build_model(scenario)
+            audit(model)
+            builder = Builder(World(scenario, model, 1, 0))
+        return sum(entry.callcount for entry in profile.getstats()), len(builder.lists)
+
+    _, small, big = map(set_up, (5, 25, 100))  # the first one loads modules
+    assert big[0] < 4.4 * small[0] and big[1] < 4.4 * small[1]
 
 
 def test_progress_knows_that_a_large_swarm_is_set_up_before_its_clock_moves() -> None:

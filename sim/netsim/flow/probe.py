@@ -158,6 +158,12 @@ def probing(scenario: Scenario, name: str, gap_ps: int, count: int, warm: bool, 
     )  # fmt: skip
 
 
+def probe_requests(scenario: Scenario, name: str, per_s: float) -> int:
+    """About how many requests `probe` sends of a workload: thousands, where thousands of tasks have a pool to open."""
+    second = probing(scenario, name, MIN_GAP_PS, PROBES, True, per_s)
+    return FEW + (second.warmup_ps + second.duration) // MIN_GAP_PS
+
+
 def _replicas(spec: Service, scenario: Scenario) -> int:
     """At least one, for a service that runs on every node as many as there are nodes."""
     if spec.mode == "global":

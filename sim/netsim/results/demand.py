@@ -50,20 +50,27 @@ class _Calls(NamedTuple):
 def demand(model: Model) -> Demand:
     """Of the model's scenario."""
     from netsim.flow.constants import constants
+    from netsim.flow.probe import probe_requests
 
-    scenario, counts = model.scenario, defaultdict(float, _control_plane(model), task=len(model.tasks))
+    scenario, started, askers = model.scenario, _started(model), defaultdict[str, float](float)
+    counts = defaultdict(float, _control_plane(model, sum(started.values())), task=len(model.tasks))
     if scenario.load:
         counts["dataplane"], counts["second"] = 1, _span_s(scenario)
         counts["station"] = len(model.tasks) + sum(
             node.cores + node.rx_queues + 2 for node in model.nodes.values()
         )
     for name, load in scenario.load.items():
-        requests, visits = rate_per_s(scenario, model, name) * _span_s(scenario), 0.0
+        per_s = rate_per_s(scenario, model, name)
+        requests, visits = per_s * _span_s(scenario), 0.0
         for calls in _calls(scenario, load, requests):
             visits += calls.requests * _message(model, calls)
-            _add(counts, _connections(model, calls))
-        drawn, probed = min(requests, constants().drawn), _probes(load) * visits / max(1.0, requests)
+            _add(counts, connections := _connections(model, calls))
+            askers[party_of(scenario, calls.target, calls.source)] += connections["client"]
+        probes = 0 if load.bulk is not None else probe_requests(scenario, name, per_s)
+        drawn, probed = min(requests, constants().drawn), probes * visits / max(1.0, requests)
         _add(counts, {"request": requests, "visit": visits, "drawn": drawn, "probe_visit": probed})
+    # Each node on which somebody asks for a service has a list of its tasks, which keeps every change until it is next used.
+    counts["listed"] = sum(min(len(model.nodes), ends) * started[name] for name, ends in askers.items())
     # From where rows no longer fit the processor's cache to where hardly any is there, by the logarithm.
     cached, cold = costs()["cached_stations"], costs()["cold_stations"]
     missed = min(1.0, math.log(max(1.0, counts["station"] / cached)) / math.log(cold / cached))
@@ -115,30 +122,39 @@ def _connections(model: Model, calls: _Calls) -> Demand:
     }
 
 
-def _control_plane(model: Model) -> Demand:
+def _control_plane(model: Model, started: float) -> Demand:
     """Where something happens to the swarm: its tasks, seconds of each node, news that each node hears, tasks that are started anew, and their rows at each node."""
     scenario, nodes = model.scenario, len(model.nodes)
     if not scenario.changes:
         return {}
-    news, started = len(scenario.faults) + len(scenario.operations), 0.0
-    for fault in scenario.faults:
-        away = fault.kind.away
-        struck = len(aimed_at(model, away or "")) or 1
-        started += struck * len(model.tasks) / nodes if away else 1
-    for operation in scenario.operations:
-        left_s = max(0, scenario.duration - operation.at) / PS_PER_S
-        started += len(model.tasks) / nodes if operation.drain else 0
-        for name, replicas in (operation.scale or {}).items():
-            started += abs(replicas - len(model.services.get(name, ())))
-        for name in operation.update or ([operation.rollback] if operation.rollback else ()):
-            at_once = scenario.services[name].update_config.parallelism or math.inf
-            started += min(
-                len(model.services.get(name, ())), at_once * (1 + left_s / costs()["replaced_in_s"])
-            )
+    news = len(scenario.faults) + len(scenario.operations)
     return {
         "control": 1, "managed_task": len(model.tasks), "member_second": nodes * _span_s(scenario), "news": nodes * news, "started": started,
         "row": nodes * started,
     }  # fmt: skip
+
+
+def _started(model: Model) -> Demand:
+    """Tasks that are started while the clock runs, by service or container; under the empty name one for each fault that takes no node away."""
+    scenario, started, emptied = model.scenario, defaultdict[str, float](float), 0
+    for fault in scenario.faults:
+        if away := fault.kind.away:
+            emptied += len(aimed_at(model, away)) or 1
+        else:
+            started[""] += 1
+    for operation in scenario.operations:
+        left_s = max(0, scenario.duration - operation.at) / PS_PER_S
+        emptied += bool(operation.drain)
+        for name, replicas in (operation.scale or {}).items():
+            started[name] += abs(replicas - len(model.services.get(name, ())))
+        for name in operation.update or ([operation.rollback] if operation.rollback else ()):
+            at_once = scenario.services[name].update_config.parallelism or math.inf
+            started[name] += min(
+                len(model.services.get(name, ())), at_once * (1 + left_s / costs()["replaced_in_s"])
+            )
+    for name in scenario.parties:
+        started[name] += emptied * len(model.party_tasks(name)) / len(model.nodes)
+    return started
 
 
 def rate_per_s(scenario: Scenario, model: Model, name: str) -> float:
@@ -214,11 +230,3 @@ def _stations(lines: list[dict[str, Any]]) -> int:
     """Consecutive stages at one station are one visit; what has no station is none."""
     names = [line["station"] for line in lines if line["station"] not in (None, "-")]
     return sum(1 for k, name in enumerate(names) if k == 0 or names[k - 1] != name)
-
-
-def _probes(load: Load) -> float:
-    """How many requests the flow engine's probe sends."""
-    from netsim.flow.probe import FEW, MAX_CONNECTIONS, PROBES
-
-    pool = load.connection.pool if load.connection.kind == "pool" else 0
-    return FEW + PROBES + 3 * min(pool, MAX_CONNECTIONS)

@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from netsim.results.demand import Demand, costs
 from netsim.results.forecast import forecast
-
-if TYPE_CHECKING:
-    pass
 
 
 class Choice(NamedTuple):
@@ -39,7 +36,7 @@ def choose(demand: Demand, replications: int, unfit: str | None) -> Choice:
     scenario the flow engine cannot run."""
     cost, visits = costs(), replications * demand["visit"]
     seconds = {engine: forecast(demand, engine).seconds(replications) for engine in ("fast", "flow")}
-    about = f"about {_short(visits)} visits take it about {_time(seconds['fast'])}"
+    about = f"about {_short(visits)} visits take it about {_time(seconds['fast'])} with its start"
     if unfit is not None:
         return Choice("fast", f"{about}, and the flow engine cannot run {unfit}", visits, seconds)
     if seconds["fast"] <= cost["patience_s"]:

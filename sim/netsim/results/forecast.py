@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from netsim.model.entities import Model
 
 #: What is done before a replication's clock begins to move; the control plane's is that clock where there is no load.
-SET_UP = ("dataplane", "station", "client")
+SET_UP = ("dataplane", "station", "client", "listed")
 CONTROL = ("control", "managed_task", "member_second", "news", "started", "row")
 #: What each engine does while it moves.
 WORK = {
@@ -28,6 +28,8 @@ WORK = {
 }
 #: What a process holds during a replication, besides what it has set up.
 HELD = {"fast": ("flow", "route", "repeated_visit"), "flow": ("drawn",), "swarm": ()}
+#: Data planes that the flow engine sets up to probe a workload, once for all replications.
+PROBED = 2
 #: Where Linux says how much memory a container may have: cgroup v2, and v1.
 LIMITS = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
 
@@ -71,8 +73,9 @@ def forecast(demand: Demand, engine: str) -> Forecast:
 
         replayed = constants().replayed_around_changes + constants().replayed_between_changes
         clock_s += min(1.0, replayed / max(1.0, demand["request"])) * total(WORK["fast"], "s")
+    probes_s = PROBED * total(("dataplane", "station", "client"), "s") if engine == "flow" else 0.0
     return Forecast(
-        cost["start_s"] + total(["task"], "s"),
+        cost["start_s"] + total(["task"], "s") + probes_s,
         0.0 if engine == "swarm" else total((*SET_UP, *CONTROL), "s"),
         clock_s,
         cost["start_bytes"] + total((*SET_UP, *CONTROL, *HELD[kind]), "bytes"),
