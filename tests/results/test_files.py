@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import json
 import os
+import pickle
 from pathlib import Path
 from unittest.mock import Mock
 from xml.etree import ElementTree
@@ -90,6 +91,12 @@ def test_round_trip(tmp_path: Path) -> None:
     (tmp_path / "stations.csv").unlink()
     (tmp_path / "timeseries.csv").unlink()
     assert load_result(tmp_path).stations_all == first.data["stations"]
+
+
+def test_a_result_that_was_read_can_go_to_another_process(tmp_path: Path) -> None:
+    save(result(), tmp_path)
+    read = load_result(tmp_path)
+    assert pickle.loads(pickle.dumps(read)).stations_all == read.stations_all != {}
 
 
 def test_tables(tmp_path: Path) -> None:

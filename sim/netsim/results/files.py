@@ -9,6 +9,7 @@ import math
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from importlib.resources import files
 from itertools import chain
 from pathlib import Path
@@ -146,7 +147,7 @@ def load_result(path: str | os.PathLike[str]) -> Result:
     _refuse_damaged(file, data)
     try:
         stations = _read_stations(file.parent / STATIONS) or StationColumns.of(data["stations"])
-        return Result(data, lambda: stations, _read_series(file.parent / TIMESERIES))
+        return Result(data, partial(StationColumns, stations.columns), _read_series(file.parent / TIMESERIES))
     except (OSError, ValueError, KeyError, csv.Error) as error:
         raise ResultError(f"{file.parent}: expected the tables of netsim run, got {error}") from None
 
