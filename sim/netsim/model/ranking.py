@@ -160,9 +160,10 @@ class Ranking:
                 self.take(node, service, here)
             placed.append(node)
             heapq.heapreplace(rank, (mine + 1, total + 1, index, node))
-        for name, more in Counter(() if asks else (node.name for node in placed)).items():
-            here[name] += more  # it holds nothing else there
-            self.total[name] += more
+        if not asks:  # nobody has looked at what nodes hold meanwhile: all of a node at once
+            more = Counter(node.name for node in placed)
+            for node in (node for node in allowed if node.name in more):
+                self.take(node, service, here, more[node.name])
         return placed
 
     def take(self, node: Node, service: Service, here: Counter[str], count: int = 1) -> None:

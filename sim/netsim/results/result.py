@@ -9,8 +9,9 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, cast
 
 from netsim.results.series import SeriesRow
-from netsim.results.station_columns import ENDINGS, StationColumns
+from netsim.results.station_columns import StationColumns
 from netsim.stats.expect import Status, verdict
+from netsim.stats.intervals import ENDINGS
 
 if TYPE_CHECKING:
     import pandas as pd

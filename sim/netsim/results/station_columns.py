@@ -6,11 +6,9 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
-from netsim.stats.intervals import rounded
+from netsim.stats.intervals import ENDINGS, rounded
 
 ESTIMATES = ("utilisation", "wait_s_mean", "wait_s_p99")
-#: The columns of an estimate have these endings.
-ENDINGS = {"value": "", "low": "_low", "high": "_high"}
 NUMBERS = tuple(name + ending for name in ESTIMATES for ending in ENDINGS.values())
 COLUMNS = ("station", "kind", "node", *NUMBERS, "drops")
 

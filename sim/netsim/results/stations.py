@@ -17,12 +17,12 @@ from netsim.kernel.processors import threads_give
 from netsim.model.entities import Model, Node
 from netsim.path.paths import link_specs
 from netsim.picoseconds import PS_PER_S
-from netsim.results.station_columns import ENDINGS, StationColumns
+from netsim.results.station_columns import StationColumns
 from netsim.stats.columns import REASONS, Estimates
 from netsim.stats.columns import across as across_columns
 from netsim.stats.columns import batch_means as batch_means_columns
 from netsim.stats.columns import unknown as unknown_columns
-from netsim.stats.intervals import MIN_BATCHES, NOTHING, Estimate, across
+from netsim.stats.intervals import ENDINGS, MIN_BATCHES, NOTHING, Estimate, across
 from netsim.stats.quantiles import min_for_value
 
 Ints = npt.NDArray[np.int64]

@@ -20,6 +20,8 @@ NOTHING = "nothing was observed"
 ALONE = "known in one replication only, which has no spread: run at least 2"
 FEW_BATCHES = f"one replication, and too little in it for {MIN_BATCHES} batches: run several, or longer"
 DEPENDENT = "one replication whose parts depend on each other for too long: run several, or longer"
+#: How the names of an estimate's columns end, in all tables.
+ENDINGS = {"value": "", "low": "_low", "high": "_high"}
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,6 +12,7 @@ from netsim.advice.carried import GROWS
 from netsim.results.result import Result, flatten
 from netsim.scenario.schema import Scenario
 from netsim.scenario.schema_load import Load
+from netsim.stats.intervals import ENDINGS
 
 OK, LIMIT, FAILED = "ok", "limit", "error"
 #: Beside the scenario's expectations: nobody expects it in words, and everybody does.
@@ -125,7 +126,7 @@ _WORDS = {"latency_s": "latency", "throughput_per_s": "throughput", "goodput_bps
 
 def _path(column: str) -> str:
     """``latency_s_p99_low`` as the words of expectations: ``latency.p99.low``."""
-    end = next((e for e in ("_low", "_high") if column.endswith(e)), "")
+    end = next((e for e in ENDINGS.values() if e and column.endswith(e)), "")
     bare = column.removesuffix(end)
     for long, short in _WORDS.items():
         if bare == long or bare.startswith(f"{long}_"):
