@@ -44,8 +44,8 @@ _next_look = 0.0
 
 
 def free_cycles() -> None:
-    """Free a data plane that is done with, unless looking would be more than a fiftieth of the time: it is few objects in cycles that hold large arrays, so that
-    Python sees no reason to look."""
+    """Free a control plane that is done with, unless looking would be more than a fiftieth of the time: its processes are in cycles and hold large arrays, which
+    are no reason for Python to look. A data plane has no cycles."""
     global _next_look
     began = time.perf_counter()
     if began >= _next_look:

@@ -232,7 +232,7 @@ def test_lists_that_are_told_of_a_lost_rack_take_memory_on_the_flow_engine_too()
     calm, lost = (
         demand(build_model(loads(calling(500, fault)))) for fault in ("", "{at: 1s, crash: rack=b}")
     )
-    assert lost["listed"] == pytest.approx(500 * 7500 / 5, rel=0.01) and not calm["listed"]
+    assert lost["backend_change"] == pytest.approx(500 * 7500 / 5, rel=0.01) and not calm["backend_change"]
     for engine in ("fast", "flow"):
         assert forecast(lost, engine).memory_bytes(1) > 5 * forecast(calm, engine).memory_bytes(1)
 

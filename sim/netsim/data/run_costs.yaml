@@ -5,7 +5,7 @@ task_s: {value: 6.5e-5, unit: s, source: "fitted: placing it and giving it addre
 dataplane_s: {value: 0.04, unit: s, source: "fitted: laying out a data plane and its books, however small", confidence: low}
 station_s: {value: 9.0e-6, unit: s, source: "fitted: a core, receive ring, link or task's workers: its rows and its numbers in the result", confidence: medium}
 client_s: {value: 2.0e-4, unit: s, source: "fitted: a task that calls, or a node by which a workload enters, with its list of back ends", confidence: low}
-listed_s: {value: 5.6e-6, unit: s, source: "fitted: a node's list of back ends is told of a task that is started while the clock runs, and of the one before it", confidence: low}
+backend_change_s: {value: 5.6e-6, unit: s, source: "fitted: a node's list of back ends is told of a task that is started while the clock runs, and of the one before it", confidence: low}
 second_s: {value: 1.5e-5, unit: s, source: "fitted: looks at links while nothing moves; scenarios/idle-900s.yaml", confidence: low}
 request_s: {value: 7.0e-7, unit: s, source: "fitted: what a request takes beside its visits", confidence: low}
 visit_s: {value: 4.7e-7, unit: s, source: "fitted: of a station, while rows are in the processor's cache", confidence: medium}
@@ -27,7 +27,7 @@ managed_task_bytes: {value: 4200, unit: B, source: "fitted: with its node's shar
 started_record_bytes: {value: 3800, unit: B, source: "fitted: lines of the timeline", confidence: low}
 row_bytes: {value: 17, unit: B, source: "counted: two times and a flag for each node", confidence: high}
 flow_bytes: {value: 400, unit: B, source: "fitted: entries of conntrack and IPVS or a connection that is kept, while tables double", confidence: low}
-listed_bytes: {value: 4000, unit: B, source: "fitted: such changes until the list is next used, with room for the rows that they may need, while tables double", confidence: low}
+backend_change_bytes: {value: 4000, unit: B, source: "fitted: such changes until the list is next used, with room for the rows that they may need, while tables double", confidence: low}
 route_bytes: {value: 1800, unit: B, source: "fitted: both directions between two tasks, while tables double", confidence: low}
 repeated_visit_bytes: {value: 40, unit: B, source: "fitted: data planes of earlier passes, until they are freed; scenarios/autoscaling.yaml", confidence: low}
 drawn_bytes: {value: 600, unit: B, source: "estimated: a request that the flow engine draws, with its parts", confidence: low}

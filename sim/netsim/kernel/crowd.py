@@ -14,7 +14,6 @@ def crowded_ps(
     """What a stage of ``cost_ps`` takes while so many other cores of its node do receive work (``per_core_ppt``:
     thousandths of the cost for each) and the node's tables have so many entries (``chain_ps``: for as many as there
     are buckets)."""
-    in_chain_ps = (
-        chain_ps * entries // buckets if chain_ps else 0
-    )  # most stages look nothing up, and dividing is slow
+    # Most stages look nothing up, and dividing is slow.
+    in_chain_ps = chain_ps * entries // buckets if chain_ps else 0
     return cost_ps + cost_ps * per_core_ppt * others // 1000 + in_chain_ps

@@ -52,7 +52,7 @@ def demand(model: Model) -> Demand:
     from netsim.flow.constants import constants
     from netsim.flow.probe import probe_requests
 
-    scenario, started, askers = model.scenario, _started(model), defaultdict[str, float](float)
+    scenario, started, clients = model.scenario, _started(model), defaultdict[str, float](float)
     counts = defaultdict(float, _control_plane(model, sum(started.values())), task=len(model.tasks))
     if scenario.load:
         counts["dataplane"], counts["second"] = 1, _span_s(scenario)
@@ -65,12 +65,13 @@ def demand(model: Model) -> Demand:
         for calls in _calls(scenario, load, requests):
             visits += calls.requests * _message(model, calls)
             _add(counts, connections := _connections(model, calls))
-            askers[party_of(scenario, calls.target, calls.source)] += connections["client"]
+            clients[party_of(scenario, calls.target, calls.source)] += connections["client"]
         probes = 0 if load.bulk is not None else probe_requests(scenario, name, per_s)
         drawn, probed = min(requests, constants().drawn), probes * visits / max(1.0, requests)
         _add(counts, {"request": requests, "visit": visits, "drawn": drawn, "probe_visit": probed})
     # Each node on which somebody asks for a service has a list of its tasks, which keeps every change until it is next used.
-    counts["listed"] = sum(min(len(model.nodes), ends) * started[name] for name, ends in askers.items())
+    lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
+    counts["backend_change"] = sum(count * started[name] for name, count in lists.items())
     # From where rows no longer fit the processor's cache to where hardly any is there, by the logarithm.
     cached, cold = costs()["cached_stations"], costs()["cold_stations"]
     missed = min(1.0, math.log(max(1.0, counts["station"] / cached)) / math.log(cold / cached))

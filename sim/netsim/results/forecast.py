@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from netsim.model.entities import Model
 
 #: What is done before a replication's clock begins to move; the control plane's is that clock where there is no load.
-SET_UP = ("dataplane", "station", "client", "listed")
+SET_UP = ("dataplane", "station", "client", "backend_change")
 CONTROL = ("control", "managed_task", "member_second", "news", "started", "row")
 #: What each engine does while it moves.
 WORK = {

@@ -283,7 +283,7 @@ class Builder:
         state, where = world.state, reach.vias or (client.node,)
         balancers = self.listed(state.balancer(name, ask.target, reach) for name in where)
         towards = self.listed(state.at(name, ask.target, reach, "") for name in where)
-        entries = self._once(self._node_of, reach.vias or reach.candidates)
+        entries = self._listed_once(self._node_of, reach.vias or reach.candidates)
         balanced, asked = reach.balancer is not None, client.asked is not None
         dns = tables.DNS_NONE if not asked else tables.DNS_ONE if balanced else tables.DNS_PICK
         names = state.names(client.node, ask.target, reach) if asked else -1
@@ -296,7 +296,7 @@ class Builder:
         return {
             "balanced": tables.MESHED if balanced and reach.network == world.model.mesh else balanced,
             "at_send": not balanced or reach.kind == "vip", "vias": len(reach.vias), "candidates": len(reach.candidates),
-            "alike": self.patterns.alike(client.node, reach, ask.udp), "targets": self._once(self.target, reach.candidates),
+            "alike": self.patterns.alike(client.node, reach, ask.udp), "targets": self._listed_once(self.target, reach.candidates),
             "balancers": balancers, "towards": towards, "entries": entries, "dns": dns,
             "address": state.address(client.source, reach.network), "host": reach.kind == "host" and not balanced,
             "names": names, "at_node": stands_for_node(world.model, reach),
@@ -312,7 +312,7 @@ class Builder:
         tasks = self.world.model.tasks
         return self.node_index.get(tasks[name].node.name if name in tasks else name, -1)
 
-    def _once(self, number_of: Callable[[str], int], names: tuple[str, ...]) -> int:
+    def _listed_once(self, number_of: Callable[[str], int], names: tuple[str, ...]) -> int:
         """Where the numbers of some names stand in the lists: once for all who ask the same ones."""
         if (first := self._lists_of.get(key := (number_of.__name__, names))) is None:
             first = self._lists_of[key] = self.listed(map(number_of, names))
