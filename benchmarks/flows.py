@@ -13,10 +13,10 @@ import resource
 import time
 from typing import Any
 
-from netsim.kernel.conntrack import steps
-from netsim.kernel.conntrack.layout import tables_at
-from netsim.kernel.conntrack.table import FlowTable
-from netsim.runtime.compiled import entry
+from netsim.core.jit.compiled import entry
+from netsim.network.linux.conntrack import steps
+from netsim.network.linux.conntrack.layout import tables_at
+from netsim.network.linux.conntrack.table import FlowTable
 
 PORTS = (32768, 28232)
 TASKS = 100

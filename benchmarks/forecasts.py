@@ -18,12 +18,12 @@ from rich.console import Console
 from rich.progress import track
 from rich.table import Table
 
-from netsim.audit import audit
-from netsim.model.build import build_model
-from netsim.results.demand import demand
-from netsim.results.forecast import forecast
-from netsim.runtime.warmup import warm_up
-from netsim.scenario.load import load, loads
+from netsim.network.build import build_model
+from netsim.network.limits import audit
+from netsim.scenario.loader import load, loads
+from netsim.simulation.runner.cost_model import forecast
+from netsim.simulation.runner.precompile import warm_up
+from netsim.simulation.runner.workload_size import demand
 
 SCENARIOS = Path(__file__).parents[1] / "scenarios"
 MB = 1 << 20

@@ -15,7 +15,7 @@ import sys
 import time
 
 import netsim
-from netsim.scenario.load import loads
+from netsim.scenario.loader import loads
 
 MOST_S = 60.0
 MOST_MIB = 2048.0

@@ -12,12 +12,12 @@ from scale import scenario as scaled
 from transfers import LINK_BYTES_PER_S
 from transfers import star as transfers
 
-from netsim.model.build import build_model
-from netsim.results.run import simulator
-from netsim.runtime.warmup import warm_up
+from netsim.network.build import build_model
 from netsim.scenario import Scenario, load
-from netsim.scenario.load import loads
-from netsim.testing.star import Setup
+from netsim.scenario.loader import loads
+from netsim.simulation.runner.precompile import warm_up
+from netsim.simulation.runner.run import simulator
+from netsim.testing.star_benchmark import Setup
 
 HERE = Path(__file__).parent
 STAR_HOSTS = 32
@@ -47,7 +47,7 @@ def fluid(hosts: int, count: int, ends: str = "") -> dict[str, float]:
     """Transfers at max-min fair rates, each begin and end solved; when each one ended goes into a file, if one is named."""
     import numpy as np
 
-    from netsim.flow.fluid import run
+    from netsim.simulation.analytic.fluid import run
 
     run(np.full(8, LINK_BYTES_PER_S), transfers(4, 20))
     found = transfers(hosts, count)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import numpy as np
 
-from netsim.flow.fluid import Transfers
+from netsim.simulation.analytic.fluid import Transfers
 
 LINK_BYTES_PER_S = 1.25e9
 LOAD = 0.6

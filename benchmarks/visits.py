@@ -1,7 +1,7 @@
 """What one more visit costs in a small swarm and in a large one, set-up apart: ``python benchmarks/visits.py [--containers 20000]``.
 
 Both run in one process, in turn, since a machine's speed changes from second to second; the medians count. The large one runs with and without its rows being
-fetched ahead (`netsim.dataplane.handlers.lookahead`).
+fetched ahead (`netsim.simulation.dataplane.handlers.prefetch`).
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from rich.progress import track
 from rich.table import Table
 from scale import scenario
 
-from netsim.dataplane.plane import DataPlane, advance_to
-from netsim.dataplane.setup.world import World
-from netsim.dataplane.tables import NEVER
-from netsim.model.build import build_model
-from netsim.scenario.load import loads
+from netsim.network.build import build_model
+from netsim.scenario.loader import loads
+from netsim.simulation.dataplane.engine import DataPlane, advance_to
+from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.tables import NEVER
 
 SMALL, TURNS = 200, 15
 #: Seconds times containers: of a turn, which is half a million visits, and of the time in which connections are opened before.

@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import netsim
-from netsim.dataplane.plane import simulate
-from netsim.dataplane.record import RunRecord
-from netsim.model.build import build_model
+from netsim.network.build import build_model
+from netsim.results.records.run_record import RunRecord
 from netsim.scenario import Scenario, load
+from netsim.simulation.dataplane.engine import simulate
 
 ROOT = Path(__file__).parents[1]
 #: Where netsim is imported from, for processes that get a PYTHONPATH: an installed package has byte code, its sources may have none.

@@ -7,20 +7,19 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from helpers import scenario_from
-
-from netsim.dataplane.books import station_records
-from netsim.dataplane.handlers import skb as plane
-from netsim.dataplane.handlers.operations import Carried
-from netsim.dataplane.memory import Memory
-from netsim.dataplane.record import StationRecord
-from netsim.dataplane.setup.datagrams import Datagrams
-from netsim.dataplane.setup.route import Route
-from netsim.dataplane.setup.world import World
-from netsim.model.build import build_model
-from netsim.path.stage import Path as Way
-from netsim.path.stage import PathStage
-from netsim.runtime.plain import Plain
+from netsim.core.jit.interpreted import Plain
+from netsim.network.build import build_model
+from netsim.network.path.stage import Path as Way
+from netsim.network.path.stage import PathStage
+from netsim.results.records.run_record import StationRecord
+from netsim.simulation.dataplane.collect import station_records
+from netsim.simulation.dataplane.handlers import skb as plane
+from netsim.simulation.dataplane.handlers.opcodes import Carried
+from netsim.simulation.dataplane.memory import Memory
+from netsim.simulation.dataplane.setup.datagrams import Datagrams
+from netsim.simulation.dataplane.setup.route import Route
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import scenario_from
 
 #: What a test puts into the memory of the data plane: with the same functions, as plain Python.
 PLANE = Plain()(plane)

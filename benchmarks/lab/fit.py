@@ -23,8 +23,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 import netsim
-from netsim.model.build import build_model
-from netsim.path.trace import trace
+from netsim.network.build import build_model
+from netsim.network.path.trace import trace
 from netsim.scenario import loads
 
 ROOT = Path(__file__).parents[2]

@@ -16,14 +16,14 @@ from typing import Any
 
 import numpy as np
 
-from netsim.live.importing import import_swarm
-from netsim.live.recording import read_recording
-from netsim.results.run import run
-from netsim.results.verifying import way_s
-from netsim.scenario.load import loads
+from netsim.analysis.verify import way_s
+from netsim.importers.live.importer import import_swarm
+from netsim.importers.live.recording import read_recording
 from netsim.scenario.load_factor import with_load
+from netsim.scenario.loader import loads
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.schema import Scenario
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.run import run
 
 RECORDED = Path(__file__).resolve().parents[2] / "tests" / "data" / "lab" / "forecasts"
 #: Standard deviation over mean of the work that shop.py and forum.py do for a request.

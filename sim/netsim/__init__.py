@@ -7,49 +7,49 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from netsim.audit.checked import Checked, check
-    from netsim.model.problems import ModelError
-    from netsim.path.paths import ReachError
-    from netsim.path.traced import Trace, trace
-    from netsim.results.compare import Comparison
-    from netsim.results.comparing import compare
-    from netsim.results.errors import EngineError, ResultError
-    from netsim.results.files import load_result
+    from netsim.analysis.check import Checked, check
+    from netsim.analysis.compare.diff import Comparison
+    from netsim.analysis.compare.run import compare
+    from netsim.analysis.plan.search import Plan, plan
+    from netsim.analysis.trace import Trace, trace
+    from netsim.core.errors import EngineError, ResultError
+    from netsim.importers.stack.importer import import_stack
+    from netsim.network.model.problems import ModelError
+    from netsim.network.path.routes import ReachError
+    from netsim.results.io import load_result
     from netsim.results.result import Result
-    from netsim.results.run import run
-    from netsim.scenario.load import load
+    from netsim.scenario.loader import load
     from netsim.scenario.overrides import Overrides
     from netsim.scenario.problems import Problem, ScenarioError
-    from netsim.scenario.schema import Scenario
-    from netsim.stack.importing import import_stack
-    from netsim.sweep.plan import Plan, plan
+    from netsim.scenario.schema.root import Scenario
+    from netsim.simulation.runner.run import run
 
 # Each thread of NumPy's and SciPy's OpenBLAS spins for 2**28 cycles after it is loaded, waiting for work that netsim has none of. They still work for who has some.
 os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")
 
 #: Public name -> the module that holds it, imported when first used.
 _HOMES = {
-    "Checked": "netsim.audit.checked",
-    "Comparison": "netsim.results.compare",
-    "EngineError": "netsim.results.errors",
-    "ModelError": "netsim.model.problems",
+    "Checked": "netsim.analysis.check",
+    "Comparison": "netsim.analysis.compare.diff",
+    "EngineError": "netsim.core.errors",
+    "ModelError": "netsim.network.model.problems",
     "Overrides": "netsim.scenario.overrides",
-    "Plan": "netsim.sweep.plan",
+    "Plan": "netsim.analysis.plan.search",
     "Problem": "netsim.scenario.problems",
-    "ReachError": "netsim.path.paths",
+    "ReachError": "netsim.network.path.routes",
     "Result": "netsim.results.result",
-    "ResultError": "netsim.results.errors",
-    "Scenario": "netsim.scenario.schema",
+    "ResultError": "netsim.core.errors",
+    "Scenario": "netsim.scenario.schema.root",
     "ScenarioError": "netsim.scenario.problems",
-    "Trace": "netsim.path.traced",
-    "check": "netsim.audit.checked",
-    "compare": "netsim.results.comparing",
-    "import_stack": "netsim.stack.importing",
-    "load": "netsim.scenario.load",
-    "load_result": "netsim.results.files",
-    "plan": "netsim.sweep.plan",
-    "run": "netsim.results.run",
-    "trace": "netsim.path.traced",
+    "Trace": "netsim.analysis.trace",
+    "check": "netsim.analysis.check",
+    "compare": "netsim.analysis.compare.run",
+    "import_stack": "netsim.importers.stack.importer",
+    "load": "netsim.scenario.loader",
+    "load_result": "netsim.results.io",
+    "plan": "netsim.analysis.plan.search",
+    "run": "netsim.simulation.runner.run",
+    "trace": "netsim.analysis.trace",
 }
 
 __all__ = [

@@ -9,12 +9,12 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
-from fake_results import TEXT, record
 from typer.testing import CliRunner
 
 from netsim.cli import main as cli
-from netsim.results import run as runner
-from netsim.results.findings import github_command
+from netsim.results.source_locations import github_command
+from netsim.simulation.runner import run as runner
+from tests.results.fake_results import TEXT, record
 
 RUN = CliRunner()
 EXPECT = ("users.latency.p99 < 1ms", "users.errors < 1%", "nodes.worker-1.cpu < 50.5%")

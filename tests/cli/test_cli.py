@@ -14,17 +14,17 @@ from typing import Any
 
 import jsonschema
 import pytest
-from fake_results import TEXT, record
-from helpers import INSTALLED, ROOT
 from typer.testing import CliRunner
 
 from netsim.cli import main as cli
 from netsim.cli.common import parse_overrides
 from netsim.cli.init import starter
-from netsim.results import run as runner
-from netsim.results.command import command_line
-from netsim.results.files import schema
-from netsim.scenario.load import loads
+from netsim.results.command_line import command_line
+from netsim.results.io import schema
+from netsim.scenario.loader import loads
+from netsim.simulation.runner import run as runner
+from tests.helpers import INSTALLED, ROOT
+from tests.results.fake_results import TEXT, record
 
 RUN = CliRunner()
 

@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 
 import netsim
 from netsim.cli import main as cli
-from netsim.scenario.load import loads
+from netsim.scenario.loader import loads
 
 RUN = CliRunner()
 #: Two workers at 70 % of one core each, the rest of a round trip away.

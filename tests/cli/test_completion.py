@@ -8,7 +8,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from helpers import INSTALLED
+
+from tests.helpers import INSTALLED
 
 
 @pytest.fixture

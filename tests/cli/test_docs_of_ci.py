@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 import yaml
-from helpers import INSTALLED, ROOT
 from typer.main import get_command
 
 from netsim.cli.main import app
-from netsim.stats.expect import parse
+from netsim.results.expectations.verdict import parse
+from tests.helpers import INSTALLED, ROOT
 
 SCENARIO = """netsim: 1
 duration: 2s

@@ -12,13 +12,13 @@ from pathlib import Path
 
 import jsonschema
 import pytest
-from fake_results import TEXT
-from helpers import INSTALLED
 
 import netsim
 from netsim.cli.main import main
-from netsim.results.files import schema
-from netsim.scenario.load import loads
+from netsim.results.io import schema
+from netsim.scenario.loader import loads
+from tests.helpers import INSTALLED
+from tests.results.fake_results import TEXT
 
 
 @pytest.fixture

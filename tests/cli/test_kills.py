@@ -21,9 +21,9 @@ from xml.etree import ElementTree
 
 import pytest
 import yaml
-from helpers import INSTALLED
 
-from netsim.runtime.compiled import FOLDER
+from netsim.core.jit.compiled import FOLDER
+from tests.helpers import INSTALLED
 
 pytestmark = pytest.mark.slow
 KILLS = int(os.environ.get("NETSIM_KILLS", "2"))

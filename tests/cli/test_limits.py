@@ -9,10 +9,10 @@ from unittest.mock import Mock, patch
 import pytest
 from typer.testing import CliRunner
 
-from netsim.audit import limit
 from netsim.cli import main as cli
-from netsim.model import build
-from netsim.results import run as runner
+from netsim.network import build
+from netsim.network.limits import base as limit
+from netsim.simulation.runner import run as runner
 
 RUN = CliRunner()
 FULL = """netsim: 1

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from netsim.analysis.plan.search import plan
 from netsim.cli.plan import plan_text
 from netsim.cli.progress import Narrowing
-from netsim.sweep.plan import plan
 
 SCENARIO = """netsim: 1
 name: one-core

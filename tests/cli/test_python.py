@@ -6,11 +6,11 @@ import json
 from pathlib import Path
 
 import pytest
-from fake_results import TEXT
 from typer.testing import CliRunner
 
 import netsim
 from netsim.cli import main as cli
+from tests.results.fake_results import TEXT
 
 RUN = CliRunner()
 

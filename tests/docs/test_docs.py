@@ -17,9 +17,9 @@ from pathlib import Path
 
 import pytest
 import yaml
-from helpers import INSTALLED, ROOT
 
-from netsim.scenario import describe
+from tests.helpers import INSTALLED, ROOT
+from tools import docs_scenario as describe
 
 PAGES = sorted((ROOT / "docs").rglob("*.md"))
 _BLOCK = re.compile(

@@ -18,16 +18,15 @@ from functools import partial
 from itertools import count
 from typing import Any
 
-from request_stations import Clock, Core, Link, Pool, S, Steps, Thread
-
-from netsim.kernel.tcp import tcp_table
-from netsim.model.entities import OUTSIDE, Model, Node, Task
-from netsim.path.dns import asking, lookup_cost
-from netsim.path.paths import Reach, link_specs, reach, reply_path, request_path
-from netsim.path.stage import Context, Path
-from netsim.scenario.schema import Scenario
-from netsim.scenario.schema_load import Load
-from netsim.scenario.schema_work import Call, Distribution
+from netsim.network.linux.tcp import tcp_table
+from netsim.network.model.entities import OUTSIDE, Model, Node, Task
+from netsim.network.path.dns import asking, lookup_cost
+from netsim.network.path.routes import Reach, link_specs, reach, reply_path, request_path
+from netsim.network.path.stage import Context, Path
+from netsim.scenario.schema.load import Load
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import Call, Distribution
+from tests.oracles.request_stations import Clock, Core, Link, Pool, S, Steps, Thread
 
 SYN, REQUEST, ANSWER = "SYN", "request", "answer"
 LEAST_FRAME_BYTES = 84  # 64 on the wire, preamble and gap (IEEE 802.3)

@@ -13,7 +13,7 @@ from heapq import heappop, heappush
 from itertools import count
 from typing import Any
 
-from netsim.path.stage import LinkSpec
+from netsim.network.path.stage import LinkSpec
 
 S = 10**12
 

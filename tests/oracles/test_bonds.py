@@ -6,13 +6,13 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from helpers import scenario_from
 
-from netsim.controlplane.coupling.passes import simulate
-from netsim.dataplane.plane import DataPlane, run_out
-from netsim.dataplane.record import FATES, RunRecord
-from netsim.dataplane.setup.world import World
-from netsim.model.build import build_model
+from netsim.network.build import build_model
+from netsim.results.records.run_record import FATES, RunRecord
+from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.dataplane.engine import DataPlane, run_out
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import scenario_from
 
 TEXT = """netsim: 1
 duration: {duration}

@@ -10,13 +10,13 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from helpers import scenario_from
 
-from netsim.dataplane.border import Change, LinkState, What
-from netsim.dataplane.plane import DataPlane, run_out
-from netsim.dataplane.record import RunRecord
-from netsim.dataplane.setup.world import World
-from netsim.model.build import build_model
+from netsim.network.build import build_model
+from netsim.results.records.run_record import RunRecord
+from netsim.simulation.dataplane.commands import Change, LinkState, What
+from netsim.simulation.dataplane.engine import DataPlane, run_out
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import scenario_from
 
 MSS = 1398  # over VXLAN: 1450 less 52 of IP and TCP
 WIRE = 1538  # a full frame with preamble and gap

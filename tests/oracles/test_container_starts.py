@@ -8,14 +8,14 @@ from unittest.mock import patch
 
 import numpy as np
 import pytest
-from helpers import ROOT
 
-from netsim.controlplane.constants import swarm_table
-from netsim.controlplane.coupling.passes import simulate
-from netsim.dataplane.plane import DataPlane
-from netsim.model.build import build_model
-from netsim.scenario.load import loads
-from netsim.scenario.releases import fact
+from netsim.network.build import build_model
+from netsim.network.model.swarm_constants import swarm_table
+from netsim.scenario.engine_versions import fact
+from netsim.scenario.loader import loads
+from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.dataplane.engine import DataPlane
+from tests.helpers import ROOT
 
 TEXT = """
 netsim: 1
@@ -40,7 +40,7 @@ def late_ms(count: int) -> tuple[float, float]:
     scenario = loads(TEXT.format(count=count))
     model, table = build_model(scenario), replace(swarm_table(), other_work=0.0)
     found = []
-    with patch("netsim.controlplane.swarm.swarm_table", lambda: table):
+    with patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table):
         for number in range(10):
             record = simulate(DataPlane, scenario, model, 1, number, keep_requests=True)
             last = max(float(str(row["t_s"])) for row in record.timeline if row["what"] == "running")

@@ -11,10 +11,10 @@ from statistics import fmean, stdev
 
 import numpy as np
 import pytest
-from helpers import run, scenario_from
 
-from netsim.dataplane.record import FATES, RunRecord
-from netsim.kernel.udp import holds, truesize_bytes
+from netsim.network.linux.udp import holds, truesize_bytes
+from netsim.results.records.run_record import FATES, RunRecord
+from tests.helpers import run, scenario_from
 
 REPLICATIONS = 10
 T_99_9 = 3.25  # Student's t, 9 degrees of freedom, two-sided 99 %

@@ -9,12 +9,12 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.audit import audit
-from netsim.controlplane.underlay import HOSTS_PS, Underlay
-from netsim.model.build import build_model
-from netsim.path.stage import lane
-from netsim.path.trace import trace
-from netsim.scenario.load import loads
+from netsim.network.build import build_model
+from netsim.network.limits import audit
+from netsim.network.path.stage import lane
+from netsim.network.path.trace import trace
+from netsim.scenario.loader import loads
+from netsim.simulation.controlplane.underlay import HOSTS_PS, Underlay
 
 RACKS = """netsim: 1
 name: racks

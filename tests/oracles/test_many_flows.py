@@ -9,13 +9,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from helpers import ROOT, scenario_from
 
-from netsim.dataplane.plane import DataPlane, run_out
-from netsim.dataplane.setup.world import World
-from netsim.kernel.gro import merged_packets, poll_packets
-from netsim.model.build import build_model
-from netsim.picoseconds import PS_PER_S
+from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
+from netsim.network.linux.gro import merged_packets, poll_packets
+from netsim.simulation.dataplane.engine import DataPlane, run_out
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import ROOT, scenario_from
 
 SECONDS = 0.02
 LONG_PS = PS_PER_S  # a poll finds all that is to come

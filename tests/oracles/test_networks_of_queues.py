@@ -10,8 +10,9 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from helpers import run, scenario_from
 from scipy.special import stdtrit
+
+from tests.helpers import run, scenario_from
 
 FREE = """
 netsim: 1

@@ -5,15 +5,15 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from helpers import ROOT, scenario_from
-from packets import Packets
 
-from netsim.dataplane.plane import DataPlane, run_out
-from netsim.dataplane.record import RunRecord
-from netsim.dataplane.setup.world import World
-from netsim.model.build import build_model
-from netsim.path.stage import Context, PathStage
-from netsim.picoseconds import PS_PER_S
+from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
+from netsim.network.path.stage import Context, PathStage
+from netsim.results.records.run_record import RunRecord
+from netsim.simulation.dataplane.engine import DataPlane, run_out
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import ROOT, scenario_from
+from tests.packets import Packets
 
 SECONDS = 0.05
 

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from helpers import run, scenario_from
+
+from tests.helpers import run, scenario_from
 
 TEXT = """
 netsim: 1

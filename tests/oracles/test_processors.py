@@ -5,17 +5,17 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from helpers import scenario_from
 from hypothesis import given
 from hypothesis import strategies as st
 
-from netsim.dataplane.plane import DataPlane, run_out
-from netsim.dataplane.record import RunRecord
-from netsim.dataplane.setup.world import World
-from netsim.kernel.processors import MILLION, on_sockets, remote_copy, smt_loss, threads_give
-from netsim.model.build import build_model
-from netsim.path.profile import load_profile
-from netsim.results.stations import bottleneck, station_numbers
+from netsim.network.build import build_model
+from netsim.network.linux.cpu_speed import MILLION, on_sockets, remote_copy, smt_loss, threads_give
+from netsim.network.linux.host_profile import load_profile
+from netsim.results.metrics.stations import bottleneck, station_numbers
+from netsim.results.records.run_record import RunRecord
+from netsim.simulation.dataplane.engine import DataPlane, run_out
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import scenario_from
 
 TEXT = """netsim: 1
 duration: 5s

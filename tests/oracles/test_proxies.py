@@ -8,12 +8,12 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from helpers import ROOT, S, scenario_from
 
-from netsim.dataplane.border import Change, What
-from netsim.dataplane.plane import DataPlane, run_out
-from netsim.dataplane.setup.world import World
-from netsim.model.build import build_model
+from netsim.network.build import build_model
+from netsim.simulation.dataplane.commands import Change, What
+from netsim.simulation.dataplane.engine import DataPlane, run_out
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import ROOT, S, scenario_from
 
 RECORD = json.loads((ROOT / "tests/data/lab/proxies.json").read_text())
 TEXT = """

@@ -6,7 +6,8 @@ import sys
 from typing import Any
 
 import pytest
-from helpers import ROOT
+
+from tests.helpers import ROOT
 
 pytestmark = pytest.mark.slow
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from packets import Packets
 
-from netsim.path.stage import Context, PathStage
-from netsim.picoseconds import PS_PER_S
+from netsim.core.time_units import PS_PER_S
+from netsim.network.path.stage import Context, PathStage
+from tests.packets import Packets
 
 NS = 1000
 DRIVER, HAND_ON, STACK = 200, 225, 1500  # ns a packet

@@ -13,11 +13,11 @@ from pathlib import Path
 import numpy as np
 import numpy.typing as npt
 import pytest
-from helpers import ROOT, scenario_from
 
-from netsim.dataplane.plane import DataPlane, run_out
-from netsim.dataplane.setup.world import World
-from netsim.model.build import build_model
+from netsim.network.build import build_model
+from netsim.simulation.dataplane.engine import DataPlane, run_out
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import ROOT, scenario_from
 
 ROWS = json.loads((ROOT / "tests/data/ns3/request_beside_bulk.json").read_text(encoding="utf-8"))["rows"]
 CASES = {f"{r['control']}-{r['flows']}-{r['rtt_s']}s-{r['buffer_bytes']}B": r for r in ROWS}

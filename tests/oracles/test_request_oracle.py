@@ -12,15 +12,15 @@ from random import Random
 
 import numpy as np
 import pytest
-from helpers import S, scenario_from
-from request_oracle import Requests, Simulation
 from scipy.special import stdtrit
 
-from netsim.dataplane.plane import simulate
-from netsim.dataplane.record import RequestLog, RunRecord
-from netsim.model.build import build_model
-from netsim.model.entities import Model
+from netsim.network.build import build_model
+from netsim.network.model.entities import Model
+from netsim.results.records.run_record import RequestLog, RunRecord
 from netsim.scenario import Scenario
+from netsim.simulation.dataplane.engine import simulate
+from tests.helpers import S, scenario_from
+from tests.oracles.request_oracle import Requests, Simulation
 
 NS = 1000
 TEXT = """

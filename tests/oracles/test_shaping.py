@@ -6,17 +6,17 @@ from fractions import Fraction
 from pathlib import Path
 
 import pytest
-from helpers import scenario_from
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from packets import Packets
 
-from netsim.dataplane.plane import DataPlane, run_out
-from netsim.dataplane.record import RunRecord
-from netsim.dataplane.setup.world import World
-from netsim.kernel.shaping import fitting
-from netsim.model.build import build_model
-from netsim.path.stage import Context, PathStage
+from netsim.network.build import build_model
+from netsim.network.linux.shaping import fitting
+from netsim.network.path.stage import Context, PathStage
+from netsim.results.records.run_record import RunRecord
+from netsim.simulation.dataplane.engine import DataPlane, run_out
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import scenario_from
+from tests.packets import Packets
 
 S = 10**12
 

@@ -7,14 +7,14 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from helpers import scenario_from
 
-from netsim.dataplane.plane import DataPlane, run_out
-from netsim.dataplane.record import RunRecord
-from netsim.dataplane.setup.world import World
-from netsim.kernel.congestion.bbr_model import RATE_SHIFT, TICK_NS
-from netsim.kernel.congestion.registry import Window, number
-from netsim.model.build import build_model
+from netsim.network.build import build_model
+from netsim.network.linux.congestion.bbr_model import RATE_SHIFT, TICK_NS
+from netsim.network.linux.congestion.registry import Window, number
+from netsim.results.records.run_record import RunRecord
+from netsim.simulation.dataplane.engine import DataPlane, run_out
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import scenario_from
 
 MS = 10**9
 MSS = 1398  # behind an overlay's MTU of 1450

@@ -12,14 +12,14 @@ from pathlib import Path
 from statistics import fmean, stdev
 
 import pytest
-from helpers import scenario_from
 
-from netsim.dataplane.plane import simulate
-from netsim.dataplane.record import RunRecord
-from netsim.dataplane.streams import gaps
-from netsim.model.build import build_model
-from netsim.picoseconds import PS_PER_S
-from netsim.scenario.schema_load import Arrivals
+from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
+from netsim.results.records.run_record import RunRecord
+from netsim.scenario.schema.load import Arrivals
+from netsim.simulation.dataplane.engine import simulate
+from netsim.simulation.dataplane.random_streams import gaps
+from tests.helpers import scenario_from
 
 SEED = 1
 REPLICATIONS = 20

@@ -5,10 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from helpers import run, scenario_from
 
-from netsim.kernel.congestion.registry import Window, number
-from netsim.kernel.congestion.window import NEVER, OPEN, RECOVERY
+from netsim.network.linux.congestion.registry import Window, number
+from netsim.network.linux.congestion.window import NEVER, OPEN, RECOVERY
+from tests.helpers import run, scenario_from
 
 MS = 10**9
 RTT_MS = 20.0

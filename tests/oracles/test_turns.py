@@ -8,7 +8,8 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from helpers import ROOT, run, scenario_from
+
+from tests.helpers import ROOT, run, scenario_from
 
 TEXT = """
 netsim: 1

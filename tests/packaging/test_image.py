@@ -8,7 +8,8 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from helpers import ROOT
+
+from tests.helpers import ROOT
 
 #: An image with Python and pip that is there already, or can be had.
 BASE = os.environ.get("NETSIM_TEST_BASE", "python:3.13-slim")

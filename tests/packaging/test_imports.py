@@ -7,7 +7,8 @@ import subprocess
 import sys
 
 import pytest
-from helpers import ROOT
+
+from tests.helpers import ROOT
 
 HEAVY = {"pandas", "plotly", "scipy.stats", "matplotlib"}
 
@@ -33,7 +34,13 @@ def test_the_way_to_a_result_needs_no_heavy_library() -> None:
 
 
 @pytest.mark.parametrize(
-    "first", ["netsim.faults", "netsim.scenario.schema_faults", "netsim.controlplane", "netsim.path"]
+    "first",
+    [
+        "netsim.scenario.faults",
+        "netsim.scenario.schema.fault_spec",
+        "netsim.simulation.controlplane",
+        "netsim.network.path",
+    ],
 )
 def test_any_package_may_be_imported_first(first: str) -> None:
     assert first in loaded(f"import {first}")
@@ -49,9 +56,9 @@ def test_handlers_import_only_from_those_before_them() -> None:
         used = {
             line.split()[1].rpartition(".")[2]
             for line in lines
-            if line.startswith("from netsim.dataplane.handlers.")
+            if line.startswith("from netsim.simulation.dataplane.handlers.")
         }
-        whole = "from netsim.dataplane.handlers import "
+        whole = "from netsim.simulation.dataplane.handlers import "
         used |= {
             one.split()[0]
             for line in lines

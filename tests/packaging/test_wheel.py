@@ -10,8 +10,9 @@ import time
 from pathlib import Path
 
 import pytest
-from helpers import ROOT
-from test_image import tree
+
+from tests.helpers import ROOT
+from tests.packaging.test_image import tree
 
 
 @pytest.mark.slow

@@ -5,10 +5,9 @@ from __future__ import annotations
 import copy
 from typing import Any
 
-from fake_results import result
-
+from netsim.results.metrics.station_columns import StationColumns
 from netsim.results.result import Result
-from netsim.results.station_columns import StationColumns
+from tests.results.fake_results import result
 
 CLOCK = {"exit_seen_s": 0.2, "gossip_removed_s": 4.5, "node_down_s": 16.0, "leader_elected_s": None,
          "replaced_s": 19.0, "whole_s": 21.5, "node_back_s": None}  # fmt: skip

@@ -8,10 +8,9 @@ from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
 
-from helpers import ROOT
-
-from netsim.results.files import load_result, schema
+from netsim.results.io import load_result, schema
 from netsim.results.result import Result
+from tests.helpers import ROOT
 
 #: What a terminal obeys.
 ORDERS = "\x1b\x07\x9b\x7f\r\u202e"

@@ -7,15 +7,15 @@ from html import unescape
 from pathlib import Path
 
 import pytest
-from answers import ADVICE, AGAINST, CAUSE, answered
-from fake_results import result
-from large import large
 
-import netsim.audit
-from netsim.report.answer import UNSEARCHED, Effect, answer, fault
-from netsim.report.curve import curve_chart
-from netsim.report.limits import kept_text, meaning, risks
-from netsim.report.pages import render
+import netsim.network.limits
+from netsim.report.html.curve import curve_chart
+from netsim.report.html.limits import kept_text, meaning, risks
+from netsim.report.html.pages import render
+from netsim.report.html.summary import UNSEARCHED, Effect, answer, fault
+from tests.report.answers import ADVICE, AGAINST, CAUSE, answered
+from tests.report.large import large
+from tests.results.fake_results import result
 
 COMMAND = {
     "file": "my shop.yaml", "set": {"load.users.arrivals": "{poisson: 800/s}"}, "add": {}, "load": "3x", "seed": 7,
@@ -176,7 +176,7 @@ def test_risks_are_told_one_by_one_and_what_is_kept_in_one_line() -> None:
 
 def test_every_limit_that_is_counted_has_a_meaning() -> None:
     names = set()
-    for file in Path(netsim.audit.__file__).parent.glob("*.py"):
+    for file in Path(netsim.network.limits.__file__).parent.glob("*.py"):
         for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
             if isinstance(node, ast.Call) and getattr(node.func, "id", "") == "Limit":
                 name = node.args[0]

@@ -10,8 +10,8 @@ import plotly.graph_objects as go
 import pytest
 from plotly.subplots import make_subplots
 
-from netsim.report.drawing import Drawing, stacked
-from netsim.report.style import styled
+from netsim.report.html.drawing import Drawing, stacked
+from netsim.report.html.style import styled
 
 
 def test_lines_axes_and_style_are_those_of_plotly() -> None:

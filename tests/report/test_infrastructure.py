@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from helpers import ROOT
 
 import netsim
-from netsim.report.infrastructure import credit_table, place_table
+from netsim.report.html.infrastructure import credit_table, place_table
+from tests.helpers import ROOT
 
 
 @pytest.mark.parametrize(("credit", "duration", "end"), [("500MB", "22s", "ran out at"), ("20GB", "5s", "")])

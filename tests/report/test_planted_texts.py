@@ -9,24 +9,25 @@ from dataclasses import replace
 from xml.etree import ElementTree
 
 import pytest
-from helpers import ROOT
 from markdown_it import MarkdownIt
-from planted import ORDERS, PLANT, READ, Reader, planted
-from sweeps_by_hand import plan, sweep
 
+from netsim.analysis.compare.diff import Comparison, compare_results
 from netsim.cli.compare import comparison_text
-from netsim.cli.summary import summary
-from netsim.report import comparisons, pages
-from netsim.report.svg import latency_svg
-from netsim.results.compare import Comparison, compare_results
-from netsim.results.files import load_result, stations_text, timeseries_text
-from netsim.results.findings import github_commands, sarif_text
-from netsim.results.junit import junit_xml
-from netsim.results.markdown import comparison_markdown, result_markdown
-from netsim.results.notebook import html
+from netsim.report.ci.junit import junit_xml
+from netsim.report.html import compare_page as comparisons
+from netsim.report.html import pages
+from netsim.report.html import plan_page as plans
+from netsim.report.html import sweep_page as sweeps
+from netsim.report.html.notebook import html
+from netsim.report.html.svg import latency_svg
+from netsim.report.text.markdown import comparison_markdown, result_markdown
+from netsim.report.text.terminal import summary
+from netsim.results.io import load_result, stations_text, timeseries_text
 from netsim.results.result import Result
-from netsim.sweep import page as sweeps
-from netsim.sweep import plan_page as plans
+from netsim.results.source_locations import github_commands, sarif_text
+from tests.analysis.sweep.sweeps_by_hand import plan, sweep
+from tests.helpers import ROOT
+from tests.report.planted import ORDERS, PLANT, READ, Reader, planted
 
 NAME = "node-crash"
 

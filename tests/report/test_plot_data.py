@@ -8,17 +8,17 @@ import io
 
 import numpy as np
 import pytest
-from fake_results import S, record, result
-from large import large
 
-from netsim.report.busy import heatmap, heatmap_chart, node_rows, places, places_chart
-from netsim.report.chart import MAX_ROWS, Chart
-from netsim.report.content import charts
-from netsim.report.latencies import spread, spread_chart, waterfall, waterfall_reading
-from netsim.report.overtime import clock_chart, errors, errors_chart, marks, phases
-from netsim.report.topology import band, groups, topology_chart
+from netsim.report.html.chart import MAX_ROWS, Chart
+from netsim.report.html.context import charts
+from netsim.report.html.latencies import spread, spread_chart, waterfall, waterfall_reading
+from netsim.report.html.timeline import clock_chart, errors, errors_chart, marks, phases
+from netsim.report.html.topology import band, groups, topology_chart
+from netsim.report.html.utilization import heatmap, heatmap_chart, node_rows, places, places_chart
+from netsim.results.metrics.station_columns import StationColumns
 from netsim.results.result import Result
-from netsim.results.station_columns import StationColumns
+from tests.report.large import large
+from tests.results.fake_results import S, record, result
 
 
 def test_spread_counts_every_completed_request_where_it_belongs() -> None:

@@ -12,20 +12,20 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
-from answers import answered
-from fake_results import result
-from large import large
 
-from netsim.report.data import parts
-from netsim.report.figures import FIGURES, figure
-from netsim.report.glossary import ERRORS, stage_text
-from netsim.report.pages import render, write_report
-from netsim.report.palette import stage_colours
-from netsim.report.svg import latency_svg
+from netsim.report.html.data import parts
+from netsim.report.html.figures import FIGURES, figure
+from netsim.report.html.glossary import ERRORS, stage_text
+from netsim.report.html.pages import render, write_report
+from netsim.report.html.palette import stage_colours
+from netsim.report.html.svg import latency_svg
+from netsim.results.metrics.station_columns import StationColumns
 from netsim.results.result import Result
-from netsim.results.run import run
-from netsim.results.station_columns import StationColumns
 from netsim.scenario import loads
+from netsim.simulation.runner.run import run
+from tests.report.answers import answered
+from tests.report.large import large
+from tests.results.fake_results import result
 
 NEVER = {"code": "no_majority", "where": "managers", "text": "redis was never replaced"}
 EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.whole_s < 20s")
@@ -198,8 +198,8 @@ def test_report_of_a_folder(tmp_path: Path) -> None:
 
 
 def test_words_for_all_names() -> None:
-    from netsim.dataplane.record import FATES
-    from netsim.path.profile import STAGES
+    from netsim.network.linux.host_profile import STAGES
+    from netsim.results.records.run_record import FATES
 
     assert set(ERRORS) == set(FATES[1:])
     assert all(stage_text(stage) for stage in [*STAGES, "app.work", "wire", "switch", "queue:cpu", "queue:x"])
@@ -208,7 +208,9 @@ def test_words_for_all_names() -> None:
 
 
 def test_the_data_of_a_report_needs_no_plotting() -> None:
-    code = "import sys, netsim.report.data, netsim.report.figures; sys.exit('plotly' in sys.modules)"
+    code = (
+        "import sys, netsim.report.html.data, netsim.report.html.figures; sys.exit('plotly' in sys.modules)"
+    )
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
 
 

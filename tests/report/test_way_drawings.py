@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import pytest
-from fake_results import result
-from large import large
 
-from netsim.report.overtime import clock_chart, failing, views
-from netsim.report.request_path import steps, way_chart, way_reading
+from netsim.report.html.request_path import steps, way_chart, way_reading
+from netsim.report.html.timeline import clock_chart, failing, views
+from tests.report.large import large
+from tests.results.fake_results import result
 
 
 def test_stages_at_one_place_are_one_step() -> None:

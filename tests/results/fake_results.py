@@ -6,15 +6,15 @@ from functools import lru_cache
 
 import numpy as np
 
-from netsim.dataplane.histogram import bucket
-from netsim.dataplane.parts import PART
-from netsim.dataplane.record import FATES, RunRecord, StationRecord, WorkloadRecord
-from netsim.dataplane.tally import W_ENDED, W_ROW, Tally
-from netsim.model.build import build_model
+from netsim.network.build import build_model
 from netsim.results.build import build_result
+from netsim.results.records.histogram import bucket
+from netsim.results.records.latency_components import PART
+from netsim.results.records.run_record import FATES, RunRecord, StationRecord, WorkloadRecord
 from netsim.results.result import Result
-from netsim.scenario.load import loads
-from netsim.scenario.schema import Scenario
+from netsim.scenario.loader import loads
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.dataplane.request_stats import W_ENDED, W_ROW, Tally
 
 S = 1_000_000_000_000
 MS = S // 1000

@@ -5,11 +5,10 @@ from __future__ import annotations
 import shlex
 from typing import Any
 
-from fake_results import result
-
-from netsim.cli.summary import summary
-from netsim.results.answer_lines import answer_lines, expectation_lines
+from netsim.report.text.terminal import summary
+from netsim.report.text.verdict import answer_lines, expectation_lines
 from netsim.results.result import Result
+from tests.results.fake_results import result
 
 ANSWER: dict[str, Any] = {
     "verdict": "full",

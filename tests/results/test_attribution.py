@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from fake_results import MS, S, result, workload
 
-from netsim.dataplane.histogram import bucket
-from netsim.results.attribution import attribution
-from netsim.results.latency import quantile_ps
+from netsim.results.metrics.attribution import attribution
+from netsim.results.metrics.latency import quantile_ps
+from netsim.results.records.histogram import bucket
+from tests.results.fake_results import MS, S, result, workload
 
 
 def test_sums_to_the_quantile_in_every_replication() -> None:

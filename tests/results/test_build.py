@@ -8,19 +8,19 @@ from pathlib import Path
 import jsonschema
 import numpy as np
 import pytest
-from fake_results import MS, S, record, result, scenario, station
 
 import netsim
-from netsim.model.build import build_model
+from netsim.core.stats.intervals import across
+from netsim.network.build import build_model
 from netsim.results.build import build_result
-from netsim.results.files import schema
-from netsim.results.judging import check_stations
-from netsim.results.series import series
-from netsim.results.setup import assumptions
-from netsim.results.stations import bottleneck, station_names, station_numbers
-from netsim.scenario.load import loads
+from netsim.results.expectations.evaluate import check_stations
+from netsim.results.io import schema
+from netsim.results.metrics.series import series
+from netsim.results.metrics.stations import bottleneck, station_names, station_numbers
+from netsim.results.scenario_summary import assumptions
+from netsim.scenario.loader import loads
 from netsim.scenario.problems import ScenarioError
-from netsim.stats.intervals import across
+from tests.results.fake_results import MS, S, record, result, scenario, station
 
 EXPECT = (
     "users.latency.p99 < 1s",

@@ -7,12 +7,12 @@ import json
 import re
 
 import pytest
-from fake_results import result
 
 import netsim
-from netsim.results.compare import compare_results, input_rows, verdict_text
-from netsim.results.errors import ResultError
+from netsim.analysis.compare.diff import compare_results, input_rows, verdict_text
+from netsim.core.errors import ResultError
 from netsim.results.result import Result
+from tests.results.fake_results import result
 
 
 def changed(factors: dict[str, float], seed: int = 1) -> Result:

@@ -15,14 +15,14 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from helpers import ROOT, S
 
 import netsim
-from netsim.dataplane.record import RunRecord
-from netsim.results import executor
-from netsim.results.errors import EngineError
-from netsim.runtime.workers import workers
-from netsim.scenario.load import loads
+from netsim.core.errors import EngineError
+from netsim.core.process_pool import workers
+from netsim.results.records.run_record import RunRecord
+from netsim.scenario.loader import loads
+from netsim.simulation.runner import executor
+from tests.helpers import ROOT, S
 
 SCENARIO = ROOT / "scenarios" / "single-host-bridge.yaml"
 

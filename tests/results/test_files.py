@@ -11,12 +11,12 @@ from unittest.mock import Mock
 from xml.etree import ElementTree
 
 import pytest
-from fake_results import result
 
-from netsim.results.errors import ResultError
-from netsim.results.files import load_result, save, stations_text, write_atomic, write_texts
+from netsim.core.errors import ResultError
+from netsim.results.io import load_result, save, stations_text, write_atomic, write_texts
+from netsim.results.metrics.station_columns import NUMBERS, StationColumns
 from netsim.results.result import flatten
-from netsim.results.station_columns import NUMBERS, StationColumns
+from tests.results.fake_results import result
 
 EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.whole_s < 20s")
 

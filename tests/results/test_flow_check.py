@@ -10,14 +10,21 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.flow import probe
-from netsim.flow.arrival_rates import mean_rate
-from netsim.flow.request_time import Sampler
-from netsim.results.errors import EngineError
-from netsim.results.files import schema
-from netsim.results.flow_check import Window, check, check_warnings, refuse_unfit, windowed, windows
-from netsim.scenario.load import loads
-from netsim.scenario.schema import Scenario
+from netsim.core.errors import EngineError
+from netsim.results.io import schema
+from netsim.scenario.loader import loads
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.analytic import probe
+from netsim.simulation.analytic.arrival_rates import mean_rate
+from netsim.simulation.analytic.request_time import Sampler
+from netsim.simulation.runner.cross_check import (
+    Window,
+    check,
+    check_warnings,
+    refuse_unfit,
+    windowed,
+    windows,
+)
 
 S = 10**12
 
@@ -146,7 +153,7 @@ def test_what_is_off_after_a_change_only_is_told(monkeypatch: pytest.MonkeyPatch
     assert [w["changes"] for w in found["windows"]] == [False] * 2 + [True]
     for part in ("workloads", "changed"):
         assert not any(row["outside"] for row in found[part]["users"].values())
-    monkeypatch.setattr(netsim.flow.simulate, "replay", lambda *_: ({}, []))
+    monkeypatch.setattr(netsim.simulation.analytic.simulate, "replay", lambda *_: ({}, []))
     told = check(lost, 1, 50)
     assert told is not None and not any(row["outside"] for row in told["workloads"]["users"].values())
     warnings = check_warnings(told)

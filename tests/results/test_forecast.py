@@ -13,18 +13,18 @@ import jsonschema
 import pytest
 
 import netsim
-from netsim.audit import audit
-from netsim.dataplane.setup.builder import Builder
-from netsim.dataplane.setup.world import World
-from netsim.flow import probe
-from netsim.model.build import build_model
-from netsim.results import forecast as forecasts
-from netsim.results.demand import costs, demand
-from netsim.results.engine_choice import Choice, choose
-from netsim.results.files import schema
-from netsim.results.forecast import forecast
-from netsim.scenario.load import load, loads
-from netsim.scenario.schema import Scenario
+from netsim.network.build import build_model
+from netsim.network.limits import audit
+from netsim.results.io import schema
+from netsim.scenario.loader import load, loads
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.analytic import probe
+from netsim.simulation.dataplane.setup.builder import Builder
+from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.runner import cost_model as forecasts
+from netsim.simulation.runner.cost_model import forecast
+from netsim.simulation.runner.select_engine import Choice, choose
+from netsim.simulation.runner.workload_size import costs, demand
 
 SCENARIOS = Path(__file__).parents[2] / "scenarios"
 

@@ -5,12 +5,11 @@ from __future__ import annotations
 import copy
 from typing import Any
 
-from fake_results import record, result, scenario
-
-from netsim.model.build import build_model
+from netsim.core.formatting import found_text
+from netsim.network.build import build_model
 from netsim.results.build import build_result
 from netsim.results.result import Result
-from netsim.results.text import found_text
+from tests.results.fake_results import record, result, scenario
 
 
 def against(text: str, factor: float = 1.0, errors: int = 0, base: Result | None = None) -> dict[str, Any]:

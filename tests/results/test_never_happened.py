@@ -6,16 +6,16 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from fake_results import S, record, scenario, workload
 
-from netsim.cause import Cause
-from netsim.dataplane.record import FAILOVER_TIMES, FATES, Outcome, RunRecord
-from netsim.model.build import build_model
+from netsim.core.cause import Cause
+from netsim.core.formatting import found_text
+from netsim.network.build import build_model
 from netsim.results.build import build_result
-from netsim.results.failovers import failover_table
-from netsim.results.outcomes import became, lost
+from netsim.results.metrics.failovers import failover_table
+from netsim.results.metrics.outcomes import became, lost
+from netsim.results.records.run_record import FAILOVER_TIMES, FATES, Outcome, RunRecord
 from netsim.results.result import Result
-from netsim.results.text import found_text
+from tests.results.fake_results import S, record, scenario, workload
 
 PINNED = Cause(
     "no_suitable_node", "db", "db was never replaced: no other node meets node.hostname == worker-4"

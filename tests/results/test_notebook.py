@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from xml.etree import ElementTree
 
-from fake_results import result
-from test_answer_lines import ANSWER
+from tests.results.fake_results import result
+from tests.results.test_answer_lines import ANSWER
 
 
 def test_a_result_shows_answer_workloads_and_curve() -> None:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from fake_results import MS, S, workload
 
-from netsim.dataplane.record import FATES
-from netsim.results.outage import outage_s
+from netsim.results.metrics.outage import outage_s
+from netsim.results.records.run_record import FATES
+from tests.results.fake_results import MS, S, workload
 
 TIMEOUT = FATES.index("timeout")
 

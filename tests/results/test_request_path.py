@@ -9,11 +9,11 @@ import pytest
 import yaml
 
 import netsim
-from netsim.model.build import build_model
-from netsim.results.files import schema
-from netsim.results.request_path import MAX_WAYS, request_ways
+from netsim.network.build import build_model
+from netsim.results.io import schema
+from netsim.results.metrics.request_path import MAX_WAYS, request_ways
 from netsim.results.validity import WHEN, validity
-from netsim.scenario.load import load
+from netsim.scenario.loader import load
 
 ROOT = Path(__file__).parents[2]
 

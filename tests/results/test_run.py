@@ -9,11 +9,11 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from fake_results import S, record, scenario
 
 import netsim
-from netsim.results import run as runner
-from netsim.results.errors import EngineError, Interrupted
+from netsim.core.errors import EngineError, Interrupted
+from netsim.simulation.runner import run as runner
+from tests.results.fake_results import S, record, scenario
 
 
 class Fake:

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import jsonschema
 import pytest
-from helpers import scenario_from
 
 import netsim
-from netsim.cli.summary import summary
-from netsim.report.content import page
+from netsim.analysis.sweep.worker import metrics
+from netsim.report.html.context import page
+from netsim.report.text.terminal import summary
 from netsim.results.result import Result
-from netsim.sweep.work import metrics
+from tests.helpers import scenario_from
 
 JOB = """netsim: 1
 duration: 60s

@@ -8,14 +8,14 @@ from itertools import count
 from typing import Any
 
 import pytest
-from fake_results import TEXT, record
-from helpers import ROOT, S
 
 import netsim
-from netsim.results import run as runner
-from netsim.results import stopping
 from netsim.results.result import Result
-from netsim.scenario.load import loads
+from netsim.scenario.loader import loads
+from netsim.simulation.runner import run as runner
+from netsim.simulation.runner import stopping
+from tests.helpers import ROOT, S
+from tests.results.fake_results import TEXT, record
 
 
 @pytest.fixture

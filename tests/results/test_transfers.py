@@ -5,10 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from helpers import scenario_from
 
 import netsim
-from netsim.cli.summary import summary
+from netsim.report.text.terminal import summary
+from tests.helpers import scenario_from
 
 TEXT = """netsim: 1
 duration: 3s

@@ -6,16 +6,16 @@ import re
 from typing import Any
 
 import pytest
-from fake_results import MS, S, record, scenario, workload
 
-from netsim.cli.summary import summary
-from netsim.dataplane.record import RunRecord
-from netsim.model.build import build_model
+from netsim.network.build import build_model
+from netsim.report.text.terminal import summary
 from netsim.results.build import build_result
+from netsim.results.metrics.warmup_warnings import unsettled_ps
+from netsim.results.records.run_record import RunRecord
 from netsim.results.result import Result
-from netsim.results.warmup_warnings import unsettled_ps
-from netsim.scenario.load import loads
-from netsim.scenario.schema import Scenario
+from netsim.scenario.loader import loads
+from netsim.scenario.schema.root import Scenario
+from tests.results.fake_results import MS, S, record, scenario, workload
 
 
 def built(records: list[RunRecord], of: Scenario | None = None) -> Result:
@@ -70,7 +70,7 @@ def settling(replications: int, first_ms: int, extra: str = "", until: int = 2) 
         late = [t + (first_ms * MS if s < until * S else 0) for s, t in zip(starts, late, strict=True)]
         one.workloads["users"] = workload(starts, late)
         records.append(one)
-    from fake_results import TEXT
+    from tests.results.fake_results import TEXT
 
     text = TEXT.replace("poisson: 100/s", extra) if extra.startswith("poisson") else TEXT
     warnings: Any = built(records, loads(text)).data["manifest"]["warnings"]

@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from netsim.audit.open_files import open_files
-from netsim.model.build import build_model
-from netsim.results import setup as setups
-from netsim.results.upgrade import mended_later, upgrade_lines
-from netsim.scenario.load import loads
-from netsim.sweep.spec import read
+from netsim.analysis.sweep.spec import read
+from netsim.network.build import build_model
+from netsim.network.limits.open_files import open_files
+from netsim.results import scenario_summary as setups
+from netsim.results.engine_diff import mended_later, upgrade_lines
+from netsim.scenario.loader import loads
 
 SWARM = """
 netsim: 1

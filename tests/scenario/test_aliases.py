@@ -6,12 +6,12 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from helpers import scenario_from
 
-from netsim.dataplane.plane import simulate
-from netsim.model.build import build_model
-from netsim.scenario.load import loads
+from netsim.network.build import build_model
+from netsim.scenario.loader import loads
 from netsim.scenario.problems import ScenarioError
+from netsim.simulation.dataplane.engine import simulate
+from tests.helpers import scenario_from
 
 TEXT = """netsim: 1
 duration: 300ms

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from helpers import ROOT
 
 from netsim.scenario import ScenarioError, loads
-from netsim.scenario.machines import catalogue, page
+from netsim.scenario.instance_types import catalogue, page
+from tests.helpers import ROOT
 
 TEXT = "netsim: 1\nnodes: {m: {role: manager, %s}}\n"
 

@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 import yaml
-from helpers import ROOT
 from typer.testing import CliRunner
 
 from netsim.cli import main as cli
 from netsim.scenario import ScenarioError
-from netsim.scenario.load import loads
+from netsim.scenario.loader import loads
+from tests.helpers import ROOT
 
 ORDERS = "\x1b\x07\x7f\x9b\r\u202e"
 PLANT = f"<img src=x>{ORDERS}\nFORGED: a line"

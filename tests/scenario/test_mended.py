@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 import yaml
-from helpers import ROOT
 
 from netsim.scenario import ScenarioError
-from netsim.scenario.load import loads
-from netsim.scenario.mended import NAMES
+from netsim.scenario.loader import loads
+from netsim.scenario.validation.partial import NAMES
+from tests.helpers import ROOT
 
 SHIPPED = sorted((ROOT / "scenarios").glob("*.yaml"))
 

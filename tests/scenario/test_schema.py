@@ -9,7 +9,7 @@ import jsonschema
 import pytest
 import yaml
 
-from netsim.picoseconds import PS_PER_S
+from netsim.core.time_units import PS_PER_S
 from netsim.scenario import ScenarioError, json_schema, load, loads
 
 ROOT = Path(__file__).parents[2]

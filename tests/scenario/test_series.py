@@ -5,10 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from helpers import S, scenario_from
 
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.schema_load import Arrivals
+from netsim.scenario.schema.load import Arrivals
+from tests.helpers import S, scenario_from
 
 TEXT = """
 netsim: 1

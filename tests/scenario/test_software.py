@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import pytest
-from helpers import ROOT, S
 
 from netsim.scenario import Scenario
-from netsim.scenario.describe_software import page
-from netsim.scenario.load import loads
+from netsim.scenario.loader import loads
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.schema_software import programs
-from netsim.scenario.software import by_image
+from netsim.scenario.schema.software import programs
+from netsim.scenario.software_presets import by_image
+from tests.helpers import ROOT, S
+from tools.docs_software import page
 
 TEXT = """
 netsim: 1

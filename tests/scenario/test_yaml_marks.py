@@ -6,19 +6,19 @@ from pathlib import Path
 
 import pytest
 import yaml
-from helpers import ROOT
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from netsim.scenario import yaml_marks
+from netsim.scenario import yaml_tree as yaml_marks
 from netsim.scenario.problems import Problem, ScenarioError
+from tests.helpers import ROOT
 
 #: Pieces of YAML of which most ways to put them together are wrong.
 PIECES = (
     "a", "b: ", "- ", "{", "}", "[", "]", ", ", ":", "\n", "\n  ", "\n    ", "#c", "'", '"', "&x ", "*x", "!t ", "|\n", "> ",
     "8080:80", "? ", "---\n", "...\n", " ", "\t", "\\", "%", "@", "<<: ", "é", "\u2028", "\x85", "0x1", "~", "`",
 )  # fmt: skip
-FILES = [*ROOT.glob("scenarios/*.yaml"), *ROOT.glob("tests/errors/corpus/*.yaml")]
+FILES = [*ROOT.glob("scenarios/*.yaml"), *ROOT.glob("tests/scenario/errors/corpus/*.yaml")]
 
 
 def read(text: str, slowly: bool) -> tuple[str, list[Problem]]:

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from functools import cache
 
-from helpers import ROOT
-
 from netsim import Result
-from netsim.report.recorded import first
+from tests.helpers import ROOT
+from tools.record_reports import first
 
 
 @cache

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from helpers import ROOT
 
 import netsim
 from netsim.scenario import loads
+from tests.helpers import ROOT
 
 
 def test_uplinks_of_the_rack_of_answers_are_half_full_and_then_a_copy_comes() -> None:

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import pytest
-from helpers import ROOT
-from runs import once
 
 import netsim
-from netsim.sweep.spec import read
+from netsim.analysis.sweep.spec import read
+from tests.helpers import ROOT
+from tests.scenarios.runs import once
 
 
 def test_the_credit_runs_out_after_minutes_and_requests_fail_from_then_on() -> None:

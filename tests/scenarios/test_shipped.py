@@ -7,15 +7,15 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from helpers import ROOT, S
-from runs import once
 
 import netsim
-from netsim.audit import audit
-from netsim.dataplane.plane import simulate
-from netsim.dataplane.record import RunRecord
-from netsim.model.build import build_model
-from netsim.report.recorded import FIRST, counts
+from netsim.network.build import build_model
+from netsim.network.limits import audit
+from netsim.results.records.run_record import RunRecord
+from netsim.simulation.dataplane.engine import simulate
+from tests.helpers import ROOT, S
+from tests.scenarios.runs import once
+from tools.record_reports import counts
 
 ALL = sorted((ROOT / "scenarios").glob("*.yaml"))
 #: What these show is that they cannot work.
@@ -126,8 +126,8 @@ def test_recorded_result_is_what_the_code_gives(name: str) -> None:
 
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda p: p.stem)
 def test_first_replication_is_as_recorded(path: Path) -> None:
-    """Where a change of the model is meant, ``python -m netsim.report.recorded`` records all results again."""
-    recorded = json.loads((ROOT / "reports" / path.stem / FIRST).read_text(encoding="utf-8"))
+    """Where a change of the model is meant, ``python -m tools.record_reports`` records all results again."""
+    recorded = json.loads((ROOT / "tests/data/baselines" / f"{path.stem}.json").read_text(encoding="utf-8"))
     assert json.loads(json.dumps(counts(once(path.stem)))) == recorded
 
 

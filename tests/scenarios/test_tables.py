@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from helpers import ROOT
-from runs import once
 
 import netsim
+from tests.helpers import ROOT
+from tests.scenarios.runs import once
 
 #: 65,536 ports without the first 1,024, and how long a closed connection holds one.
 PORTS, TIME_WAIT_S = 65_536 - 1_024, 120

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import pytest
-from helpers import ROOT
 
 import netsim
-from netsim.dataplane.plane import simulate
-from netsim.model.build import build_model
-from netsim.results.errors import EngineError
+from netsim.core.errors import EngineError
+from netsim.network.build import build_model
 from netsim.scenario import loads
-from netsim.scenario.calls import asked_of
+from netsim.scenario.call_graph import asked_of
+from netsim.simulation.dataplane.engine import simulate
+from tests.helpers import ROOT
 
 #: By the shares that stand in the file.
 WANTED = {

@@ -36,7 +36,7 @@ def command(
 
     Exit code 3: the scenario is invalid, or docker stack deploy refuses its stack files; 4: a hard limit is exceeded.
     """
-    from netsim.audit.checked import check
+    from netsim.analysis.check import check
     from netsim.scenario.problems import ScenarioError
 
     checked = check(file, parse_overrides(overrides, additions, load_factor))
@@ -63,7 +63,7 @@ def findings_text(findings: Sequence[Mapping[str, Any]]) -> str:
 
 def limits_text(limits: Sequence[Mapping[str, Any]]) -> str:
     """The limits as a table, the worst first."""
-    from netsim.cli.summary import table
+    from netsim.report.text.terminal import table
 
     rows: list[tuple[str, ...]] = [("limit", "where", "used", "max", "status", "line", "what counts")]
     for limit in limits:

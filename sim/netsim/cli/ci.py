@@ -18,7 +18,7 @@ def write_summary(markdown: str, file: Path | None) -> None:
 
     Raises `UsageError` where ``file`` cannot be written.
     """
-    from netsim.results.files import write_atomic
+    from netsim.results.io import write_atomic
 
     if file is not None:
         _guarded_write(file, markdown, write_atomic)
@@ -35,16 +35,16 @@ def tell_servers(result: Result, summary: Path | None, sarif: Path | None) -> No
     """Everything about one result: summary, SARIF, and on GitHub Actions remarks (on standard error, which the
     runner reads as well, so that standard output stays what was asked for)."""
     if summary is not None or os.environ.get("GITHUB_STEP_SUMMARY"):
-        from netsim.results.markdown import result_markdown
+        from netsim.report.text.markdown import result_markdown
 
         write_summary(result_markdown(result), summary)
     if sarif is not None:
-        from netsim.results.files import write_atomic
-        from netsim.results.findings import sarif_text
+        from netsim.results.io import write_atomic
+        from netsim.results.source_locations import sarif_text
 
         _guarded_write(sarif, sarif_text(result), write_atomic)
     if on_github():
-        from netsim.results.findings import github_commands
+        from netsim.results.source_locations import github_commands
 
         for line in github_commands(result):
             say(line)

@@ -181,9 +181,9 @@ def guarded(command: Callable[P, R]) -> Callable[P, R]:
 
 def explain(error: BaseException) -> Code:
     """Tell an error on standard error; returns the exit code that stands for it."""
-    from netsim.live.errors import LiveError
-    from netsim.logs.formats import LogError
-    from netsim.results.errors import EngineError, Interrupted, ResultError
+    from netsim.core.errors import EngineError, Interrupted, ResultError
+    from netsim.importers.live.errors import LiveError
+    from netsim.importers.logs.formats import LogError
     from netsim.scenario.problems import ScenarioError
 
     if isinstance(error, ScenarioError):
@@ -191,7 +191,7 @@ def explain(error: BaseException) -> Code:
         count = len(error.problems)
         say(f"{count} problem{'' if count == 1 else 's'}: the scenario cannot run")
         if on_github():
-            from netsim.results.findings import github_command
+            from netsim.results.source_locations import github_command
 
             for problem in error.problems:
                 text = f"{problem.path}: expected {problem.expected}, got {problem.found}"

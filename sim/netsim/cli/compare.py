@@ -26,7 +26,7 @@ from netsim.cli.common import (
 )
 
 if TYPE_CHECKING:
-    from netsim.results.compare import Comparison
+    from netsim.analysis.compare.diff import Comparison
 
 MAX_ROWS = 20
 MAX_INPUTS = 12
@@ -78,11 +78,11 @@ def command(
     Scenarios are run with common random numbers; --set changes the scenario B. Beside a stored result, a scenario is
     run with the seed and the replications of that result.
     """
+    from netsim.analysis.compare.run import compare
     from netsim.cli.ci import write_summary
     from netsim.cli.progress import Compiling, progress_bar
-    from netsim.results.comparing import compare
-    from netsim.results.markdown import comparison_markdown
-    from netsim.runtime.workers import usable_cores
+    from netsim.core.process_pool import usable_cores
+    from netsim.report.text.markdown import comparison_markdown
 
     if out is not None:
         prepare_folder(out)
@@ -119,8 +119,8 @@ def exit_code(comparison: Comparison, fail_on: FailOn) -> Code:
 
 def comparison_text(comparison: Comparison) -> str:
     """The verdict in one line, what differs in the inputs, then in what came of it, what users feel first."""
-    from netsim.cli.summary import table
-    from netsim.results.compare import input_rows, row_text, verdict_text
+    from netsim.analysis.compare.diff import input_rows, row_text, verdict_text
+    from netsim.report.text.terminal import table
 
     how = "in pairs with common random numbers" if comparison.paired else "as independent runs"
     counts = " and ".join(str(n) for n in dict.fromkeys(comparison.replications))

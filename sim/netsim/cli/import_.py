@@ -14,8 +14,8 @@ from netsim.cli.common import Format, Output, Quiet, UsageError, guarded, say
 from netsim.cli.live import For, Hosts, Live, LogFormat, Prometheus, Requests, look_at, read_requests
 
 if TYPE_CHECKING:
-    from netsim.logs.traffic import Traffic
-    from netsim.stack.importing import Imported
+    from netsim.importers.logs.traffic import Traffic
+    from netsim.importers.stack.importer import Imported
 
 
 @guarded
@@ -59,7 +59,7 @@ def command(
 
     Importing again into the same file keeps what you changed in it.
     """
-    from netsim.scenario.units import UnitError, parse_per_second
+    from netsim.core.units import UnitError, parse_per_second
 
     if not live and (hosts or prometheus or not sources):
         raise UsageError(
@@ -78,8 +78,8 @@ def command(
     if folders or live:
         if nodes is not None:
             raise UsageError("--nodes goes with stack files alone: the nodes of a swarm are known")
-        from netsim.live.importing import import_swarm
-        from netsim.live.recording import read_recording
+        from netsim.importers.live.importer import import_swarm
+        from netsim.importers.live.recording import read_recording
 
         known = (
             look_at(hosts, seconds, prometheus, log, log_format, quiet)
@@ -115,8 +115,8 @@ def _from_files(
     traffic: Traffic | None,
 ) -> Imported:
     """Stack files alone, or with the requests of a log."""
-    from netsim.live.requests import put_traffic
-    from netsim.stack.importing import import_stack
+    from netsim.importers.live.load import put_traffic
+    from netsim.importers.stack.importer import import_stack
 
     known = rate if traffic is None else rate or traffic.busiest()[0] or None
     try:
@@ -132,8 +132,8 @@ def _from_files(
 
 def _write(imported: Imported, out: Path) -> list[str]:
     """Write the scenario; returns the parts of an earlier one that stayed as somebody changed them."""
-    from netsim.results.files import write_atomic
-    from netsim.scenario.yaml_marks import read_text
+    from netsim.results.io import write_atomic
+    from netsim.scenario.yaml_tree import read_text
 
     before = read_text(os.fspath(out)) if out.exists() else None
     if before is not None and "# import: " not in before:

@@ -11,8 +11,8 @@ import typer
 from netsim.cli.common import UsageError, say
 
 if TYPE_CHECKING:
-    from netsim.live.recording import Recording
-    from netsim.logs.traffic import Traffic
+    from netsim.importers.live.recording import Recording
+    from netsim.importers.logs.traffic import Traffic
 
 #: Looks at use while requests are counted as well, so that the cost of one can be told from idle use (count).
 LOOKS = 20
@@ -70,10 +70,10 @@ def look_at(
     quiet: bool,
 ) -> Recording:
     """What runs in a swarm, and its requests; what is missing goes to standard error. Raises `UsageError` if no manager answers."""
-    from netsim.live.engines import ask
-    from netsim.live.recording import Recording
-    from netsim.picoseconds import PS_PER_S
-    from netsim.scenario.units import UnitError, parse_duration
+    from netsim.core.time_units import PS_PER_S
+    from netsim.core.units import UnitError, parse_duration
+    from netsim.importers.live.docker_client import ask
+    from netsim.importers.live.recording import Recording
 
     try:
         span = parse_duration(seconds, positive=True) / PS_PER_S
@@ -87,7 +87,7 @@ def look_at(
         hosts or (), span, every, tell=(lambda _: None) if quiet else lambda line: say(f"netsim: {line}")
     )
     if prometheus is not None:
-        from netsim.live.prometheus import add_from_prometheus
+        from netsim.importers.live.prometheus import add_from_prometheus
 
         count = add_from_prometheus(swarm, prometheus, span)
         if not quiet:
@@ -101,14 +101,14 @@ def _reader(log: Path, form: str | None, prometheus: str | None) -> Callable[[fl
     """How requests are read, of the last seconds if it is a counter of a Prometheus and no file; the second argument is ``quiet``."""
     if prometheus is None or log.exists():
         return lambda _, quiet: read_requests(log, form, quiet)
-    from netsim.live.prometheus import requests_counted
+    from netsim.importers.live.prometheus import requests_counted
 
     return lambda seconds, quiet: _told(str(log), requests_counted(prometheus, str(log), seconds), quiet)
 
 
 def read_requests(log: Path, form: str | None, quiet: bool) -> Traffic:
     """The requests that a file tells of, with what it does not tell on standard error."""
-    from netsim.logs.sources import read_traffic
+    from netsim.importers.logs.sources import read_traffic
 
     return _told(str(log), read_traffic(log, form), quiet)
 

@@ -24,7 +24,7 @@ from netsim.cli import (
     warmup,
 )
 from netsim.cli.common import Code, explain, set_debug
-from netsim.collector import SELDOM
+from netsim.core.gc_tuning import SELDOM
 
 app = typer.Typer(
     name="netsim",

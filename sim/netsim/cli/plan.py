@@ -32,7 +32,7 @@ from netsim.cli.common import (
 from netsim.cli.progress import Narrowing
 
 if TYPE_CHECKING:
-    from netsim.sweep.plan import Plan, Told
+    from netsim.analysis.plan.search import Plan, Told
 
 _GROWTH = re.compile(r"\+?([0-9]{1,4}(?:\.[0-9]{1,6})?)\s*%\s*/\s*(day|week|month|quarter|year)")
 MAX_NOTES = 6
@@ -85,9 +85,9 @@ def command(
 
     Exit codes: 0 found or holds, 98 inconclusive, 99 it does not hold, or never.
     """
+    from netsim.analysis.plan.search import plan
     from netsim.cli.progress import Compiling
-    from netsim.runtime.workers import usable_cores
-    from netsim.sweep.plan import plan
+    from netsim.core.process_pool import usable_cores
 
     rate, share = read_growth(growth), read_tolerance(tolerance)
     if out is not None:
@@ -132,7 +132,7 @@ def read_growth(text: str | None) -> tuple[float, str] | None:
 
 def read_tolerance(text: str) -> float:
     """A share like ``2%``. Raises `UsageError`."""
-    from netsim.scenario.units import UnitError, parse_precision
+    from netsim.core.units import UnitError, parse_precision
 
     try:
         return parse_precision(text)
@@ -142,7 +142,7 @@ def read_tolerance(text: str) -> float:
 
 def plan_text(plan: Plan) -> str:
     """Question, answer, what limits it, price and time, and what the reader has to know."""
-    from netsim.sweep import plan_words as words
+    from netsim.report.text import plan as words
 
     manifest = plan.manifest
     implied = len(plan.kept.texts) - plan.kept.implied

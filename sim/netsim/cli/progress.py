@@ -26,7 +26,7 @@ class Compiling:
 
     def told(self, share: float, left_s: float) -> None:
         """So much of it is done (0 to 1), and the rest takes about so long."""
-        from netsim.runtime.compiled import FOLDER, UNKEPT
+        from netsim.core.jit.compiled import FOLDER, UNKEPT
 
         if not self.begun:
             self.begun = True

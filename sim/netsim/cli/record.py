@@ -34,9 +34,9 @@ def command(
 
     Values of variables, tokens, commands and addresses of clients are never written.
     """
-    from netsim.live.hidden import hide_names, hide_routes
-    from netsim.live.recording import Recording
-    from netsim.results.files import write_texts
+    from netsim.importers.live.anonymize import hide_names, hide_routes
+    from netsim.importers.live.recording import Recording
+    from netsim.results.io import write_texts
 
     prepare_folder(folder)
     recording = look_at(hosts, seconds, prometheus, log, log_format, quiet)

@@ -20,7 +20,7 @@ def command(
     quiet: Quiet = False,
 ) -> None:
     """Render report.html and latency.svg again from the files of a result."""
-    from netsim.report.pages import write_report
+    from netsim.report.html.pages import write_report
 
     try:
         paths = write_report(folder, out)

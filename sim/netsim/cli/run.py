@@ -29,12 +29,12 @@ from netsim.cli.common import (
     writing,
 )
 from netsim.cli.progress import Compiling, progress_bar
-from netsim.collector import all_stays
+from netsim.core.gc_tuning import all_stays
 
 if TYPE_CHECKING:
-    from netsim.model.entities import Model
+    from netsim.network.model.entities import Model
     from netsim.results.result import Result
-    from netsim.scenario.schema import Scenario
+    from netsim.scenario.schema.root import Scenario
 
 
 @guarded
@@ -112,10 +112,10 @@ def command(
     """
     with all_stays():
         from netsim.cli.ci import tell_servers
-        from netsim.results import run as runner
-        from netsim.results.files import load_result
-        from netsim.runtime.workers import usable_cores
-        from netsim.scenario.load import load
+        from netsim.core.process_pool import usable_cores
+        from netsim.results.io import load_result
+        from netsim.scenario.loader import load
+        from netsim.simulation.runner import run as runner
 
         runner.resolve_engine(engine)
         runner.resolve_advice(advice)
@@ -150,11 +150,11 @@ def command(
     for warning in result.warnings:
         say(f"netsim: {warning}")
     if output is Format.JSON:
-        from netsim.results.files import json_text
+        from netsim.results.io import json_text
 
         typer.echo(json_text(result), nl=False)
     elif not quiet:
-        from netsim.cli.summary import summary
+        from netsim.report.text.terminal import summary
 
         typer.echo(summary(result, paths))
     raise typer.Exit(exit_code(result))
@@ -162,9 +162,9 @@ def command(
 
 def write_override(scenario: Scenario, result: Result, file: Path) -> None:
     """Advice of a result as a second stack file. Raises `UsageError` where there is no stack to add it to."""
-    from netsim.results.files import write_atomic
-    from netsim.stack.joined import stack_of
-    from netsim.stack.override import override_of
+    from netsim.importers.stack.include import stack_of
+    from netsim.importers.stack.override import override_of
+    from netsim.results.io import write_atomic
 
     stack = stack_of(scenario)
     if stack is None:
@@ -188,8 +188,8 @@ def read_budget(
     scenario: Scenario, precision: str | None, most: int | None, time: str | None
 ) -> tuple[float | None, int | None, float | None]:
     """Precision (share), most replications (count) and time (s). Raises `UsageError`."""
-    from netsim.picoseconds import PS_PER_S
-    from netsim.scenario.units import UnitError, parse_duration, parse_precision
+    from netsim.core.time_units import PS_PER_S
+    from netsim.core.units import UnitError, parse_duration, parse_precision
 
     if precision is None and scenario.precision is None and (most is not None or time is not None):
         raise UsageError("--max-replications and --max-time go with --precision, like --precision 5%")
@@ -206,9 +206,9 @@ def read_budget(
 
 def model_that_can_work(file: str, scenario: Scenario, ignore: bool) -> Model:
     """Exits with the limits that are exceeded. If they are to be ignored, the scenario is told so instead."""
-    from netsim.audit import audit, to_dict
     from netsim.cli.check import tell_exceeded
-    from netsim.model.build import ModelError, build_model
+    from netsim.network.build import ModelError, build_model
+    from netsim.network.limits import audit, to_dict
 
     try:
         model, whole = build_model(scenario), True

@@ -23,12 +23,12 @@ def command(
     if result and sweep:
         raise UsageError("expected one schema, got --result and --sweep")
     if result:
-        from netsim.results.files import schema
+        from netsim.results.io import schema
 
         typer.echo(json.dumps(schema(), indent=1, ensure_ascii=False))
         return
     if sweep:
-        from netsim.sweep.json_schema import text
+        from netsim.analysis.sweep.json_schema import text
 
         typer.echo(text(), nl=False)
         return

@@ -31,8 +31,8 @@ from netsim.cli.common import (
 )
 
 if TYPE_CHECKING:
-    from netsim.sweep.run import Progress
-    from netsim.sweep.table import Sweep
+    from netsim.analysis.sweep.run import Progress
+    from netsim.analysis.sweep.table import Sweep
 
 
 @guarded
@@ -75,9 +75,9 @@ def command(
 
     A sweep that was interrupted goes on where it was; what was run before is not run again.
     """
-    from netsim.runtime.workers import usable_cores
-    from netsim.sweep.run import sweep
-    from netsim.sweep.sensitivity import sensitivity as explain
+    from netsim.analysis.sweep.run import sweep
+    from netsim.analysis.sweep.sensitivity import sensitivity as explain
+    from netsim.core.process_pool import usable_cores
 
     if sensitivity is None and (of is not None or size is not None):
         raise UsageError("--of and --size go with --sensitivity morris or --sensitivity sobol")
@@ -94,7 +94,7 @@ def command(
     with writing(out):
         paths = swept.save(out, parquet) if out is not None else []
     if output is Format.JSON:
-        from netsim.sweep.table import json_text
+        from netsim.analysis.sweep.table import json_text
 
         typer.echo(json_text(swept), nl=False)
     elif not quiet:
@@ -114,9 +114,9 @@ def _need_pyarrow() -> None:
 
 def summary(sweep: Sweep, paths: list[str]) -> str:
     """How many points ended how, the cheapest size for each load, and where the table is."""
-    from netsim.cli.summary import table
-    from netsim.sweep.answers import answer
-    from netsim.sweep.sizes import sizes, sizes_table, values_text
+    from netsim.analysis.sweep.sizing import sizes, sizes_table, values_text
+    from netsim.analysis.sweep.summaries import answer
+    from netsim.report.text.terminal import table
 
     counts = sweep.counts()
     lines = [f"{sweep.scenario}: {len(sweep.points)} points over {', '.join(sweep.varied)}"]
@@ -148,7 +148,7 @@ def summary(sweep: Sweep, paths: list[str]) -> str:
 
 def explained(ranking: dict[str, Any]) -> list[str]:
     """Which fields explain the metric, the most important first."""
-    from netsim.cli.summary import table
+    from netsim.report.text.terminal import table
 
     morris = ranking["method"] == "morris"
     keys = ("mu_star", "mu_star_half", "sigma") if morris else ("total", "total_half", "first", "first_half")

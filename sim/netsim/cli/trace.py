@@ -35,8 +35,8 @@ def command(
 
     The first back end answers, over an open connection. Application work is not part of it.
     """
-    from netsim.path.paths import ReachError
-    from netsim.path.traced import trace
+    from netsim.analysis.trace import trace
+    from netsim.network.path.routes import ReachError
 
     try:
         traced = trace(file, source, target, overrides=parse_overrides(overrides, additions)).data
@@ -50,8 +50,8 @@ def command(
 
 def text(traced: Mapping[str, Any]) -> str:
     """The trace as a table, with what each stage does."""
-    from netsim.cli.summary import table
-    from netsim.report.glossary import stage_text
+    from netsim.report.html.glossary import stage_text
+    from netsim.report.text.terminal import table
 
     def rows(stages: Sequence[Mapping[str, Any]]) -> list[tuple[str, ...]]:
         return [

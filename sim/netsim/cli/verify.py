@@ -27,7 +27,7 @@ from netsim.cli.common import (
 )
 
 if TYPE_CHECKING:
-    from netsim.results.verifying import Verification
+    from netsim.analysis.verify import Verification
 
 
 @guarded
@@ -56,12 +56,12 @@ def command(
 
     Where a log was recorded, the scenario is run at the load of that time. What is far off comes with the guess that explains it best.
     """
-    from netsim.live.recording import read_recording
-    from netsim.results.run import run
-    from netsim.results.verifying import verify
-    from netsim.runtime.workers import usable_cores
-    from netsim.scenario.load import load
-    from netsim.scenario.units import UnitError, parse_share
+    from netsim.analysis.verify import verify
+    from netsim.core.process_pool import usable_cores
+    from netsim.core.units import UnitError, parse_share
+    from netsim.importers.live.recording import read_recording
+    from netsim.scenario.loader import load
+    from netsim.simulation.runner.run import run
 
     try:
         most = parse_share(within)
@@ -90,7 +90,7 @@ def command(
 
 
 def _text(verified: Verification) -> str:
-    from netsim.cli.summary import table
+    from netsim.report.text.terminal import table
 
     lines = [(*row.texts, row.guess) for row in verified.rows]
     return f"{table([('', 'model', 'measured', 'error', ''), *lines], right=(1, 2, 3))}\n\n{verified.verdict}"

@@ -11,8 +11,8 @@ from netsim.cli.common import Quiet, guarded
 def command(quiet: Quiet = False) -> None:
     """Compile the fast engine now, so that the first run need not."""
     from netsim.cli.progress import Compiling
-    from netsim.runtime.compiled import FOLDER
-    from netsim.runtime.warmup import warm_up
+    from netsim.core.jit.compiled import FOLDER
+    from netsim.simulation.runner.precompile import warm_up
 
     seconds = warm_up(None if quiet else Compiling().told, everything=True)
     if not quiet:

@@ -1,7 +1,7 @@
 # How far numbers are known to be right, by what a scenario has in it (when). Where it was shown: source.
 queues: {when: load, text: "Queues are those of theory: single queues, processor sharing, tandems and closed networks within 99 % intervals, up to 95 % use.", source: tests/oracles}
-engines: {when: load, text: "Requests of 258 recorded runs end at the same picosecond with the same fate, and a second, small simulator of requests agrees within what chance allows.", source: tests/dataplane/test_recorded_runs.py}
-ipvs: {when: load, text: "IPVS chooses as a real kernel does: all 44 recorded traces, choice by choice.", source: tests/conformance}
+engines: {when: load, text: "Requests of 258 recorded runs end at the same picosecond with the same fate, and a second, small simulator of requests agrees within what chance allows.", source: tests/simulation/dataplane/test_recorded_runs.py}
+ipvs: {when: load, text: "IPVS chooses as a real kernel does: all 44 recorded traces, choice by choice.", source: tests/network/linux/conformance}
 costs: {when: load, text: "What stages cost is taken from published measurements of other machines, not of yours. With a profile fitted on three paths of one machine, the others were within 15 % in round trips, and in throughput with the faster of two lengths of writes; with writes of 128 KiB overlays carried 1.7 times less than predicted.", source: docs/validation.md}
 work: {when: load, text: "Processor time of the services is what the scenario says; nothing here checks it.", source: the scenario}
 forecasts: {when: load, text: "Two small applications on a real swarm were imported at a light load. At up to five times that load, use was foretold within 10 %, p50 within 13 and 25 %, p99 within 25 and 16 %, the load at which they broke within 5 %, and the requests that failed as a node died within 15 %.", source: docs/validation.md}

@@ -9,30 +9,30 @@ from functools import cache
 from importlib import metadata
 from typing import Any
 
-from netsim.dataplane.record import RunRecord
-from netsim.model.entities import Model
-from netsim.picoseconds import PS_PER_S
-from netsim.results.baseline import Against
-from netsim.results.cost_range import cost_ranges
-from netsim.results.credit import credit_rows
-from netsim.results.failovers import failover_rows
-from netsim.results.findings import place_of_station
-from netsim.results.judging import judge_all
-from netsim.results.numbers import numbers_of
-from netsim.results.places import place_rows
-from netsim.results.queues import queue_numbers
-from netsim.results.request_path import request_ways
+from netsim.core.stats.intervals import LEVEL, rounded
+from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import Model
+from netsim.results.expectations.baseline import Against
+from netsim.results.expectations.evaluate import judge_all
+from netsim.results.expectations.verdict import Judged, over_replications, unit_of
+from netsim.results.metrics.burst_credit import credit_rows
+from netsim.results.metrics.cost_range import cost_ranges
+from netsim.results.metrics.failovers import failover_rows
+from netsim.results.metrics.failure_domains import place_rows
+from netsim.results.metrics.queues import queue_numbers
+from netsim.results.metrics.request_path import request_ways
+from netsim.results.metrics.samples import samples, unknown
+from netsim.results.metrics.series import series
+from netsim.results.metrics.services import service_numbers
+from netsim.results.metrics.stations import StationNumbers
+from netsim.results.metrics.summary import numbers_of
+from netsim.results.metrics.warmup_warnings import settling_warnings
+from netsim.results.records.run_record import RunRecord
 from netsim.results.result import MAX_STATIONS, SCHEMA_VERSION, Result
-from netsim.results.samples import samples, unknown
-from netsim.results.series import series
-from netsim.results.services import service_numbers
-from netsim.results.setup import setup
-from netsim.results.stations import StationNumbers
+from netsim.results.scenario_summary import setup
+from netsim.results.source_locations import place_of_station
 from netsim.results.validity import validity
-from netsim.results.warmup_warnings import settling_warnings
-from netsim.scenario.schema import Scenario
-from netsim.stats.expect import Judged, over_replications, unit_of
-from netsim.stats.intervals import LEVEL, rounded
+from netsim.scenario.schema.root import Scenario
 
 _LIBRARIES = ("simpy", "numpy", "llvmlite", "scipy")
 
@@ -108,7 +108,7 @@ def _grounds(
 
 def _limits(model: Model) -> list[dict[str, object]]:
     """What `netsim check` finds, the worst first."""
-    from netsim.audit import audit, to_dict  # a later room, which is not needed to read results
+    from netsim.network.limits import audit, to_dict  # a later room, which is not needed to read results
 
     return [to_dict(limit, model) for limit in audit(model)]
 

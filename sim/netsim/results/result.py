@@ -8,10 +8,10 @@ from dataclasses import astuple, dataclass, field, fields
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, cast
 
-from netsim.results.series import SeriesRow
-from netsim.results.station_columns import StationColumns
-from netsim.stats.expect import Status, verdict
-from netsim.stats.intervals import ENDINGS
+from netsim.core.stats.intervals import ENDINGS
+from netsim.results.expectations.verdict import Status, verdict
+from netsim.results.metrics.series import SeriesRow
+from netsim.results.metrics.station_columns import StationColumns
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -97,7 +97,7 @@ class Result:
 
     def figure(self, name: str) -> go.Figure:
         """A figure of the report: ``latency``, ``throughput``, ``attribution``, ``stations``."""
-        from netsim.report.figures import figure
+        from netsim.report.html.figures import figure
 
         return figure(self, name).figure()
 
@@ -107,13 +107,13 @@ class Result:
 
     def save(self, directory: str | os.PathLike[str]) -> list[str]:
         """Write all files of the result; returns their paths, ``report.html`` last."""
-        from netsim.results.files import save
+        from netsim.results.io import save
 
         return save(self, directory)
 
     def _repr_html_(self) -> str:
         """What a notebook shows: the answer, the workloads, latency over load."""
-        from netsim.results.notebook import html
+        from netsim.report.html.notebook import html
 
         return html(self)
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from netsim.scenario.schema import Scenario
-from netsim.tables import table
+from netsim.core.data_files import table
+from netsim.scenario.schema.root import Scenario
 
 #: Words of ``when`` in data/validity.yaml: whether a scenario on an engine has such a thing in it.
 WHEN: dict[str, Callable[[Scenario, str], bool]] = {

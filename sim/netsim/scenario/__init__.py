@@ -9,8 +9,8 @@
 4. `software` fills in the habits of known programs, and `load_factor` multiplies the load.
 """
 
-from netsim.scenario.load import load, loads
+from netsim.scenario.loader import load, loads
 from netsim.scenario.problems import Problem, ScenarioError
-from netsim.scenario.schema import Scenario
+from netsim.scenario.schema.root import Scenario
 
 __all__ = ["Problem", "Scenario", "ScenarioError", "load", "loads"]

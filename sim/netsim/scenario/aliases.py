@@ -11,12 +11,12 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, TypeVar
 
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema_attach import aliases_of
-from netsim.scenario.schema_load import Load
-from netsim.scenario.schema_work import LOCALHOST, TASKS, Call, Route
+from netsim.scenario.schema.attachments import aliases_of
+from netsim.scenario.schema.load import Load
+from netsim.scenario.schema.work import LOCALHOST, TASKS, Call, Route
 
 if TYPE_CHECKING:
-    from netsim.scenario.schema import Scenario
+    from netsim.scenario.schema.root import Scenario
 
 #: Way, code, what is expected, what was found, help.
 Finding = tuple[PathTuple, str, str, str, str]

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.scenario.calls import party_of, written_calls
-from netsim.scenario.schema import Scenario
-from netsim.scenario.schema_network import Network
+from netsim.scenario.call_graph import party_of, written_calls
+from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.root import Scenario
 
 DEFAULT = "default"
 

@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.faults.registry import KINDS
-from netsim.scenario.check_events import NODE_VERBS
-from netsim.scenario.yaml_marks import Node
+from netsim.scenario.faults.registry import KINDS
+from netsim.scenario.validation.events import NODE_VERBS
+from netsim.scenario.yaml_tree import Node
 
 #: Where nodes are named; None stands for every key or item.
 _PLACES: tuple[tuple[str | None, ...], ...] = (

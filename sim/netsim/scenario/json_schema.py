@@ -6,7 +6,7 @@ import json
 from importlib.resources import files
 from typing import Any
 
-from netsim.scenario.schema import Scenario
+from netsim.scenario.schema.root import Scenario
 
 DRAFT = "http://json-schema.org/draft-07/schema#"
 

@@ -7,10 +7,10 @@ import math
 from collections.abc import Collection
 from dataclasses import replace
 
+from netsim.core.units import MAX_PER_S, MAX_SIZE_BYTES
 from netsim.scenario.problems import Problem, ScenarioError
-from netsim.scenario.schema import Scenario
-from netsim.scenario.schema_load import MAX_FLOWS, MAX_USERS, Load
-from netsim.scenario.units import MAX_PER_S, MAX_SIZE_BYTES
+from netsim.scenario.schema.load import MAX_FLOWS, MAX_USERS, Load
+from netsim.scenario.schema.root import Scenario
 
 
 def with_load(scenario: Scenario, factor: float, only: Collection[str] | None = None) -> Scenario:

@@ -8,8 +8,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from netsim.scenario.engine_versions import written_at
 from netsim.scenario.problems import Problem
-from netsim.scenario.releases import written_at
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,7 @@ import difflib
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from netsim.scenario.legible import legible_lines
+from netsim.scenario.sanitize import legible_lines
 
 MAX_FOUND = 60
 MAX_LISTED = 12

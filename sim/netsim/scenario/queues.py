@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, TypeVar
 
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema import Scenario
-from netsim.scenario.schema_service import Container, Service
-from netsim.scenario.schema_work import Call
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import Container, Service
+from netsim.scenario.schema.work import Call
 
 if TYPE_CHECKING:
-    from netsim.scenario.check import Finder
+    from netsim.scenario.validation.validate import Finder
 
 Spec = TypeVar("Spec", Service, Container)
 
@@ -43,7 +43,7 @@ def at_brokers(scenario: Scenario) -> Scenario:
 
 def check_queues(finder: Finder) -> None:
     """Brokers, publishers and consumers have to be there, and on one network."""
-    from netsim.scenario.check import shares_network
+    from netsim.scenario.validation.validate import shares_network
 
     scenario = finder.scenario
     for name, queue in scenario.queues.items():

@@ -16,15 +16,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, ClassVar
 
-from netsim.drivers import registry
-from netsim.drivers.base import Driver, Stages
-from netsim.model.build import build_model
-from netsim.model.entities import Model
-from netsim.path.paths import ReachError, reach, reply_path, request_path
-from netsim.path.profile import BESIDE, STAGES
-from netsim.path.stage import Path
-from netsim.scenario.load import loads
-from netsim.scenario.schema_network import Network
+from netsim.network.build import build_model
+from netsim.network.drivers import registry
+from netsim.network.drivers.base import Driver, Stages
+from netsim.network.linux.host_profile import BESIDE, STAGES
+from netsim.network.model.entities import Model
+from netsim.network.path.routes import ReachError, reach, reply_path, request_path
+from netsim.network.path.stage import Path
+from netsim.scenario.loader import loads
+from netsim.scenario.schema.networks import Network
 
 __all__ = ["DriverContract", "installed"]
 

@@ -18,9 +18,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from netsim.kernel.ipvs.dispatch import NAMES
-from netsim.kernel.ipvs.layout import BY_PORT, FALLBACK
-from netsim.kernel.ipvs.tables import Service
+from netsim.network.linux.ipvs.dispatch import NAMES
+from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
+from netsim.network.linux.ipvs.tables import Service
 from netsim.testing.ipvs_tables import Node, address_of, agree, is_timed
 
 #: What a refused client sees.

@@ -13,11 +13,11 @@ import ipaddress
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from netsim.kernel.conntrack import layout as y
-from netsim.kernel.conntrack.table import FlowTable, Persistence
-from netsim.kernel.ipvs.layout import Destination, dest_at
-from netsim.kernel.settings import DROP_ALWAYS
-from netsim.picoseconds import PS_PER_S
+from netsim.core.time_units import PS_PER_S
+from netsim.network.linux.conntrack import layout as y
+from netsim.network.linux.conntrack.table import FlowTable, Persistence
+from netsim.network.linux.ipvs.layout import Destination, dest_at
+from netsim.network.linux.sysctl import DROP_ALWAYS
 
 STEP_PS = PS_PER_S // 100
 TIMED = ("hang_up", "wait", "templates", "entries")

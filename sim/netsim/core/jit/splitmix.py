@@ -1,0 +1,15 @@
+"""What keys, hashes and draws are mixed with: SplitMix64's finaliser (Steele, Lea, Flood, OOPSLA 2014)."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from netsim.core.jit.compiled import wraps
+
+
+@wraps
+def mix64(z: np.uint64) -> np.uint64:
+    """64 bits of which each hangs on all of ``z``; no two numbers give the same."""
+    z = (z ^ (z >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)
+    z = (z ^ (z >> np.uint64(27))) * np.uint64(0x94D049BB133111EB)
+    return z ^ (z >> np.uint64(31))

@@ -1,0 +1,92 @@
+"""Machines of a swarm, in groups of equal ones."""
+
+from __future__ import annotations
+
+import json
+import re
+
+from netsim.core.units import UnitError, format_memory
+from netsim.importers.live.api_models import Node, Swarm
+from netsim.scenario.engine_versions import releases
+from netsim.scenario.schema.nodes import linux_version
+
+
+def machines_of(swarm: Swarm) -> tuple[dict[str, dict[str, object]], list[str]]:
+    """Groups of nodes in a scenario's words, and what has to be said about them. Nodes that are down are left out."""
+    remarks = []
+    asked = set(re.findall(r"engine\.labels\.([\w.-]+)", json.dumps(swarm.services)))
+    groups: dict[tuple[object, ...], list[Node]] = {}
+    for node in swarm.nodes:
+        if node.state != "ready":
+            remarks.append(f"the node {node.hostname} is {node.state}, and left out")
+            continue
+        if node.availability == "pause":
+            remarks.append(f"the node {node.hostname} is paused, but gets tasks here")
+        elif node.availability == "drain":
+            remarks.append(
+                f"the node {node.hostname} is drained: a constraint keeps all services away from it"
+            )
+        labels = tuple((key, value) for key, value in node.engine_labels.items() if key in asked)
+        key = (node.role, node.cores, node.memory, release(node.engine), kernel_of(node), labels)
+        groups.setdefault(key, []).append(node)
+    newest = engine_of(swarm)
+    by_name: dict[str, dict[str, object]] = {}
+    for (role, cores, memory, engine, kernel, given), nodes in groups.items():
+        same = sum(one.startswith(str(role)) for one in by_name)
+        name = f"{role}-{_letters(same)}" if same else str(role)
+        words: dict[str, object] = {"count": len(nodes)}
+        if role == "manager":
+            words["role"] = "manager"
+        words["cores"] = cores
+        if memory:
+            words["memory"] = format_memory(float(str(memory)))
+        if kernel:
+            words["kernel"] = kernel
+        words["hostnames"] = [node.hostname for node in nodes]
+        labels_here = _labels([node.labels for node in nodes])
+        if labels_here:
+            words["labels"] = labels_here
+        if given:
+            words["engine_labels"] = dict(given)  # type: ignore[call-overload]
+        if engine != newest and is_known(str(engine)):
+            words["engine"] = engine
+        by_name[name] = words
+    return by_name, remarks
+
+
+def release(version: str) -> str:
+    """``29.7.2``: 29.7."""
+    return ".".join(version.split(".")[:2])
+
+
+def kernel_of(node: Node) -> str:
+    """``5.10.0-28-amd64``: 5.10; empty if it is not known."""
+    try:
+        return linux_version(node.kernel)
+    except UnitError:
+        return ""
+
+
+def engine_of(swarm: Swarm) -> str:
+    """The release that most nodes run."""
+    releases = sorted(release(node.engine) for node in swarm.nodes if node.state == "ready")
+    return max(releases, key=releases.count, default="")
+
+
+def is_known(engine: str) -> bool:
+    """Whether a scenario can name this release."""
+    return engine in releases()
+
+
+def _letters(number: int) -> str:
+    """b, c ... z, then two letters."""
+    return chr(97 + number) if number < 26 else _letters(number // 26 - 1) + chr(97 + number % 26)
+
+
+def _labels(nodes: list[dict[str, str]]) -> dict[str, object]:
+    """One value for all, or one for each node."""
+    common: dict[str, object] = {}
+    for key in sorted({key for labels in nodes for key in labels}):
+        values = [labels.get(key, "") for labels in nodes]
+        common[key] = values[0] if len(set(values)) == 1 else values
+    return common

@@ -1,0 +1,187 @@
+"""Fields of many lines at once as numbers: when requests arrived, how long they took, how they ended."""
+
+from __future__ import annotations
+
+import re
+from calendar import timegm
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from netsim.importers.logs.fast_reader import each
+from netsim.importers.logs.formats import Format
+
+_UNITS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
+_MONTHS = {name: k for k, name in enumerate(b"Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(), 1)}
+_OWN = re.compile(r"\d+|[0-9a-fA-F-]{16,}|(?=[^/]*\d)[\w.~=%-]{12,}|.*[@%:].*|.{40,}")
+#: Routes that are told apart (count); others count as the last one.
+MAX_ROUTES = 20_000
+
+Floats = NDArray[np.float64]
+
+
+@dataclass(slots=True)
+class Columns:
+    """Requests in the order of their lines. Times in seconds, NaN where the log does not tell. ``left``: the client gave up, ``stream``:
+    a WebSocket; ``status``: 0 for none; ``opened``: the first request of its connection, where the log tells."""
+
+    arrival: Floats
+    total: Floats
+    backend: Floats
+    queue: Floats
+    size: Floats
+    status: NDArray[np.int64]
+    route: NDArray[np.int64]
+    left: NDArray[np.bool_]
+    stream: NDArray[np.bool_]
+    opened: NDArray[np.bool_]
+
+
+class _Seconds(dict[bytes, float]):
+    """``20/Dec/2026:07:30:51 +0000`` in seconds since 1970; each is read once. Without a zone: UTC."""
+
+    def __missing__(self, text: bytes) -> float:
+        if not text:
+            return np.nan
+        if text[2:3] == b"/":
+            day, month, year = int(text[:2]), _MONTHS.get(text[3:6], 1), int(text[7:11])
+            clock = text[12:20]
+        else:
+            year, month, day, clock = int(text[:4]), int(text[5:7]), int(text[8:10]), text[11:19]
+        zone = text[20:].strip().replace(b":", b"")
+        ahead = (
+            0 if len(zone) != 5 else (int(zone[1:3]) * 60 + int(zone[3:])) * (-60 if zone[:1] == b"-" else 60)
+        )
+        hour, minute, second = int(clock[:2]), int(clock[3:5]), int(clock[6:8])
+        seconds = self[text] = float(timegm((year, month, day, hour, minute, second)) - ahead)
+        return seconds
+
+
+class Routes(dict[bytes, int]):
+    """Paths, with what belongs to one request alone taken out: numbers, and what might be a name or a key."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.names: dict[str, int] = {}
+
+    def __missing__(self, path: bytes) -> int:
+        text = path.decode("utf-8", "replace")
+        text = re.sub(r"^[a-z]+://[^/]*", "", text) or "/"
+        name = "/".join("*" if _OWN.fullmatch(part) else part for part in text.split("/")[:6])
+        number = self.names.setdefault(name if len(self.names) < MAX_ROUTES else "/*", len(self.names))
+        if len(self) < 50 * MAX_ROUTES:
+            self[path] = number
+        return number
+
+
+class Reader:
+    """Turns the fields of one format into columns; remembers stamps and routes that it has seen."""
+
+    def __init__(self, form: Format) -> None:
+        self.form, self.facts = form, form.facts
+        self.seconds, self.routes = _Seconds(), Routes()
+        left = self.facts.get("left") or {}
+        self.left_status = tuple(left.get("status", ()))
+        self.left_flags = re.compile(left["flags"].encode()) if "flags" in left else None
+
+    def read(self, fields: dict[str, Sequence[bytes]]) -> Columns:
+        """Columns of lines that hold a request; others, like connections that were opened and closed, are left out."""
+        count = len(next(iter(fields.values())))
+        total, backend = self._times(fields, "total", count), self._times(fields, "backend", count)
+        queue = self._times(fields, "queue", count)
+        if "connect" in fields:
+            read, connect = self._times(fields, "read", count), self._times(fields, "connect", count)
+            backend = total - read - queue - connect
+        if self.facts.get("works"):
+            backend = total
+        if self.form.program == "traefik-json":
+            backend = np.where(backend > 0, backend, np.nan)
+        status = (
+            np.nan_to_num(numbers(fields["status"])).astype(np.int64)
+            if "status" in fields
+            else np.zeros(count, np.int64)
+        )
+        stream = status == 101
+        if "upgrade" in fields:
+            stream |= np.array([bool(one) for one in fields["upgrade"]])
+        if self.form.program == "traefik-json":
+            stream |= status == 0
+        left = np.isin(status, self.left_status) & ~stream
+        if self.left_flags is not None and "flags" in fields:
+            search = self.left_flags.search
+            left |= each(fields["flags"], lambda text: search(text) is not None, np.bool_) & ~stream
+        routes = each(fields["path"], self.routes.__getitem__, np.int64)
+        size = numbers(fields["size"]) if "size" in fields else np.full(count, np.nan)
+        first = float(self.form.units.get("nth") or 0)  # programs count from 0 or from 1
+        opened = numbers(fields["nth"]) <= first if "nth" in fields else np.zeros(count, np.bool_)
+        arrival = self._arrival(fields, total, count)
+        columns = Columns(arrival, total, backend, queue, size, status, routes, left, stream, opened)
+        asked = each(fields["path"], bool, np.bool_)
+        if self.form.program == "squid":  # a connection without a request
+            asked &= np.array(fields["method"], dtype="S8") != b"-"
+        if not asked.all():
+            columns = Columns(*(getattr(columns, name)[asked] for name in Columns.__slots__))
+        return columns
+
+    def _times(self, fields: dict[str, Sequence[bytes]], name: str, count: int) -> Floats:
+        if name not in fields:
+            return np.full(count, np.nan)
+        unit = self.form.units[name]
+        if unit == "list" and not isinstance(fields[name], np.ndarray):
+            return np.array([_sum(text) for text in fields[name]])
+        times = numbers(fields[name]) * _UNITS.get(unit, 1.0)
+        return np.where(times < 0, np.nan, times)
+
+    def _arrival(self, fields: dict[str, Sequence[bytes]], total: Floats, count: int) -> Floats:
+        """The request's start: stamps of its end less the time that it took, where the log has both."""
+        if "start" in fields:
+            return numbers(fields["start"]) * 1e-3
+        if "at" not in fields:
+            return np.full(count, np.nan)
+        texts, unit = fields["at"], self.form.units["at"]
+        if unit == "s":
+            times = numbers(texts)
+        elif unit == "clf":
+            times = each(texts, self.seconds.__getitem__, np.float64)
+        elif unit == "haproxy":
+            times = np.array([self.seconds[text[:20]] + float(text[20:] or 0) for text in texts])
+        else:
+            times = np.array([self._iso(text) for text in texts])
+        if self.facts["stamp"] == "end":
+            times = times - np.nan_to_num(total)
+        return times
+
+    def _iso(self, text: bytes) -> float:
+        match = re.match(rb"([^.Z+]{19})(\.\d+)?(.*)", text)
+        if match is None:
+            return np.nan
+        zone = b"" if match[3] == b"Z" else match[3]
+        return self.seconds[match[1] + b" " + zone] + float(match[2] or 0)
+
+
+def numbers(texts: Sequence[bytes]) -> Floats:
+    """NaN for - and nothing."""
+    if isinstance(texts, np.ndarray):
+        return texts
+    column = np.array(texts, dtype="S")
+    if column.dtype.itemsize < 3:
+        column = column.astype("S3")
+    column[(column == b"-") | (column == b"")] = b"nan"
+    return column.astype(np.float64)
+
+
+def _sum(text: bytes) -> float:
+    """Times of several back ends, one after the other: ``0.000, 0.203``."""
+    parts = [float(one) for one in re.findall(rb"[\d.]+", text)]
+    return sum(parts) if parts else np.nan
+
+
+def resolution(form: Format) -> float:
+    """Of arrivals (s); NaN where a log has none."""
+    units: dict[str, Any] = form.units
+    if "start" in units:
+        return 1e-3
+    return {"clf": 1.0, "s": 1e-3, "iso": 1e-3, "haproxy": 1e-3}.get(units.get("at", ""), np.nan)

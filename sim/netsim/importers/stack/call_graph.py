@@ -1,0 +1,342 @@
+"""Who calls whom in a stack, with the line that shows it.
+
+What is written comes first: addresses in variables, commands, settings files that the stack mounts, and Traefik's labels. Then what the
+file points to: ``depends_on`` on a store, a proxy without settings before services that nobody else calls, exporters before Prometheus.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+
+from netsim.importers.stack.addresses import hosts_in
+from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.normalize import listed
+from netsim.importers.stack.service import StackService
+from netsim.scenario.images import STORES, WATCHERS, asks_what_it_waits_for, product_of, role_of, usually_asks
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.yaml_tree import Node, read_text
+
+WRITTEN, JUDGED, GUESSED = "written", "judged", "guess"
+#: Settings files are looked through up to this size.
+MAX_TEXT = 500_000
+_SETTINGS = re.compile(
+    r"\.(conf|cfg|ya?ml|json|toml|ini|properties|env|tmpl|template|xml|js|hcl)$|Caddyfile|nginx",
+    re.IGNORECASE,
+)
+_OPTION = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
+_USED = re.compile(r"\$\{?(\w+)")
+_STORES = re.compile(r"set-config|config set|\becho\b|\bsed\b|envsubst|\btee\b|printf")
+_TRAEFIK = re.compile(r"traefik\.(enable$|http\.|tcp\.|udp\.|frontend|port|backend|\w+\.frontend|\w+\.port)")
+
+
+@dataclass(frozen=True, slots=True)
+class StackCall:
+    """One service calls another. ``sure``: written, judged, or a guess; ``why``: the text that shows it. ``kind``: request, queue, or
+    background, which is no part of an answer."""
+
+    source: str
+    to: str
+    why: str
+    file: str
+    line: int
+    sure: str
+    kind: str
+    port: int | None = None
+
+
+@dataclass(slots=True)
+class Graph:
+    """Collects calls, each pair once: what is written before what is judged."""
+
+    stack: Stack
+    roles: dict[str, str]
+    found: dict[tuple[str, str], StackCall] = field(default_factory=dict)
+
+    def add(
+        self, source: str, to: str, node: Node | tuple[str, int], why: str, sure: str, port: int | None = None
+    ) -> None:
+        """One call, unless it is known, or the two have no network in common and cannot reach each other."""
+        if source == to or (source, to) in self.found:
+            return
+        file, line = node if isinstance(node, tuple) else (node.file, node.line)
+        shown = re.sub(r"(://[^:/@\s]*:)[^@\s]*@", r"\1***@", " ".join(why.split()))
+        self.found[source, to] = StackCall(
+            source, to, shown[:160], file, line, sure, self._kind(source, to), port
+        )
+
+    def _kind(self, source: str, to: str) -> str:
+        if self.roles[to] == "queue":
+            return "queue"
+        watching = self.roles[source] in WATCHERS and self.roles[source] not in ("dashboard", "tool")
+        background = watching or self.roles[to] in (
+            "tracing",
+            "exporter",
+            "shipper",
+            "agent",
+            "docker",
+            "metrics",
+        )
+        return "background" if background else "request"
+
+    def asked_by(self, name: str) -> list[str]:
+        """Who calls it."""
+        return [source for source, to in self.found if to == name]
+
+    def asks(self, name: str) -> list[str]:
+        """Whom it calls."""
+        return [to for source, to in self.found if source == name]
+
+
+def call_graph(stack: Stack) -> list[StackCall]:
+    """All calls, in the order of the files."""
+    graph = Graph(stack, {name: role_of(service) for name, service in stack.services.items()})
+    _written(graph)
+    _labels(graph)
+    _judged(graph)
+    order = {name: k for k, name in enumerate(stack.services)}
+    return sorted(graph.found.values(), key=lambda call: (order[call.source], call.line))
+
+
+def names_of(stack: Stack) -> dict[str, str]:
+    """Everything that a service may be called by, with its own name."""
+    owners: dict[str, str] = {}
+    for name, service in stack.services.items():
+        names = [service.text("container_name"), service.text("hostname")]
+        for network in service.networks.values():
+            aliases = network.value.child("aliases")
+            names += [
+                str(one.value)
+                for one in (aliases.value if aliases is not None and isinstance(aliases.value, list) else ())
+            ]
+        for one in names:
+            if one and "{{" not in one:
+                owners.setdefault(one.lower(), name)
+    return owners | {name.lower(): name for name in stack.services}
+
+
+def _meant(names: dict[str, str], host: str) -> str | None:
+    """The service that a host name means: also ``tasks.web``, ``shop_web`` with the stack's name in front, ``web.``."""
+    plain = host.lower().rstrip(".").removeprefix("tasks.")
+    if plain in names:
+        return names[plain]
+    for name, service in names.items():
+        if plain.endswith(f"_{name}") and len(name) > 1:
+            return service
+    return None
+
+
+def _written(graph: Graph) -> None:
+    names = names_of(graph.stack)
+    for name, service in graph.stack.services.items():
+        stored = _stored(service)
+        for key, text, node in _texts(graph.stack, service):
+            if key in stored:
+                continue
+            for host, port in hosts_in(text, key):
+                target = _meant(names, host)
+                if target is not None:
+                    graph.add(name, target, node, f"{key}: {text}" if key else text, WRITTEN, port)
+
+
+def _stored(service: StackService) -> set[str]:
+    """Variables that its script only writes into settings, for others."""
+    lines = re.split(
+        r"[;\n]|&&",
+        " ".join(str(node.value) for word in ("entrypoint", "command") for node in service.texts(word)),
+    )
+    used = [line for line in lines if "$" in line]
+    stores = {name for line in used for name in _USED.findall(line) if _STORES.search(line)}
+    asked = {name for line in used for name in _USED.findall(line) if not _STORES.search(line)}
+    everything = set(service.pairs("environment")) if stores and not asked else set()
+    return (stores | everything) - asked
+
+
+def _texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, Node]]:
+    """Every text in which an address may stand, with the name of its variable or option."""
+    for key, node in service.pairs("environment").items():
+        if isinstance(node.value, str):
+            yield key, node.value, node
+    for word in ("entrypoint", "command"):
+        before = ""
+        for node in service.texts(word):
+            text = str(node.value)
+            option = _OPTION.fullmatch(text)
+            if option is not None and option[2] is not None:
+                yield option[1], option[2], node
+            elif option is None:
+                yield before, text, node
+            before = option[1] if option is not None and option[2] is None else ""
+    for path, _ in _settings(stack, service):
+        try:
+            text = read_text(path)
+        except ScenarioError:
+            continue
+        for number, line in enumerate(text[:MAX_TEXT].splitlines(), 1):
+            if not line.lstrip().startswith(("#", "//", ";")):
+                key, _, value = line.partition("=")
+                yield (key.strip() if value else ""), line, Node(path, number, 1, line)
+
+
+def _settings(stack: Stack, service: StackService) -> Iterator[tuple[str, Node]]:
+    """Settings files beside the stack that the service sees: as configs, or as folders and files of the node."""
+    for node in listed(service.at("configs")):
+        source = node.child("source")
+        entry = stack.sections["configs"].get(str(source.value)) if source is not None else None
+        file = entry.value.child("file") if entry is not None else None
+        if file is not None and isinstance(file.value, str):
+            yield os.path.join(stack.folder, file.value), node
+    for mount in service.mounts:
+        if mount.kind == "bind" and mount.source.startswith("."):
+            path = os.path.join(stack.folder, mount.source)
+            if os.path.isfile(path) and _SETTINGS.search(path):
+                yield path, mount.node
+            elif os.path.isdir(path):
+                for name in sorted(os.listdir(path))[:50]:
+                    if _SETTINGS.search(name) and os.path.isfile(os.path.join(path, name)):
+                        yield os.path.join(path, name), mount.node
+
+
+def _labels(graph: Graph) -> None:
+    """Traefik asks every service whose labels name it, on a network that both are on."""
+    proxies = [name for name, service in graph.stack.services.items() if product_of(service) == "traefik"]
+    for name, service in graph.stack.services.items():
+        labels = {key: node for key, node in service.pairs("deploy", "labels").items() if _TRAEFIK.match(key)}
+        routed = next(
+            (node for key, node in labels.items() if "rule" in key), next(iter(labels.values()), None)
+        )
+        if routed is None or str(getattr(labels.get("traefik.enable"), "value", "true")).lower() == "false":
+            continue
+        port = next(
+            (str(n.value) for k, n in labels.items() if k.endswith(("server.port", "traefik.port"))), ""
+        )
+        for proxy in proxies:
+            if proxy != name and graph.stack.shared_networks(proxy, name):
+                graph.add(
+                    proxy,
+                    name,
+                    routed,
+                    f"a Traefik label of {name}",
+                    WRITTEN,
+                    int(port) if port.isdigit() else None,
+                )
+
+
+def _judged(graph: Graph) -> None:
+    """What the file points to without an address."""
+    for name, service in graph.stack.services.items():
+        depends = [
+            (str(node.value), node)
+            for node in service.texts("depends_on")
+            if node.value in graph.stack.services
+        ]
+        depends += [
+            (str(node.value).partition(":")[0], node)
+            for node in service.texts("links")
+            if str(node.value).partition(":")[0] in graph.stack.services
+        ]
+        for target, node in depends:
+            every = asks_what_it_waits_for(service)
+            if every or _waits_to_ask(graph, name, target, [one for one, _ in depends]):
+                graph.add(name, target, node, f"depends_on: {target}", JUDGED)
+    for name, service in graph.stack.services.items():
+        _by_product(graph, service)
+        _by_purpose(graph, service)
+        if graph.roles[name] == "tunnel":
+            _behind_tunnel(graph, name)
+        if graph.roles[name] == "proxy" and not [
+            to for to in graph.asks(name) if graph.roles[to] not in WATCHERS
+        ]:
+            _behind(graph, name)
+
+
+def _waits_to_ask(graph: Graph, name: str, target: str, all_of_them: Iterable[str]) -> bool:
+    """Whether a service that starts after another one is likely to call it."""
+    role, other = graph.roles[name], graph.roles[target]
+    if (target, name) in graph.found or role in (*STORES, "exporter", "agent"):
+        return False
+    if role == "metrics":
+        return other in ("exporter", "agent") or other == "app"
+    if role == "dashboard":
+        return other in ("metrics", "search", "database", "app")
+    if other in STORES:
+        product = product_of(graph.stack.services[target])
+        if any(product and product_of(graph.stack.services[one]) == product for one in graph.asks(name)):
+            return False  # it asks another one of the same kind
+        # Behind a service of one's own that asks the store, the store is only waited for.
+        return role != "proxy" and not any(target in graph.asks(one) for one in all_of_them if one != target)
+    if role == "proxy":
+        return other not in ("tunnel", *WATCHERS) or other == "dashboard"
+    return role in ("tracing", "app") and (
+        other == "tracing" or (other == "app" and not graph.asked_by(target))
+    )
+
+
+def _by_purpose(graph: Graph, service: StackService) -> None:
+    """Grafana asks a Prometheus, whatever the file says; which one is clear only where there is one, but exporters are all asked."""
+    for role in usually_asks(service):
+        there = [
+            name
+            for name, other in graph.roles.items()
+            if other == role and name != service.name and graph.stack.shared_networks(name, service.name)
+        ]
+        if any(graph.roles[one] == role for one in graph.asks(service.name)) or (
+            len(there) > 1 and role != "exporter"
+        ):
+            continue
+        for name in there:
+            node = service.at("image") or service.place
+            graph.add(service.name, name, node, f"that is what {service.image} is for", GUESSED)
+
+
+def _by_product(graph: Graph, service: StackService) -> None:
+    """KAFKA_TOPIC without an address: it asks a kafka all the same, the one whose name is most like its own."""
+    if graph.roles[service.name] != "app":
+        return
+    asked = {product_of(graph.stack.services[one]) for one in graph.asks(service.name)}
+    stored = _stored(service)
+    for key, node in service.pairs("environment").items():
+        if key in stored:
+            continue
+        product = key.lower().partition("_")[0]
+        stores = [
+            name
+            for name, other in graph.stack.services.items()
+            if product_of(other) == product
+            and graph.roles[name] in STORES
+            and other.count
+            and graph.stack.shared_networks(name, service.name)
+        ]
+        if product and stores and product not in asked:
+            target = max(stores, key=lambda name: len(os.path.commonprefix([name, service.name])))
+            graph.add(service.name, target, node, f"{key} is set", JUDGED)
+
+
+def _behind_tunnel(graph: Graph, tunnel: str) -> None:
+    """A tunnel brings users to the entrance."""
+    proxies = [
+        name
+        for name, role in graph.roles.items()
+        if role == "proxy" and graph.stack.shared_networks(tunnel, name)
+    ]
+    if proxies and not graph.asks(tunnel):
+        service = graph.stack.services[tunnel]
+        graph.add(
+            tunnel,
+            proxies[0],
+            service.at("image") or service.place,
+            f"{tunnel} brings users to a proxy",
+            JUDGED,
+        )
+
+
+def _behind(graph: Graph, proxy: str) -> None:
+    """A proxy whose settings are not here asks the applications on its networks that nobody else calls or publishes."""
+    for name, service in graph.stack.services.items():
+        free = graph.roles[name] in ("app", "pages", "proxy") and not service.ports
+        callers = [one for one in graph.asked_by(name) if graph.roles[one] == "proxy"]
+        if free and not callers and graph.stack.shared_networks(proxy, name) and service.count:
+            node = graph.stack.services[proxy].place
+            graph.add(proxy, name, node, f"{proxy} is a proxy, and nobody else calls {name}", JUDGED)

@@ -1,0 +1,265 @@
+"""Services of a stack file with each value in one form, whichever it was written in.
+
+What comes out is a tree again, so that every value keeps its line: ``ports``, ``volumes``, ``configs`` and ``secrets`` are lists of
+mappings, ``environment``, ``labels`` and ``networks`` mappings, commands lists. What `docker stack` would refuse is read as it was meant.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from netsim.importers.stack.notes import Notes
+from netsim.importers.stack.ports import parse_ports
+from netsim.importers.stack.scalars import as_text, memory
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.yaml_tree import Entry, Node, Scalar, read_text
+
+
+def at(node: Node, value: Scalar | list[Node] | dict[str, Entry]) -> Node:
+    """Another value at the same place."""
+    return replace(node, value=value)
+
+
+def mapping(node: Node, values: Mapping[str, Scalar]) -> Node:
+    """A mapping whose values all stand at one place."""
+    return at(node, {key: Entry(node.line, node.col, at(node, value)) for key, value in values.items()})
+
+
+def items(node: Node | None) -> dict[str, Entry]:
+    """The entries of a mapping; none of anything else."""
+    return node.value if node is not None and isinstance(node.value, dict) else {}
+
+
+def listed(node: Node | None) -> list[Node]:
+    """The values of a list; none of anything else."""
+    return node.value if node is not None and isinstance(node.value, list) else []
+
+
+@dataclass(slots=True)
+class Normal:
+    """Brings services into one form. ``folder``: where the first stack file lies."""
+
+    folder: str
+    values: Mapping[str, str]
+    notes: Notes
+
+    def service(self, node: Node) -> Node:
+        """One service."""
+        ways: dict[str, Callable[[Node], Node]] = {
+            "ports": self._ports,
+            "labels": _labels,
+            "environment": pairs,
+            "networks": _networks,
+            "volumes": self._volumes,
+            "configs": _references,
+            "secrets": _references,
+            "command": self._command,
+            "entrypoint": self._command,
+            "depends_on": _names,
+            "build": _build,
+            "deploy": self._deploy,
+            "healthcheck": _healthcheck,
+        }
+        words = {
+            key: replace(entry, value=ways[key](entry.value)) if key in ways else entry
+            for key, entry in items(node).items()
+            if entry.value.value is not None
+        }
+        environment = self._environment(words.get("env_file"), words.get("environment"))
+        if environment is not None:
+            words["environment"] = environment
+        return at(node, words)
+
+    def _ports(self, node: Node) -> Node:
+        entries = []
+        for one in listed(node):
+            if isinstance(one.value, dict):
+                given = one.value.get("published")
+                if given is not None and isinstance(given.value.value, str) and given.value.value.isdigit():
+                    given = replace(given, value=at(given.value, int(given.value.value)))
+                    one = at(one, {**one.value, "published": given})
+                entries.append(one)
+                continue
+            ports = parse_ports(as_text(one.value))
+            if isinstance(ports, str):
+                continue  # told with the words
+            if ports.address and ports.address.strip("[]") not in ("0.0.0.0", "::"):
+                text = f"the address of {as_text(one.value)} is left out: the port is open on every address of every node"
+                self.notes.ignore(
+                    one, text, "a firewall can close it, or a port in mode host on a node of its own"
+                )
+            entries += [
+                mapping(
+                    one,
+                    {"mode": "ingress", "target": p.target, "published": p.published, "protocol": p.protocol},
+                )
+                for p in ports.ports
+            ]
+        return at(node, entries)
+
+    def _volumes(self, node: Node) -> Node:
+        volumes = []
+        for one in listed(node):
+            if isinstance(one.value, str):
+                parts = _parts(one.value)
+                if not all(parts) or len(parts) > 3:
+                    why = "too many colons" if all(parts) else "empty section between colons"
+                    self.notes.refuse(one, f"invalid volume {one.value!r}: {why}", "write SOURCE:TARGET:ro")
+                    continue
+                one = _volume(one, parts)
+            volumes.append(one)
+        return at(node, volumes)
+
+    def _command(self, node: Node) -> Node:
+        if isinstance(node.value, list):
+            return node
+        try:
+            words = shlex.split(as_text(node.value))
+        except ValueError as error:
+            self.notes.refuse(
+                node, f"a command that ends in the middle: {str(error).lower()}", "close the quotes"
+            )
+            words = as_text(node.value).split()
+        return at(node, [at(node, word) for word in words])
+
+    def _deploy(self, node: Node) -> Node:
+        words = dict(items(node))
+        if "labels" in words:
+            words["labels"] = replace(words["labels"], value=_labels(words["labels"].value))
+        resources = dict(items(node.child("resources")))
+        for part in ("limits", "reservations"):
+            given = node.child("resources") and node.child("resources").child(part)  # type: ignore[union-attr]
+            if given is not None:
+                resources[part] = replace(resources[part], value=self._amount(given))
+        if resources:
+            words["resources"] = replace(words["resources"], value=at(words["resources"].value, resources))
+        return at(node, words)
+
+    def _amount(self, node: Node) -> Node:
+        """Memory in bytes."""
+        words = dict(items(node))
+        for key, entry in items(node).items():
+            if key == "memory":
+                size = memory(as_text(entry.value.value))
+                if size is None:
+                    text = f"memory: invalid suffix or number in {as_text(entry.value.value)}"
+                    self.notes.refuse(entry.value, text, "write 512M or 1G")
+                    del words[key]
+                else:
+                    words[key] = replace(entry, value=at(entry.value, str(size)))
+            elif key == "cpus":
+                words[key] = replace(entry, value=at(entry.value, as_text(entry.value.value)))
+        return at(node, words)
+
+    def _environment(self, files: Entry | None, given: Entry | None) -> Entry | None:
+        """Variables of the container: those of files first, then its own; without a value, the one of the shell."""
+        entries: dict[str, Entry] = {}
+        for one in () if files is None else listed(files.value) or [files.value]:
+            entries |= self._of_file(one)
+        for name, entry in items(None if given is None else given.value).items():
+            value = entry.value
+            if value.value in (None, "") and name in self.values:
+                value = at(value, self.values[name])
+            entries[name] = replace(entry, value=value)
+        first = given or files
+        return None if first is None else replace(first, value=at(first.value, entries))
+
+    def _of_file(self, name: Node) -> dict[str, Entry]:
+        path = os.path.join(self.folder, os.path.expanduser(str(name.value)))
+        try:
+            text = read_text(path)
+        except ScenarioError:
+            self.notes.refuse(name, f"env_file {name.value}: no such file", "its variables are missing here")
+            return {}
+        entries = {}
+        for line, said in enumerate(text.splitlines(), 1):
+            variable, equals, value = said.lstrip().partition("=")
+            if not variable or variable.startswith("#"):
+                continue
+            if not equals and variable not in self.values:
+                continue
+            node = Node(path, line, 1, value if equals else self.values[variable])
+            entries[variable] = Entry(line, 1, node)
+        return entries
+
+
+def pairs(node: Node) -> Node:
+    """A mapping of texts from one, or from a list of ``KEY=VALUE``."""
+    entries: dict[str, Entry] = {}
+    if isinstance(node.value, dict):
+        for key, entry in node.value.items():
+            value = entry.value
+            if not isinstance(value.value, (dict, list, type(None))):
+                value = at(value, as_text(value.value))
+            entries[key] = replace(entry, value=value)
+        return at(node, entries)
+    for one in listed(node):
+        if isinstance(one.value, dict):  # - KEY: VALUE, which the client refuses
+            entries |= items(pairs(one))
+            continue
+        key, equals, after = as_text(one.value).partition("=")
+        entries[key] = Entry(one.line, one.col, at(one, after if equals else None))
+    return at(node, entries)
+
+
+def _labels(node: Node) -> Node:
+    """One without a value has an empty one."""
+    entries = pairs(node)
+    empty = {k: replace(e, value=at(e.value, "")) for k, e in items(entries).items() if e.value.value is None}
+    return at(entries, {**items(entries), **empty})
+
+
+def _networks(node: Node) -> Node:
+    if isinstance(node.value, dict):
+        return node
+    return at(node, {str(one.value): Entry(one.line, one.col, at(one, None)) for one in listed(node)})
+
+
+def _names(node: Node) -> Node:
+    """Names of services from a list, or from docker compose's mapping with conditions."""
+    if isinstance(node.value, dict):
+        return at(node, [Node(e.value.file, e.line, e.col, name) for name, e in node.value.items()])
+    return node
+
+
+def _references(node: Node) -> Node:
+    return at(
+        node,
+        [mapping(one, {"source": one.value}) if isinstance(one.value, str) else one for one in listed(node)],
+    )
+
+
+def _build(node: Node) -> Node:
+    return node if isinstance(node.value, dict) else mapping(node, {"context": str(node.value)})
+
+
+def _healthcheck(node: Node) -> Node:
+    test = items(node).get("test")
+    if test is None or not isinstance(test.value.value, str):
+        return node
+    said = test.value
+    return at(node, {**items(node), "test": replace(test, value=at(said, [at(said, "CMD-SHELL"), said]))})
+
+
+def _parts(text: str) -> list[str]:
+    """What stands between the colons of a volume; that of a Windows drive is none."""
+    parts = text.split(":") if len(text) > 2 else [text]
+    if len(parts) > 1 and len(parts[0]) == 1 and parts[0].isalpha():
+        parts = [f"{parts[0]}:{parts[1]}", *parts[2:]]
+    return parts
+
+
+def _volume(node: Node, parts: Sequence[str]) -> Node:
+    """``SOURCE:TARGET:OPTIONS``; a source that is a path is one of the node."""
+    if len(parts) == 1:
+        return mapping(node, {"type": "volume", "target": parts[0]})
+    source, target = parts[0], parts[1]
+    kind = "bind" if source[:1] in (".", "/", "~") or source[1:2] == ":" or source[:2] == "\\\\" else "volume"
+    values: dict[str, Scalar] = {"type": kind, "source": source, "target": target}
+    options = parts[2].split(",") if len(parts) > 2 else []
+    if "ro" in options:
+        values["read_only"] = True
+    return mapping(node, values)

@@ -1,0 +1,117 @@
+"""Values as Docker's client reads them: plain ones of YAML, amounts of memory, durations.
+
+The client is written in Go: its YAML library takes 010 for eight and 1_000 for a thousand, but leaves yes and 22:22 as texts, and what
+becomes a text again (an environment variable without quotes) is written as Go prints it.
+"""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, datetime, timedelta, timezone
+
+import yaml
+
+from netsim.scenario.yaml_tree import Dialect, Scalar
+
+_FLOAT = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
+_INTEGER = re.compile(r"[-+]?(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)")
+_TIME = re.compile(
+    r"(\d{4})-(\d{1,2})-(\d{1,2})(?:(?:([Tt])|\s+)(\d{1,2}):(\d{1,2}):(\d{1,2})(\.\d{1,9})?(Z|[-+]\d\d:\d\d)?)?"
+)
+_SPECIAL = {"inf": float("inf"), "nan": float("nan")}
+_MEMORY = re.compile(r"(\d+(?:\.\d*)?|\.\d+) ?(?:([kmgtp])(?:i?b)?|b)?", re.IGNORECASE)
+_DURATION_PART = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)")
+#: Beyond these a whole number is read as one with a fraction.
+_LEAST, _MOST = -(2**63), 2**64 - 1
+
+
+def scalar(event: yaml.ScalarEvent) -> Scalar:
+    """A value of a stack file; quoted ones are texts."""
+    text: str = event.value
+    if not event.implicit[0] or event.style in ("'", '"', "|", ">"):
+        return text
+    if text in ("", "~", "null", "Null", "NULL"):
+        return None
+    if text in ("true", "True", "TRUE", "false", "False", "FALSE"):
+        return text.lower() == "true"
+    if text.lstrip("+-") in (".inf", ".Inf", ".INF") or text in (".nan", ".NaN", ".NAN"):
+        value = _SPECIAL[text[-3:].lower()]
+        return -value if text[0] == "-" else value
+    return _number(text) if text[0] in "+-.0123456789" else text
+
+
+#: How stack files are read; only their first document counts.
+DIALECT = Dialect(scalar, first_document=True)
+
+
+def _number(text: str) -> Scalar:
+    when = _time(text)
+    if when is not None:
+        return when
+    plain = text.replace("_", "")
+    if _INTEGER.fullmatch(plain):
+        number = _whole(plain)
+        if _LEAST <= number <= _MOST:
+            return number
+    return float(plain) if _FLOAT.fullmatch(plain) else text
+
+
+def _whole(text: str) -> int:
+    sign, digits = (-1, text[1:]) if text[0] == "-" else (1, text.lstrip("+"))
+    octal = len(digits) > 1 and digits[0] == "0" and digits[1].isdigit()
+    return sign * int(digits, 8 if octal else 0)
+
+
+def _time(text: str) -> str | None:
+    """A date or time without quotes, as the client writes it."""
+    match = _TIME.fullmatch(text)
+    if match is None or (match[4] and not match[9]) or (not match[4] and match[9]):
+        return None
+    zone: timezone = UTC
+    if match[9] not in (None, "Z"):
+        hours, minutes = match[9][1:].split(":")
+        offset = timedelta(hours=int(hours), minutes=int(minutes))
+        zone = timezone(-offset if match[9][0] == "-" else offset)
+    try:
+        moment = datetime(*(int(match[k] or 0) for k in (1, 2, 3, 5, 6, 7)), tzinfo=zone)  # type: ignore[misc,arg-type]
+    except ValueError:
+        return None
+    fraction = (match[8] or "").rstrip("0").rstrip(".")
+    shown = f"{moment:%z}"
+    return f"{moment:%Y-%m-%d %H:%M:%S}{fraction} {shown} {'UTC' if zone is UTC else shown}"
+
+
+def as_text(value: object) -> str:
+    """A value that stands where a text belongs."""
+    if value is None:
+        return ""
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    return _float(value) if isinstance(value, float) else str(value)
+
+
+def _float(value: float) -> str:
+    """The shortest text, with an exponent from a million on and below 0.0001."""
+    if value != value or value in (float("inf"), float("-inf")):
+        return {"nan": "NaN", "inf": "+Inf", "-inf": "-Inf"}[str(value)]
+    if value == 0:
+        return "-0" if str(value)[0] == "-" else "0"
+    mantissa, _, exponent = f"{value!r}".partition("e")
+    digits = mantissa.lstrip("-").replace(".", "").lstrip("0").rstrip("0")
+    power = int(f"{value:.16e}".partition("e")[2]) if not exponent else int(exponent)
+    if -4 <= power < 6:
+        return f"{value:.{max(len(digits) - power - 1, 0)}f}"
+    short = digits[0] + (f".{digits[1:]}" if len(digits) > 1 else "")
+    return f"{'-' if value < 0 else ''}{short}e{'-' if power < 0 else '+'}{abs(power):02d}"
+
+
+def memory(text: str) -> int | None:
+    """Bytes of 512M, 1.5g or 1GiB, powers of 1024 in any case; None for what the client refuses."""
+    match = _MEMORY.fullmatch(text)
+    return None if match is None else int(float(match[1]) * 1024 ** " kmgtp".index((match[2] or " ").lower()))
+
+
+def is_duration(text: str) -> bool:
+    """Whether it is one to Go: 1m30s, also 0."""
+    plain = text[1:] if text[:1] in "+-" and text else text
+    return plain == "0" or (bool(plain) and _DURATION_PART.sub("", plain) == "")

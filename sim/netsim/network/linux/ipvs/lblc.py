@@ -1,0 +1,32 @@
+"""Locality-based least connections (net/netfilter/ipvs/ip_vs_lblc.c): a server for each target address."""
+
+from __future__ import annotations
+
+from netsim.core.jit.records import behind
+from netsim.network.linux.ipvs import cache
+from netsim.network.linux.ipvs.layout import AVAILABLE, STARTED, dest_at
+from netsim.network.linux.ipvs.lists import has_idler, least_loaded
+
+ROWS = 256
+CELLS = cache.cells(ROWS, 1)
+
+
+def changed(tables, service, dest_id, what):
+    """Nothing is known when a service begins."""
+    if what == STARTED:
+        cache.start(tables, service, ROWS)
+
+
+def schedule(tables, service, packet):
+    """The target's server, unless it is gone or loaded while another is idle; then the least loaded one (wlc)."""
+    entry = cache.entry_of(tables, service, packet)
+    server = behind(entry)
+    if entry.size:
+        dest = dest_at(tables, server[0])
+        if dest.flags & AVAILABLE and dest.weight > 0 and not has_idler(tables, service, dest):
+            return server[0]
+    dest_id = least_loaded(tables, service)
+    if dest_id >= 0:
+        server[0] = dest_id
+        entry.size = 1
+    return dest_id

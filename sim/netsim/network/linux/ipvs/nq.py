@@ -1,0 +1,18 @@
+"""Never queue (net/netfilter/ipvs/ip_vs_nq.c)."""
+
+from __future__ import annotations
+
+from netsim.network.linux.ipvs import sed
+from netsim.network.linux.ipvs.layout import dest_at
+from netsim.network.linux.ipvs.lists import eligible
+
+
+def schedule(tables, service, packet):
+    """The first one without active connections; else the smallest (active + 1) per weight."""
+    dest_id = service.destinations.head
+    while dest_id >= 0:
+        dest = dest_at(tables, dest_id)
+        if eligible(dest) and dest.activeconns == 0:
+            return dest_id
+        dest_id = dest.next
+    return sed.schedule(tables, service, packet)

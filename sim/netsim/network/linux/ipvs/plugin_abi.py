@@ -1,0 +1,109 @@
+"""A service's scheduler, built in or of an installed package: its functions as addresses that compiled code calls.
+
+What can be compiled (`netsim.core.jit.statements`) is called as machine code. Anything else is called as the Python code that it is, from the same
+place, with the same rows: slower, and nothing else.
+"""
+
+from __future__ import annotations
+
+import ctypes
+from collections.abc import Callable
+from functools import cache
+from types import FunctionType
+from typing import Any, NamedTuple
+
+from netsim.core.jit.compiled import Unit
+from netsim.core.jit.types import Mistake
+from netsim.network.linux.ipvs import dispatch
+from netsim.network.linux.ipvs.layout import service_at
+from netsim.network.linux.ipvs.registry import installed
+
+_CALL = ctypes.CFUNCTYPE(*[ctypes.c_int64] * 5)
+
+
+class Plugged(NamedTuple):
+    """Addresses of a package's functions by their names, and why they are not compiled (empty: they are). ``kept`` keeps the code alive."""
+
+    addresses: dict[str, int]
+    why: str
+    kept: tuple[Any, ...]
+
+
+#: What their Python code raised, by scheduler: a callback has nobody to raise it to.
+RAISED: dict[str, BaseException] = {}
+
+
+@cache
+def plugged(name: str) -> Plugged:
+    """An installed package's scheduler, ready to be called. Raises ``KeyError`` for one that is not installed."""
+    module, why, made = installed()[name], "", {}
+    for part in dispatch.PARTS:
+        if hasattr(module, part):
+            own = getattr(module, part)
+            made[part], reason = _callable(name, part, getattr(own, "__wrapped__", own))
+            why = why or reason
+    return Plugged({part: _address(call) for part, call in made.items()}, why, tuple(made.values()))
+
+
+def cells(scheduler: str, most: int) -> int:
+    """Numbers that a scheduler keeps of a service with at most so many destinations."""
+    module = dispatch.MODULES[scheduler] if scheduler in dispatch.MODULES else installed()[scheduler]
+    count = getattr(module, "CELLS", 0)
+    return int(count(most) if callable(count) else count)
+
+
+def begin(memory: Any, service_id: int, scheduler: str, flags: int, sched_data: int, cells: int) -> None:
+    """Fill a service's row; then its scheduler is to be told (`layout.STARTED`)."""
+    service = service_at(memory, service_id)
+    service.flags = flags
+    service.destinations.head = service.destinations.tail = service.last = service.removed = -1
+    service.sched_data, service.cells = sched_data, cells
+    if scheduler in dispatch.MODULES:
+        addresses = {part: unit.address for part, unit in dispatch.units(scheduler).items()}
+    else:
+        addresses = plugged(scheduler).addresses
+    service.schedule, service.changed = addresses.get("schedule", 0), addresses.get("changed", 0)
+
+
+def _address(call: Any) -> int:
+    address = getattr(call, "address", None)
+    return int(ctypes.cast(call, ctypes.c_void_p).value or 0) if address is None else int(address)
+
+
+def _callable(name: str, part: str, function: FunctionType) -> tuple[Any, str]:
+    """A function as something that has an address; why it is not compiled."""
+    unit = Unit(dispatch.taking(part, function))
+    try:
+        _ = unit.address
+        return unit, ""
+    except Mistake as mistake:
+        call = _CALL(_guarded(name, dispatch.taking(part, function)))
+        return call, str(mistake)
+
+
+def _guarded(name: str, function: Callable[..., Any]) -> Callable[..., int]:
+    def call(*numbers: int) -> int:
+        try:
+            return int(function(*numbers))
+        except Exception as error:  # told after the run
+            RAISED.setdefault(name, error)
+            return -1
+
+    return call
+
+
+def plugged_warnings(names: set[str]) -> list[str]:
+    """What is to be told of the schedulers that a run used: those that are not compiled, and what their code raised."""
+    warnings = []
+    for name in sorted(names - set(dispatch.NAMES)):
+        why = plugged(name).why
+        if why:
+            warnings.append(
+                f"the scheduler {name} is not compiled and runs as Python code, which takes longer: {why}"
+            )
+        error = RAISED.pop(name, None)
+        if error is not None:
+            warnings.append(
+                f"the scheduler {name} failed, and nobody was chosen then: {type(error).__name__}: {error}"
+            )
+    return warnings

@@ -1,0 +1,10 @@
+"""Weighted least connections (net/netfilter/ipvs/ip_vs_wlc.c)."""
+
+from __future__ import annotations
+
+from netsim.network.linux.ipvs.lists import least_loaded
+
+
+def schedule(tables, service, packet):
+    """The smallest overhead per weight, the first of equals."""
+    return least_loaded(tables, service)

@@ -1,0 +1,121 @@
+"""Packets between nodes that are larger than a card takes.
+
+Docker does not look at the cards when it sets a network's MTU. What is then put around a full packet makes it
+too large. If it is so for the sender's own card, a tunnel may tell the sender, whose TCP then sends less, or the kernel
+cuts the packet into fragments. If only the receiver's card takes less, nobody is told: full packets vanish there, while small ones pass.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from netsim.network.linux.sysctl import RIGHT_CHECKSUM, tells_in_vain, tunnels_tell
+from netsim.network.model.entities import Model, NetworkPlan, Node
+from netsim.network.model.problems import Problems
+
+
+class Sent(NamedTuple):
+    """The largest packet (bytes) that a network sends between nodes, and the node whose card takes least of it.
+
+    Where senders are told or their kernel cuts, this is what the largest card of a sender lets pass, and where they are told in vain
+    what it does not."""
+
+    plan: NetworkPlan
+    node: Node
+    bytes: int
+
+    @property
+    def oversize(self) -> bool:
+        """Whether the card does not take it."""
+        return self.bytes > self.node.takes_bytes
+
+
+def told_in_vain(plan: NetworkPlan, node: Node) -> int | None:
+    """Where a node's kernel tells TCP of too large packets in vain: the largest packet (bytes) that its tunnel takes. More vanishes there."""
+    driver, network = plan.driver, plan.spec
+    told = driver.tells(network) and driver.fragments(network)
+    if not told or not tells_in_vain(node.profile.kernel["version"]):
+        return None
+    most = driver.told_mtu(network, node.nic.mtu)
+    return most if driver.mtu(network, node.nic.mtu) > most else None
+
+
+def cut_by_kernels(model: Model) -> Iterator[Sent]:
+    """Full packets (bytes) that a sender's kernel cuts into fragments for its own card: of each network, the worst node."""
+    for plan, nodes in _senders(model):
+        driver, network, cuts = plan.driver, plan.spec, []
+        if not driver.fragments(network):
+            continue
+        for node in nodes:
+            inner, card = driver.mtu(network, node.nic.mtu), node.nic.mtu
+            more = driver.underlay_mtu(network, card) - inner
+            if driver.tells(network) and tunnels_tell(node.profile.kernel["version"]):
+                inner = min(inner, driver.told_mtu(network, card))
+            if inner + more > card:
+                cuts.append(Sent(plan, node, inner + more))
+        if cuts:
+            yield max(cuts, key=lambda sent: sent.bytes - sent.node.nic.mtu)
+
+
+def _senders(model: Model) -> Iterator[tuple[NetworkPlan, list[Node]]]:
+    """Networks that have endpoints on more than one node, or whose endpoints stand in the underlay, with the first of their nodes of each
+    kind: the others have the same card."""
+    for name, plan in model.addresses.items():
+        nodes = list(map(model.nodes.__getitem__, model.endpoints.get(name, ())))
+        if name == model.mesh and nodes:
+            nodes = list(model.nodes.values())
+        if len(nodes) >= 2 or plan.driver.exposed:
+            kinds: dict[tuple[str, bool], Node] = {}
+            for node in nodes:
+                kinds.setdefault((node.group, node.shared), node)
+            yield plan, list(kinds.values())
+
+
+def largest_sent(model: Model) -> Iterator[Sent]:
+    """Of every network that sends packets between nodes."""
+    for plan, nodes in _senders(model):
+        sizes = [(plan.driver.underlay_mtu(plan.spec, node.nic.mtu), node) for node in nodes]
+        if sizes and (plan.driver.tells(plan.spec) or plan.driver.fragments(plan.spec)):
+            most = max(size if told_in_vain(plan, node) else min(size, node.nic.mtu) for size, node in sizes)
+            sizes = [(most, node) for _, node in sizes]
+        sent = [Sent(plan, node, size) for size, node in sizes if size]
+        if sent:
+            yield max(sent, key=lambda one: one.bytes - one.node.takes_bytes)
+
+
+def check_sizes(model: Model, problems: Problems) -> None:
+    """One problem for each network whose full packets are too large for a card.
+
+    A scenario that was told to `Scenario.tolerate` runs all the same: its packets are dropped at that card.
+    """
+    for sent in largest_sent(model):
+        if sent.oversize and not model.scenario.tolerant:
+            name = sent.plan.name
+            most = f"packets between nodes of at most {sent.node.takes_bytes} bytes, the MTU of {_whose(sent.node)}"
+            own = name in model.scenario.networks
+            path = ("networks", name) if own else ("nodes", sent.node.group, "nic", "mtu")
+            problems.add(path, "PACKET_TOO_LARGE", most, f"{sent.bytes} bytes", mtu_help(sent))
+
+
+def _whose(node: Node) -> str:
+    return node.name if node.takes_bytes == node.nic.mtu else "the fabric"
+
+
+def fitting_mtu(sent: Sent) -> int:
+    """The MTU of the network with which its packets fit (bytes)."""
+    driver, network, most = sent.plan.driver, sent.plan.spec, sent.node.takes_bytes
+    fits = driver.mtu(network, most) - (sent.bytes - most)
+    while driver.underlay_mtu(network.model_copy(update={"mtu": fits}), most) > most:
+        fits -= 1
+    return fits
+
+
+def mtu_help(sent: Sent) -> str:
+    """What to write so that its packets fit."""
+    help = f"set networks.{sent.plan.name}.mtu: {fitting_mtu(sent)}"
+    if told_in_vain(sent.plan, sent.node) is None:
+        return help
+    mended = ", ".join(f"{major}.{minor}.{release}" for (major, minor), release in RIGHT_CHECKSUM.items())
+    version = sent.node.profile.kernel["version"]
+    return f"{help}; Linux {version} tells senders with a wrong checksum, {mended} and from 6.5 on rightly"

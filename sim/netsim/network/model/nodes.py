@@ -1,0 +1,89 @@
+"""Machines from node groups, each with its labels and its host profile."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import replace
+
+from netsim.network.linux.cpu_speed import of_generation, on_sockets
+from netsim.network.linux.host_profile import MEASURED_ON_SERVERS, HostProfile, load_profile
+from netsim.network.linux.sysctl import Version, in_version
+from netsim.network.model.entities import Node
+from netsim.network.model.fabric import check_labels
+from netsim.network.model.problems import Problems
+from netsim.scenario.problems import ScenarioError, show
+from netsim.scenario.schema.nodes import Nic
+from netsim.scenario.schema.root import Scenario
+
+TUNNEL_TSO = "udp-tunnel-tso"
+
+
+def build_nodes(scenario: Scenario, problems: Problems) -> dict[str, Node]:
+    """All machines, by name, in the order of the file."""
+    base_dir = os.path.dirname(scenario.source) if scenario.source else ""
+    profiles: dict[str, HostProfile | None] = {}
+    nodes: dict[str, Node] = {}
+    placed = scenario.hypervisor_of()
+    check_labels(scenario, problems)
+    for group, spec in scenario.nodes.items():
+        if spec.profile not in profiles:
+            profiles[spec.profile] = _profile(spec.profile, base_dir or ".", group, problems)
+        profile = profiles[spec.profile]
+        if profile is None:
+            continue
+        if spec.processor is not None and spec.profile in MEASURED_ON_SERVERS:
+            profile = of_generation(profile, spec.processor)
+        if spec.kernel is not None:
+            profile = replace(profile, kernel=in_version(profile.kernel, Version(spec.kernel)))
+        for i in range(spec.count):
+            labels = {key: value for key in spec.labels if (value := spec.label(key, i)) is not None}
+            name = f"{group}-{i + 1}"
+            machine = placed.get(name, name)
+            node = Node(
+                name=name,
+                index=len(nodes),
+                group=group,
+                group_index=i,
+                role=spec.role,
+                cores=spec.cores,
+                profile=on_sockets(profile, spec.sockets),
+                nic=_virtual(spec.nic) if name in placed else spec.nic,
+                rx_queues=spec.rx_queues(),
+                labels=labels,
+                machine=machine,
+                machine_cores=scenario.hypervisors[machine].cores if name in placed else spec.cores,
+                smt=spec.smt,
+                fabric_mtu=scenario.fabric.mtu,
+                memory=spec.memory,
+                hostname=spec.hostname(group, i),
+                engine_labels=spec.engine_labels,
+                uplink=scenario.hypervisors[machine].nic if name in placed else None,
+            )
+            nodes[node.name] = node
+    return nodes
+
+
+def _virtual(nic: Nic) -> Nic:
+    """The card of a virtual machine. One whose offloads nobody wrote cuts no units under a tunnel's header: virtio_net cannot before
+    Linux 6.17 and without its host (VIRTIO_NET_F_HOST_UDP_TUNNEL_GSO), and moby#37214 measured 3.25 of 19.3 Gbit/s over an overlay."""
+    if "offloads" in nic.model_fields_set:
+        return nic
+    return nic.model_copy(update={"offloads": tuple(one for one in nic.offloads if one != TUNNEL_TSO)})
+
+
+def _profile(name: str, base_dir: str, group: str, problems: Problems) -> HostProfile | None:
+    """The group's profile; None, and problems, if it cannot be used.
+
+    What is wrong with the name is shown at the name, what is wrong inside the file at its own lines.
+    """
+    try:
+        return load_profile(name, base_dir)
+    except ScenarioError as error:
+        for problem in error.problems:
+            if problem.line:
+                problems.found.append(problem)
+            else:
+                shown = show(name) if problem.found == show(name) else f"{show(name)} ({problem.found})"
+                expected = "a profile: stock, tuned, lab or a YAML file that can be read"
+                problems.add(("nodes", group, "profile"), problem.code, expected, shown, problem.help)
+        return None

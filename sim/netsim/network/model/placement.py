@@ -1,0 +1,55 @@
+"""Where tasks run at the moment of deployment, by the rules of netsim.network.model.ranking."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+
+from netsim.network.model.entities import Node
+from netsim.network.model.problems import Problems
+from netsim.network.model.ranking import Ranking
+from netsim.scenario.schema.services import Service
+
+
+class Placer(Ranking):
+    """Places services one after the other; what is placed counts for the next."""
+
+    def __init__(self, nodes: Iterable[Node], problems: Problems) -> None:
+        super().__init__(nodes)
+        self.problems = problems
+
+    def place(self, name: str, service: Service) -> list[Node]:
+        """A node for each task of the service, by slot; shorter, and a problem, if some fit nowhere."""
+        allowed = self.allowed(service)
+        here: Counter[str] = Counter()
+        placed: list[Node] = []
+        if service.is_global:
+            for node in allowed:
+                if self.refusal(node, service, here) is None:
+                    self.take(node, service, here)
+                    placed.append(node)
+                else:
+                    self._tell(name, service, len(placed) + 1, [node], here)
+                    return placed
+            if not allowed:
+                self._tell(name, service, 1, allowed, here)
+            return placed
+        placed = self.spread(service, here, service.at_once)
+        if len(placed) < service.at_once:
+            self._tell(name, service, len(placed) + 1, allowed, here)
+        return placed
+
+    def _tell(
+        self, name: str, service: Service, slot: int, candidates: list[Node], here: Counter[str]
+    ) -> None:
+        """One problem in the swarm's own words: how many nodes, and why not."""
+        told = self.explained(service, here, candidates if service.is_global and candidates else None)
+        path: tuple[str, ...] = ("services", name)
+        help = None
+        if not candidates and service.placement.constraints:
+            path += ("placement",)
+            wanted = " and ".join(service.placement.constraints)
+            help = f"no node has {wanted}"
+            if "node.labels." in wanted:
+                help += ": give a group of nodes the label (labels:), as docker node update --label-add does"
+        self.problems.add(path, "NO_SUITABLE_NODE", f"a node for {name}.{slot}", told, help)

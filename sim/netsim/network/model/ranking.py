@@ -1,0 +1,262 @@
+"""Which node gets the next task: swarmkit's filters and ranking, for the first placement and for every later one.
+
+Filters: reserved processors and memory, constraints, published host ports, most replicas per node. Ranking: nodes where the
+service failed often go last; the branch of each placement preference with the fewest tasks of the service; then
+the node with the fewest tasks of the service, then with the fewest tasks in total. Which of those that are alike swarmkit leaves
+to the order of a Go map, which is a matter of chance; at deployment the order of the nodes decides here.
+Limits do not count. (swarmkit's manager/scheduler: filter.go, nodeset.go, scheduler.go)
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from enum import StrEnum
+from typing import NamedTuple, TypeVar
+
+from netsim.network.model.entities import Node
+from netsim.scenario.schema.services import Service
+
+# The swarm adds reservations up in whole nano-CPUs.
+NANO = 10**9
+
+Item = TypeVar("Item")
+
+
+class Refusal(StrEnum):
+    """Why a node cannot take a task, in the words of the swarm and the order in which it looks (swarmkit's
+    manager/scheduler/pipeline.go)."""
+
+    READY = "not available for new tasks"
+    ROOM = "insufficient resources"
+    CONSTRAINTS = "scheduling constraints not satisfied"
+    PORT = "host-mode port already in use"
+    REPLICAS = "max replicas per node limit exceed"
+
+    def on(self, nodes: int) -> str:
+        """What is said of so many nodes."""
+        many = f"{nodes} node{'' if nodes == 1 else 's'}"
+        if self is Refusal.READY:
+            return f"{many} {self}"
+        return str(self) if self is Refusal.REPLICAS else f"{self} on {many}"
+
+
+ORDER = {reason: k for k, reason in enumerate(Refusal)}
+
+
+def first(alike: Sequence[Item]) -> Item:
+    """The first one."""
+    return alike[0]
+
+
+class Wanted(NamedTuple):
+    """What a task of a service takes of its node: processors (nano-CPUs), memory (bytes) and ports."""
+
+    cpus: int
+    memory: int
+    ports: set[tuple[int, str]]
+
+
+class Ranking:
+    """What is placed where, and where the next task fits best. ``total``: tasks by node."""
+
+    def __init__(self, nodes: Iterable[Node]) -> None:
+        self.nodes = list(nodes)
+        self.total: Counter[str] = Counter()
+        self.reserved: Counter[str] = Counter()  # nano-CPUs
+        self.reserved_bytes: Counter[str] = Counter()
+        self.host_ports: Counter[tuple[str, int, str]] = Counter()
+        self._wants: dict[int, tuple[Service, Wanted]] = {}  # by the identity of a service's words
+
+    def allowed(self, service: Service) -> list[Node]:
+        """The nodes that meet the constraints of the service."""
+        return [node for node in self.nodes if meets(node, service)]
+
+    def fitting(self, nodes: list[Node], service: Service, here: Mapping[str, int]) -> list[Node]:
+        """Which of some nodes that meet the constraints can take one more task of the service now."""
+        if self._fits_anywhere(service):
+            return nodes
+        return [node for node in nodes if self.refusal(node, service, here) is None]
+
+    def _fits_anywhere(self, service: Service) -> bool:
+        """Whether no node that meets the constraints ever refuses a task of the service."""
+        return not any(self._wanted(service)) and not service.placement.max_replicas_per_node
+
+    def refusal(self, node: Node, service: Service, here: Mapping[str, int]) -> Refusal | None:
+        """Why a node that meets the constraints cannot take one more task of the service now; None if it can. ``here``: its
+        tasks by node."""
+        if self.lacks(node, service):
+            return Refusal.ROOM
+        if any(self.host_ports[(node.name, *port)] for port in self._wanted(service).ports):
+            return Refusal.PORT
+        most = service.placement.max_replicas_per_node
+        return Refusal.REPLICAS if most and here[node.name] >= most else None
+
+    def _wanted(self, service: Service) -> Wanted:
+        wants = self._wants.get(id(service))
+        if wants is None:
+            memory = service.resources.reservations.memory or 0
+            wants = self._wants[id(service)] = (
+                service,
+                Wanted(reservation(service), memory, host_ports(service)),
+            )
+        return wants[1]
+
+    def lacks(self, node: Node, service: Service) -> str | None:
+        """Of what a node has less free than a task reserves, ``cpus`` or ``memory``; None if there is enough of both. A service
+        that reserves nothing fits everywhere."""
+        cpus, memory, _ = self._wanted(service)
+        if cpus and self.reserved[node.name] + cpus > node.cores * NANO:
+            return "cpus"
+        if memory and node.memory is not None and self.reserved_bytes[node.name] + memory > node.memory:
+            return "memory"
+        return None
+
+    def explained(
+        self,
+        service: Service,
+        here: Mapping[str, int],
+        nodes: Iterable[Node] | None = None,
+        ready: Callable[[Node], bool] = lambda node: True,
+    ) -> str:
+        """Why none of the nodes (all without ``nodes``) takes a task, as ``docker service ps`` says it: how many nodes fail at
+        which filter first, most first."""
+        refusals: Counter[Refusal] = Counter()
+        for node in self.nodes if nodes is None else nodes:
+            reason = Refusal.READY if not ready(node) else self.refusal(node, service, here)
+            if reason not in (Refusal.READY, Refusal.ROOM) and not meets(node, service):
+                reason = Refusal.CONSTRAINTS
+            if reason is not None:
+                refusals[reason] += 1
+        told = "; ".join(
+            reason.on(refusals[reason]) for reason in sorted(refusals, key=lambda r: (-refusals[r], ORDER[r]))
+        )
+        return f"no suitable node ({told})" if told else "no suitable node"
+
+    def spread(self, service: Service, here: Counter[str], count: int) -> list[Node]:
+        """Places so many more tasks of a service that is not global, one after the other: their nodes; fewer if some fit nowhere."""
+        allowed = self.allowed(service)
+        placed: list[Node] = []
+        if service.placement.preferences:
+            while len(placed) < count:
+                fitting = self.fitting(allowed, service, here)
+                if not fitting:
+                    break
+                placed.append(self.best(fitting, allowed, service, here)[0])
+                self.take(placed[-1], service, here)
+            return placed
+        # Only the node just taken changes its rank, and one that refuses goes on refusing.
+        rank = [(here[node.name], self.total[node.name], node.index, node) for node in allowed]
+        heapq.heapify(rank)
+        asks = not self._fits_anywhere(service)
+        while len(placed) < count:
+            while asks and rank and self.refusal(rank[0][3], service, here) is not None:
+                heapq.heappop(rank)
+            if not rank:
+                break
+            mine, total, index, node = rank[0]
+            if asks:
+                self.take(node, service, here)
+            placed.append(node)
+            heapq.heapreplace(rank, (mine + 1, total + 1, index, node))
+        if not asks:  # nobody has looked at what nodes hold meanwhile: all of a node at once
+            more = Counter(node.name for node in placed)
+            for node in (node for node in allowed if node.name in more):
+                self.take(node, service, here, more[node.name])
+        return placed
+
+    def take(self, node: Node, service: Service, here: Counter[str], count: int = 1) -> None:
+        """So many more tasks of the service on the node."""
+        self.count(node, here, count)
+        self.hold(node, service, count)
+
+    def count(self, node: Node, here: Counter[str], count: int) -> None:
+        """So many more tasks that are wanted there; -1: one less."""
+        here[node.name] += count
+        self.total[node.name] += count
+
+    def hold(self, node: Node, service: Service, count: int) -> None:
+        """So many more tasks of the service have their processors, memory and ports there, which they keep until they have ended
+        (addTask and removeTask in swarmkit's manager/scheduler/nodeinfo.go); -1: one less."""
+        cpus, memory, ports = self._wanted(service)
+        self.reserved[node.name] += count * cpus
+        self.reserved_bytes[node.name] += count * memory
+        for port in ports:
+            self.host_ports[(node.name, *port)] += count
+
+    def best(
+        self,
+        fitting: list[Node],
+        allowed: list[Node],
+        service: Service,
+        here: Mapping[str, int],
+        failures: Mapping[str, int] | None = None,
+        pick: Callable[[Sequence[int]], int] = first,
+    ) -> list[Node]:
+        """Those among ``fitting`` that the ranking puts first. ``failures``: many recent ones, by node. ``pick``: which of the branches
+        that are alike."""
+        for depth, preference in enumerate(service.placement.preferences):
+            # A branch is a value of each label so far; nodes without the label are a branch of their own.
+            keys = service.placement.preferences[:depth]
+            chosen = {tuple(label(node, key) for key in keys) for node in fitting}
+            load: Counter[str] = Counter()
+            for node in allowed:
+                if tuple(label(node, key) for key in keys) in chosen:
+                    load[label(node, preference)] += here[node.name]
+            least = min(load[label(node, preference)] for node in fitting)
+            branches = [
+                value
+                for value in dict.fromkeys(label(n, preference) for n in fitting)
+                if load[value] == least
+            ]
+            branch = branches[pick(range(len(branches)))]
+            fitting = [node for node in fitting if label(node, preference) == branch]
+        failed = failures or {}
+        ranks = [(failed.get(n.name, 0), here[n.name], self.total[n.name]) for n in fitting]
+        best = min(ranks)
+        return [node for node, rank in zip(fitting, ranks, strict=True) if rank == best]
+
+
+def matches(node: Node, constraint: str) -> bool:
+    """Whether a node meets ``KEY == VALUE`` or ``KEY != VALUE``. Case does not count; a missing label is empty. All nodes run Linux on
+    x86_64, as Docker calls it (amd64 is another word, and no node has it)."""
+    key, _, rest = constraint.partition(" ")
+    operator, _, value = rest.partition(" ")
+    hostname = node.hostname or node.name
+    known = {
+        "node.role": node.role,
+        "node.hostname": hostname,
+        "node.platform.os": "linux",
+        "node.platform.arch": "x86_64",
+    }
+    actual = known.get(key)
+    if actual is None:
+        actual = label(node, key)
+    return (actual.casefold() == value.casefold()) == (operator == "==")
+
+
+def meets(node: Node, service: Service) -> bool:
+    """Whether a node meets all constraints of a service."""
+    return all(matches(node, constraint) for constraint in service.placement.constraints)
+
+
+def label(node: Node, key: str) -> str:
+    """The value of ``node.labels.NAME`` or ``engine.labels.NAME`` on a node; empty without it."""
+    if key.startswith("engine.labels."):
+        return node.engine_labels.get(key.removeprefix("engine.labels."), "")
+    return node.labels.get(key.removeprefix("node.labels."), "")
+
+
+def reservation(service: Service) -> int:
+    """Reserved processors of one task (nano-CPUs)."""
+    return round((service.resources.reservations.cpus or 0) * NANO)
+
+
+def host_ports(service: Service) -> set[tuple[int, str]]:
+    """Ports that a task takes on its node."""
+    return {
+        (port.published, port.protocol)
+        for port in service.ports
+        if port.mode == "host" and port.published is not None
+    }

@@ -1,0 +1,149 @@
+"""The control plane's constants, from ``data/swarm.yaml``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from functools import cache
+
+from netsim.core.data_files import table, values
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.engine_versions import fact
+
+
+@dataclass(frozen=True, slots=True)
+class SwarmTable:
+    """Times in ps, sizes in bytes, rates in bit/s. Sources stand in the data file."""
+
+    heartbeat_epsilon_ps: int
+    grace_multiplier: int
+    grace_multiplier_unknown: int
+    registrations_per_window: int
+    registration_window_ps: int
+    status_batch_ps: int
+    assignment_batch_ps: int
+    orphaned_after_ps: int
+    attach_poll_ps: int
+    attach_timeout_ps: int
+    rpc_timeout_ps: int
+    backoff_first_ps: int
+    backoff_most_ps: int
+    redial_ps: int
+    neighbour_ps: int
+    unreachable_ps: int
+    tick_ps: int
+    election_ticks: int
+    election_spread: int
+    campaign_ticks: int
+    lease_ticks: int
+    fsync_ps: int
+    slow_follower_entries: int
+    store_object_bytes: int
+    scheduler_debounce_ps: int
+    scheduler_latest_ps: int
+    failure_window_ps: int
+    failures_to_avoid: int
+    old_task_wait_ps: int
+    controller_retry_ps: int
+    binding_drain_ps: int
+    message_work_ps: int
+    create_work_ps: int
+    start_width: float
+    attach_work_ps: int
+    check_work_ps: int
+    stop_work_ps: int
+    unbind_share: float
+    network_removal_work_ps: int
+    work_cv: float
+    other_work: float
+    other_work_stay_ps: int
+    boot_ps: int
+    standstill_left: float
+    stop_timeout_ps: int
+    leave_timeout_ps: int
+    cert_backdate_ps: int
+    cert_renewal_least: float
+    cert_renewal_most: float
+    restart_first_ps: int
+    restart_most_ps: int
+    restart_reset_ps: int
+    autoscale_tolerance: float
+    registry_rate_bps: int
+    registry_retry_ps: int
+    probe_ps: int
+    probe_timeout_ps: int
+    indirect_checks: int
+    suspicion_multiplier: int
+    suspicion_most_multiplier: int
+    retransmit_multiplier: int
+    awareness_most: int
+    gossip_ps: int
+    gossip_step_ps: int
+    gossip_nodes: int
+    member_packet_bytes: int
+    member_message_bytes: int
+    table_packet_bytes: int
+    table_message_bytes: int
+    gossip_to_dead_ps: int
+    push_pull_ps: int
+    stream_timeout_ps: int
+    ping_bytes: int
+    ack_bytes: int
+    datagram_bytes: int
+    stream_bytes: int
+    stream_compression: float
+    member_state_bytes: int
+    network_entry_bytes: int
+    control_packet_bytes: int
+    heeded_wait_ps: int
+    heeded_share: float
+    heeded_start_ps: int
+    heeded_start: float
+    heeded_run_ps: int
+    heeded_run: float
+    pull_share: float
+    stream_rto_ps: int
+    stream_probe_ps: int
+    dial_most_ps: int
+    dial_jitter: float
+    raft_send_ps: int
+    bulk_sync_ps: int
+    reconnect_ps: int
+
+    def stands_still(self, stolen: float) -> bool:
+        """Whether a machine without this share of its processor time stands still. Rounded as the data planes have it, so that 99 %
+        leaves 1 %."""
+        return round(1 - stolen, 6) <= self.standstill_left
+
+
+@dataclass(frozen=True, slots=True)
+class Engine:
+    """What a release of Docker Engine does in its own way (`netsim.scenario.engine_versions`). ``start_work_ps``: processor time that starting
+    a container takes; ``network_work_ps``: what bringing an overlay network to a node takes; ``service_work_ps``: what the rules of a service with a virtual
+    address take on each network of a node; ``start_interval``: whether health checks come more often in the start period; ``remembers_failed``:
+    whether the rows of a node that comes back are there at once; ``cuts_at_stop``: whether a task's connections through the mesh end
+    as it begins to stop."""
+
+    start_work_ps: int
+    network_work_ps: int
+    service_work_ps: int
+    start_interval: bool
+    remembers_failed: bool
+    cuts_at_stop: bool
+
+
+@cache
+def engine(release: str) -> Engine:
+    """That of a release."""
+    work = [round(fact(f"{name}_work_s", release) * PS_PER_S) for name in ("start", "network", "service")]
+    rest = ("start_interval", "remembers_failed", "cuts_at_stop")
+    return Engine(*work, *(bool(fact(name, release)) for name in rest))
+
+
+@cache
+def swarm_table() -> SwarmTable:
+    """The shipped table."""
+    constants = values(table("swarm.yaml"))
+    missing = {field.name for field in fields(SwarmTable)} ^ set(constants)
+    if missing:
+        raise ValueError(f"data/swarm.yaml and SwarmTable differ: {sorted(missing)}")
+    return SwarmTable(**constants)

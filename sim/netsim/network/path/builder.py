@@ -1,0 +1,384 @@
+"""Builds a path stage by stage: what runs in a thread, in softirq, on a link, or just takes time."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from enum import Enum
+from itertools import takewhile
+
+from netsim.network.drivers.registry import stage_bytes
+from netsim.network.linux.host_profile import BESIDE, StageCost
+from netsim.network.model.entities import OUTSIDE, Model, NetworkPlan, Node, card_station
+from netsim.network.model.fabric import BACKPLANE, DOWN, UP, WAN, port, rack_of, site_of
+from netsim.network.model.mtu_checks import told_in_vain
+from netsim.network.path.stage import Context, Path, PathStage
+
+#: IPv4 header 20, TCP header 20, timestamps 12 (RFC 7323), per wire packet.
+TCP_BYTES = 52
+#: IPv4 header 20, UDP header 8.
+UDP_BYTES = 28
+#: Preamble 8, Ethernet header 14, FCS 4, inter-frame gap 12 (IEEE 802.3).
+ETHERNET_BYTES = 38
+IP_BYTES = 20  # IPv4 header without options (RFC 791)
+FS_PER_NS = 10**6
+#: Wire packets that go on together where GRO does not merge them: TCP acknowledges every second one (RFC 9293, 3.8.6.3).
+UNMERGED = 2
+#: What a card needs to cut a unit by itself: its checksums, and with a tunnel header around them its own kind of TSO.
+TSO, GRO = {"tso", "tx-checksum"}, {"gro", "rx-checksum"}
+WAKE = "core.wake"  # time that passes while a core wakes up, which nothing works off
+TUNNELS = ("vxlan.encap", "geneve.encap")
+#: Devices that merge what they have taken out of its tunnel, whatever the card does (``gro_cells_receive`` in vxlan_rcv and geneve_rx).
+MERGE = ("vxlan.decap", "geneve.decap")
+#: What receives packets for a node's own namespace.
+OWN = ("nic.rx", "ip.recv")
+#: What an acknowledgement costs who received the data, and what it passes on its way out instead of these.
+ACK = "tcp.ack"
+SOCKET = "tcp.socket"
+BACK = {"nic.rx": "nic.xmit"}
+SENDS = {"tcp.send": TCP_BYTES, "udp.send": UDP_BYTES}
+
+
+class Units(Enum):
+    """How what TCP sends as one unit comes to a card."""
+
+    WHOLE = "whole"
+    CUT = "cut"
+
+
+class Walk:
+    """One path in the making; every method adds stages and returns the walk. ``udp``: of a datagram, which is one packet
+    everywhere: nothing is cut or merged."""
+
+    def __init__(
+        self,
+        model: Model,
+        mtu_bytes: int = 0,
+        plan: NetworkPlan | None = None,
+        udp: bool = False,
+        opens: bool = False,
+    ) -> None:
+        """``mtu_bytes``: the largest packet; ``plan``: of the network, whose tunnel may put on a card what that does not take: it is cut into
+        IP fragments, which the other end of the tunnel puts together, or vanishes. ``opens``: of a SYN, whose sender makes a socket for it."""
+        self.model = model
+        self.udp = udp
+        self.opens = opens and not udp
+        self.header_bytes = UDP_BYTES if udp else TCP_BYTES
+        self.mss_bytes = mtu_bytes - self.header_bytes  # payload of a full packet
+        self.plan = plan
+        self.vanish = -1  # above which payload packets vanish in the tunnel that was passed last; none: -1
+        self.fits = -1  # up to which payload packets stay whole,
+        self.fragments = 1  # and into how many the others are cut
+        self.sent_mtu = 0  # of the card where they were cut
+        self.stages: list[PathStage] = []
+        self.lro = False  # the card has merged its packets
+        self.cut = False  # from here on every wire packet is an skb of its own
+        self.neighbour: Units | None = None  # what a virtual switch hands on from a guest of the same machine
+        self.pieces = 0
+        self.queue_bytes = 0
+
+    def path(self, mss_bytes: int) -> Path:
+        """What was walked."""
+        return Path(tuple(self.stages), mss_bytes, self.pieces, self.queue_bytes)
+
+    def run(self, node: Node, context: Context, *names: str, ends: bool = False) -> Walk:
+        """Stages on a node's cores, in a thread or in softirq. A new connection's IPVS stage chooses. Behind a virtual
+        switch, packets pass vhost next to the card. ``ends``: they are read on this node."""
+        last = "nic.rx" if node.uplink is None else "vhost"
+        for name in _with_beside(node, names):
+            if name == WAKE:  # a driver's process in between
+                self.pause(node, name)
+                continue
+            if name == "nic.xmit":
+                self.neighbour = None
+                self._fragment(node, context)
+                self._cut_for(node, context)
+            if name == "nic.rx":
+                own = names == OWN and "lro" in node.nic.offloads
+                self.lro = own and not forwards(self.model, node)
+            cost = self._cost(node, name, ends)
+            cost = self._switched(cost, node, name)
+            whole = self.fragments > 1 and node.takes_bytes >= self.sent_mtu
+            most = node.takes_bytes - self._headers() if name == "nic.rx" and not whole else None
+            if name == "nic.rx" and self.vanish > 0:
+                most, self.vanish = min(self.vanish if most is None else most, self.vanish), -1
+            crowd = (cost.per_core_ppt, cost.chain_ps) if context == Context.SOFTIRQ else (0, 0)
+            self.stages.append(
+                PathStage(
+                    name, node.name, context, node.cpu_station, cost.fixed_ps, cost.per_packet_ps, cost.per_byte_fs,
+                    added_bytes(name), name == "ipvs.new" or (self.udp and name == "ipvs.hit"), most, 1, *crowd, cost.poll_ps,
+                    cost.held_ps,
+                )
+            )  # fmt: skip
+            if name == "nic.rx":
+                self.cut = not self.udp and (not set(node.nic.offloads) >= GRO or self.fragments > 1)
+                self.pieces = UNMERGED if self.cut else 0
+                self._reassemble(node, context)
+            if name in MERGE:
+                self.cut, self.pieces = False, 0
+            if name == last and self._receives():
+                self._steer(node, context)
+        return self
+
+    def _receives(self) -> bool:
+        """Whether the stage that was walked last ends a card's receive work."""
+        return self.stages[-1].stage != "vhost" or self.stages[-2].stage != "nic.xmit"
+
+    def _steer(self, node: Node, context: Context) -> None:
+        """RPS: the core of the receive queue hands skbs on by their flow, after GRO (``netif_receive_skb_list_internal`` in
+        net/core/dev.c)."""
+        if not node.rps:
+            return
+        for name in ("rps", "rps.backlog"):
+            cost = self._cost(node, name, False)
+            self.stages.append(
+                PathStage(
+                    name, node.name, context, node.cpu_station, cost.fixed_ps, cost.per_packet_ps, cost.per_byte_fs,
+                    poll_ps=cost.poll_ps, steered=1 + self.cut if name == "rps.backlog" else 0,
+                )
+            )  # fmt: skip
+
+    def _fragment(self, node: Node, context: Context) -> None:
+        """The kernel cuts what is put into a tunnel and then is larger than the card's MTU: a unit into packets first, since
+        no card cuts what has fragments (``ip_finish_output_gso`` in net/ipv4/ip_output.c), then each into fragments whose
+        payload is a multiple of 8 bytes (RFC 791)."""
+        plan = self.plan
+        if plan is None or not {stage.stage for stage in self._leg()} & set(TUNNELS):
+            return
+        headers, most_bytes = self._headers() + ETHERNET_BYTES, self.mss_bytes
+        takes = None if self.udp else told_in_vain(plan, node)
+        if takes is not None:
+            most_bytes = self.vanish = min(most_bytes, takes - self.header_bytes)
+        room = (node.nic.mtu - IP_BYTES) // 8 * 8
+        if not plan.driver.fragments(plan.spec) or most_bytes + headers <= node.nic.mtu or room <= 0:
+            return
+        self._segment(node, context)
+        self.fits, self.sent_mtu = node.nic.mtu - headers, node.nic.mtu
+        self.fragments = -(-(most_bytes + headers - IP_BYTES) // room)
+        self._of_fragments(node, context, "ip.fragment")
+
+    def _reassemble(self, node: Node, context: Context) -> None:
+        """Fragments are not merged as they are received (``inet_gro_receive``), and put together before the tunnel ends."""
+        if self.fragments > 1:
+            self._of_fragments(node, context, "ip.reassemble")
+            self.fits, self.fragments = -1, 1
+
+    def _of_fragments(self, node: Node, context: Context, name: str) -> None:
+        """What each fragment of a packet costs, none for packets that stay whole."""
+        cost = node.profile.cost(name)
+        self.stages.append(
+            PathStage(
+                name, node.name, context, node.cpu_station, 0, cost.per_packet_ps * self.fragments, cost.per_byte_fs,
+                over_bytes=self.fits,
+            )
+        )  # fmt: skip
+
+    def _cost(self, node: Node, name: str, ends: bool) -> StageCost:
+        """What a stage costs here: for each wire packet where these are skbs of their own, and more where a flow's packets
+        are received on another core than they are read on."""
+        cost = node.profile.cost("lro" if self.lro and name == "nic.rx" else name)
+        if self.lro and name == "tcp.recv":
+            cost = replace(cost, per_packet_ps=0)  # whole pages, not a part of one for each packet
+        if self.cut and name not in ("nic.rx", "tcp.recv"):
+            cost = replace(cost, fixed_ps=0, per_packet_ps=cost.per_packet_ps + cost.fixed_ps)
+        if ends and cost.cross_ppt and node.cores > 1 and "rfs" not in node.nic.offloads:
+            share = 1000 + cost.cross_ppt
+            cost = replace(
+                cost,
+                fixed_ps=cost.fixed_ps * share // 1000,
+                per_packet_ps=cost.per_packet_ps * share // 1000,
+                per_byte_fs=cost.per_byte_fs * share // 1000,
+            )
+        return cost
+
+    def _switched(self, cost: StageCost, node: Node, name: str) -> StageCost:
+        """Between guests of one machine no wire cuts units: the other's card gets them whole (VIRTIO_NET_F_GUEST_TSO4), and vhost has each packet
+        by itself where the sender's kernel has cut them, since nothing merges before the guest does."""
+        if self.neighbour is Units.WHOLE and name == "nic.rx" and set(node.nic.offloads) >= GRO:
+            return replace(cost, fixed_ps=cost.fixed_ps + cost.per_packet_ps, per_packet_ps=0)
+        if self.neighbour is Units.CUT and name == "vhost":
+            return replace(cost, fixed_ps=0, per_packet_ps=cost.fixed_ps + cost.per_packet_ps)
+        return cost
+
+    def _cut_for(self, node: Node, context: Context) -> None:
+        """The kernel cuts units before a card that cannot: TCP makes large ones whatever it can (Linux from 4.17 on)."""
+        names = {stage.stage for stage in self._leg()}
+        needs = TSO | ({"udp-tunnel-tso"} if names & set(TUNNELS) else set())
+        if self.udp or self.cut or "gso.segment" in names or needs <= set(node.nic.offloads):
+            return
+        self._segment(node, context)
+
+    def _leg(self) -> list[PathStage]:
+        """What was walked on the present node, backwards."""
+        return list(takewhile(lambda stage: stage.context != Context.LINK, reversed(self.stages)))
+
+    def _segment(self, node: Node, context: Context) -> None:
+        """Units are cut into wire packets, if they are not yet."""
+        if self.udp:
+            return
+        if self.cut or "gso.segment" in {stage.stage for stage in self._leg()}:
+            self.cut = True
+            return
+        cost = node.profile.cost("gso.segment")
+        # Of n packets the first one is there already: it is the unit itself.
+        self.stages.append(
+            PathStage(
+                "gso.segment", node.name, context, node.cpu_station, -cost.per_packet_ps, cost.per_packet_ps,
+                cost.per_byte_fs,
+            )
+        )  # fmt: skip
+        self.cut = True
+
+    def _headers(self) -> int:
+        """Bytes of a packet that stand around TCP's payload here. A card's MTU does not count frames and VLAN tags."""
+        added = sum(stage.bytes_added for stage in self.stages if not stage.stage.startswith("vlan."))
+        return added - ETHERNET_BYTES
+
+    def send(self, node: Node, *names: str) -> Walk:
+        """The sending thread: socket, then the stages that its system call goes through."""
+        socket = (SOCKET,) if self.opens and node.profile.cost(SOCKET).takes else ()
+        return self.run(node, Context.THREAD, "udp.send" if self.udp else "tcp.send", *socket, *names)
+
+    def receive(self, node: Node, *names: str) -> Walk:
+        """Softirq up to the socket, and the acknowledgement that TCP sends from there."""
+        self.run(node, Context.SOFTIRQ, *names, "ip.recv", ends=True)
+        return self._acknowledge(node, names)
+
+    def _acknowledge(self, node: Node, names: tuple[str, ...]) -> Walk:
+        """TCP answers every second segment, and an skb of several at once (RFC 9293, 3.8.6.3; ``__tcp_ack_snd_check`` in
+        net/ipv4/tcp_input.c), on the core that received them. The answer passes what the data did on this node, the other way."""
+        cost = node.profile.cost(ACK)
+        if self.udp or not cost.takes:
+            return self
+        passed = [node.profile.cost(BACK.get(name, name)) for name in names]
+        fixed = cost.fixed_ps + sum(each.fixed_ps + each.per_packet_ps for each in passed)
+        packet = cost.per_packet_ps
+        if self.cut:
+            fixed, packet = 0, packet + fixed // UNMERGED
+        self.stages.append(
+            PathStage(
+                ACK, node.name, Context.SOFTIRQ, node.cpu_station, fixed, packet, over_bytes=self.mss_bytes
+            )
+        )
+        return self
+
+    def deliver(self, node: Node) -> Walk:
+        """The receiving thread wakes up and reads."""
+        self.pause(node, WAKE)
+        return self.run(node, Context.THREAD, "udp.recv" if self.udp else "tcp.recv", ends=True)
+
+    def pause(self, node: Node, name: str) -> Walk:
+        """Time that passes on a node without anything being used."""
+        return self.delay(node.name, name, node.profile.cost(name).fixed_ps)
+
+    def delay(self, where: str, name: str, ps: int, added: int = 0) -> Walk:
+        """Time that passes."""
+        self.stages.append(PathStage(name, where, Context.DELAY, None, ps, bytes_added=added))
+        return self
+
+    def link(self, node: str, name: str, station: str, added: int = 0, lanes: int = 1) -> Walk:
+        """A transmitter, or one of several side by side."""
+        most = self.fits if self.fragments > 1 else None
+        self.stages.append(
+            PathStage(
+                name, node, Context.LINK, station, bytes_added=added, most_bytes=most, lanes=lanes, fragments=self.fragments
+            )
+        )  # fmt: skip
+        return self
+
+    def depart(self, node: Node) -> Walk:
+        """Onto the wire at a node's card."""
+        self.pieces = 0  # who takes them off it decides anew
+        self._own_queue(node)
+        return self.link(node.name, "nic.tx", node.tx_station, ETHERNET_BYTES, node.cables)
+
+    def _own_queue(self, node: Node) -> None:
+        """TCP counts what its socket has in the queues of the host that it sends from, as far as its card: through veths, bridges and
+        tunnels (since 4.19, "skbuff: preserve sock reference when scrubbing the skb", 9c4c325252c5), but not beyond IP's receive
+        work, where skbs forget their socket (``skb_orphan`` in ip_rcv_core, net/ipv4/ip_input.c)."""
+        sends = self.stages[0].stage == "tcp.send" and all(
+            stage.context == Context.THREAD for stage in self.stages
+        )
+        if sends and not {stage.stage for stage in self.stages} & {"ip.forward", "ip.recv"}:
+            self.queue_bytes = int(node.profile.kernel["tcp_limit_output_bytes"])
+
+    def arrive(self, node: Node) -> Walk:
+        """Through the switch port of a node and its card's interrupt."""
+        self.link(node.name, "switch", node.switch_station, lanes=node.cables)
+        self.delay(node.name, "wire", self.model.fabric.latency)
+        self.pause(node, "irq.moderation")
+        return self
+
+    def hop(self, source: Node, target: Node) -> Walk:
+        """From one node's card to another's."""
+        return self.depart(source).between(source, target).arrive(target)
+
+    def between(self, source: Node | None, target: Node | None) -> Walk:
+        """From the switch of one node to that of another, or from and to the edge, which stands at the spines."""
+        model, fabric = self.model, self.model.fabric
+        if source is not None and target is not None and source.uplink and source.machine == target.machine:
+            self.neighbour = Units.CUT if self.cut else Units.WHOLE
+            return self  # the virtual switch joins them
+        self.neighbour = None
+        if source is not None and source.uplink is not None:
+            self.link(source.machine, "nic.tx", card_station(source.machine, source.uplink))
+        if fabric.rate is not None:
+            self.link(BACKPLANE.rpartition("/")[2], "switch", BACKPLANE)
+        here, there = (None if node is None else rack_of(model, node) for node in (source, target))
+        climbs = fabric.leaf_spine is not None and here != there
+        if climbs and here is not None:
+            self._port(here, UP, fabric.leaf_spine.spines if fabric.leaf_spine else 1)
+        if fabric.wan is not None and source is not None and target is not None:
+            site = site_of(model, source)
+            if site != site_of(model, target):
+                self._port(site, WAN, 1).delay(site, "wire", fabric.wan.one_way(site, site_of(model, target)))
+        if climbs and there is not None:
+            self._port(there, DOWN, fabric.leaf_spine.spines if fabric.leaf_spine else 1)
+        if target is not None and target.uplink is not None:
+            self.link(target.machine, "switch", f"switch/{target.machine}")
+            self.delay(target.machine, "wire", fabric.latency)
+        return self
+
+    def _port(self, place: str, kind: str, lanes: int) -> Walk:
+        only = "1" if kind != WAN and lanes == 1 else ""
+        self.link(f"{place}.{kind}", "switch", f"{port(place, kind)}{only}", lanes=lanes)
+        return self.delay(place, "wire", self.model.fabric.latency)
+
+    def from_outside(self, node: Node) -> Walk:
+        """From an outside host to a node: half a round trip, then the switch."""
+        self.delay(OUTSIDE, OUTSIDE, self.model.outside.rtt // 2, self.header_bytes + ETHERNET_BYTES)
+        return self.between(None, node).arrive(node)
+
+    def to_outside(self, node: Node) -> Walk:
+        """From a node's card to an outside host."""
+        self.depart(node).between(node, None).link(OUTSIDE, "switch", f"switch/{OUTSIDE}")
+        self.delay(OUTSIDE, "wire", self.model.fabric.latency)
+        return self.delay(OUTSIDE, OUTSIDE, self.model.outside.rtt // 2)
+
+
+def forwards(model: Model, node: Node) -> bool:
+    """Whether a node's kernel forwards packets, and so has turned LRO off (``dev_disable_lro`` in net/core/dev.c): where the
+    mesh has a door, or something runs on another network than its node's own."""
+    if any(port.mode == "ingress" for port in model.ports):
+        return True
+    return any(task.node is node and set(task.networks) - {"host", "none"} for task in model.tasks.values())
+
+
+def _with_beside(node: Node, names: tuple[str, ...]) -> list[str]:
+    """The stages, and behind each those that this node has beside it."""
+    there = {
+        stage: after
+        for stage, (after, guests) in BESIDE.items()
+        if (node.uplink is not None if guests else node.profile.cost(stage).takes)
+    }
+    return [
+        step for name in names for step in (name, *(stage for stage, after in there.items() if name in after))
+    ]
+
+
+def added_bytes(stage: str) -> int:
+    """Bytes per wire packet that a stage adds (or takes off)."""
+    if stage in SENDS:
+        return SENDS[stage]
+    if stage == "nic.rx":
+        return -ETHERNET_BYTES
+    return stage_bytes().get(stage, 0)

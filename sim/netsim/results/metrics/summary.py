@@ -1,0 +1,55 @@
+"""The numbers of a run that expectations, verdicts and advice read, before anything is written down."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+
+from netsim.network.model.entities import Model
+from netsim.results.metrics.failovers import failover_misses, failover_numbers
+from netsim.results.metrics.outcomes import Miss
+from netsim.results.metrics.stations import (
+    AllStations,
+    Bottleneck,
+    NodeNumbers,
+    bottleneck,
+    node_numbers,
+    station_numbers,
+)
+from netsim.results.metrics.workloads import WorkloadNumbers, workload_numbers
+from netsim.results.records.run_record import RunRecord
+
+
+@dataclass(frozen=True)
+class Numbers:
+    """Everything that an expectation can read of ``records``. ``failovers``: number -> seconds, one per replication; ``misses``: number -> the
+    events that it never came after, for each replication."""
+
+    model: Model
+    records: Sequence[RunRecord]
+    workloads: Mapping[str, WorkloadNumbers]
+    stations: AllStations
+    bottleneck: Bottleneck
+    failovers: Mapping[str, Sequence[float | None]]
+    misses: Mapping[str, Sequence[Sequence[Miss]]]
+
+    @cached_property
+    def nodes(self) -> Mapping[str, NodeNumbers]:
+        """Every node, in the order of the scenario."""
+        return node_numbers(self.model, self.stations, self.records)
+
+
+def numbers_of(model: Model, records: Sequence[RunRecord], brief: bool = False) -> Numbers:
+    """Of complete replications of the model's scenario. ``brief``: stations without intervals, and nothing for drawings."""
+    stations = station_numbers(records, brief)
+    smt = {node.cpu_station: (node.cores, node.smt) for node in model.nodes.values() if node.smt is not None}
+    return Numbers(
+        model,
+        records,
+        {name: workload_numbers(name, load, records, brief) for name, load in model.scenario.load.items()},
+        stations,
+        bottleneck(stations.values(), smt),
+        failover_numbers(records),
+        failover_misses(records),
+    )

@@ -1,0 +1,218 @@
+"""From a file to a scenario, with every problem told at once."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from pkgutil import resolve_name
+from typing import Any
+
+from pydantic import ValidationError
+
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.aliases import by_own_names
+from netsim.scenario.call_graph import by_publishers
+from netsim.scenario.default_network import on_default_network
+from netsim.scenario.engine_versions import as_written
+from netsim.scenario.hostnames import by_node_names
+from netsim.scenario.key_paths import apply
+from netsim.scenario.load_factor import with_load
+from netsim.scenario.load_series import with_series
+from netsim.scenario.overrides import Overrides
+from netsim.scenario.problems import PathTuple, Problem, ScenarioError, show, show_path, suggest
+from netsim.scenario.queues import at_brokers
+from netsim.scenario.schema.introspection import described, keys_of, model_at
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.software_presets import with_habits
+from netsim.scenario.validation.compose_hints import instead
+from netsim.scenario.validation.file_kind import refuse_another_kind
+from netsim.scenario.validation.partial import NAMES, mended
+from netsim.scenario.validation.validate import check
+from netsim.scenario.yaml_tree import Node, decode, parse, read_text
+
+MAX_PROBLEMS = 100
+#: Who reads stack files. A later room, so it is named here and imported for a scenario that has some.
+STACKS = "netsim.importers.stack.include:join"
+#: Keys that say which files are read: what is set there counts before they are.
+FILES = ("stack", "env_file")
+#: Who guesses a scenario beside a stack file.
+GUESSES = "netsim.importers.stack.importer:guessed"
+_SERVICES = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
+_LANGUAGE = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
+
+
+def load(path: str | os.PathLike[str], overrides: Mapping[str, object] | Overrides | None = None) -> Scenario:
+    """Read a scenario file, or a stack file (services without ``netsim:``), for which the rest is guessed.
+
+    ``overrides`` maps paths like ``services.web.replicas`` to new values: numbers, true or false, lists, mappings, or
+    texts in YAML, like ``"200/s"``; None takes a value away. The file or the language has to know the path. `Overrides`
+    also add what is new and multiply the load. Raises `ScenarioError` with all problems, in the order of the file.
+    """
+    file = os.fspath(path)
+    text = read_text(file)
+    if not _LANGUAGE.search(text):
+        if _SERVICES.search(text):
+            return loads(resolve_name(GUESSES)(file), f"guesses beside {file}", overrides, source=file)
+        refuse_another_kind(text, file)
+    return loads(text, file, overrides, source=file)
+
+
+def loads(
+    text: str,
+    file: str = "<text>",
+    overrides: Mapping[str, object] | Overrides | None = None,
+    *,
+    source: str | None = None,
+) -> Scenario:
+    """Like `load`, from a text; ``file`` is its name in messages."""
+    problems: list[Problem] = []
+    text = decode(text.encode("utf-8", "surrogatepass"), file)
+    tree = parse(text, file, problems)
+    joined = None
+    asked = Overrides.of(overrides).in_yaml(problems)
+    files, others = asked.first(FILES)
+    apply(tree, files, problems)
+    if tree.child("stack") is not None or "# guess " in text:
+        joined = resolve_name(STACKS)(tree, text, source or file, problems)
+        text += joined.text
+    apply(tree, others, problems)
+    if joined is not None:
+        joined = joined.changed(tree)
+    text += with_series(tree, problems)
+    by_node_names(tree)
+    scenario = _validate(tree, problems)
+    known = scenario or mended(tree.plain(), partial(_way, tree))
+    if known is not None:
+        known, wrong = by_own_names(at_brokers(known))
+        known = on_default_network(known)
+        for batch in ([_problem(tree, *one) for one in wrong], check(known, tree)):
+            told = {(p.file, p.line, p.col) for p in problems}
+            heard = (p for p in batch if scenario is not None or p.code in NAMES)
+            problems += [p for p in heard if (p.file, p.line, p.col) not in told]
+    if problems:
+        raise ScenarioError(_in_order(problems, file))
+    assert known is not None
+    known, known._habits = with_habits(by_publishers(known))
+    _name_releases(known, tree)
+    known._source = source
+    known._tree = tree
+    if joined is not None:
+        known._notes, known._guesses = joined.notes, joined.guesses
+    known._overrides = replace(asked, load=1.0)
+    known._sha256 = hashlib.sha256((text + asked.lines()).encode("utf-8", "surrogatepass")).hexdigest()
+    return known if asked.load == 1 else with_load(known, asked.load)
+
+
+def _validate(tree: Node, problems: list[Problem]) -> Scenario | None:
+    _name_kernels(tree)
+    plain = tree.plain()
+    if not isinstance(plain, dict):
+        problems.append(_problem(tree, (), "WRONG_TYPE", "a mapping with netsim: 1 and nodes", show(plain)))
+        return None
+    try:
+        scenario = Scenario.model_validate(plain)
+    except ValidationError as error:
+        problems += [_translate(tree, dict(one)) for one in error.errors(include_url=False)]
+        return None
+    if scenario.warmup is None:
+        scenario = scenario.model_copy(update={"warmup": max(5 * PS_PER_S, scenario.duration // 10)})
+    return scenario
+
+
+def _name_kernels(tree: Node) -> None:
+    """To YAML 5.10 and 5.1 are one number, and not one kernel."""
+    nodes = tree.child("nodes")
+    for group in nodes.value if nodes is not None and isinstance(nodes.value, dict) else ():
+        kernel = _at(tree, ("nodes", group, "kernel"))
+        if kernel is not None and kernel.text and isinstance(kernel.value, int | float):
+            kernel.value = kernel.text
+
+
+def _name_releases(scenario: Scenario, tree: Node) -> None:
+    """What is shown of the tree later says 20.10 and not 20.1."""
+    places: list[PathTuple] = [("swarm", "engine"), *(("nodes", group, "engine") for group in scenario.nodes)]
+    for node in (_at(tree, path) for path in places):
+        if node is not None:
+            node.value = as_written(node.value)
+
+
+def _way(tree: Node, error: Mapping[str, Any]) -> PathTuple:
+    """Where one of pydantic's errors is."""
+    path = tuple(part for part in error["loc"] if tree_has(tree, error["loc"], part))
+    return path + tuple(error["ctx"]["at"]) if error["type"] == "netsim" else path
+
+
+def _translate(tree: Node, error: dict[str, Any]) -> Problem:
+    """One of pydantic's errors as a problem with a place."""
+    path = _way(tree, error)
+    kind, found = error["type"], show(error.get("input"))
+    if kind == "netsim":
+        context = error["ctx"]
+        node = _at(tree, path)
+        of_key = "[key]" in error["loc"]
+        value = node.plain() if node is not None and not of_key else error.get("input")
+        shown = context["found"] or show(value)
+        return _problem(tree, path, context["code"], context["expected"], shown, context["help"], of_key)
+    if kind == "extra_forbidden":
+        model = model_at(path[:-1])
+        words = keys_of(model) if model else []
+        help = (instead(model.__name__, path[-1]) if model else None) or suggest(path[-1], words, "keys")
+        return _problem(tree, path, "UNKNOWN_KEY", "a known key", show(path[-1]), help, of_key=True)
+    if kind == "missing":
+        missing = str(error["loc"][-1])
+        help = described((*path, missing))
+        return _problem(tree, tuple(error["loc"]), "MISSING", f"the key {missing}", "nothing", help)
+    expected = {
+        "dict_type": "a mapping",
+        "tuple_type": "a list",
+        "list_type": "a list",
+        "string_type": "a text",
+        "int_type": "a whole number",
+        "bool_type": "true or false",
+    }.get(kind, "another value")
+    return _problem(tree, path, "WRONG_TYPE", expected, found, of_key="[key]" in error["loc"])
+
+
+def tree_has(tree: Node, loc: Sequence[str | int], part: str | int) -> bool:
+    """Pydantic names branches of unions and keys in ``loc``; only what the user wrote is a way."""
+    node: Node | None = tree
+    for step in loc:
+        below = node.child(step) if node is not None else None
+        if step is part:
+            return below is not None
+        if below is not None:
+            node = below
+    return False
+
+
+def _at(tree: Node, path: PathTuple) -> Node | None:
+    node: Node | None = tree
+    for part in path:
+        node = node.child(part) if node is not None else None
+    return node
+
+
+def _problem(
+    tree: Node,
+    path: PathTuple,
+    code: str,
+    expected: str,
+    found: str,
+    help: str | None = None,
+    of_key: bool = False,
+) -> Problem:
+    file, line, col = tree.place(path, of_key=of_key)
+    return Problem(file, line, col, code, show_path(path), expected, found, help)
+
+
+def _in_order(problems: list[Problem], file: str) -> list[Problem]:
+    """In the order of the file, each once, and no more than anyone reads."""
+    unique = sorted(dict.fromkeys(problems), key=lambda p: (p.file != file, p.line, p.col))
+    if len(unique) <= MAX_PROBLEMS:
+        return unique
+    more = f"{len(unique) - MAX_PROBLEMS} more"
+    return [*unique[:MAX_PROBLEMS], Problem(file, 0, 0, "MORE", "", "fewer problems", more)]

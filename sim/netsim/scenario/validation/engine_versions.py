@@ -1,0 +1,34 @@
+"""What a release of Docker Engine refuses of a scenario; networks are asked of their drivers."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from netsim.scenario.engine_versions import fact, releases
+from netsim.scenario.problems import PathTuple
+
+if TYPE_CHECKING:
+    from netsim.scenario.validation.validate import Finder
+
+
+def check_releases(finder: Finder) -> None:
+    """Words that the engines of the nodes do not know, or no longer."""
+    scenario = finder.scenario
+    running = {group: scenario.release(group) for group in scenario.nodes}
+    old = [name for name in dict.fromkeys(running.values()) if not fact("start_interval", name)]
+    for name, service in scenario.services.items():
+        check = service.healthcheck
+        if old and check is not None and "start_interval" in check.model_fields_set:
+            finder.add(("services", name, "healthcheck", "start_interval"), "ENGINE", "no start_interval before Docker Engine 25.0",
+                       f"start_interval on {old[0]}", "leave it out, or set swarm.engine", of_key=True)  # fmt: skip
+    if scenario.cluster_store is None:
+        return
+    first = releases()[0]
+    for group, release in running.items():
+        if not release.startswith(first):
+            path: PathTuple = (
+                ("nodes", group, "engine") if scenario.nodes[group].engine else ("swarm", "engine")
+            )
+            finder.add(
+                path, "ENGINE", f"Docker Engine {first} beside cluster_store, which 23.0 took away", release
+            )

@@ -1,0 +1,105 @@
+"""Faults and operations: what they are aimed at must exist, and their words must belong to their verb."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from pydantic import ValidationError
+
+from netsim.core.units import format_duration
+from netsim.scenario.faults.registry import verbs_with
+from netsim.scenario.problems import PathTuple, show, suggest
+from netsim.scenario.schema.events import Event, Operation
+from netsim.scenario.schema.fault_spec import FAULT_WORDS, Fault
+from netsim.scenario.schema.services import Service
+from netsim.scenario.validation.targets import check_node
+
+if TYPE_CHECKING:
+    from netsim.scenario.validation.validate import Finder
+
+NODE_VERBS = ("drain", "pause", "activate", "promote", "demote", "unlock")
+
+
+def check_events(finder: Finder) -> None:
+    """All problems of faults and operations."""
+    for i, fault in enumerate(finder.scenario.faults):
+        _fault(finder, ("faults", i), fault)
+    for i, operation in enumerate(finder.scenario.operations):
+        _operation(finder, ("operations", i), operation)
+
+
+def _fault(finder: Finder, path: PathTuple, fault: Fault) -> None:
+    _late(finder, path, fault)
+    for word in FAULT_WORDS:
+        verbs = verbs_with(word)
+        if word in fault.model_fields_set and fault.verb not in verbs:
+            expected, found = f"{word} with {' or '.join(verbs)}", f"{word} with {fault.verb}"
+            finder.add((*path, word), "BAD_VALUE", expected, found)
+    fault.kind.check(finder, path)
+
+
+def _late(finder: Finder, path: PathTuple, event: Event) -> None:
+    if event.at >= finder.scenario.duration:
+        finder.add(
+            (*path, "at"), "OUT_OF_RANGE", "a time before the end of the duration", format_duration(event.at)
+        )
+
+
+def _operation(finder: Finder, path: PathTuple, operation: Operation) -> None:
+    _late(finder, path, operation)
+    services = finder.scenario.services
+    verb = operation.verb
+    if verb in NODE_VERBS:
+        check_node(finder, (*path, verb), getattr(operation, verb))
+    elif verb == "rollback":
+        finder.reference((*path, verb), operation.rollback or "", services, "service")
+    elif verb == "scale":
+        for name in operation.scale or {}:
+            if finder.reference((*path, verb, name), name, services, "service") and services[name].is_global:
+                finder.add(
+                    (*path, verb, name),
+                    "BAD_VALUE",
+                    "a replicated service or job",
+                    f"{name}, which is {services[name].mode}",
+                )
+    elif verb == "update":
+        for name, words in (operation.update or {}).items():
+            if finder.reference((*path, verb, name), name, services, "service"):
+                _words(finder, (*path, verb, name), words)
+                for i, network in enumerate(dict(operation.new_networks()).get(name, ())):
+                    known = (*finder.scenario.networks, "bridge", "host", "none")
+                    finder.reference((*path, verb, name, "networks", i), network, known, "network")
+                if words.get("mode", services[name].mode) != services[name].mode:
+                    finder.add((*path, verb, name, "mode"), "BAD_VALUE", f"{services[name].mode}, which it is",
+                               str(words["mode"]), "a swarm does not change the mode of a service")  # fmt: skip
+    elif verb in ("connect", "disconnect"):
+        for name, network in (operation.connect or operation.disconnect or {}).items():
+            if finder.reference((*path, verb, name), name, finder.scenario.containers, "container"):
+                finder.reference((*path, verb, name), network, finder.scenario.networks, "network")
+
+
+def _words(finder: Finder, path: PathTuple, words: dict[str, Any]) -> None:
+    """What an update says must be words of a service with valid values."""
+    try:
+        Service.model_validate(words)
+    except ValidationError as error:
+        for detail in error.errors(include_url=False):
+            at = tuple(part for part in detail["loc"] if isinstance(part, (str, int)))
+            known = [field.alias or name for name, field in Service.model_fields.items()]
+            if detail["type"] == "extra_forbidden" and len(at) == 1:
+                finder.add(
+                    (*path, *at),
+                    "UNKNOWN_KEY",
+                    "a word of a service",
+                    at[0],
+                    suggest(str(at[0]), known, "keys"),
+                    of_key=True,
+                )
+            else:
+                context = detail.get("ctx", {})
+                finder.add(
+                    (*path, *at),
+                    str(context.get("code", "BAD_VALUE")),
+                    str(context.get("expected", "a valid value")),
+                    show(detail.get("input")),
+                )

@@ -1,0 +1,74 @@
+"""The packet star: hosts that send datagrams to their neighbours through one switch, two transmitters per packet.
+
+The classic measure of packet simulators: nothing but packets, links and their statistics, at the engines' border.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from netsim.network.build import build_model
+from netsim.network.path.stage import Context, Path, PathStage
+from netsim.results.records.run_record import StationRecord
+from netsim.scenario.loader import loads
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.collect import station_records
+from netsim.simulation.dataplane.handlers.skb import datagram
+from netsim.simulation.dataplane.memory import Memory
+from netsim.simulation.dataplane.setup.datagrams import Datagrams
+from netsim.simulation.dataplane.setup.route import Route
+from netsim.simulation.dataplane.setup.world import World
+
+HEADERS_BYTES = 42  # Ethernet 14, IPv4 20, UDP 8
+LATENCY_PS = 5_000_000
+SCENARIO = """netsim: 1
+duration: {duration_ns}ns
+warmup: 0s
+fabric: {{buffer: {buffer}B}}
+nodes: {{host: {{count: {hosts}, role: manager, cores: 1, nic: {{rate: 10Gbit}}}}}}
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class Star:
+    """What a star did: ``hops`` packets were served by a transmitter."""
+
+    sent: int
+    arrived: int
+    lost: int
+    hops: int
+    stations: Mapping[str, StationRecord]
+
+
+class Setup:
+    """A star that is ready to run: build it first, then measure `run` alone."""
+
+    def __init__(
+        self, hosts: int = 32, duration_ns: int = 20_000_000, payload_bytes: int = 1448, gap_ps: int = 11_584_000,
+        buffer: int = 1_000_000,
+    ) -> None:  # fmt: skip
+        scenario = loads(SCENARIO.format(hosts=hosts, duration_ns=duration_ns, buffer=buffer))
+        self.world = World(scenario, build_model(scenario), 1, 0)
+        self.until_ps = duration_ns * 1000
+        nodes = list(self.world.model.nodes.values())
+        self.streams = []
+        for i, source in enumerate(nodes):
+            target = nodes[(i + 1) % hosts]
+            wire = PathStage("wire", target.name, Context.DELAY, None, LATENCY_PS)
+            stages = (
+                PathStage("nic.tx", source.name, Context.LINK, source.tx_station, bytes_added=HEADERS_BYTES), wire,
+                PathStage("switch", target.name, Context.LINK, target.switch_station), wire,
+            )  # fmt: skip
+            route = Route(Path(stages, payload_bytes))
+            self.streams.append(Datagrams(f"star.{i}", route, payload_bytes, gap_ps, self.until_ps))
+
+    def run(self) -> Star:
+        """Run it, with all statistics."""
+        memory = Memory(self.world, self.streams)
+        for number in range(len(self.streams)):
+            memory.call(datagram, number, 0)
+        memory.advance(2 * self.until_ps, lambda now: False)
+        rows = memory.table("streams", tables.Stream)
+        sent, arrived, lost = (int(rows[name].sum()) for name in ("sent", "arrived", "lost"))
+        return Star(sent, arrived, lost, memory.run.visits, station_records(memory))

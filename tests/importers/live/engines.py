@@ -1,0 +1,87 @@
+"""Recorded engines that answer at a socket, as Docker does; tests may change what they say and when they stop."""
+
+from __future__ import annotations
+
+import json
+import re
+import socketserver
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from http.server import BaseHTTPRequestHandler
+from pathlib import Path
+from typing import Any
+
+from tests.helpers import ROOT
+
+VERSIONS = ("20.10.24", "28.5.2", "29.7.2")
+
+
+class Recorded(socketserver.ThreadingMixIn, socketserver.UnixStreamServer):
+    """One engine. ``asked``: method and path of each question; ``until``: how many of them are answered."""
+
+    daemon_threads = True
+
+    def __init__(self, path: Path, answers: dict[str, list[Any]], until: int = 10**9) -> None:
+        super().__init__(str(path), _Answer)
+        self.answers, self.until, self.asked = answers, until, list[str]()
+        self.times: dict[str, int] = {}
+        self.url = f"unix://{path}"
+
+
+class _Answer(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+    def do_GET(self) -> None:
+        server: Any = self.server
+        path = re.sub(r"^/v1\.\d+", "", self.path).partition("?")[0]
+        server.asked.append(f"{self.command} {path}")
+        if len(server.asked) > server.until:
+            self.close_connection = True
+            return
+        said = server.answers.get(path)
+        count = server.times[path] = server.times.get(path, 0) + 1
+        body = {"message": "no such thing"} if said is None else said[min(count, len(said)) - 1]
+        refused = isinstance(body, dict) and set(body) == {"status", "body"}
+        status, body = (body["status"], body["body"]) if refused else (200 if said else 404, body)
+        if path == "/containers/json":
+            body = [one for one in body if one["State"] == "running"]
+        text = json.dumps(body).encode()
+        self.send_response(status)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(text)))
+        self.end_headers()
+        self.wfile.write(text)
+
+    do_POST = do_PUT = do_DELETE = do_GET
+
+    def address_string(self) -> str:
+        return "socket"
+
+    def log_message(self, *args: object) -> None:
+        pass
+
+
+def recording(version: str) -> dict[str, Any]:
+    """What an engine's three nodes answered, and what their containers really did."""
+    data: dict[str, Any] = json.loads((ROOT / "tests" / "data" / "api" / f"{version}.json").read_text())
+    return data
+
+
+@contextmanager
+def engines(
+    folder: Path, data: dict[str, Any], until: dict[str, int] | None = None
+) -> Iterator[list[Recorded]]:
+    """All nodes of a recording, each at its socket."""
+    servers = [
+        Recorded(folder / f"{name}.sock", answers, (until or {}).get(name, 10**9))
+        for name, answers in data["nodes"].items()
+    ]
+    for one in servers:
+        threading.Thread(target=one.serve_forever, args=(0.02,), daemon=True).start()
+    try:
+        yield servers
+    finally:
+        for one in servers:
+            one.shutdown()
+            one.server_close()

@@ -1,0 +1,98 @@
+"""Ways to an engine that are not its socket on this machine: TLS, ssh, and a context. A recorded engine answers at the other end."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import socketserver
+import ssl
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+import pytest
+
+from netsim.importers.live.docker_client import ask
+from tests.importers.live.engines import Recorded, _Answer, engines, recording
+
+pytest.importorskip("docker")
+#: Stands for ssh: what comes in goes to the engine's socket, as `docker system dial-stdio` does it on the other machine.
+SSH = """#!{python}
+import os, socket, sys, threading
+assert sys.argv[-1] == "docker system dial-stdio" and "manager-1" in sys.argv, sys.argv
+engine = socket.socket(socket.AF_UNIX)
+engine.connect("{socket}")
+def there():
+    while data := os.read(0, 65536):
+        engine.sendall(data)
+threading.Thread(target=there, daemon=True).start()
+while data := engine.recv(65536):
+    os.write(1, data)
+"""
+
+
+class Served(socketserver.ThreadingTCPServer):
+    """A recorded engine at a port, which asks for a certificate."""
+
+    daemon_threads = True
+
+    def __init__(self, answers: dict[str, list[object]], folder: Path) -> None:
+        super().__init__(("127.0.0.1", 0), _Answer)
+        self.answers, self.until, self.asked, self.times = answers, 10**9, list[str](), dict[str, int]()
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(folder / "cert.pem", folder / "key.pem")
+        context.load_verify_locations(folder / "ca.pem")
+        context.verify_mode = ssl.CERT_REQUIRED
+        self.socket = context.wrap_socket(self.socket, server_side=True)
+
+
+def names(host: str) -> list[str]:
+    """Of the services that an engine tells of."""
+    swarm = ask([host], 0.01, patience=10)
+    assert swarm.missing == [] and any(len(box.looks) > 1 for box in swarm.containers)
+    return sorted(swarm.services)
+
+
+@pytest.fixture(scope="module")
+def wanted() -> list[str]:
+    answers = recording("29.7.2")["nodes"]["manager-1"]
+    return sorted(one["Spec"]["Name"] for one in answers["/services"][0])
+
+
+def test_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str]) -> None:
+    if shutil.which("openssl") is None:
+        pytest.skip("openssl is not installed here")
+    command = "openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=engine -addext subjectAltName=IP:127.0.0.1 -keyout key.pem -out cert.pem"
+    subprocess.run(command.split(), cwd=tmp_path, check=True, capture_output=True)
+    shutil.copy(tmp_path / "cert.pem", tmp_path / "ca.pem")
+    monkeypatch.setenv("DOCKER_TLS_VERIFY", "1")
+    monkeypatch.setenv("DOCKER_CERT_PATH", str(tmp_path))
+    with Served(recording("29.7.2")["nodes"]["manager-1"], tmp_path) as server:
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        assert names(f"tcp://127.0.0.1:{server.server_address[1]}") == wanted
+        server.shutdown()
+
+
+def manager(servers: list[Recorded]) -> str:
+    return next(one.url for one in servers if "manager-1" in one.url)
+
+
+def test_ssh(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str]) -> None:
+    pytest.importorskip("paramiko")
+    with engines(tmp_path, recording("29.7.2")) as servers:
+        program = tmp_path / "ssh"
+        program.write_text(SSH.format(python=sys.executable, socket=manager(servers).removeprefix("unix://")))
+        program.chmod(0o755)
+        monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+        assert names("ssh://ops@manager-1") == wanted
+
+
+def test_a_context(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str]) -> None:
+    import docker.context
+
+    (tmp_path / "config.json").write_text(json.dumps({}))
+    monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
+    with engines(tmp_path, recording("29.7.2")) as servers:
+        docker.context.ContextAPI.create_context("shop", host=manager(servers))
+        assert names("shop") == wanted

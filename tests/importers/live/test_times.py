@@ -1,0 +1,106 @@
+"""What a log's times tell of work beyond its mean, and how a proxy's requests are shared among what is behind it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from netsim.analysis.verify import way_s
+from netsim.importers.live.api_models import Container, Look, Node, Swarm
+from netsim.importers.live.importer import import_swarm
+from netsim.importers.live.service_times import PERIOD_S, fit, limited
+from netsim.importers.logs.reader import read_log
+from netsim.importers.logs.traffic import Traffic, traffic_of
+from netsim.scenario.loader import loads
+from netsim.simulation.runner.run import run
+
+
+def lognormal(rng: np.random.Generator, mean: float, cv: float, count: int) -> np.ndarray:
+    width = np.log1p(cv**2)
+    return rng.lognormal(np.log(mean) - width / 2, np.sqrt(width), count)
+
+
+def test_spread_and_waits_are_found_again() -> None:
+    """Of times that are made of known parts."""
+    costs, rng = [0.002, 0.006, 0.003], np.random.default_rng(5)
+    total = sum(lognormal(rng, cost, 0.5, 50_000) for cost in costs) + lognormal(rng, 0.004, 1.5, 50_000)
+    times = dict(zip(("p50", "p90", "p99"), np.quantile(total, (0.5, 0.9, 0.99)).tolist(), strict=True))
+    differ, waits_s, waits_differ = fit(costs, times, [1.0] * 3)
+    assert differ == pytest.approx(0.5, abs=0.15) and waits_s == pytest.approx(0.004, rel=0.25)
+    assert waits_differ == pytest.approx(1.5, rel=0.3)
+
+
+@pytest.mark.parametrize(("work_s", "cores"), [(0.05, 0.35), (0.11, 0.3), (0.02, 0.25)])
+def test_limits_make_long_requests_stand_still(work_s: float, cores: float) -> None:
+    """As the simulation has them, whose limits are held against a kernel's; a core takes 5 ms of a budget at a time, which
+    is 5 % of a period."""
+    scenario = loads(f"""
+netsim: 1
+name: alone
+duration: 20000s
+nodes: {{a: {{count: 1, role: manager, cores: 2}}}}
+networks: {{front: {{}}}}
+services:
+  web: {{networks: [front], ports: ["80:80"], resources: {{limits: {{cpus: {cores}}}}}, work: {{cpu: {work_s * 1000:g}ms}}}}
+load: {{users: {{from: outside, to: "web:80", arrivals: 0.02/s, connection: new}}}}
+""")
+    found = run(scenario, replications=3, advice="none").data["workloads"]["users"]["latency_s"]
+    alone = limited(np.full(100_000, work_s), PERIOD_S * np.random.default_rng(1).random(100_000), cores)
+    assert found["mean"]["value"] - way_s(scenario, "users") == pytest.approx(alone.mean(), rel=0.05)
+    assert found["p90"]["value"] - way_s(scenario, "users") == pytest.approx(
+        np.quantile(alone, 0.9), rel=0.05
+    )
+
+
+def test_a_log_tells_how_many_connections_there_were(tmp_path: Path) -> None:
+    lines = [f'{1000 + k}.5 0.01 {k % 4 + 1} "GET / HTTP/1.1" 200 5\n' for k in range(40)]
+    (tmp_path / "access.log").write_text("".join(lines))
+    form = 'nginx=$msec $request_time $connection_requests "$request" $status $body_bytes_sent'
+    traffic = traffic_of(read_log(tmp_path / "access.log", form))
+    assert (traffic.requests, traffic.connections) == (40, 10)
+    (tmp_path / "access.log").write_text("".join(line.replace(" 0.01 ", " ") for line in lines))
+    assert (
+        traffic_of(
+            read_log(tmp_path / "access.log", form.replace(" $request_time $connection_requests", " $foo"))
+        ).connections
+        is None
+    )
+
+
+def shop(**images: str) -> Swarm:
+    """A proxy in front of two services, each of which uses a tenth of a core."""
+    asked = {"proxy": {"A": "tcp://one:80", "B": "tcp://two:80"}}
+    services = {
+        name: {"image": image, "networks": {"net": None}, "environment": asked.get(name, {})}
+        for name, image in images.items()
+    }
+    services["proxy"]["ports"] = [{"target": 80, "published": 80, "protocol": "tcp", "mode": "ingress"}]
+    boxes = [
+        Container(name, name, name, "n1", [Look(1000.0, 5.0, 0, 0, 0), Look(1100.0, 15.0, 0, 0, 0)])
+        for name in images
+    ]
+    node = Node("1", "n1", "manager", 4, 2**33, "29.7.2")
+    return Swarm([node], services, {"net": {}}, dict.fromkeys(images, 1), [], boxes)
+
+
+def test_behind_a_proxy_costs_go_by_its_routes() -> None:
+    """Each service gets half of the requests, so one costs it twice as much as the proxy."""
+    found = import_swarm(shop(proxy="nginx:1", one="own/one", two="own/two"), load=50)
+    scenario = loads(found.text("")[0])
+    assert set(scenario.services["proxy"].routes) == {"/one", "/two"} and set(scenario.load) == {"users"}
+    means = {name: one.work.cpu.mean / 1e9 for name, one in scenario.services.items()}  # ms
+    assert means == pytest.approx({"proxy": 2, "one": 4, "two": 4}, rel=0.01)
+
+
+def test_quiet_moments_count(tmp_path: Path) -> None:
+    """A busy second in which answers wait for each other tells nothing of work."""
+    quiet = [f'{1000 + k / 2:.3f} 0.{10 + k % 5:03} "GET / HTTP/1.1" 200 5\n' for k in range(120)]
+    busy = [f'{1070 + k / 100:.3f} 0.{100 + k:03} "GET / HTTP/1.1" 200 5\n' for k in range(90)]
+    (tmp_path / "access.log").write_text("".join(quiet + busy))
+    traffic: Traffic = traffic_of(
+        read_log(tmp_path / "access.log", 'nginx=$msec $request_time "$request" $status $body_bytes_sent')
+    )
+    assert traffic.quiet is not None and traffic.quiet["p99"] < 0.015
+    assert traffic.latency is not None and traffic.latency["p90"] > 0.1

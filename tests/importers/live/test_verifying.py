@@ -1,0 +1,69 @@
+"""A real swarm's recording beside the model that was imported from it, and beside one with a wrong guess."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from netsim.cli.main import main
+from tests.helpers import ROOT
+
+FORUM = ROOT / "tests" / "data" / "lab" / "forecasts" / "forum"
+
+
+def verified(scenario: Path, out: Path, *more: str) -> tuple[int, dict[str, Any]]:
+    """The exit code, and each row by what it is."""
+    asked = [
+        "verify",
+        str(scenario),
+        "--against",
+        str(FORUM),
+        "--replications",
+        "6",
+        "--out",
+        str(out),
+        "--quiet",
+    ]
+    code = main([*asked, *more])
+    found = json.loads((out / "verification.json").read_text())
+    return code, {row["what"]: row for row in found["rows"]}
+
+
+@pytest.fixture(scope="module")
+def imported(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    scenario = tmp_path_factory.mktemp("forum") / "forum.yaml"
+    assert main(["import", str(FORUM), "-o", str(scenario), "--quiet"]) == 0
+    return scenario
+
+
+def test_an_import_is_true_at_the_load_that_was_recorded(imported: Path, tmp_path: Path) -> None:
+    """Use is what was measured, less what is used without requests; answers take as long as in the log, without the way to it."""
+    code, rows = verified(imported, tmp_path, "--within", "50%")
+    assert code == 0
+    for name in ("people", "posts", "web"):
+        assert abs(rows[name]["error"]) < 0.1, name
+    assert abs(rows["latency p50"]["error"]) < 0.15 and abs(rows["latency p90"]["error"]) < 0.2
+    page = (tmp_path / "report.html").read_text()
+    assert "All 9 numbers are within 50 %." in page and "against the recording forum" in page
+
+
+def test_a_wrong_guess_is_found_behind_what_it_does(imported: Path, tmp_path: Path) -> None:
+    """Posts are said to cost three times as much as they do, with the truth inside the range."""
+    text, changed = re.subn(
+        r"6190us(.*?# guess )6190us \(\S+ to \S+\)", r"18ms\g<1>18ms (6ms to 20ms)", imported.read_text()
+    )
+    assert changed == 1
+    (tmp_path / "wrong.yaml").write_text(text)
+    code, rows = verified(tmp_path / "wrong.yaml", tmp_path)
+    assert code == 99
+    cost = float(re.search(r"is guessed as 18ms; ([\d.]+)ms would fit", rows["posts"]["guess"])[1])  # type: ignore[index]
+    assert cost == pytest.approx(6.2, rel=0.1)
+    for name in ("latency p90", "node worker-1"):
+        assert "services.posts.work.cpu.lognormal.mean is guessed as 18ms; with 6ms" in rows[name]["guess"], (
+            name
+        )
+    assert rows["people"]["guess"] is None

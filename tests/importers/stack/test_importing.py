@@ -1,0 +1,138 @@
+"""From a stack file to a scenario beside it, and to a first answer without one."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.cli.main import main
+from netsim.scenario.problems import ScenarioError
+from tests.helpers import ROOT
+
+FILES = ROOT / "tests" / "data" / "stack" / "files"
+SHOP = """\
+services:
+  front: {image: "nginx:1.27", ports: ["80:80"], environment: {BACKEND: "http://shop:8080"}, deploy: {replicas: 2}}
+  shop:
+    image: example/shop
+    environment: {DB_HOST: db}
+    deploy: {replicas: 2, resources: {limits: {cpus: "1"}}}
+  db:
+    image: postgres:16
+    volumes: [data:/var/lib/postgresql/data]
+    healthcheck: {test: pg_isready -h db}
+volumes: {data: {}}
+"""
+
+
+@pytest.fixture
+def shop(tmp_path: Path) -> Path:
+    (tmp_path / "docker-stack.yml").write_text(SHOP)
+    return tmp_path / "docker-stack.yml"
+
+
+NAMES = sorted(path.name for path in FILES.glob("*.yml"))
+
+
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=[pytest.mark.slow] if k % 6 else []) for k, name in enumerate(NAMES)]
+)
+def test_every_stack_can_be_imported_and_checked(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("os.environ", {})
+    found = netsim.check(FILES / name)
+    assert not found.problems and not found.exceeded, found.problems
+
+
+def test_what_is_written_says_where_each_call_and_guess_is_from(shop: Path) -> None:
+    out = shop.parent / "shop.yaml"
+    assert main(["import", str(shop), "-o", str(out), "--nodes", "5x8", "--load", "100/s", "--quiet"]) == 0
+    scenario = netsim.load(out)
+    assert [len(scenario.node_names()), scenario.nodes["node"].cores] == [5, 8]
+    assert [call.to for call in scenario.services["front"].calls] == ["shop"]
+    assert [call.to for call in scenario.services["shop"].calls] == ["db"]
+    assert scenario.load["users"].to == "front:80"
+    text = out.read_text()
+    assert "- {to: db}" in text and "# written, docker-stack.yml:5: DB_HOST: db" in text
+    assert {guess.path[1] for guess in scenario.guesses if guess.low != guess.high} == {"front", "shop", "db"}
+    codes = {note.code: note.line for note in scenario.notes}
+    assert codes["HEALTH_OWN_NAME"] == 10 and codes["LOCAL_DATA"] == 9
+
+
+def test_importing_again_keeps_what_somebody_changed(shop: Path) -> None:
+    out = shop.parent / "shop.yaml"
+    command = ["import", str(shop), "-o", str(out), "--quiet"]
+    assert main(command) == 0
+    text = out.read_text().replace("mean: 1ms", "mean: 3ms").replace("load:\n", "load: # mine\n")
+    out.write_text(text + "expect: [users.latency.p99 < 1s]\n")
+    shop.write_text(
+        SHOP.replace("  db:\n", "  cache: {image: redis}\n  db:\n").replace(
+            "DB_HOST: db", "DB_HOST: db, REDIS_HOST: cache"
+        )
+    )
+    for _ in range(2):  # also the second time
+        assert main(command) == 0
+        scenario = netsim.load(out)
+        assert scenario.services["db"].work.cpu.mean == 3 * 10**9 and "# mine" in out.read_text()
+        assert [call.to for call in scenario.services["shop"].calls] == ["db", "cache"]
+        assert scenario.expect == ("users.latency.p99 < 1s",)
+    (shop.parent / "own.yaml").write_text("netsim: 1\n")
+    assert main(["import", str(shop), "-o", str(shop.parent / "own.yaml")]) == 2
+
+
+def test_json_has_services_findings_and_guesses(shop: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["import", str(shop), "--format", "json"]) == 0
+    found = json.loads(capsys.readouterr().out)
+    assert found["services"]["shop"] == {
+        "image": "example/shop",
+        "replicas": 2,
+        "calls": [{"to": "db", "why": "DB_HOST: db", "line": 5, "sure": "written"}],
+    }
+    assert {"code", "file", "line", "text"} == set(found["findings"][0])
+    assert {"path", "value", "low", "high", "why"} == set(found["guesses"][0])
+
+
+def test_the_first_answer_is_a_range_and_what_decides_it(shop: Path) -> None:
+    result = netsim.run(netsim.load(shop, {"duration": "5s"}), replications=1, advice="quick")
+    answer = result.to_dict()["answer"]
+    assert answer["range_per_s"]["low"] < answer["range_per_s"]["high"]
+    # Two tasks of one processor each, and 10 ms a request: a fifth with 50 ms.
+    first = answer["guesses"][0]
+    assert first["path"] == "services.shop.work.cpu.exponential.mean"
+    assert 4 < first["at_low_per_s"] / first["at_high_per_s"] < 60 and first[
+        "at_high_per_s"
+    ] == pytest.approx(40, rel=0.3)
+    assert result.to_dict()["findings"][0]["code"] == "HEALTH_OWN_NAME"
+
+
+@pytest.mark.parametrize(
+    ("text", "what"),
+    [
+        ("apiVersion: v1\nkind: Service\nmetadata: {}\n", "a manifest of Kubernetes"),
+        ("web:\n  image: nginx\n", "a compose file of the first form"),
+        ("FROM nginx\nCOPY . /\n", "a Dockerfile"),
+        ("# settings\nPORT=80\n", "a file of variables"),
+    ],
+)
+def test_something_else_is_told_by_what_it_looks_like(text: str, what: str, tmp_path: Path) -> None:
+    (tmp_path / "file").write_text(text)
+    with pytest.raises(ScenarioError) as told:
+        netsim.load(tmp_path / "file")
+    (problem,) = told.value.problems
+    assert problem.found == what and problem.help
+
+
+def test_users_of_a_proxy_wait_for_what_is_behind_it(tmp_path: Path) -> None:
+    text = "services:\n  front: {image: nginx, ports: ['80:80'], environment: {A: 'http://one', B: 'http://two'}}\n"
+    (tmp_path / "docker-stack.yml").write_text(
+        text + "  one: {image: example/one}\n  two: {image: example/two}\n"
+    )
+    scenario = netsim.load(tmp_path / "docker-stack.yml", {"duration": "5s"})
+    assert list(scenario.load) == ["users"] and list(scenario.services["front"].routes) == ["/one", "/two"]
+    users = netsim.run(scenario, replications=1, advice="none").to_dict()["workloads"]["users"]
+    assert set(users["routes"]) == {"/one", "/two"}
+    assert (
+        users["latency_s"]["mean"]["value"] > 0.04 + 0.01
+    )  # the way to the users, and 10 ms behind the proxy

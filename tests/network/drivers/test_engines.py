@@ -1,0 +1,51 @@
+"""The data plane on the paths of a driver of one's own."""
+
+from __future__ import annotations
+
+from netsim.network.build import build_model
+from netsim.network.drivers.base import Stages
+from netsim.network.drivers.overlay import Overlay
+from netsim.network.path.routes import reach, request_path
+from netsim.network.path.stage import Context
+from netsim.scenario import loads
+from netsim.scenario.schema.networks import Network
+from netsim.simulation.dataplane.engine import simulate
+from netsim.testing import installed
+
+
+class Sleeve(Overlay):
+    """A tunnel through a process of its own, which has to wake up on both sides, as weave's sleeve mode."""
+
+    name = "sleeve"
+
+    def leave(self, network: Network) -> Stages:
+        return ("veth", "bridge", "core.wake", "proxy", "vxlan.encap")
+
+    def enter(self, network: Network) -> Stages:
+        return ("vxlan.decap", "core.wake", "proxy", "bridge", "veth")
+
+
+SLEEVE = """netsim: 1
+duration: 500ms
+warmup: 0s
+nodes: {m: {role: manager, count: 2}}
+networks: {net: {driver: sleeve, attachable: true}}
+containers:
+  a: {node: m-1, networks: [net]}
+  b: {node: m-2, networks: [net], work: {cpu: 100us}}
+load: {x: {from: a, to: b, arrivals: {poisson: 400/s}, response: 20KiB}}
+"""
+
+
+def test_a_process_of_a_driver_wakes_up_without_using_a_core() -> None:
+    with installed(Sleeve()):
+        scenario = loads(SLEEVE)
+        model = build_model(scenario)
+        path = request_path(model, reach(model, "a", "b"), "a", "b", None, False)
+        log = simulate(scenario, model, 3, 1, keep_requests=True).workloads["x"].log
+    wakes = [stage for stage in path.stages if stage.stage == "core.wake"]
+    assert [(stage.node, stage.context, stage.station) for stage in wakes] == [
+        ("m-1", Context.DELAY, None), ("m-2", Context.DELAY, None), ("m-2", Context.DELAY, None)
+    ]  # fmt: skip
+    assert len(log.fate) > 100 and not log.fate.any()
+    assert {split["core.wake"] for split in log.split}.isdisjoint({0})

@@ -1,0 +1,115 @@
+"""The search for hostile input finds what is planted, says no more than there is, and finds nothing in the first mutations of shipped files."""
+
+from __future__ import annotations
+
+import copy
+import json
+import os
+import subprocess
+import sys
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tools.fuzz import judging
+from tools.fuzz.judging import Verdict, impossible, judge
+from tools.fuzz.shrinking import shrunk
+
+ROOT = Path(__file__).parents[3]
+RESULT = json.loads((ROOT / "reports/quickstart/result.json").read_text("utf-8"))
+
+
+def planted(text: str, folder: Path) -> Verdict:
+    found = json.loads(text)
+    if found.get("dies"):
+        os._exit(7)
+    return Verdict("answered", str(10 / found["by"]))
+
+
+def test_a_traceback_and_a_death_are_faults_with_a_name(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(judging, "KINDS", {"planted": planted})
+    assert judge("planted", '{"by": 5}', ROOT) == Verdict("answered", "2.0")
+    assert judge("planted", '{"by": 0}', ROOT).what.startswith("ZeroDivisionError in ")
+    assert judge("planted", '{"dies": true}', ROOT) == Verdict("fault", "died with 7")
+
+
+def test_what_never_ends_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+    def endless(text: str, folder: Path) -> Verdict:
+        while True:
+            pass
+
+    monkeypatch.setattr(judging, "KINDS", {"endless": endless})
+    monkeypatch.setattr(judging, "MAX_S", 1)
+    assert judge("endless", "", ROOT).detail == "no end after 1 s of processor time"
+
+
+def test_who_waits_for_ever_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(judging, "KINDS", {"asleep": lambda text, folder: time.sleep(60)})
+    monkeypatch.setattr(judging, "MAX_WAITING_S", 0.3)
+    assert judge("asleep", "", ROOT) == Verdict("fault", "hang", "no end after 0.3 s")
+
+
+@pytest.mark.parametrize(
+    ("path", "value", "told"),
+    [
+        (("workloads", "users", "sent"), 1, "more requests ended"),
+        (("workloads", "users", "failed"), 3, "causes of errors"),
+        (("workloads", "users", "latency_s", "p50", "value"), 1e9, "quantiles are out of order"),
+        (("workloads", "users", "latency_s", "mean", "value"), float("nan"), "a number that is none"),
+        (("workloads", "users", "error_share", "value"), 1.5, "a share of errors"),
+    ],
+)
+def test_impossible_results_are_told(path: tuple[str, ...], value: Any, told: str) -> None:
+    assert not list(impossible(RESULT))
+    broken = copy.deepcopy(RESULT)
+    place = broken
+    for key in path[:-1]:
+        place = place[key]
+    place[path[-1]] = value
+    assert any(one.startswith(told) for one in impossible(broken))
+
+
+def test_what_a_fault_does_not_need_is_taken_away() -> None:
+    tree = {"a": [1, {"x": 0, "y": [2, 3]}], "b": {"c": 4}, "d": 5}
+    assert shrunk(tree, lambda one: "x" in json.dumps(one)) == {"a": [{"x": 0}]}
+
+
+@pytest.mark.slow
+def test_the_first_150_find_nothing() -> None:
+    stacks = sorted((ROOT / "tests/data/stack/files").glob("*.yml"))
+    files = [*sorted((ROOT / "scenarios").glob("*.yaml")), *stacks, ROOT / "reports/quickstart/result.json"]
+    command = [
+        sys.executable,
+        "-m",
+        "tools.fuzz",
+        *map(str, files),
+        "--most",
+        "150",
+        "--seconds",
+        "3600",
+        "--seed",
+        "5",
+    ]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=ROOT)
+    assert done.returncode == 0, done.stdout[-4000:] + done.stderr[-2000:]
+
+
+def test_a_result_that_tells_means_alone_is_shown() -> None:
+    """Found by the search: what others write may leave out one number per replication, as the schema allows."""
+    text = (ROOT / "reports/failover-only/result.json").read_text("utf-8")
+    found = json.loads(text)
+    for row in found["failovers"]:
+        for number in row.values():
+            if isinstance(number, dict):
+                number.pop("samples", None)
+    assert judge("result", json.dumps(found), ROOT).end == "answered"
+
+
+def test_a_job_of_which_a_part_is_missing_is_refused() -> None:
+    """Found by the search."""
+    found = json.loads((ROOT / "reports/batch-job/result.json").read_text("utf-8"))
+    assert judge("result", json.dumps(found), ROOT).end == "answered"
+    del found["services"]["job"]["failed"]
+    assert judge("result", json.dumps(found), ROOT).end == "refused"

@@ -1,0 +1,83 @@
+"""What people reported about their swarms, written as scenarios (``tests/data/swarm/reports.yaml``): each comes out as it did for them, with its cause."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+import netsim
+from netsim.network.build import build_model
+from netsim.network.limits import audit
+from netsim.scenario import loads
+from tests.simulation.controlplane.swarms import records
+
+REPORTS: dict[str, dict[str, Any]] = yaml.safe_load(
+    (Path(__file__).parents[2] / "data" / "swarm" / "reports.yaml").read_text()
+)
+
+
+def scenario(name: str) -> str:
+    return f"netsim: 1\n{REPORTS[name]['scenario']}"
+
+
+@pytest.mark.parametrize("name", REPORTS)
+def test_it_comes_out_as_reported(name: str) -> None:
+    (record,) = records(scenario(name), 1)
+    found = [(one.state, one.cause.text if one.cause else "") for one in record.outcomes]
+    assert [state for state, _ in found] == [state for state, _ in REPORTS[name]["ends"]]
+    for (_, told), (_, words) in zip(found, REPORTS[name]["ends"], strict=True):
+        assert words in told and bool(words) == bool(told)
+
+
+def test_an_expectation_on_what_never_ends_fails_and_says_why() -> None:
+    """It is not undecided."""
+    name = "full-cluster-start-first"
+    text = scenario(name) + "expect: [failover.replaced < 60s]\n"
+    result = netsim.run(loads(text), replications=1, advice="none").to_dict()
+    (found,) = result["expectations"]
+    assert found["status"] == "fail"
+    assert REPORTS[name]["ends"][0][1] in str(result["failovers"][0]["cause"])
+
+
+def test_a_service_is_away_while_its_only_task_pulls_unless_the_new_one_starts_first() -> None:
+    for name, away in (("one-replica-big-image", True), ("fix-start-first", False)):
+        (row,) = records(scenario(name), 1)[0].failovers
+        assert (float(row["exit_seen_s"] or 0) < float(row["replaced_s"] or 0) - 10) == away
+
+
+def shared(services: int) -> str:
+    """So many services with one task each on a network of the default size, beside a published one."""
+    apps = "".join(f"  app-{k}: {{networks: [shared]}}\n" for k in range(services))
+    return (
+        "netsim: 1\nnodes: {node: {count: 3, role: manager, cores: 8}}\nnetworks: {shared: {}}\nservices:\n"
+        f'{apps}  proxy: {{networks: [shared], ports: ["8080:80"]}}\n'
+    )
+
+
+@pytest.mark.parametrize(("services", "status"), [(112, "near"), (124, "near"), (125, "exceeded")])
+def test_services_that_fit_on_a_network_are_counted(services: int, status: str) -> None:
+    """Two addresses for each, one for each node's balancer and one for the gateway (moby#37338)."""
+    found = audit(build_model(loads(shared(services)), audit=True))
+    (limit,) = [one for one in found if one.id == "addresses" and one.where == "shared"]
+    assert (limit.used, limit.most, limit.status) == (2 * services + 2 + 3 + 1, 254, status)
+
+
+OVERLOADED = """
+netsim: 1
+nodes: {node: {role: manager, cores: 2}}
+networks: {app: {}}
+services: {batch: {replicas: 30, networks: [app], work: {busy: 4}, LIMITS}}
+"""
+
+
+@pytest.mark.parametrize(("limits", "risk"), [("", True), ("resources: {limits: {cpus: 0.05}}", False)])
+def test_full_processors_are_a_risk_for_heartbeats(limits: str, risk: bool) -> None:
+    """Reports blame them for containers that all start again (moby#43508, #48145). A real dockerd sent its heartbeats beside 120 threads on two cores, so
+    that is told and not foreseen."""
+    found = audit(build_model(loads(OVERLOADED.replace("LIMITS", limits)), audit=True))
+    told = [one.detail for one in found if one.id == "heartbeats"]
+    assert bool(told) == risk
+    assert not risk or "missed three heartbeats and had all containers started again" in told[0]

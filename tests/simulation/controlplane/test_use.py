@@ -1,0 +1,163 @@
+"""What requests take of the cores makes jobs end and containers start later.
+
+Sources: conservation of processor time (a job has what requests leave, which take their rate times their
+work), equal shares of threads on a full node (EEVDF), and the data plane's own threads, asked
+again.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from netsim.network.build import build_model
+from netsim.simulation.controlplane.cpu_feedback import Left, Observer, Use
+from netsim.simulation.controlplane.link_feedback import Load
+from netsim.simulation.controlplane.managers.autoscale import Decision
+from netsim.simulation.coupling.control_events import Managed, simulate_flow
+from netsim.simulation.coupling.fixed_point import Passes, simulate
+from netsim.simulation.dataplane.engine import DataPlane
+from tests.helpers import S, scenario_from
+
+TEXT = """netsim: 1
+duration: 40s
+warmup: 1s
+nodes: {m: {role: manager, profile: zero.yaml}, w: {cores: 2, profile: zero.yaml}}
+outside: {rtt: 1ms, clients: 20}
+networks: {net: {}}
+services:
+  web: {networks: [net], ports: ["8080:80"], placement: {constraints: [node.role == worker]}, work: {cpu: {exponential: {mean: 4ms}}, workers: 16}}
+  job: {mode: replicated-job, replicas: 0, placement: {constraints: [node.role == worker]}, image: {run: 8s}, work: {busy: 2}}
+load:
+  users: {from: outside, to: "web:8080", LOAD, connection: {pool: 100}}
+operations: [{at: 4s, scale: {job: 1}}]
+"""
+
+
+def text(load: str, workers: int = 16) -> str:
+    return TEXT.replace("LOAD", load).replace("workers: 16", f"workers: {workers}")
+
+
+class Counted(Passes):
+    """Passes that count themselves."""
+
+    count = 0
+
+    def one_pass(self, found: Managed) -> tuple[DataPlane, Load, Observer, Decision | None]:
+        self.count += 1
+        return super().one_pass(found)
+
+
+def passes(written: str, folder: Path, replication: int = 0) -> Counted:
+    model = build_model(scenario_from(written, folder))
+    return Counted(DataPlane, model, 3, replication, lambda now_ps: False, True)
+
+
+def took(run: Passes) -> float:
+    """How long the job computed (s), by what is known at the end."""
+    (run_ps,) = run.managed().machines[1][1].runs
+    return (run_ps[1] - run_ps[0]) / S
+
+
+@pytest.mark.parametrize("rate", [100, 200, 300])
+def test_a_job_has_what_requests_leave(rate: int, tmp_path: Path) -> None:
+    """16 core seconds on two cores less 4 ms for each request. The work of the 800 and more that come
+    meanwhile is known to 5 %, so what is left to 2 %: three standard errors."""
+    run = passes(text(f"arrivals: {{poisson: {rate}/s}}"), tmp_path)
+    run.run()
+    assert took(run) == pytest.approx(16 / (2 - 0.004 * rate), rel=0.06)
+    *_, cores, _ = run.one_pass(run.managed())
+    assert cores.looks[-1][1, 1] / S == pytest.approx(16, rel=0.03)  # what its threads had in the data plane
+    assert run.count - 1 <= 3
+
+
+def test_on_a_full_node_a_job_has_its_share_by_threads(tmp_path: Path) -> None:
+    """Two threads beside six workers that always want a core have a quarter of two cores: 6 core seconds take
+    12 s."""
+    run = passes(text("users: 200", workers=6).replace("run: 8s", "run: 3s"), tmp_path)
+    run.run()
+    assert took(run) == pytest.approx(12, rel=0.05) and run.count <= 3
+
+
+def test_more_load_never_ends_a_job_earlier(tmp_path: Path) -> None:
+    found = []
+    for rate in (20, 220, 420):
+        run = passes(text(f"arrivals: {{poisson: {rate}/s}}").replace("run: 8s", "run: 4s"), tmp_path)
+        run.run()
+        found.append(took(run))
+    assert found == sorted(found) and found[-1] > 4 * found[0]
+
+
+def test_jobs_one_after_the_other_are_each_as_late(tmp_path: Path) -> None:
+    """Four of 4 core seconds at 1.2 cores: each 3.3 s, though none but the first was where it is when the
+    load was seen first."""
+    written = text("arrivals: {poisson: 200/s}").replace("run: 8s", "run: 2s")
+    run = passes(
+        written.replace("replicas: 0,", "replicas: 0, max_concurrent: 1,").replace("job: 1}", "job: 4}"),
+        tmp_path,
+    )
+    run.run()
+    runs = [(end - begin) / S for begin, end in run.managed().machines[1][1].runs]
+    assert len(runs) == 4 and sum(runs) == pytest.approx(16 / 1.2, rel=0.05) and run.count <= 4
+
+
+def test_the_flow_engine_tells_the_same_end(tmp_path: Path) -> None:
+    """Within a tenth of what requests add."""
+    scenario = scenario_from(
+        text("arrivals: {poisson: 250/s}")
+        .replace("run: 8s", "run: 3s")
+        .replace("duration: 40s", "duration: 14s"),
+        tmp_path,
+    )
+    model = build_model(scenario)
+    runs = [simulate(DataPlane, scenario, model, 3, 0), simulate_flow(scenario, model, 3, 0)]
+    ends = [next(float(str(row["t_s"])) for row in run.timeline if row["what"] == "complete") for run in runs]
+    assert 4 + 6 < ends[0] < 4 + 7.5 and ends[1] == pytest.approx(ends[0], abs=0.3)
+
+
+@pytest.mark.parametrize("rest", ["", "faults: [{at: 20s, kill_task: web.1}]\n"])
+def test_nothing_runs_again_where_cores_are_not_short(
+    rest: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A job beside a hundredth of the cores, and a replacement beside half of them: the result is that of a
+    control plane on idle cores."""
+    written = text(f"arrivals: {{poisson: {250 if rest else 5}/s}}") + rest
+    written = written.replace("operations: [{at: 4s, scale: {job: 1}}]\n", "") if rest else written
+    run = passes(written, tmp_path)
+    found = run.run()
+    assert run.count == 1
+    monkeypatch.setattr(Observer, "delays", lambda self, machines: False)
+    plain = passes(written, tmp_path).run()
+    assert found.timeline == plain.timeline and found.failovers == plain.failovers
+    assert found.stations == plain.stations and found.warnings == plain.warnings
+    assert np.array_equal(found.workloads["users"].log.finish_ps, plain.workloads["users"].log.finish_ps)
+
+
+def test_a_replacement_starts_later_on_a_full_node(tmp_path: Path) -> None:
+    """The start of a container has its share of the cores by threads, too; mean of three."""
+    found = []
+    for users in (1, 200):
+        written = text(f"users: {users}").replace(
+            "{networks: [net], ports", "{replicas: 2, networks: [net], ports"
+        )
+        written = written.replace(
+            "operations: [{at: 4s, scale: {job: 1}}]", "faults: [{at: 4s, kill_task: web.1}]"
+        ).replace("duration: 40s", "duration: 25s")
+        written = written.replace("zero.yaml", "stock")  # threads that never sleep stay where they are
+        runs = [passes(written, tmp_path, replication) for replication in range(3)]
+        found.append(np.mean([float(run.run().failovers[0]["replaced_s"] or 99) for run in runs]))
+        assert all(run.count <= 4 for run in runs)
+    assert found[0] < 8 and found[0] + 1.5 < found[1] < 20
+
+
+def test_what_is_left_by_hand() -> None:
+    """Four cores: half of them free in the first second, none in the next, in which six threads wait;
+    computing threads had 0.8 there."""
+    use = Use([0, S, 2 * S], np.array([[0.5], [0.0]]), np.array([[1.0], [6.0]]), np.array([[np.nan], [0.8]]))
+    left = Left(use, 0, 4)
+    assert left.spared(0, 1) == left.spared(0, 2) == 1 and left.spared(0, 4) == 0.5
+    assert left.spared(S, 2) == pytest.approx(2 / 8 * 4 / 2) and left.spared(9 * S, 2) == left.spared(S, 2)
+    assert left.got(0, 4) == 0.5 and left.got(S, 4) == 0.8
+    assert left.lasts(S // 4) == 0.75 * S and left.lasts(2 * S) == float("inf")

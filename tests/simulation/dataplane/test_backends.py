@@ -1,0 +1,68 @@
+"""Back ends leave the nodes' lists at run time, as the kernel does it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from netsim.network.build import build_model
+from netsim.results.records.run_record import RunRecord
+from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
+from netsim.simulation.dataplane.engine import DataPlane, run_out
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import S, scenario_from
+
+TEXT = """netsim: 1
+duration: 4s
+warmup: 0s
+nodes: {m: {role: manager, count: 2, cores: 4}}
+outside: {rtt: 1ms, clients: 4, entry: {choose: round-robin}}
+networks: {net: {driver: overlay}}
+services: {web: {replicas: 2, networks: [net], ports: ['8080:80'], work: {cpu: 10us}}}
+load: {users: {from: outside, to: 'web:8080', arrivals: {constant: 200/s}, connection: CONNECTION}}
+"""
+
+
+def record_of(text: str, folder: Path, *changes: Change) -> RunRecord:
+    scenario = scenario_from(text, folder)
+    plane = DataPlane(World(scenario, build_model(scenario), 1, 1))
+    plane.apply(changes)
+    return run_out(plane)
+
+
+def at(*times: int) -> np.ndarray:
+    return np.array(times, np.int64)
+
+
+def served(record: RunRecord, task: str) -> int:
+    return record.stations[f"{task}/workers"].served
+
+
+def test_weight_0_turns_new_connections_away_on_each_node_at_its_own_time(tmp_path: Path) -> None:
+    """Each node has every second request; one hears after 1 s, the other never."""
+    change = Change(What.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, NEVER_PS))
+    record = record_of(TEXT.replace("CONNECTION", "new"), tmp_path, change)
+    assert record.workloads["users"].fates[:, 0].sum() == 799
+    # Of 400 requests by the first node half of the first 100 go to web.1, by the second half of all 400.
+    assert served(record, "web.1") == pytest.approx(50 + 200, abs=2)
+
+
+def test_open_connections_outlive_weight_0_and_end_with_rst_when_the_row_goes(tmp_path: Path) -> None:
+    text = TEXT.replace("CONNECTION", "{pool: 4}")
+    quiet = record_of(text, tmp_path, Change(What.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, S)))
+    assert quiet.workloads["users"].fates[:, 0].sum() == 799
+    assert served(quiet, "web.1") == pytest.approx(400, abs=3)
+    gone = record_of(text, tmp_path, Change(What.BACKEND_REMOVE, "web.1", times_ps=at(S, S)))
+    fates = gone.workloads["users"].fates.sum(axis=0)
+    assert fates[2] == 2 and fates[0] == 797  # reset: one for each of its two connections
+    assert served(gone, "web.1") == pytest.approx(100, abs=3)
+    assert "no IPVS entry" in gone.warnings[0]
+
+
+def test_without_anybody_new_connections_are_refused(tmp_path: Path) -> None:
+    changes = [Change(What.BACKEND_REMOVE, f"web.{i}", times_ps=at(S, S)) for i in (1, 2)]
+    record = record_of(TEXT.replace("CONNECTION", "new"), tmp_path, *changes)
+    fates = record.workloads["users"].fates.sum(axis=0)
+    assert fates[5] == pytest.approx(600, abs=2) and fates[0] + fates[5] == 799

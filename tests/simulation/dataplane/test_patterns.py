@@ -1,0 +1,104 @@
+"""Ways filled in from a pattern are those that are made stage by stage: the same numbers, for every pair of nodes."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from netsim.network.build import build_model
+from netsim.network.linux.conntrack.layout import NAMESPACES, namespace_at
+from netsim.scenario import load
+from netsim.scenario.loader import loads
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.memory import Memory
+from netsim.simulation.dataplane.setup.connection_routes import Ways
+from netsim.simulation.dataplane.setup.flow_tables import SANDBOX, TASK
+from netsim.simulation.dataplane.setup.route_patterns import ROUTES
+from netsim.simulation.dataplane.setup.world import World
+
+ROOT = Path(__file__).parents[3]
+FIELDS = tables.Visit.PLACES["payload"]  # what follows is remembered of the last unit
+MIXED = """
+netsim: 1
+name: mixed
+duration: 10ms
+nodes:
+  m: {role: manager, cores: 2}
+  w: {count: 3, cores: 2, nic: {rate: 25Gbit}}
+  v: {count: 2, cores: 1, profile: tuned, nic: {mtu: 9000}}
+networks: {n: {driver: overlay}, e: {driver: overlay, encrypted: true}}
+services:
+  web: {replicas: 6, networks: [n, e], ports: ["80:80", {published: 81, target: 81, mode: host}],
+    calls: [{to: db}]}
+  db: {replicas: 8, networks: [e]}
+load:
+  a: {from: outside, to: "web:80", users: 1, think: 1ms}
+  b: {from: outside, to: "web:81", users: 1, think: 1ms}
+  d: {from: db, to: outside, users: 1, think: 1ms}
+  c: {from: web, to: web, users: 1, think: 1ms}
+"""
+
+
+FILES = {
+    path.stem: path
+    for path in [*sorted((ROOT / "scenarios").glob("*.yaml")), ROOT / "benchmarks" / "chain.yaml"]
+    if path.stem not in ("address-exhaustion", "mtu-blackhole")
+}
+
+
+def expected(memory: Memory, ways: Ways) -> list[tuple[int, ...]]:
+    """What stands in the rows of all routes, and of their visits."""
+    routes, found = memory.builder.routes, []
+    for name in ROUTES:
+        route = getattr(ways, name)
+        found += [(len(route.visits), *routes.rest(route)), *(routes.fields(visit) for visit in route.visits)]
+    return found
+
+
+def made(memory: Memory, way: int) -> list[tuple[int, ...]]:
+    """The same of ways in memory."""
+    run, found = memory.run, []
+    for name in ROUTES:
+        route = run.routes.first + getattr(memory.run.ways[way], name) * tables.Route.WIDTH
+        visits = int(memory.M[route])
+        found.append(tuple(memory.M[route : route + tables.Route.WIDTH].tolist()))
+        for visit in memory.M[route + tables.Route.WIDTH :][:visits].tolist():
+            row = run.visit_rows.first + visit * tables.Visit.WIDTH
+            found.append(tuple(memory.M[row : row + FIELDS].tolist()))
+    return found
+
+
+def passed(memory: Memory, way: int) -> list[tuple[int, int]]:
+    """At which nodes a SYN gets an entry, and whether a balancer is there."""
+    table = memory.world.state.table.memory
+    first = memory.run.ways[way].namespaces
+    ids = [one for one in table[first : first + NAMESPACES].tolist() if one]
+    return [(namespace_at(table, one).node_id, namespace_at(table, one).sandbox) for one in ids]
+
+
+@pytest.mark.parametrize("scenario_name", [*FILES, "mixed"])
+def test_ways_by_pattern_are_those_made_stage_by_stage(scenario_name: str) -> None:
+    scenario = load(FILES[scenario_name]) if scenario_name in FILES else loads(MIXED, "mixed")
+    memory = Memory(World(scenario, build_model(scenario), 1, 0))
+    builder, nodes = memory.builder, memory.world.state.nodes
+    namespaces: dict[tuple[str, ...], set[int]] = {}
+    for row, (client, network) in enumerate(builder.client_list):
+        reach = client.reach(network)
+        for via in range(max(1, len(reach.vias))):
+            for cand, name in enumerate(reach.candidates):
+                memory.make_ways(row, via, cand)
+                way = memory.run.ways.free - 1
+                entry = reach.vias[via] if reach.vias else None
+                ways = Ways(builder.world.model, reach, client.source, name, entry, client.ask.udp)
+                assert made(memory, way) == expected(memory, ways)
+                met = ways.passed.entries
+                assert passed(memory, way) == [(nodes[node], kind == SANDBOX) for node, kind in met]
+                assert memory.run.ways[way].server == builder.server_index.get(name, -1)
+                for place, (node, kind) in enumerate(met):
+                    where = {SANDBOX: reach.network, TASK: name}.get(kind, "")
+                    first = memory.run.ways[way].namespaces + place
+                    found = int(memory.world.state.table.memory[first])
+                    namespaces.setdefault((node, kind, where), set()).add(found)
+    assert all(len(found) == 1 for found in namespaces.values())
+    assert len(set.union(set(), *namespaces.values())) == len(namespaces)

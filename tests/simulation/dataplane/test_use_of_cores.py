@@ -1,0 +1,90 @@
+"""What the control plane sees of a data plane's cores: by hand, on idle and busy ones."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from netsim.network.build import build_model
+from netsim.simulation.dataplane.commands import Change, What
+from netsim.simulation.dataplane.engine import DataPlane, Looks, advance_to
+from netsim.simulation.dataplane.setup.world import World
+from tests.helpers import S, scenario_from
+
+TEXT = """netsim: 1
+duration: 4s
+warmup: 1s
+nodes: {m: {role: manager, cores: 2, profile: zero.yaml}, w: {cores: 2, profile: zero.yaml}}
+outside: {rtt: 1ms, clients: 20}
+networks: {net: {}}
+services:
+  web: {networks: [net], ports: ["8080:80"], placement: {constraints: [node.role == worker]}, work: {cpu: {exponential: {mean: 4ms}}, workers: 16}}
+  job: {placement: {constraints: [node.role == worker]}, work: {busy: 2}}
+load:
+  users: {from: outside, to: "web:8080", arrivals: {poisson: 200/s}, connection: {pool: 20}}
+"""
+
+
+#: Three works of dockerd, too, the last of which the run's end cuts short.
+CHANGES = [
+    Change(What.DAEMON_WORK, "w-1", S, value=3 * S // 10),
+    Change(What.DAEMON_WORK, "w-1", S, value=2 * S // 10),
+    Change(What.TASK_GONE, "job.1", 2 * S),
+    Change(What.DAEMON_WORK, "w-1", 38 * S // 10, value=S),
+]
+
+
+def looks(text: str, folder: Path, *at_ms: int, works: bool = False) -> list[Looks]:
+    scenario = scenario_from(text, folder)
+    plane = DataPlane(World(scenario, build_model(scenario), 1, 0))
+    plane.apply([change for change in CHANGES if works or change.what is not What.DAEMON_WORK])
+    found = []
+    for at in at_ms:
+        advance_to(plane, at * S // 1000)
+        found.append(plane.use())
+    return found
+
+
+def test_threads_that_compute_have_what_requests_leave(tmp_path: Path) -> None:
+    """Both cores are busy until the threads end at 2 s. From 0 on requests take 0.8 cores, of which 2 s tell
+    a tenth."""
+    early, start, end, late = looks(TEXT, tmp_path, -500, 0, 2000, 4000)
+    assert early[1, 0] == start[1, 0] == 0  # busy time is that of the measured period
+    assert 0.4 * S < early[1, 1] < 0.8 * S < start[1, 1] < 1.5 * S
+    assert end[1, 0] == pytest.approx(4 * S, rel=1e-3)
+    assert (end[1, 1] - start[1, 1]) / S == pytest.approx(2 * 1.2, rel=0.1)
+    assert late[1, 1] == end[1, 1]
+    assert (late[1, 0] - end[1, 0]) / S == pytest.approx(2 * 0.8, rel=0.15)
+    assert (late[0] < 1e4).all()
+
+
+def test_threads_that_want_a_core_are_counted(tmp_path: Path) -> None:
+    """On a full node all workers do, and none of the job's own two threads is among them."""
+    text = TEXT.replace("arrivals: {poisson: 200/s}", "users: 100").replace("workers: 16", "workers: 7")
+    found = looks(text, tmp_path, *range(1000, 1900, 100))
+    assert [look[1, 3] for look in found] == [7] * 9
+
+
+def test_threads_that_compute_begin_on_cores_of_their_own(tmp_path: Path) -> None:
+    """Whatever requests do there at that moment: else one core would have both, and the other be idle."""
+    for seed in range(12):
+        scenario = scenario_from(TEXT, tmp_path)
+        world = World(scenario, build_model(scenario), seed, 0)
+        world.servers["job.1"].awaited = True
+        plane = DataPlane(world)
+        plane.apply([Change(What.TASK_LISTENS, "job.1", S)])
+        advance_to(plane, S)
+        before = plane.use()
+        advance_to(plane, 3 * S)
+        assert plane.use()[1, 0] - before[1, 0] == pytest.approx(4 * S, rel=1e-2)
+
+
+def test_what_dockerd_has_is_none_of_the_loads(tmp_path: Path) -> None:
+    """Nor are its threads among those that requests want a core for."""
+    one, both, end = looks(TEXT, tmp_path, 900, 3000, 4000, works=True)
+    assert one[1, 2] == 0 and both[1, 2] == S // 2
+    assert S // 2 + 0.1 * S < end[1, 2] <= S // 2 + 0.2 * S
+    text = TEXT.replace("arrivals: {poisson: 200/s}", "users: 100").replace("workers: 16", "workers: 7")
+    (full,) = looks(text, tmp_path, 1050, works=True)
+    assert full[1, 3] == 7
