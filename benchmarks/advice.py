@@ -39,7 +39,9 @@ def main() -> int:
     pairs = [(cost_s(scenario, "none"), cost_s(scenario, "quick")) for _ in range(asked.rounds)]
     ratio = statistics.median(quick / none for none, quick in pairs)
     none_s, quick_s = (min(times) for times in zip(*pairs, strict=True))
-    print(f"{ratio:.2f} times the processor time: {quick_s:.2f} s with advice, {none_s:.2f} s without")
+    print(
+        f"{ratio:.2f} times the processor time: {quick_s:.2f} s with advice, {none_s:.2f} s without"
+    )
     return int(ratio > MOST)
 
 

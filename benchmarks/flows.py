@@ -41,11 +41,16 @@ def set_up(
         place = i % len(ring)
         if ring[place] >= 0:
             steps.end(tables, ring[place], now, 0)
-        row = steps.begin(tables, i % clients, balancer, i % clients, balancer, PORTS[0], PORTS[1], now)
+        row = steps.begin(
+            tables, i % clients, balancer, i % clients, balancer, PORTS[0], PORTS[1], now
+        )
         ring[place] = row
         if row < 0:
             failed += 1
-        elif steps.choose(tables, row, now) < 0 or steps.pass_tables(tables, row, namespaces, 1, now) < 0:
+        elif (
+            steps.choose(tables, row, now) < 0
+            or steps.pass_tables(tables, row, namespaces, 1, now) < 0
+        ):
             failed += 1
             steps.end(tables, row, now, 0)
             ring[place] = -1
@@ -64,7 +69,14 @@ def measure(open_: int, count: int, clients: int, gap_ps: int) -> tuple[float, i
         [table.namespace(node, ENOUGH, sandbox) for sandbox in (False, True, False)]
     )
     balancer = table.balancer(
-        1, "rr", 0, 1, [(task, 1) for task in range(TASKS)], reuse_mode=0, drops=False, expire_nodest=True
+        1,
+        "rr",
+        0,
+        1,
+        [(task, 1) for task in range(TASKS)],
+        reuse_mode=0,
+        drops=False,
+        expire_nodest=True,
     )
     in_time_wait = min(count, int(120e12 / gap_ps))
     table.room(open_ + in_time_wait + 1024)
@@ -95,10 +107,14 @@ def main() -> None:
     options = parser.parse_args()
     # One set-up a millisecond of the tables' own time: TIME_WAIT then holds another 120,000.
     measure(1000, 1000, options.clients, 10**9)  # compiles
-    rate, failed, size = max(measure(options.open, options.count, options.clients, 10**9) for _ in range(3))
+    rate, failed, size = max(
+        measure(options.open, options.count, options.clients, 10**9) for _ in range(3)
+    )
     plain = dictionary(options.open, min(options.count, 1_000_000))
     print(f"{options.open:,} open connections: {rate / 1e6:.2f} M set-ups/s, {failed} failed")
-    print(f"{rate / plain:.2f} times a dictionary that is written and read as often ({plain / 1e6:.2f} M/s)")
+    print(
+        f"{rate / plain:.2f} times a dictionary that is written and read as often ({plain / 1e6:.2f} M/s)"
+    )
     print(
         f"tables {size / 2**20:.0f} MiB, process at most {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 2**10:.0f} MiB"
     )

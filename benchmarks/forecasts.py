@@ -61,7 +61,11 @@ def cases() -> Iterator[tuple[str, Path | str, int | None]]:
     yield "3,000 nodes, a node dies", swarms.scenario("load", 3000, "worker-7"), 1
     yield "1,000 nodes, 10 replications", swarms.scenario("load", 1000, ""), 10
     for each, per_s in ((1, 1000), (100, 1000), (10, 30_000)):
-        yield f"1,000 nodes with {each}, {per_s:,}/s", swarms.scenario("load", 1000, "", each, per_s), 1
+        yield (
+            f"1,000 nodes with {each}, {per_s:,}/s",
+            swarms.scenario("load", 1000, "", each, per_s),
+            1,
+        )
     for nodes, each in ((200, 5), (600, 3), (2000, 3)):
         yield f"{nodes:,} nodes, four services", shop(nodes, each, ""), 1
     for nodes, crash in ((200, "rack=b"), (600, "rack=b"), (2000, "worker-7")):
@@ -84,7 +88,10 @@ def main() -> int:
         count, asked = replications or scenario.replications, demand(build_model(scenario))
         took = swarms.measure(swarms.SIM, source, count)
         foretold = forecast(asked, str(took["engine"]))
-        pairs = (took["cpu_s"], foretold.seconds(count)), (took["peak_mb"], foretold.memory_bytes(count) / MB)
+        pairs = (
+            (took["cpu_s"], foretold.seconds(count)),
+            (took["peak_mb"], foretold.memory_bytes(count) / MB),
+        )
         table.add_row(
             name,
             *(

@@ -72,7 +72,9 @@ def measure(case: str, engine: str) -> dict[str, float]:
         found = requests(load(HERE / "chain.yaml").model_copy(update=change), engine)
     else:
         containers, seconds, share = (*numbers, "1", "1")[:3]
-        found = requests(loads(scaled(int(containers), float(seconds), float(share)), "scale"), engine)
+        found = requests(
+            loads(scaled(int(containers), float(seconds), float(share)), "scale"), engine
+        )
     return found | {"peak_bytes": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024}
 
 

@@ -62,7 +62,8 @@ def run(named: tuple[str, dict[str, Any]]) -> dict[str, float]:
     ).to_dict()
     loads_ = list(result["workloads"].values())
     found = {
-        key: sum(load[key]["value"] or 0 for load in loads_) for key in ("goodput_bps", "throughput_per_s")
+        key: sum(load[key]["value"] or 0 for load in loads_)
+        for key in ("goodput_bps", "throughput_per_s")
     }
     return found | {"mean": loads_[0]["latency_s"]["mean"]["value"] or 0}
 
@@ -70,18 +71,25 @@ def run(named: tuple[str, dict[str, Any]]) -> dict[str, float]:
 def rows(of: str = "") -> list[Row]:
     """The ratios whose source has ``of`` in its name."""
     data = yaml.safe_load(DATA.read_text(encoding="utf-8"))
-    ratios = [(source, each) for source, found in data["ratios"].items() if of in source for each in found]
+    ratios = [
+        (source, each) for source, found in data["ratios"].items() if of in source for each in found
+    ]
     names = sorted({name for _, each in ratios for name in (each["of"], each["to"]) if name})
     with ProcessPoolExecutor() as pool:
         seen = dict(
-            zip(names, pool.map(run, [(name, data["scenarios"][name]) for name in names]), strict=True)
+            zip(
+                names,
+                pool.map(run, [(name, data["scenarios"][name]) for name in names]),
+                strict=True,
+            )
         )
     return [
         Row(
             source,
             each["what"],
             each["published"],
-            seen[each["of"]][each["metric"]] / (seen[each["to"]][each["metric"]] if each["to"] else 1),
+            seen[each["of"]][each["metric"]]
+            / (seen[each["to"]][each["metric"]] if each["to"] else 1),
             each.get("fitted", False),
         )
         for source, each in ratios

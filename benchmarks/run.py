@@ -24,7 +24,16 @@ from transfers import star, write
 
 HERE = Path(__file__).parent
 Numbers = dict[str, float]
-NS3 = ("applications", "bridge", "core", "internet", "network", "point-to-point", "stats", "traffic-control")
+NS3 = (
+    "applications",
+    "bridge",
+    "core",
+    "internet",
+    "network",
+    "point-to-point",
+    "stats",
+    "traffic-control",
+)
 
 #: case -> who -> what runs; the first is what the others are compared with.
 OURS = {
@@ -50,7 +59,11 @@ PEERS = {
     "transfers by max-min, 1,000 hosts": {"SimGrid": ("simgrid", "1000 50000")},
 }
 #: Plain max-min sharing: neither traffic of acknowledgements nor windows. Without latency both solve the same problem.
-SIMGRID_OPTIONS = ("--cfg=network/crosstraffic:0", "--cfg=network/model:CM02", "--log=root.thres:error")  # fmt: skip
+SIMGRID_OPTIONS = (
+    "--cfg=network/crosstraffic:0",
+    "--cfg=network/model:CM02",
+    "--log=root.thres:error",
+)
 
 
 def interpreter(module: str, given: dict[str, str]) -> str | None:
@@ -75,7 +88,10 @@ def compiled(folder: str, source: str, libraries: list[str]) -> str | None:
     """A peer's program in C++; None if it cannot be built here."""
     program = str(Path(folder) / Path(source).stem)
     built = ["g++", "-O2", str(HERE / "peers" / source), "-o", program, *libraries]
-    if shutil.which("g++") is None or subprocess.run(built, capture_output=True, check=False).returncode:
+    if (
+        shutil.which("g++") is None
+        or subprocess.run(built, capture_output=True, check=False).returncode
+    ):
         return None
     return program
 
@@ -155,13 +171,20 @@ def apart(folder: str) -> dict[str, float]:
 def show(found: dict[str, dict[str, Numbers]], missing: list[str]) -> None:
     """One table for each case; the ratio says how many times faster the first row is."""
     for case, rows in found.items():
-        table = Table("who", "per second", "visits/s", "wall s", "peak MB", "first is faster by", title=case)
+        table = Table(
+            "who", "per second", "visits/s", "wall s", "peak MB", "first is faster by", title=case
+        )
         first = next(iter(rows.values()))["per_s"]
         for who, n in rows.items():
             visits = f"{n['visits'] / n['wall_s']:,.0f}" if "visits" in n else ""
             peak = f"{n['peak_bytes'] / 1e6:.0f}" if "peak_bytes" in n else ""
             table.add_row(
-                who, f"{n['per_s']:,.0f}", visits, f"{n['wall_s']:.2f}", peak, f"{first / n['per_s']:.2f}"
+                who,
+                f"{n['per_s']:,.0f}",
+                visits,
+                f"{n['wall_s']:.2f}",
+                peak,
+                f"{first / n['per_s']:.2f}",
             )
         Console().print(table)
     simpy = found.get("packet star (packet-hops)", {}).get("plain SimPy")
@@ -195,7 +218,8 @@ def main() -> None:
         )
     if options.json:
         options.json.write_text(
-            json.dumps({"cases": found, "missing": missing, "ends_differ_by": differ}, indent=1) + "\n",
+            json.dumps({"cases": found, "missing": missing, "ends_differ_by": differ}, indent=1)
+            + "\n",
             encoding="utf-8",
         )
 

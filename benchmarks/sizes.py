@@ -46,11 +46,15 @@ def exponent(rows: Sequence[tuple[int, dict[str, float]]], cost: str) -> float:
 def draw(found: dict[str, Rows], out: Path) -> None:
     """One picture for each thing that grows, with both costs."""
     matplotlib.rcParams["svg.hashsalt"] = "sizes"  # the same picture from the same numbers
-    figure, pictures = pyplot.subplots(1, len(found), figsize=(11, 3.6), sharey=True, layout="constrained")
+    figure, pictures = pyplot.subplots(
+        1, len(found), figsize=(11, 3.6), sharey=True, layout="constrained"
+    )
     for picture, (name, rows) in zip(pictures, found.items(), strict=True):
         for cost, label in COSTS.items():
             sizes, values = [size for size, _ in rows], [numbers[cost] for _, numbers in rows]
-            picture.loglog(sizes, values, marker="o", label=f"{label}, as size^{exponent(rows, cost):.2f}")
+            picture.loglog(
+                sizes, values, marker="o", label=f"{label}, as size^{exponent(rows, cost):.2f}"
+            )
         picture.set_xlabel(name)
         picture.grid(alpha=0.3)
         picture.legend(fontsize="small", loc="upper left")

@@ -31,11 +31,29 @@ CASES = {
     "the same, a node dies": ("load", 1000, "worker-7", 1, "the same, a node dies"),
     "3,000 nodes, 30,000 tasks": ("load", 3000, "", 1, "1,000 nodes, 10,000 tasks"),
     "10,000 nodes, 100,000 tasks": ("load", 10000, "", 1, None),
-    "1,000 nodes lose a rack, no load": ("rack", 1000, "rack=a", 1, "1,000 nodes lose a rack, no load"),
-    "10 nodes lose their leader, 200 times": ("leader", 10, "leader", 200, "10 nodes lose their leader, 200 times"),
+    "1,000 nodes lose a rack, no load": (
+        "rack",
+        1000,
+        "rack=a",
+        1,
+        "1,000 nodes lose a rack, no load",
+    ),
+    "10 nodes lose their leader, 200 times": (
+        "leader",
+        10,
+        "leader",
+        200,
+        "10 nodes lose their leader, 200 times",
+    ),
     "200 containers for 60 s": ("containers", 200, "", 1, "200 containers for 60 s"),
-    "the command with its report, 1,000 nodes": ("command", 1000, "", 1, "the command with its report, 1,000 nodes"),
-}  # fmt: skip
+    "the command with its report, 1,000 nodes": (
+        "command",
+        1000,
+        "",
+        1,
+        "the command with its report, 1,000 nodes",
+    ),
+}
 
 
 def scenario(kind: str, nodes: int, crash: str, each: int = EACH, per_s: int = 1000) -> str:
@@ -47,12 +65,19 @@ def scenario(kind: str, nodes: int, crash: str, each: int = EACH, per_s: int = 1
     managers = 3 if kind == "leader" else 5
     workers = nodes if loaded else nodes - managers - lost
     lines = [
-        "netsim: 1", f"duration: {20 if loaded else 60}s", "warmup: 5s", "replications: 1",
-        f"swarm: {{default_addr_pool_mask_length: {mask}}}", "nodes:", f"  manager: {{count: {managers}, role: manager, cores: 8, labels: {{rack: m}}}}",
-        f"  worker: {{count: {workers}, cores: 8, labels: {{rack: b}}}}", *([f"  lost: {{count: {lost}, cores: 8, labels: {{rack: a}}}}"] if lost else []),
-        f"networks: {{app: {{subnet: 10.64.0.0/{mask}}}}}", "services:",
+        "netsim: 1",
+        f"duration: {20 if loaded else 60}s",
+        "warmup: 5s",
+        "replications: 1",
+        f"swarm: {{default_addr_pool_mask_length: {mask}}}",
+        "nodes:",
+        f"  manager: {{count: {managers}, role: manager, cores: 8, labels: {{rack: m}}}}",
+        f"  worker: {{count: {workers}, cores: 8, labels: {{rack: b}}}}",
+        *([f"  lost: {{count: {lost}, cores: 8, labels: {{rack: a}}}}"] if lost else []),
+        f"networks: {{app: {{subnet: 10.64.0.0/{mask}}}}}",
+        "services:",
         f"  web: {{replicas: {each * nodes}, networks: [app], ports: ['8080:80'], work: {{cpu: 1ms}}}}",
-    ]  # fmt: skip
+    ]
     if loaded:
         lines.append(
             f"load: {{users: {{from: outside, to: 'web:8080', arrivals: {{poisson: {per_s}/s}}, connection: new}}}}"
@@ -80,7 +105,9 @@ def one(path: str, replications: int, out: str | None = None) -> None:
     if out is None:
         import netsim
 
-        own = Path(netsim.__file__).is_relative_to(SIM)  # another build's forecasts may choose formulas
+        own = Path(netsim.__file__).is_relative_to(
+            SIM
+        )  # another build's forecasts may choose formulas
         data = netsim.run(path, replications=replications, engine="auto" if own else "fast").data
     else:
         from netsim.cli.main import main as command
@@ -100,15 +127,28 @@ def children_s() -> float:
     return used.ru_utime + used.ru_stime
 
 
-def measure(build: Path, source: Path | str, replications: int = 1, files: bool = False) -> dict[str, float]:
+def measure(
+    build: Path, source: Path | str, replications: int = 1, files: bool = False
+) -> dict[str, float]:
     """One run of a scenario's file or text with a build. ``files``: by the command."""
     with tempfile.TemporaryDirectory() as folder:
         path = source if isinstance(source, Path) else Path(folder) / "swarm.yaml"
         if isinstance(source, str):
             path.write_text(source, encoding="utf-8")
-        command = [sys.executable, __file__, "--one", str(path), str(replications), *[folder] * files]
+        command = [
+            sys.executable,
+            __file__,
+            "--one",
+            str(path),
+            str(replications),
+            *[folder] * files,
+        ]
         # An installed package has its bytecode; where Python may not keep any, half a second of reading sources would be measured.
-        env = os.environ | {"PYTHONPATH": str(build), "PYTHONDONTWRITEBYTECODE": "", "NETSIM_ADVICE": "none"}
+        env = os.environ | {
+            "PYTHONPATH": str(build),
+            "PYTHONDONTWRITEBYTECODE": "",
+            "NETSIM_ADVICE": "none",
+        }
         before_s = children_s()
         done = subprocess.run(command, capture_output=True, text=True, check=True, env=env)
     found: dict[str, float] = json.loads(done.stdout.strip().splitlines()[-1])
@@ -121,7 +161,11 @@ def show(best: dict[tuple[str, str], dict[str, Any]]) -> None:
     from rich.table import Table
 
     def cells(run: dict[str, Any] | None) -> list[str]:
-        return ["", ""] if run is None else [f"{run['cpu_s']:.1f} s, {run['peak_mb']:,.0f} MB", run["answer"]]
+        return (
+            ["", ""]
+            if run is None
+            else [f"{run['cpu_s']:.1f} s, {run['peak_mb']:,.0f} MB", run["answer"]]
+        )
 
     table = Table("swarm", "old", "", "new", "", "times less time", "memory")
     for name, (*_, beside) in CASES.items():

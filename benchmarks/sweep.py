@@ -42,7 +42,9 @@ def command(file: Path, out: Path, jobs: int) -> list[str]:
 def timed(file: Path, folder: Path, name: str, jobs: int) -> float:
     """Wall seconds of a sweep that knows no point from before."""
     began = time.perf_counter()
-    subprocess.run([*command(file, folder / name, jobs), "--no-cache"], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(
+        [*command(file, folder / name, jobs), "--no-cache"], check=True, stdout=subprocess.DEVNULL
+    )
     return time.perf_counter() - began
 
 
@@ -53,16 +55,22 @@ def killed_and_resumed(file: Path, folder: Path, jobs: int, wall_s: float) -> di
     subprocess.run([sys.executable, "-m", "netsim", "warmup", "--quiet"], check=True, env=place)
     before = {path for path in kept.rglob("*") if path.is_file()}
     again = command(file, folder / "again", jobs)
-    with subprocess.Popen(again, env=place, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+    with subprocess.Popen(
+        again, env=place, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+    ) as process:
         time.sleep(random.uniform(0.2, 0.8) * wall_s)
         process.kill()
     time.sleep(2)  # its processes notice, and end
 
     def points() -> dict[Path, int]:
-        return {path: path.stat().st_mtime_ns for path in kept.rglob("*.json") if path not in before}
+        return {
+            path: path.stat().st_mtime_ns for path in kept.rglob("*.json") if path not in before
+        }
 
     first = points()
-    subprocess.run(again, check=True, env=place, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    subprocess.run(
+        again, check=True, env=place, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+    )
     second = points()
     tables = [(folder / out / "points.csv").read_bytes() for out in ("all", "again")]
     return {

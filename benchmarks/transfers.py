@@ -25,8 +25,14 @@ def star(hosts: int, count: int, seed: int = 1) -> Transfers:
     sizes = np.floor(rng.exponential(LINK_BYTES_PER_S * hosts * LOAD / count, count)) + 1
     paths = np.stack([2 * source, 2 * target + 1], 1).ravel()
     return Transfers(
-        starts, sizes, np.arange(0, 2 * count + 1, 2), paths, np.ones(2 * count), np.ones(count), np.full(count, np.inf)
-    )  # fmt: skip
+        starts,
+        sizes,
+        np.arange(0, 2 * count + 1, 2),
+        paths,
+        np.ones(2 * count),
+        np.ones(count),
+        np.full(count, np.inf),
+    )
 
 
 def write(hosts: int, found: Transfers, path: Path) -> None:

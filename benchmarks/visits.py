@@ -51,7 +51,9 @@ def table(containers: int = 20_000) -> Table:
         for _ in track(range(TURNS), "measuring", console=Console(stderr=True))
     ]
     told = Table("containers", "a visit: ns", f"times that at {SMALL}")
-    for k, name in enumerate((f"{SMALL}", f"{containers:,}", f"{containers:,}, nothing fetched ahead")):
+    for k, name in enumerate(
+        (f"{SMALL}", f"{containers:,}", f"{containers:,}, nothing fetched ahead")
+    ):
         told.add_row(
             name,
             f"{median(turn[k] for turn in turns):.0f}",

@@ -17,7 +17,9 @@ INSTALLED = str(Path(netsim.__file__).parents[1])
 S = 10**12
 
 
-def scenario_from(text: str, folder: Path, settings: Mapping[str, object] | None = None) -> Scenario:
+def scenario_from(
+    text: str, folder: Path, settings: Mapping[str, object] | None = None
+) -> Scenario:
     """A scenario whose text may name the profiles zero.yaml, on which no stage costs anything, and tight.yaml, whose
     tables are small and ports few, old.yaml, a kernel that drops entries at random, race.yaml, whose queries for names are
     lost in a quarter of all tries, lasting.yaml, whose IPVS entries outlive their back ends, cores.yaml, where other cores' caches and
@@ -29,7 +31,9 @@ def scenario_from(text: str, folder: Path, settings: Mapping[str, object] | None
     (folder / "old.yaml").write_text(
         "name: old\nbase: stock\nkernel: {version: 5.4, conn_reuse_mode: 1, drop_entry: 3, nf_conntrack_max: 60}\n"
     )
-    (folder / "lasting.yaml").write_text("name: lasting\nbase: stock\nkernel: {expire_nodest_conn: 0}\n")
+    (folder / "lasting.yaml").write_text(
+        "name: lasting\nbase: stock\nkernel: {expire_nodest_conn: 0}\n"
+    )
     (folder / "race.yaml").write_text("name: race\nbase: stock\nkernel: {insert_race: 0.25}\n")
     (folder / "cores.yaml").write_text(
         "name: cores\nbase: tuned\nstages:\n  nic.rx: {per_packet: 230, poll: 900, cross: 0.9}\n"

@@ -37,7 +37,8 @@ class Packets:
             scenario = scenario_from(text, Path(folder))
             world = World(scenario, build_model(scenario), 1, 0)
         streams = [
-            Datagrams(f"way{k}", Route(Way(tuple(way), mss_bytes)), 0, 1, 0) for k, way in enumerate(ways)
+            Datagrams(f"way{k}", Route(Way(tuple(way), mss_bytes)), 0, 1, 0)
+            for k, way in enumerate(ways)
         ]
         self.memory = Memory(world, streams)
         self.memory.rows |= dict.fromkeys(
@@ -50,7 +51,9 @@ class Packets:
         """A packet reaches the first station of a way."""
         run, route = self.memory.run, self.memory.run.streams[way].route
         self.sent += 1
-        unit = PLANE.new_skb(run, route, size_bytes, self.sent, flow, Carried.DATAGRAM, way, 0, 0, 0)
+        unit = PLANE.new_skb(
+            run, route, size_bytes, self.sent, flow, Carried.DATAGRAM, way, 0, 0, 0
+        )
         self.memory.run.skbs[unit].last_in = at_ps
         PLANE.onward(run, unit, at_ps)
 

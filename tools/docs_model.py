@@ -209,7 +209,12 @@ def _beside(cost: StageCost) -> str:
 
 def _constants(title: str, file: str) -> list[str]:
     """The table of a data file of constants."""
-    lines = [f"## {title}", "", "| constant | value | unit | source | confidence |", "|---|---:|---|---|---|"]
+    lines = [
+        f"## {title}",
+        "",
+        "| constant | value | unit | source | confidence |",
+        "|---|---:|---|---|---|",
+    ]
     for name, row in table(file).items():
         cells = (f"`{name}`", f"{row['value']:g}", row["unit"], row["source"], row["confidence"])
         lines.append("| " + " | ".join(cells) + " |")
@@ -286,7 +291,9 @@ def _networks() -> list[str]:
     ]
     for driver in BUILT_IN.values():
         columns = (sorted(driver.words), driver.modes, sorted(driver.options))
-        accepts.append(f"| {driver.name} | " + " | ".join(", ".join(c) or "-" for c in columns) + " |")
+        accepts.append(
+            f"| {driver.name} | " + " | ".join(", ".join(c) or "-" for c in columns) + " |"
+        )
     return lines + accepts
 
 

@@ -39,7 +39,11 @@ def page() -> str:
     for name in sorted(rooms):
         described = _object(rooms[name])
         if described is not None:
-            parts += [f"\n## {name}\n", f"{described.get('description', '')}\n", *_table(described, rooms)]
+            parts += [
+                f"\n## {name}\n",
+                f"{described.get('description', '')}\n",
+                *_table(described, rooms),
+            ]
     return "\n".join(parts).rstrip() + "\n"
 
 
@@ -53,9 +57,9 @@ def _table(schema: dict[str, Any], rooms: dict[str, Any]) -> list[str]:
     lines = ["| word | what | default | meaning |", "|---|---|---|---|"]
     for word, field in schema["properties"].items():
         default = "**needed**" if word in schema.get("required", ()) else _default(field)
-        meaning = field.get("description") or rooms.get(field.get("$ref", "").rpartition("/")[2], {}).get(
-            "description", ""
-        )
+        meaning = field.get("description") or rooms.get(
+            field.get("$ref", "").rpartition("/")[2], {}
+        ).get("description", "")
         lines.append(f"| `{word}` | {_kind(field)} | {default} | {_cell(meaning)} |")
     return lines
 
@@ -77,7 +81,9 @@ def _kind(schema: dict[str, Any]) -> str:
         return f"`{schema['const']}`"
     kind = schema.get("type")
     if isinstance(kind, list):
-        return " or ".join(dict.fromkeys(_kind({**schema, "type": one}) for one in kind if one != "null"))
+        return " or ".join(
+            dict.fromkeys(_kind({**schema, "type": one}) for one in kind if one != "null")
+        )
     if kind == "array":
         return f"list of {_kind(schema.get('items', {}))}"
     if kind == "object":
@@ -142,7 +148,9 @@ def _largest(value: int, units: dict[str, int]) -> str:
     """A whole number of the largest unit that divides it."""
     if not value:
         return f"0{next(iter(units))}"
-    unit = max((unit for unit, size in units.items() if value % size == 0), key=lambda unit: units[unit])
+    unit = max(
+        (unit for unit, size in units.items() if value % size == 0), key=lambda unit: units[unit]
+    )
     return f"{value // units[unit]}{unit}"
 
 

@@ -24,7 +24,9 @@ def page() -> str:
     lines = [HEAD, "| program | word | value | how it is known |", "|---|---|---|---|"]
     for name in programs():
         known = program(name)
-        first = f"**{name}**: {known['what']}" + (f" ({known['measured']})" if "measured" in known else "")
+        first = f"**{name}**: {known['what']}" + (
+            f" ({known['measured']})" if "measured" in known else ""
+        )
         for word, fact in known.items():
             if "." in word:
                 habit = habit_of(word, fact)

@@ -37,7 +37,9 @@ def counts(result: Result) -> dict[str, Any]:
     data = result.data
     return {
         "events": data["manifest"]["events"],
-        "drops": {name: station["drops"] for name, station in data["stations"].items() if station["drops"]},
+        "drops": {
+            name: station["drops"] for name, station in data["stations"].items() if station["drops"]
+        },
         "workloads": {
             name: {
                 **{key: load[key] for key in ("sent", "completed", "failed", "errors")},

@@ -39,7 +39,9 @@ def until(done: Callable[[], bool]) -> float:
 
 
 def running(service: Service) -> int:
-    return sum(task["Status"]["State"] == "running" for task in service.tasks({"desired-state": "running"}))
+    return sum(
+        task["Status"]["State"] == "running" for task in service.tasks({"desired-state": "running"})
+    )
 
 
 def moment_s(text: str) -> float:
@@ -74,18 +76,28 @@ class Bench:
 
     def start(self, name: str, role: str, network: Network, replicas: int) -> Service:
         return self.manager.services.create(
-            self.options.image, ["sleep", "3600"], name=name, networks=[network.id], constraints=[f"node.role=={role}"],
-            mode=ServiceMode("replicated", replicas), endpoint_spec=EndpointSpec(mode=self.options.mode), stop_grace_period=0,
-        )  # fmt: skip
+            self.options.image,
+            ["sleep", "3600"],
+            name=name,
+            networks=[network.id],
+            constraints=[f"node.role=={role}"],
+            mode=ServiceMode("replicated", replicas),
+            endpoint_spec=EndpointSpec(mode=self.options.mode),
+            stop_grace_period=0,
+        )
 
     def known(self, network: Network) -> int:
         """How many services the worker knows on the network."""
         try:
-            return len(self.worker.api.inspect_network(network.id, verbose=True).get("Services") or {})
+            return len(
+                self.worker.api.inspect_network(network.id, verbose=True).get("Services") or {}
+            )
         except docker.errors.NotFound:
             return 0
 
-    def attach(self, late: Service, network: Network, replicas: int, services: int) -> dict[str, object]:
+    def attach(
+        self, late: Service, network: Network, replicas: int, services: int
+    ) -> dict[str, object]:
         """Starts one task more on the worker."""
         before = self.used_s()
         time.sleep(QUIET_S)
@@ -99,21 +111,34 @@ class Bench:
         used = self.settled_s(rest) - used - rest * (time.monotonic() - began)
         task = max(late.tasks({"desired-state": "running"}), key=lambda task: task["CreatedAt"])
         took = moment_s(task["Status"]["Timestamp"]) - moment_s(task["CreatedAt"])
-        return {"task": replicas, "core_s": round(used, 3), "running_s": round(took, 3), "knows_all_s": round(knows, 1)}  # fmt: skip
+        return {
+            "task": replicas,
+            "core_s": round(used, 3),
+            "running_s": round(took, 3),
+            "knows_all_s": round(knows, 1),
+        }
 
     def measure(self, services: int) -> None:
         pool = IPAMConfig(pool_configs=[IPAMPool(subnet="10.20.0.0/20")])
         network = self.manager.networks.create("shared", driver="overlay", ipam=pool)
         with ThreadPoolExecutor(4) as several:
             others = list(
-                several.map(lambda k: self.start(f"app-{k}", "manager", network, 1), range(services))
+                several.map(
+                    lambda k: self.start(f"app-{k}", "manager", network, 1), range(services)
+                )
             )
             until(lambda: len(self.manager.api.containers()) >= services)
             for number in range(self.options.trials):
                 late = self.start("late", "worker", network, 0)
                 for replicas in (1, 2):
                     row = self.attach(late, network, replicas, services)
-                    row = {"services": services, "mode": self.options.mode, "trial": number, **row, "loadavg": round(os.getloadavg()[0], 1)}  # fmt: skip
+                    row = {
+                        "services": services,
+                        "mode": self.options.mode,
+                        "trial": number,
+                        **row,
+                        "loadavg": round(os.getloadavg()[0], 1),
+                    }
                     print(json.dumps(row), flush=True)
                 late.remove()
                 until(lambda: not self.worker.api.containers() and not self.known(network))

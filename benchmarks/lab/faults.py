@@ -48,7 +48,9 @@ LINE = re.compile(r'time="([^"]+)" .*msg="(.*)"')
 def moment(text: str) -> float:
     """Seconds since the epoch of a time that dockerd wrote."""
     whole, _, rest = text.removesuffix("Z").partition(".")
-    return datetime.fromisoformat(whole).replace(tzinfo=UTC).timestamp() + float("0." + (rest or "0"))
+    return datetime.fromisoformat(whole).replace(tzinfo=UTC).timestamp() + float(
+        "0." + (rest or "0")
+    )
 
 
 class Lab:
@@ -109,7 +111,10 @@ class Lab:
         self, numbers: Iterable[int], words: str, after: float, log_sizes: dict[int, int]
     ) -> list[list[float]]:
         """When each daemon logged such a message after a moment; what its log had before has a size."""
-        return [sorted(at for at in self.said_by(n, words, log_sizes[n]) if at >= after) for n in numbers]
+        return [
+            sorted(at for at in self.said_by(n, words, log_sizes[n]) if at >= after)
+            for n in numbers
+        ]
 
     def said_by(self, number: int, words: str, log_size: int) -> Iterator[float]:
         with self.log(number).open(encoding="utf-8", errors="replace") as lines:
@@ -152,7 +157,10 @@ def gossip(lab: Lab, luck: random.Random) -> dict[str, Any]:
     time.sleep(lab.options.down_s)
     plugged = lab.pull([victim], "up")
     time.sleep(lab.options.down_s)
-    left = [times[0] if times else None for times in lab.said(others, LEFT.format(address), start, sizes)]
+    left = [
+        times[0] if times else None
+        for times in lab.said(others, LEFT.format(address), start, sizes)
+    ]
     joined = lab.said(others, JOINED.format(address), plugged, sizes)
     gone = sorted(since(start, at) for at in left if at is not None and at < plugged)
     back = sorted(since(plugged, times[0]) for times in joined if times)

@@ -115,7 +115,9 @@ def held_ns() -> float:
 def measured() -> dict[str, tuple[float, float]]:
     """Medians by path: bit/s and the round trip (us)."""
     speeds, trips = fastest(), values("rtt_us")
-    return {name: (statistics.median(speeds[name]), statistics.median(trips[name])) for name in ENDS}
+    return {
+        name: (statistics.median(speeds[name]), statistics.median(trips[name])) for name in ENDS
+    }
 
 
 def bulk_bps(path: str, profile: str, write_bytes: int | None = None) -> float:
@@ -129,7 +131,10 @@ def bulk_bps(path: str, profile: str, write_bytes: int | None = None) -> float:
 
 def rtt_us(path: str, profile: str) -> float:
     """A message of 14 bytes and one back, on idle stations."""
-    return float(trace(build_model(loads(SWARM % profile)), *ENDS[path], PING_BYTES)["total_ns"]) / 1000
+    return (
+        float(trace(build_model(loads(SWARM % profile)), *ENDS[path], PING_BYTES)["total_ns"])
+        / 1000
+    )
 
 
 def predict(profile: str) -> dict[str, tuple[float, float]]:
@@ -172,7 +177,9 @@ def fit() -> str:
             return str(file)
 
         def bulk(path: str, name: str, high: float) -> None:
-            given(**{name: solve(truth[path][0], lambda x: bulk_bps(path, given(**{name: x})), high)})
+            given(
+                **{name: solve(truth[path][0], lambda x: bulk_bps(path, given(**{name: x})), high)}
+            )
 
         def trip(path: str, name: str, passes: int) -> None:
             rest = rtt_us(path, given(**{name: 0.0}))
@@ -198,7 +205,9 @@ def main() -> None:
         new.rename(PROFILE)
     truth, found = measured(), predict("lab")
     base, model = truth["bridge_same_node"], found["bridge_same_node"]
-    print("| path | Gbit/s measured, model | to the bridge | round trip us measured, model | to the bridge |")
+    print(
+        "| path | Gbit/s measured, model | to the bridge | round trip us measured, model | to the bridge |"
+    )
     print("|---|---:|---:|---:|---:|")
     for name, (bps, rtt) in truth.items():
         mine, trip = found[name]
@@ -210,12 +219,12 @@ def main() -> None:
     for what, write in WRITES.items():
         truth_bps, found_bps = medians(what), with_writes("lab", what)
         base_bps, model_bps = truth_bps["bridge_same_node"], found_bps["bridge_same_node"]
-        print(f"\n| writes of {write:,} B | Gbit/s measured, model | to the bridge |\n|---|---:|---:|")
+        print(
+            f"\n| writes of {write:,} B | Gbit/s measured, model | to the bridge |\n|---|---:|---:|"
+        )
         for name in ENDS:
             bps, mine_bps = truth_bps[name], found_bps[name]
-            speeds = (
-                f"{bps / 1e9:.1f}, {mine_bps / 1e9:.1f} | {bps / base_bps:.2f}, {mine_bps / model_bps:.2f}"
-            )
+            speeds = f"{bps / 1e9:.1f}, {mine_bps / 1e9:.1f} | {bps / base_bps:.2f}, {mine_bps / model_bps:.2f}"
             print(f"| {name.replace('_', ' ')} | {speeds} |")
 
 

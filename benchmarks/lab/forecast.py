@@ -46,8 +46,18 @@ def bring(lab: Swarm, stack: str, tasks: int) -> None:
             folder.type, folder.mode = tarfile.DIRTYPE, 0o755
             tar.addfile(folder)
     for node in lab.nodes:
-        lab.engine(node).api.import_image_from_data(packed.getvalue(), repository="shop/app", tag="1")
-    command = [DOCKER, "-H", lab.socket(lab.nodes[0]), "stack", "deploy", "--resolve-image", "never"]
+        lab.engine(node).api.import_image_from_data(
+            packed.getvalue(), repository="shop/app", tag="1"
+        )
+    command = [
+        DOCKER,
+        "-H",
+        lab.socket(lab.nodes[0]),
+        "stack",
+        "deploy",
+        "--resolve-image",
+        "never",
+    ]
     subprocess.run(
         [*command, "-c", str(HERE / stack), "shop"],
         check=True,
@@ -67,7 +77,9 @@ def settle(lab: Swarm, tasks: int, patience_s: float = 120) -> None:
     time.sleep(WARM_S)
 
 
-def clients(lab: Swarm, rate_per_s: float, seconds: float, seed: int, *more: str) -> subprocess.Popen[str]:
+def clients(
+    lab: Swarm, rate_per_s: float, seconds: float, seed: int, *more: str
+) -> subprocess.Popen[str]:
     command = ["ip", "netns", "exec", SWITCH, sys.executable, str(HERE / "clients.py"), "--nodes"]
     command += [
         *map(lab.address, lab.nodes),
@@ -79,7 +91,9 @@ def clients(lab: Swarm, rate_per_s: float, seconds: float, seed: int, *more: str
         str(seed),
         *more,
     ]
-    return subprocess.Popen(command, stdout=subprocess.PIPE, text=True, preexec_fn=lambda: prefer("clients"))
+    return subprocess.Popen(
+        command, stdout=subprocess.PIPE, text=True, preexec_fn=lambda: prefer("clients")
+    )
 
 
 def _watch(told: Any, until: float) -> None:
@@ -122,7 +136,9 @@ def used(lab: Swarm) -> dict[str, tuple[float, float]]:
 CPU_USAGE = "/sys/fs/cgroup/cpuacct/netsim-lab/{node}/boxes/{box}/cpuacct.usage"
 
 
-def measure(lab: Swarm, rate_per_s: float, seconds: float, seed: int, dies: str = "") -> dict[str, Any]:
+def measure(
+    lab: Swarm, rate_per_s: float, seconds: float, seed: int, dies: str = ""
+) -> dict[str, Any]:
     """What users and containers saw while so many requests came. ``dies``: a node whose cable is pulled after ten seconds."""
     about: dict[str, Any] = {"rate_per_s": rate_per_s, "seconds": seconds}
     with watched(seconds, about):
@@ -145,7 +161,9 @@ def measure(lab: Swarm, rate_per_s: float, seconds: float, seed: int, dies: str 
         },
         "answered_per_s": round(
             sum(
-                asked[0][0] + WARM_S <= at + took <= asked[0][0] + seconds for at, took, good in asked if good
+                asked[0][0] + WARM_S <= at + took <= asked[0][0] + seconds
+                for at, took, good in asked
+                if good
             )
             / (seconds - WARM_S),
             3,
@@ -161,7 +179,11 @@ def measure(lab: Swarm, rate_per_s: float, seconds: float, seed: int, dies: str 
 
 def overload(lab: Swarm, first_per_s: float, last_per_s: float, seconds: float) -> dict[str, Any]:
     """What comes back while more and more is asked: the most within five seconds is what it carries."""
-    about: dict[str, Any] = {"first_per_s": first_per_s, "last_per_s": last_per_s, "seconds": seconds}
+    about: dict[str, Any] = {
+        "first_per_s": first_per_s,
+        "last_per_s": last_per_s,
+        "seconds": seconds,
+    }
     with watched(seconds, about):
         asked = json.loads(
             clients(lab, first_per_s, seconds, 40, "--last-rate", str(last_per_s)).communicate()[0]
@@ -177,12 +199,30 @@ def record(lab: Swarm, folder: Path) -> dict[str, Any]:
     log, about = folder / "access.log", {"rate_per_s": LIGHT_PER_S, "seconds": LIGHT_S}
     load = clients(lab, LIGHT_PER_S, 10 * LIGHT_S, 1)  # longer than that takes on a busy machine
     with log.open("w") as file:
-        command = [DOCKER, "-H", lab.socket(lab.nodes[0]), "service", "logs", "--raw", "--follow", "shop_web"]
+        command = [
+            DOCKER,
+            "-H",
+            lab.socket(lab.nodes[0]),
+            "service",
+            "logs",
+            "--raw",
+            "--follow",
+            "shop_web",
+        ]
         follow = subprocess.Popen(command, stdout=file)
     time.sleep(WARM_S)
     hosts = [word for node in lab.nodes for word in ("--host", lab.socket(node))]
     with watched(LIGHT_S, about):
-        command = [sys.executable, "-m", "netsim", "record", str(folder), *hosts, "--for", f"{LIGHT_S}s"]
+        command = [
+            sys.executable,
+            "-m",
+            "netsim",
+            "record",
+            str(folder),
+            *hosts,
+            "--for",
+            f"{LIGHT_S}s",
+        ]
         subprocess.run([*command, "--requests", str(log), "--log-format", LOG_FORMAT], check=True)
     load.terminate()
     load.wait()
@@ -199,11 +239,19 @@ def undisturbed(once: Callable[[], dict[str, Any]]) -> dict[str, Any]:
     return about
 
 
-def happen(lab: Swarm, folder: Path, loads: Sequence[float], deaths: int, tasks: int) -> dict[str, Any]:
+def happen(
+    lab: Swarm, folder: Path, loads: Sequence[float], deaths: int, tasks: int
+) -> dict[str, Any]:
     """All that is done to a swarm after it was recorded."""
-    found: dict[str, Any] = {"light": undisturbed(lambda: record(lab, folder)), "loads": [], "deaths": []}
+    found: dict[str, Any] = {
+        "light": undisturbed(lambda: record(lab, folder)),
+        "loads": [],
+        "deaths": [],
+    }
     for seed, factor in enumerate(loads, 2):
-        about = undisturbed(lambda rate=factor * LIGHT_PER_S, seed=seed: measure(lab, rate, 40, seed))  # type: ignore[misc]
+        about = undisturbed(
+            lambda rate=factor * LIGHT_PER_S, seed=seed: measure(lab, rate, 40, seed)
+        )  # type: ignore[misc]
         found["loads"].append({"factor": factor, **about})
     found["overload"] = overload(lab, 5 * LIGHT_PER_S, 15 * LIGHT_PER_S, 50)
     time.sleep(3 * WARM_S)

@@ -47,7 +47,9 @@ def scenario(folder: Path, load: float = 1.0, **words: str) -> Scenario:
     """The model as it was imported, with a load so many times as large, and other words at its top."""
     known = read_recording(folder)
     text = import_swarm(known.swarm, traffic=known.traffic).text("")[0]
-    return loads(text, overrides=Overrides({"duration": "40s", "replications": "8", **words}, {}, load))
+    return loads(
+        text, overrides=Overrides({"duration": "40s", "replications": "8", **words}, {}, load)
+    )
 
 
 def result(found: Scenario, advice: str = "none") -> dict[str, Any]:
@@ -88,8 +90,12 @@ def rows(folder: Path) -> Iterator[Row]:
     yield Row("breaks", "load at which it breaks, 1/s", capacity * asked, most, (most,))
     deaths = happened["deaths"]
     failed, times = [], tuple(float(one["failed"]) for one in deaths)
-    for at in DIES:  # the clients' checks come every two seconds, in the model always at the same moments
-        dead = scenario(folder, deaths[0]["rate_per_s"] / asked, faults=f"[{{at: {at}, crash: worker-1}}]")
+    for at in (
+        DIES
+    ):  # the clients' checks come every two seconds, in the model always at the same moments
+        dead = scenario(
+            folder, deaths[0]["rate_per_s"] / asked, faults=f"[{{at: {at}, crash: worker-1}}]"
+        )
         failed.append(result(dead)["workloads"]["users"]["failed"] / dead.replications)
     yield Row("failed", "requests failed as a node died", fmean(failed), fmean(times), times)
 

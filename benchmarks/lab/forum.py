@@ -33,7 +33,9 @@ class Posts(Role):
 
     def answer(self, number: int, *found: bytes) -> bytes:
         rng = random.Random(number)
-        return json.dumps([" ".join(rng.choices(WORDS, k=30)) for _ in range(POSTS_OF[number])]).encode()
+        return json.dumps(
+            [" ".join(rng.choices(WORDS, k=30)) for _ in range(POSTS_OF[number])]
+        ).encode()
 
 
 class Web(Role):

@@ -51,7 +51,9 @@ def switch(device: str, feature: str, on: bool) -> None:
     """ethtool -K DEVICE FEATURE on|off, in the present namespace."""
     value = ctypes.create_string_buffer(struct.pack("II", SET[feature], on))
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as control:
-        fcntl.ioctl(control, SIOCETHTOOL, struct.pack("16sP16x", device.encode(), ctypes.addressof(value)))
+        fcntl.ioctl(
+            control, SIOCETHTOOL, struct.pack("16sP16x", device.encode(), ctypes.addressof(value))
+        )
 
 
 @contextmanager
@@ -62,7 +64,21 @@ def pair() -> Iterator[tuple[str, str]]:
         try:
             for name in (a, b):
                 run("ip", "netns", "add", name)
-            run("ip", "link", "add", "va", "netns", a, "type", "veth", "peer", "name", "vb", "netns", b)
+            run(
+                "ip",
+                "link",
+                "add",
+                "va",
+                "netns",
+                a,
+                "type",
+                "veth",
+                "peer",
+                "name",
+                "vb",
+                "netns",
+                b,
+            )
             for name, device, address in ((a, "va", ADDRESSES[0]), (b, "vb", ADDRESSES[1])):
                 run("ip", "-n", name, "addr", "add", f"{address}/24", "dev", device)
                 run("ip", "-n", name, "link", "set", device, "up")
@@ -81,7 +97,13 @@ def pair() -> Iterator[tuple[str, str]]:
 def counts(name: str) -> tuple[int, int]:
     """Packets that `vb` has received and skbs that TCP has."""
     lines = run(
-        "ip", "netns", "exec", name, "cat", "/proc/net/snmp", "/sys/class/net/vb/statistics/rx_packets"
+        "ip",
+        "netns",
+        "exec",
+        name,
+        "cat",
+        "/proc/net/snmp",
+        "/sys/class/net/vb/statistics/rx_packets",
     ).split("\n")
     names, values = (line.split() for line in lines if line.startswith("Tcp:"))
     return int(lines[-2]), int(dict(zip(names, values, strict=True))["InSegs"])
@@ -97,12 +119,24 @@ def packet(ends: bytes, flow: int, number: int) -> bytes:
     """An Ethernet frame with the ``number``-th segment of a flow. ``ends``: both MAC addresses."""
     here, there = (socket.inet_aton(address) for address in ADDRESSES)
     payload = bytes(PAYLOAD_BYTES)
-    tcp = struct.pack("!HHIIHHHH", 20000 + flow, 9, 1 + number * len(payload), 1, 5 << 12 | 0x10, 500, 0, 0)
+    tcp = struct.pack(
+        "!HHIIHHHH", 20000 + flow, 9, 1 + number * len(payload), 1, 5 << 12 | 0x10, 500, 0, 0
+    )
     size = len(tcp) + len(payload)
     total = checksum(here + there + struct.pack("!HH", socket.IPPROTO_TCP, size) + tcp + payload)
     tcp = tcp[:16] + struct.pack("!H", total) + tcp[18:]
     ip = struct.pack(
-        "!BBHHHBBH4s4s", 0x45, 0, 20 + size, number & 0xFFFF, 0x4000, 64, socket.IPPROTO_TCP, 0, here, there
+        "!BBHHHBBH4s4s",
+        0x45,
+        0,
+        20 + size,
+        number & 0xFFFF,
+        0x4000,
+        64,
+        socket.IPPROTO_TCP,
+        0,
+        here,
+        there,
     )
     ip = ip[:10] + struct.pack("!H", checksum(ip)) + ip[12:]
     return ends + b"\x08\0" + ip + tcp + payload
@@ -121,7 +155,9 @@ def burst(ends: bytes, flows: int, in_a_row: int) -> list[bytes]:
 
 def mac(name: str, device: str) -> bytes:
     return bytes.fromhex(
-        run("ip", "netns", "exec", name, "cat", f"/sys/class/net/{device}/address").strip().replace(":", "")
+        run("ip", "netns", "exec", name, "cat", f"/sys/class/net/{device}/address")
+        .strip()
+        .replace(":", "")
     )
 
 
@@ -130,7 +166,9 @@ def by_hand(a: str, b: str) -> list[dict[str, Any]]:
     threaded = Path("/sys/class/net/vb/threaded")
     run("ip", "netns", "exec", b, "sh", "-c", f"echo 1 > {threaded}")
     time.sleep(0.3)
-    poll = [line.split()[0] for line in run("ps", "-eo", "pid,comm").split("\n") if "napi/vb" in line][-1]
+    poll = [
+        line.split()[0] for line in run("ps", "-eo", "pid,comm").split("\n") if "napi/vb" in line
+    ][-1]
     run("taskset", "-pc", "1", poll)
     ends, rows = mac(b, "vb") + mac(a, "va"), []
     os.sched_setaffinity(0, {1})
@@ -172,14 +210,31 @@ def connections(b: str) -> list[dict[str, Any]]:
             time.sleep(0.3)
             before = counts(b)
             said = json.loads(
-                run("taskset", "-c", cores, "iperf3", "-J", "-c", ADDRESSES[1], "-P", str(flows), "-t", "2")
+                run(
+                    "taskset",
+                    "-c",
+                    cores,
+                    "iperf3",
+                    "-J",
+                    "-c",
+                    ADDRESSES[1],
+                    "-P",
+                    str(flows),
+                    "-t",
+                    "2",
+                )
             )
             after = counts(b)
             server.wait(10)
-            rows.append({
-                "flows": flows, "sender_cores": len(cores.split(",")), "packets": after[0] - before[0], "skbs": after[1] - before[1],
-                "bps": round(said["end"]["sum_received"]["bits_per_second"]),
-            })  # fmt: skip
+            rows.append(
+                {
+                    "flows": flows,
+                    "sender_cores": len(cores.split(",")),
+                    "packets": after[0] - before[0],
+                    "skbs": after[1] - before[1],
+                    "bps": round(said["end"]["sum_received"]["bits_per_second"]),
+                }
+            )
     return rows
 
 
@@ -203,7 +258,9 @@ def main() -> None:
             "by_hand": by_hand(a, b),
             "iperf3": connections(b),
         }
-    lines = json.dumps(found).replace("[{", "[\n{").replace("}, {", "},\n{").replace("}], ", "}\n],\n")
+    lines = (
+        json.dumps(found).replace("[{", "[\n{").replace("}, {", "},\n{").replace("}], ", "}\n],\n")
+    )
     out.write_text(lines + "\n")
 
 

@@ -54,13 +54,24 @@ def main() -> None:
     )
     words.add_argument("--replicas", type=int, nargs="+", default=[10, 30, 100, 200, 300])
     options = words.parse_args()
-    manager, usage = docker.DockerClient(base_url=f"unix://{options.manager}", timeout=300), Usage(options.groups)  # fmt: skip
+    manager, usage = (
+        docker.DockerClient(base_url=f"unix://{options.manager}", timeout=300),
+        Usage(options.groups),
+    )
     pool = IPAMConfig(pool_configs=[IPAMPool(subnet="10.20.0.0/20")])
-    networks = [manager.networks.create("grown", driver="overlay", ipam=pool)] if options.network else []
+    networks = (
+        [manager.networks.create("grown", driver="overlay", ipam=pool)] if options.network else []
+    )
     service = manager.services.create(
-        options.image, ["sleep", "3600"], name="grows", networks=[network.id for network in networks], mode=ServiceMode("replicated", 0),
-        endpoint_spec=EndpointSpec(mode=options.mode), stop_grace_period=0, constraints=[f"node.role=={options.role}"] if options.role else [],
-    )  # fmt: skip
+        options.image,
+        ["sleep", "3600"],
+        name="grows",
+        networks=[network.id for network in networks],
+        mode=ServiceMode("replicated", 0),
+        endpoint_spec=EndpointSpec(mode=options.mode),
+        stop_grace_period=0,
+        constraints=[f"node.role=={options.role}"] if options.role else [],
+    )
     count = 0
     for replicas in options.replicas:
         before, began = usage.settled(), time.monotonic()

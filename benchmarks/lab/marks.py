@@ -25,8 +25,13 @@ def run(options: argparse.Namespace, program: str, *args: str, check: bool = Tru
     path = options.reexec if program == "fwmarker" else program
     subprocess.run(
         [program, *args],
-        executable=path, preexec_fn=where, check=check, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd="/",
-    )  # fmt: skip
+        executable=path,
+        preexec_fn=where,
+        check=check,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+        cwd="/",
+    )
 
 
 def mark(options: argparse.Namespace, number: int) -> None:
@@ -34,7 +39,17 @@ def mark(options: argparse.Namespace, number: int) -> None:
     address = f"10.20.{4 + number // 250}.{1 + number % 250}"
     run(options, options.iptables, "--wait", "-t", "nat", "-C", "POSTROUTING", *SUBNET, check=False)
     if options.reexec:
-        run(options, "fwmarker", "/proc/self/ns/net", address, str(256 + number), "-A", "", "10.20.0.2/20", "DSR")  # fmt: skip
+        run(
+            options,
+            "fwmarker",
+            "/proc/self/ns/net",
+            address,
+            str(256 + number),
+            "-A",
+            "",
+            "10.20.0.2/20",
+            "DSR",
+        )
     else:
         rule = ["-A", "INPUT", "-d", f"{address}/32", "-j", "MARK", "--set-mark", str(256 + number)]
         run(options, options.iptables, "--wait", "-t", "mangle", *rule)

@@ -79,7 +79,9 @@ class Lab:
     def container(self, node: int, name: str, network: str) -> Place:
         """A new container on a network."""
         name = f"{NETWORK}-{name}"
-        self.docker(node, "run", "-d", "--name", name, "--network", network, self.image, "sleep", "100000")
+        self.docker(
+            node, "run", "-d", "--name", name, "--network", network, self.image, "sleep", "100000"
+        )
         self.made.append((node, name))
         what = '{{.State.Pid}} {{(index .NetworkSettings.Networks "' + network + '").IPAddress}}'
         pid, address = self.docker(node, "inspect", "-f", what, name).split()
@@ -117,11 +119,22 @@ def bulk(client: Place, server: Place, address: str, seconds: int, block_bytes: 
 def iperf(client: Place, server: Place, address: str, *words: str) -> Any:
     """What iperf3 says of one connection."""
     with subprocess.Popen(
-        [*server.enter, *RECEIVER, "iperf3", "-s", "-1", "-p", str(BULK_PORT)], stdout=subprocess.DEVNULL
+        [*server.enter, *RECEIVER, "iperf3", "-s", "-1", "-p", str(BULK_PORT)],
+        stdout=subprocess.DEVNULL,
     ) as listening:
         time.sleep(0.4)
         text = output(
-            *client.enter, *SENDER, "iperf3", "-c", address, "-p", str(BULK_PORT), "-C", "cubic", "-J", *words
+            *client.enter,
+            *SENDER,
+            "iperf3",
+            "-c",
+            address,
+            "-p",
+            str(BULK_PORT),
+            "-C",
+            "cubic",
+            "-J",
+            *words,
         )
         listening.wait(timeout=20)
     return json.loads(text)
@@ -131,12 +144,26 @@ def ping_pong(client: Place, server: Place, address: str, seconds: int) -> dict[
     """One message after the other over one TCP connection: mean and quantiles of the round trip (us)."""
     with subprocess.Popen(
         [*server.enter, "sockperf", "sr", "--tcp", "-p", str(PING_PORT)],
-        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-    ) as listening:  # fmt: skip
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+    ) as listening:
         time.sleep(0.4)
         try:
-            text = output(*client.enter, "sockperf", "pp", "--tcp", "-i", address, "-p", str(PING_PORT),
-                          "-t", str(seconds), "-m", str(PING_BYTES), "--full-rtt")  # fmt: skip
+            text = output(
+                *client.enter,
+                "sockperf",
+                "pp",
+                "--tcp",
+                "-i",
+                address,
+                "-p",
+                str(PING_PORT),
+                "-t",
+                str(seconds),
+                "-m",
+                str(PING_BYTES),
+                "--full-rtt",
+            )
         finally:
             listening.kill()
     found = {}
@@ -229,8 +256,10 @@ def main() -> None:
         lab.clear()
     link = output(*lab.host(0).enter, "ip", "-o", "link", "show", "dev", "eth0").split()
     mtu = int(link[link.index("mtu") + 1])
-    record = {"measured": {**machine(), "docker": engine, "mtu": mtu, "rounds": given.rounds},
-              "paths": found}  # fmt: skip
+    record = {
+        "measured": {**machine(), "docker": engine, "mtu": mtu, "rounds": given.rounds},
+        "paths": found,
+    }
     given.out.parent.mkdir(parents=True, exist_ok=True)
     half = given.out.with_suffix(".part")
     half.write_text(json.dumps(record, indent=1) + "\n")

@@ -42,7 +42,9 @@ def beside_others(name: str, length_ms: float, share: float) -> Scenario:
     known = read_recording(RECORDED / name)
     text = import_swarm(known.swarm, traffic=known.traffic).text("")[0]
     for service, differ in DIFFER[name].items():
-        text = re.sub(rf"(\n  {service}:.*?cv: )[\d.]+", rf"\g<1>{differ}", text, count=1, flags=re.DOTALL)
+        text = re.sub(
+            rf"(\n  {service}:.*?cv: )[\d.]+", rf"\g<1>{differ}", text, count=1, flags=re.DOTALL
+        )
     text = re.sub(r", wait: \{lognormal: \{[^}]*\}\}", "", text)
     service = "mode: global, networks: {back: }, endpoint_mode: dnsrr"
     more = f"""
@@ -75,7 +77,9 @@ def tell(name: str) -> None:
     """The rows of one application."""
     happened = json.loads((RECORDED / name / "happened.json").read_text())
     tried = {one: beside_others(name, *one) for one in product(LENGTHS_MS, SHARES)}
-    length_ms, share = min(tried, key=lambda one: off(answers(tried[one])[1], happened["light"]["late_s"]))
+    length_ms, share = min(
+        tried, key=lambda one: off(answers(tried[one])[1], happened["light"]["late_s"])
+    )
     log: Any = read_recording(RECORDED / name).traffic
     rows = [(1.0, "log", [log.latency[key] for key in TOLD])]
     for factor in dict.fromkeys(one["factor"] for one in happened["loads"]):

@@ -34,7 +34,14 @@ from typing import Any
 EVENTS = ("refused", "silent", "killed")
 SERVERS = [f"10.98.{k}.2" for k in (1, 2, 3)]
 PORT, ANSWER_S, RATE_PER_S, SENDS_S, EVENT_S, PATIENCE_S = 8000, 0.3, 10, 85, 5, 100
-PROXIES = {"nginx": 8101, "haproxy": 8102, "apache": 8103, "caddy": 8104, "varnish": 8105, "squid": 8106}
+PROXIES = {
+    "nginx": 8101,
+    "haproxy": 8102,
+    "apache": 8103,
+    "caddy": 8104,
+    "varnish": 8105,
+    "squid": 8106,
+}
 
 NGINX = """daemon off; pid {folder}/nginx.pid; error_log stderr;
 events {{ worker_connections 1024; }}
@@ -112,23 +119,50 @@ def command(name: str, folder: Path, modules: str) -> list[str]:
         "haproxy": (HAPROXY, [f"  server s{i} {one}:{PORT}\n" for i, one in enumerate(SERVERS)]),
         "apache": (APACHE, [f"BalancerMember http://{one}:{PORT}\n" for one in SERVERS]),
         "caddy": (CADDY, [f"{one}:{PORT}" for one in SERVERS]),
-        "varnish": (VARNISH, [f'backend s{i} {{ .host = "{one}"; .port = "{PORT}"; }}\n' for i, one in enumerate(SERVERS)]),
-        "squid": (SQUID, [f"cache_peer {one} parent {PORT} 0 no-query no-digest originserver round-robin\n" for one in SERVERS]),
-    }  # fmt: skip
+        "varnish": (
+            VARNISH,
+            [
+                f'backend s{i} {{ .host = "{one}"; .port = "{PORT}"; }}\n'
+                for i, one in enumerate(SERVERS)
+            ],
+        ),
+        "squid": (
+            SQUID,
+            [
+                f"cache_peer {one} parent {PORT} 0 no-query no-digest originserver round-robin\n"
+                for one in SERVERS
+            ],
+        ),
+    }
     text, servers = lines[name]
     loaded = "\n".join(f"LoadModule {one}_module {modules}/mod_{one}.so" for one in MODULES)
     members = " ".join(f"app.add_backend(s{i});" for i in range(len(SERVERS)))
     config.write_text(
-        text.format(port=port, folder=folder, servers=" ".join(servers), modules=loaded, members=members)
+        text.format(
+            port=port, folder=folder, servers=" ".join(servers), modules=loaded, members=members
+        )
     )
     return {
         "nginx": ["nginx", "-c", str(config), "-p", str(folder), "-e", "stderr"],
         "haproxy": ["haproxy", "-db", "-f", str(config)],
         "apache": ["apache2", "-DFOREGROUND", "-f", str(config)],
         "caddy": ["caddy", "run", "--adapter", "caddyfile", "--config", str(config)],
-        "varnish": ["varnishd", "-F", "-j", "none", "-a", f"127.0.0.1:{port}", "-f", str(config), "-n", str(folder / "varnish"), "-s", "malloc,16m"],
+        "varnish": [
+            "varnishd",
+            "-F",
+            "-j",
+            "none",
+            "-a",
+            f"127.0.0.1:{port}",
+            "-f",
+            str(config),
+            "-n",
+            str(folder / "varnish"),
+            "-s",
+            "malloc,16m",
+        ],
         "squid": ["squid", "-N", "-f", str(config)],
-    }[name]  # fmt: skip
+    }[name]
 
 
 async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -178,7 +212,9 @@ async def load(port: int) -> list[tuple[float, int, float]]:
 def back_ends() -> Iterator[list[subprocess.Popen[bytes]]]:
     """Three in namespaces of their own, each behind a pair of cards whose neighbours are known, so that a lost address is silent."""
     found: list[subprocess.Popen[bytes]] = []
-    holders: list[subprocess.Popen[bytes]] = []  # of namespaces, which would go with a killed back end
+    holders: list[
+        subprocess.Popen[bytes]
+    ] = []  # of namespaces, which would go with a killed back end
     try:
         for k, address in enumerate(SERVERS, 1):
             one = subprocess.Popen(["unshare", "-n", "sleep", "3600"])
@@ -186,13 +222,39 @@ def back_ends() -> Iterator[list[subprocess.Popen[bytes]]]:
             time.sleep(1)
             near, far, inside = f"n{k}", f"f{k}", ["nsenter", "-t", str(one.pid), "-n"]
             found.append(subprocess.Popen([*inside, sys.executable, __file__, "--serve"]))
-            sh("ip", "link", "add", near, "address", f"02:00:00:00:01:0{k}", "type", "veth",
-               "peer", "name", far, "address", f"02:00:00:00:02:0{k}", "netns", str(one.pid))  # fmt: skip
+            sh(
+                "ip",
+                "link",
+                "add",
+                near,
+                "address",
+                f"02:00:00:00:01:0{k}",
+                "type",
+                "veth",
+                "peer",
+                "name",
+                far,
+                "address",
+                f"02:00:00:00:02:0{k}",
+                "netns",
+                str(one.pid),
+            )
             sh("ip", "address", "add", f"10.98.{k}.1/24", "dev", near)
             sh("ip", "link", "set", near, "up")
             sh(*inside, "ip", "address", "add", f"{address}/24", "dev", far)
             sh(*inside, "ip", "link", "set", far, "up")
-            sh("ip", "neigh", "replace", address, "lladdr", f"02:00:00:00:02:0{k}", "dev", near, "nud", "permanent")  # fmt: skip
+            sh(
+                "ip",
+                "neigh",
+                "replace",
+                address,
+                "lladdr",
+                f"02:00:00:00:02:0{k}",
+                "dev",
+                near,
+                "nud",
+                "permanent",
+            )
         time.sleep(2)
         yield found
     finally:
@@ -232,11 +294,15 @@ def inside(event: str, modules: str) -> dict[str, Any]:
             for proxy in PROXIES:
                 with (folder / f"{proxy}.log").open("w") as log:
                     words = command(proxy, folder, modules)
-                    running.append(subprocess.Popen(words, stdout=log, stderr=log, cwd=folder, env=own))
+                    running.append(
+                        subprocess.Popen(words, stdout=log, stderr=log, cwd=folder, env=own)
+                    )
             time.sleep(20)  # Varnish compiles
             for proxy, one in zip(PROXIES, running, strict=True):
                 if one.poll() is not None:
-                    raise SystemExit(f"{proxy} ended: {(folder / f'{proxy}.log').read_text()[-500:]}")
+                    raise SystemExit(
+                        f"{proxy} ended: {(folder / f'{proxy}.log').read_text()[-500:]}"
+                    )
             return asyncio.run(experiment(event, servers[0]))
         finally:
             for one in running:
@@ -283,7 +349,16 @@ def main() -> None:
         raise SystemExit(f"needs root, and in PATH: {', '.join(missing)}")
     running = {
         event: subprocess.Popen(
-            ["unshare", "-n", sys.executable, __file__, "--event", event, "--modules", asked.modules],
+            [
+                "unshare",
+                "-n",
+                sys.executable,
+                __file__,
+                "--event",
+                event,
+                "--modules",
+                asked.modules,
+            ],
             stdout=subprocess.PIPE,
         )
         for event in EVENTS
@@ -293,14 +368,20 @@ def main() -> None:
         for event, one in running.items()
     }
     versions = {
-        "nginx": version("nginx", "-v"), "haproxy": version("haproxy", "-v"), "apache": version("apache2", "-v"),
-        "caddy": version("caddy", "version"), "varnish": version("varnishd", "-V"),
+        "nginx": version("nginx", "-v"),
+        "haproxy": version("haproxy", "-v"),
+        "apache": version("apache2", "-v"),
+        "caddy": version("caddy", "version"),
+        "varnish": version("varnishd", "-V"),
         "squid": version("squid", "-v"),
-    }  # fmt: skip
+    }
     record = {
-        "how": "benchmarks/lab/proxies.py", "date": str(date.today()), "kernel": platform.release().partition("-")[0], "versions": versions,
+        "how": "benchmarks/lab/proxies.py",
+        "date": str(date.today()),
+        "kernel": platform.release().partition("-")[0],
+        "versions": versions,
         "found": found,
-    }  # fmt: skip
+    }
     text = json.dumps(record, separators=(",", ":")).replace("],[", "],\n[")
     if asked.out is None:
         print(text)

@@ -100,9 +100,7 @@ class Store(Role):
         self.articles = articles()
 
     def answer(self, number: int, *found: bytes) -> bytes:
-        query = (
-            "select b.id, b.price, b.text from article a join article b on a.shelf = b.shelf where a.id = ?"
-        )
+        query = "select b.id, b.price, b.text from article a join article b on a.shelf = b.shelf where a.id = ?"
         return json.dumps(self.articles.execute(query, (number,)).fetchall()).encode()
 
 
@@ -115,7 +113,8 @@ class Api(Role):
         rows = json.loads(found[0])
         wanted = next(set(text.split()) for key, _, text in rows if key == number)
         alike = [
-            (sum(word in wanted for word in text.split()), key, price, text) for key, price, text in rows
+            (sum(word in wanted for word in text.split()), key, price, text)
+            for key, price, text in rows
         ]
         return json.dumps(sorted(alike, reverse=True)[:10]).encode()
 
@@ -154,10 +153,14 @@ class Handler(BaseHTTPRequestHandler):
             status, body = 200, self.answer(int(self.path.rpartition("/")[2]))
         except OSError as error:
             status, body = 502, str(error).encode()
-        self.wfile.write(f"HTTP/1.0 {status} .\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body)
+        self.wfile.write(
+            f"HTTP/1.0 {status} .\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body
+        )
         if self.logs:
             now = time.time()
-            sys.stdout.write(f'{now:.3f} {now - begun:.3f} 1 "{self.requestline}" {status} {len(body)}\n')
+            sys.stdout.write(
+                f'{now:.3f} {now - begun:.3f} 1 "{self.requestline}" {status} {len(body)}\n'
+            )
             sys.stdout.flush()
 
 

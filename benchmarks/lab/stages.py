@@ -72,18 +72,55 @@ def network() -> Iterator[dict[str, str]]:
             (c, "b0", h, "bc"),
             (s, "b0", h, "bs"),
         ):
-            run("ip", "link", "add", one, "netns", a, "type", "veth", "peer", "name", other, "netns", b)
+            run(
+                "ip",
+                "link",
+                "add",
+                one,
+                "netns",
+                a,
+                "type",
+                "veth",
+                "peer",
+                "name",
+                other,
+                "netns",
+                b,
+            )
         run("ip", "-n", h, "link", "add", "bridge0", "type", "bridge")
         for port in ("bc", "bs"):
             run("ip", "-n", h, "link", "set", port, "master", "bridge0")
         for name, peer in ((c, "10.3.0.2"), (s, "10.3.0.1")):
             run(
-                "ip", "-n", name, "link", "add", "v0", "type", "vxlan", "id", "7", "dev", "d0", "remote", peer, "dstport", "4789"
-            )  # fmt: skip
+                "ip",
+                "-n",
+                name,
+                "link",
+                "add",
+                "v0",
+                "type",
+                "vxlan",
+                "id",
+                "7",
+                "dev",
+                "d0",
+                "remote",
+                peer,
+                "dstport",
+                "4789",
+            )
         addresses = {
-            (c, "h0"): "10.1.0.2", (h, "c0"): "10.1.0.1", (h, "s0"): "10.2.0.1", (s, "h0"): "10.2.0.2", (c, "d0"): "10.3.0.1",
-            (s, "d0"): "10.3.0.2", (c, "b0"): "10.4.0.1", (s, "b0"): "10.4.0.2", (c, "v0"): "10.5.0.1", (s, "v0"): "10.5.0.2",
-        }  # fmt: skip
+            (c, "h0"): "10.1.0.2",
+            (h, "c0"): "10.1.0.1",
+            (h, "s0"): "10.2.0.1",
+            (s, "h0"): "10.2.0.2",
+            (c, "d0"): "10.3.0.1",
+            (s, "d0"): "10.3.0.2",
+            (c, "b0"): "10.4.0.1",
+            (s, "b0"): "10.4.0.2",
+            (c, "v0"): "10.5.0.1",
+            (s, "v0"): "10.5.0.2",
+        }
         for (name, device), address in addresses.items():
             run("ip", "-n", name, "addr", "add", f"{address}/24", "dev", device)
         for name, device in (*addresses, (h, "bc"), (h, "bs"), (h, "bridge0")):
@@ -107,7 +144,11 @@ def _home(file: int) -> None:
 def rules(nft: str, host: str, words: str, port: int) -> None:
     """The host's rules for this port, instead of those that it had."""
     words = words.replace("PORT", str(port))
-    text = "flush ruleset\ntable ip t {\n" + words.replace("}", "}\n") + "}\n" if words else "flush ruleset\n"
+    text = (
+        "flush ruleset\ntable ip t {\n" + words.replace("}", "}\n") + "}\n"
+        if words
+        else "flush ruleset\n"
+    )
     subprocess.run(("ip", "netns", "exec", host, nft, "-f", "-"), input=text, check=True, text=True)
 
 
@@ -135,9 +176,13 @@ class Ends:
     def steps(self) -> dict[str, Work]:
         """By name, in the order in which they have to be done."""
         return {
-            "datagram": self.datagram, "write": self.write, "connect": self.connect, "accept": self.accept,
-            "close": self.close, "close back": self.close_back,
-        }  # fmt: skip
+            "datagram": self.datagram,
+            "write": self.write,
+            "connect": self.connect,
+            "accept": self.accept,
+            "close": self.close,
+            "close back": self.close_back,
+        }
 
     def datagram(self) -> None:
         """There and back."""
@@ -186,7 +231,9 @@ class Ends:
 def measured(nft: str) -> dict[str, dict[str, float]]:
     """Path -> step -> nanoseconds: the fastest tenth of all batches is slower. Paths take turns."""
     seen: dict[str, dict[str, list[float]]] = {path: {} for path in PATHS}
-    ports = count(PORT)  # of its own for each visit: conntrack still knows the connections of the one before
+    ports = count(
+        PORT
+    )  # of its own for each visit: conntrack still knows the connections of the one before
     with network() as names:
         for _ in range(VISITS):
             for path, (*_, words) in PATHS.items():
@@ -201,7 +248,10 @@ def measured(nft: str) -> dict[str, dict[str, float]]:
                         if number > 1:
                             seen[path].setdefault(name, []).append(took)
                 ends.end()
-    return {path: {name: quantiles(all_, n=10)[0] for name, all_ in of.items()} for path, of in seen.items()}
+    return {
+        path: {name: quantiles(all_, n=10)[0] for name, all_ in of.items()}
+        for path, of in seen.items()
+    }
 
 
 def main() -> None:

@@ -43,7 +43,10 @@ def ask(number: int, work_s: float, rate_per_s: float, until: float, told: Queue
 
 def used_s(group: str) -> float:
     """Processor time that dockerd and the containers have had."""
-    names = (CONTROLLERS / "cpuacct" / group / name / "cpuacct.usage" for name in ("dockerd", "containers"))
+    names = (
+        CONTROLLERS / "cpuacct" / group / name / "cpuacct.usage"
+        for name in ("dockerd", "containers")
+    )
     return sum(int(name.read_text()) for name in names) / 1e9
 
 
@@ -57,9 +60,11 @@ def measure(options: argparse.Namespace, count: int, number: int) -> dict[str, o
     told: Queue[Late] = multiprocessing.Queue()
     until, each = time.monotonic() + QUIET_S + options.seconds, options.rate / ASKERS
     askers = [
-        multiprocessing.Process(target=ask, args=(k + ASKERS * number, options.work_ms / 1e3, each, until, told))
+        multiprocessing.Process(
+            target=ask, args=(k + ASKERS * number, options.work_ms / 1e3, each, until, told)
+        )
         for k in range(ASKERS)
-    ]  # fmt: skip
+    ]
     for one in askers:
         one.start()
     time.sleep(QUIET_S)
@@ -73,11 +78,15 @@ def measure(options: argparse.Namespace, count: int, number: int) -> dict[str, o
     for container in made:
         container.remove(force=True)
     return {
-        "containers": count, "work_ms": options.work_ms, "rate_per_s": options.rate, "cores": os.cpu_count(),
-        "started_s": round(ended - began, 3), "start_core_s": round(used / count, 3),
+        "containers": count,
+        "work_ms": options.work_ms,
+        "rate_per_s": options.rate,
+        "cores": os.cpu_count(),
+        "started_s": round(ended - began, 3),
+        "start_core_s": round(used / count, 3),
         "before": spread([x for at, x in late if at < began]),
         "meanwhile": spread([x for at, x in late if began <= at < ended]),
-    }  # fmt: skip
+    }
 
 
 def main() -> None:
@@ -89,7 +98,9 @@ def main() -> None:
     words.add_argument("--containers", type=int, nargs="+", default=[1, 5, 20])
     words.add_argument("--trials", type=int, default=5)
     words.add_argument("--work-ms", type=float, default=2)
-    words.add_argument("--rate", type=float, default=100, help="works per second, all threads together")
+    words.add_argument(
+        "--rate", type=float, default=100, help="works per second, all threads together"
+    )
     words.add_argument("--seconds", type=float, default=6, help="how long all starts take at most")
     options = words.parse_args()
     ASKED.mkdir()

@@ -30,7 +30,9 @@ SWITCH = "lab-switch"
 
 def run(command: str, check: bool = True) -> str:
     """What a command prints."""
-    return subprocess.run(command.split(), check=check, capture_output=True, text=True).stdout.strip()
+    return subprocess.run(
+        command.split(), check=check, capture_output=True, text=True
+    ).stdout.strip()
 
 
 def prefer(part: str, core: int | None = None) -> None:
@@ -90,7 +92,11 @@ class Swarm:
         run(f"ip netns add lab-{node}")
         run(f"ip link add {port} netns {SWITCH} type veth peer name eth0 netns lab-{node}")
         run(f"ip -n {SWITCH} link set {port} master br0 up")
-        for words in (f"addr add {self.address(node)}/24 dev eth0", "link set lo up", "link set eth0 up"):
+        for words in (
+            f"addr add {self.address(node)}/24 dev eth0",
+            "link set lo up",
+            "link set eth0 up",
+        ):
             run(f"ip -n lab-{node} {words}")
         run(f"ip -n lab-{node} route add default via 10.77.0.1")
         run(f"ip netns exec lab-{node} sysctl -qw net.ipv4.ip_forward=1")
@@ -100,7 +106,16 @@ class Swarm:
             f"mkdir -p /run/docker; mount -t tmpfs tmpfs /run/docker; exec dockerd --data-root {place}/data --exec-root {place}/exec "
             f"-H unix://{place}/docker.sock --pidfile {place}/pid --cgroup-parent /{GROUP}/{node}/boxes --ip-forward=false"
         )
-        command = ["nsenter", f"--net=/var/run/netns/lab-{node}", "unshare", "-m", "-u", "sh", "-c", script]
+        command = [
+            "nsenter",
+            f"--net=/var/run/netns/lab-{node}",
+            "unshare",
+            "-m",
+            "-u",
+            "sh",
+            "-c",
+            script,
+        ]
         with (place / "log").open("wb") as log:
             self.daemons.append(
                 subprocess.Popen(

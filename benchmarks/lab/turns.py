@@ -52,7 +52,9 @@ def work(seconds: float) -> None:
         pass
 
 
-def serve(core: int, listener: socket.socket, seconds: float, count: int, told: Queue[list[float]]) -> None:
+def serve(
+    core: int, listener: socket.socket, seconds: float, count: int, told: Queue[list[float]]
+) -> None:
     """Answers one request after the other; tells its processor time, then when it had read and answered each."""
     hold(core)
     times: list[float] = []
@@ -107,8 +109,13 @@ def measure(
     from_server: Queue[list[float]] = multiprocessing.Queue()
     from_others: Queue[list[float]] = multiprocessing.Queue()
     seconds = 1.0 + count * (1 / rate_per_s + work_s * (busy + 1))
-    others = [multiprocessing.Process(target=compute, args=(core, from_others, seconds)) for _ in range(busy)]
-    server = multiprocessing.Process(target=serve, args=(core, listener, work_s, count, from_server))
+    others = [
+        multiprocessing.Process(target=compute, args=(core, from_others, seconds))
+        for _ in range(busy)
+    ]
+    server = multiprocessing.Process(
+        target=serve, args=(core, listener, work_s, count, from_server)
+    )
     server.start()
     began = time.monotonic()
     for one in others:
@@ -126,11 +133,18 @@ def measure(
     listener.close()
     late = [b - a - work_s for a, b in zip(sent, times[1::2], strict=True)]
     return {
-        "busy": busy, "work_ms": 1e3 * work_s, "anew": anew, "requests": count, "rate_per_s": rate_per_s,
-        "cpu_ms": round(1e3 * worked / count, 3), "late": spread(late), "before_read": spread([b - a for a, b in zip(sent, times[::2], strict=True)]),
+        "busy": busy,
+        "work_ms": 1e3 * work_s,
+        "anew": anew,
+        "requests": count,
+        "rate_per_s": rate_per_s,
+        "cpu_ms": round(1e3 * worked / count, 3),
+        "late": spread(late),
+        "before_read": spread([b - a for a, b in zip(sent, times[::2], strict=True)]),
         "turns_of_others": spread(turns) if turns else None,
-        "share": round((sum(used) + worked) / took, 3), "loadavg": round(os.getloadavg()[0], 2),
-    }  # fmt: skip
+        "share": round((sum(used) + worked) / took, 3),
+        "loadavg": round(os.getloadavg()[0], 2),
+    }
 
 
 def main() -> None:

@@ -33,7 +33,11 @@ def main(hosts: int, until_s: float) -> None:
     began = time.perf_counter()
     env.run(until_s * 2)
     wall = time.perf_counter() - began
-    print(json.dumps({"work": 2 * sum(sum(s.packets_received.values()) for s in sinks), "wall_s": wall}))
+    print(
+        json.dumps(
+            {"work": 2 * sum(sum(s.packets_received.values()) for s in sinks), "wall_s": wall}
+        )
+    )
 
 
 if __name__ == "__main__":

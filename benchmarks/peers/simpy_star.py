@@ -14,7 +14,9 @@ BYTES, HEADERS, GAP_S, RATE_BPS, LATENCY_S = 1448, 42, 11.584e-6, 10e9, 5e-6
 SERVICE_S = (BYTES + HEADERS) * 8 / RATE_BPS
 
 
-def packet(env: simpy.Environment, way: list[simpy.Resource], served: list[int]) -> Generator[Any, Any, None]:
+def packet(
+    env: simpy.Environment, way: list[simpy.Resource], served: list[int]
+) -> Generator[Any, Any, None]:
     """Through every transmitter of its way."""
     for transmitter in way:
         with transmitter.request() as turn:

@@ -21,7 +21,9 @@ FASTER = 10
 
 
 @pytest.mark.slow
-def test_the_same_ends_as_simgrid_and_faster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_same_ends_as_simgrid_and_faster(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.syspath_prepend(str(BENCHMARKS))
     run = importlib.import_module("run")
     command = run.peer(str(tmp_path), "simgrid", f"{HOSTS} {TRANSFERS}", {})

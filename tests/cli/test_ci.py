@@ -47,7 +47,8 @@ def test_junit_points_at_the_line() -> None:
     values = {p.get("name"): p.get("value") for p in cases[0].iter("property")}
     assert values == {"file": "sub dir/tiny.yaml", "line": str(FIRST_LINE)}
     skipped = cases[2].find("skipped")
-    assert skipped is not None and "more replications would decide it" in str(skipped.get("message"))
+    assert skipped is not None
+    assert "more replications would decide it" in str(skipped.get("message"))
 
 
 def test_summary_to_a_file_and_to_github(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -56,7 +57,8 @@ def test_summary_to_a_file_and_to_github(monkeypatch: pytest.MonkeyPatch) -> Non
     assert run("--summary", "s.md", "-q")[:2] == (99, "")
     text = Path("s.md").read_text()
     assert Path("page.md").read_text() == f"before\n{text}\n"
-    assert "Expectations: **❌ fail**" in text and "- **fails** It does not carry this load" in text
+    assert "Expectations: **❌ fail**" in text
+    assert "- **fails** It does not carry this load" in text
     assert "| ❌ fail | `users.latency.p99 < 1ms` | found" in text
     tables = [line for line in text.splitlines() if line.startswith("|")]
     assert {len(re.findall(r"(?<!\\)\|", line)) for line in tables} == {4, 6}
@@ -65,7 +67,8 @@ def test_summary_to_a_file_and_to_github(monkeypatch: pytest.MonkeyPatch) -> Non
 def test_a_page_that_cannot_be_written_is_no_failure(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "nowhere/page.md")
     code, _, told = run("-q")
-    assert code == 99 and "no summary for GitHub" in told
+    assert code == 99
+    assert "no summary for GitHub" in told
     assert run("--summary", "nowhere/s.md")[0] == 2
 
 
@@ -96,7 +99,8 @@ def test_problems_of_a_scenario_are_remarks_too(monkeypatch: pytest.MonkeyPatch)
     done = RUN.invoke(cli.app, ["run", "bad.yaml"])
     assert done.exit_code == 3
     assert (
-        "::error file=bad.yaml,line=2,col=28,title=UNKNOWN_KEY::nodes.m.cors: expected a known" in done.stderr
+        "::error file=bad.yaml,line=2,col=28,title=UNKNOWN_KEY::nodes.m.cors: expected a known"
+        in done.stderr
     )
 
 
@@ -104,23 +108,31 @@ def test_sarif() -> None:
     """The parts that SARIF 2.1.0 requires, and what code scanning reads (sections 3.13 to 3.30 of the standard)."""
     assert run("--sarif", "found.sarif", "-q")[0] == 99
     log = json.loads(Path("found.sarif").read_text(encoding="utf-8"))
-    assert log["version"] == "2.1.0" and log["$schema"].endswith("sarif-2.1.0.json")
+    assert log["version"] == "2.1.0"
+    assert log["$schema"].endswith("sarif-2.1.0.json")
     (one,) = log["runs"]
     driver = one["tool"]["driver"]
-    assert driver["name"] == "netsim" and driver["version"]
+    assert driver["name"] == "netsim"
+    assert driver["version"]
     rules = [rule["id"] for rule in driver["rules"]]
     assert len(set(rules)) == len(rules) == 4
     assert [found["level"] for found in one["results"]] == ["error", "warning", "note"]
     for found in one["results"]:
-        assert rules[found["ruleIndex"]] == found["ruleId"] and found["message"]["text"]
+        assert rules[found["ruleIndex"]] == found["ruleId"]
+        assert found["message"]["text"]
         place = found["locations"][0]["physicalLocation"]
         assert place["artifactLocation"] == {"uri": "sub%20dir/tiny.yaml"}
-        assert place["region"]["startLine"] >= 1 and place["region"]["startColumn"] >= 1
-    assert one["results"][0]["locations"][0]["physicalLocation"]["region"]["startLine"] == FIRST_LINE
+        assert place["region"]["startLine"] >= 1
+        assert place["region"]["startColumn"] >= 1
+    assert (
+        one["results"][0]["locations"][0]["physicalLocation"]["region"]["startLine"] == FIRST_LINE
+    )
 
 
 @pytest.mark.parametrize("server", [False, True])
-def test_only_what_was_asked_for_on_standard_output(server: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_what_was_asked_for_on_standard_output(
+    server: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
     if server:
         monkeypatch.setenv("GITHUB_ACTIONS", "true")
         monkeypatch.setenv("GITHUB_STEP_SUMMARY", os.devnull)

@@ -34,15 +34,22 @@ def engine(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     """What the engine does: ``errors`` per replication, ``interrupt`` at one, or ``fail``."""
     asked: dict[str, Any] = {"errors": 0, "interrupt": None, "fail": None, "calls": []}
 
-    def simulate(scenario: Any, model: Any, seed: int, replication: int,
-                 on_progress: Any = None, stop: Callable[[], bool] | None = None) -> Any:  # fmt: skip
+    def simulate(
+        scenario: Any,
+        model: Any,
+        seed: int,
+        replication: int,
+        on_progress: Any = None,
+        stop: Callable[[], bool] | None = None,
+    ) -> Any:
         asked["calls"].append((scenario, seed, replication, on_progress))
         if asked["fail"]:
             raise asked["fail"]
         found = record(replication, asked["errors"])
         if asked["interrupt"] == replication:
             os.kill(os.getpid(), signal.SIGINT)
-            assert stop is not None and stop()
+            assert stop is not None
+            assert stop()
             found.complete = False
         return found
 
@@ -85,7 +92,8 @@ def test_summary(engine: dict[str, Any], file: Callable[..., str], tmp_path: Pat
     found = invoke("run", file("users.errors < 0.1%"), "--out", str(tmp_path / "out"))
     assert found.exit_code == 99
     lines = found.stdout.splitlines()
-    assert len(lines) <= 24 and all(len(line) <= 130 for line in lines)
+    assert len(lines) <= 24
+    assert all(len(line) <= 130 for line in lines)
     for words in (
         "auto: fast, since about",
         "100/s",
@@ -94,7 +102,8 @@ def test_summary(engine: dict[str, Any], file: Callable[..., str], tmp_path: Pat
         "report.html",
     ):
         assert words in found.stdout, words
-    assert "\x1b" not in found.stdout and found.stderr == ""
+    assert "\x1b" not in found.stdout
+    assert found.stderr == ""
     assert engine["calls"][0][3] is None  # no terminal, no progress
     written = {"result.json", "timeseries.csv", "stations.csv", "junit.xml", "report.html"}
     assert set(os.listdir(tmp_path / "out")) == written
@@ -108,7 +117,9 @@ def test_json_and_quiet(engine: dict[str, Any], file: Callable[..., str]) -> Non
 
 
 def test_options_reach_the_engine(engine: dict[str, Any], file: Callable[..., str]) -> None:
-    found = invoke("run", file(), "--seed", "9", "--replications", "2", "--set", "services.web.replicas=1")
+    found = invoke(
+        "run", file(), "--seed", "9", "--replications", "2", "--set", "services.web.replicas=1"
+    )
     assert found.exit_code == 0
     assert [(seed, k) for _, seed, k, _ in engine["calls"]] == [(9, 0), (9, 1)]
     assert engine["calls"][0][0].services["web"].replicas == 1
@@ -122,9 +133,16 @@ def test_a_run_says_how_to_repeat_it(engine: dict[str, Any], file: Callable[...,
     assert (command["file"], command["load"], command["set"]) == (path, "2x", {"duration": "9s"})
     assert engine["calls"][0][0].load["users"].arrivals.points == ((0, 200.0),)
     words = shlex.split(command_line(command))
-    assert words[:3] == ["netsim", "run", path] and words[-4:] == ["--engine", "fast", "--advice", "none"]
+    assert words[:3] == ["netsim", "run", path]
+    assert words[-4:] == [
+        "--engine",
+        "fast",
+        "--advice",
+        "none",
+    ]
     again = json.loads(invoke(*words[1:], "--format", "json").stdout)
-    assert again["manifest"]["command"] == command and again["scenario"] == found["scenario"]
+    assert again["manifest"]["command"] == command
+    assert again["scenario"] == found["scenario"]
 
 
 @pytest.mark.parametrize(
@@ -142,16 +160,24 @@ def test_a_run_says_how_to_repeat_it(engine: dict[str, Any], file: Callable[...,
         (["--colour"], "--colour"),
     ],
 )
-def test_wrong_usage(engine: dict[str, Any], file: Callable[..., str], args: list[str], words: str) -> None:
+def test_wrong_usage(
+    engine: dict[str, Any], file: Callable[..., str], args: list[str], words: str
+) -> None:
     found = invoke("run", file(), *args)
-    assert found.exit_code == 2 and words in found.stderr
-    assert "Traceback" not in found.output and not engine["calls"]
+    assert found.exit_code == 2
+    assert words in found.stderr
+    assert "Traceback" not in found.output
+    assert not engine["calls"]
 
 
-def test_out_that_cannot_be_written(engine: dict[str, Any], file: Callable[..., str], tmp_path: Path) -> None:
+def test_out_that_cannot_be_written(
+    engine: dict[str, Any], file: Callable[..., str], tmp_path: Path
+) -> None:
     (tmp_path / "taken").write_text("")
     found = invoke("run", file(), "--out", str(tmp_path / "taken"))
-    assert found.exit_code == 2 and "cannot write to" in found.stderr and not engine["calls"]
+    assert found.exit_code == 2
+    assert "cannot write to" in found.stderr
+    assert not engine["calls"]
 
 
 @pytest.mark.parametrize("command", ["run", "check", "trace"])
@@ -160,25 +186,31 @@ def test_invalid_scenarios(file: Callable[..., str], command: str) -> None:
     ends = ["outside", "web:8080"] if command == "trace" else []
     found = invoke(command, path, *ends, "--set", "duration=5", "--set", "nodes.worker.cors=2")
     assert found.exit_code == 3
-    assert "UNIT duration" in found.stderr and "UNKNOWN_KEY" in found.stderr and "2 problems" in found.stderr
+    assert "UNIT duration" in found.stderr
+    assert "UNKNOWN_KEY" in found.stderr
+    assert "2 problems" in found.stderr
     assert invoke(command, path + ".missing", *ends).exit_code == 3
 
 
 def test_a_station_that_there_is_not(file: Callable[..., str]) -> None:
     for command in ("run", "check"):
         found = invoke(command, file("stations.worker-9/cpu.utilisation < 80%"))
-        assert found.exit_code == 3 and "UNKNOWN_STATION" in found.stderr
+        assert found.exit_code == 3
+        assert "UNKNOWN_STATION" in found.stderr
 
 
 def test_ctrl_c(engine: dict[str, Any], file: Callable[..., str], tmp_path: Path) -> None:
     engine["interrupt"] = 2
     found = invoke("run", file("users.latency.p99 < 1ms"), "--out", str(tmp_path / "out"))
-    assert found.exit_code == 130 and "2 of 3 replications are complete" in found.stderr
+    assert found.exit_code == 130
+    assert "2 of 3 replications are complete" in found.stderr
     data = json.loads((tmp_path / "out" / "result.json").read_text())
-    assert data["manifest"]["interrupted"] and data["manifest"]["replications"] == 2
+    assert data["manifest"]["interrupted"]
+    assert data["manifest"]["replications"] == 2
     engine["interrupt"] = 0
     found = invoke("run", file(), "--out", str(tmp_path / "none"))
-    assert found.exit_code == 130 and not os.listdir(tmp_path / "none")
+    assert found.exit_code == 130
+    assert not os.listdir(tmp_path / "none")
 
 
 def test_internal_errors_are_one_line(
@@ -187,8 +219,10 @@ def test_internal_errors_are_one_line(
     monkeypatch.delenv("NETSIM_DEBUG", raising=False)
     engine["fail"] = ZeroDivisionError("of ours\nsecond line")
     found = invoke("run", file())
-    assert found.exit_code == 1 and "Traceback" not in found.output
-    assert "internal error: ZeroDivisionError: of ours\n" in found.stderr and "NETSIM_DEBUG=1" in found.stderr
+    assert found.exit_code == 1
+    assert "Traceback" not in found.output
+    assert "internal error: ZeroDivisionError: of ours\n" in found.stderr
+    assert "NETSIM_DEBUG=1" in found.stderr
     assert "Traceback" in invoke("--debug", "run", file()).stderr
     monkeypatch.setenv("NETSIM_DEBUG", "1")
     assert "Traceback" in invoke("run", file()).stderr
@@ -200,7 +234,8 @@ def test_check(file: Callable[..., str]) -> None:
     expected = "3 nodes, 1 network, 1 service, 2 tasks, 1 workload, 1 expectation"
     assert expected in found.stdout
     as_json = json.loads(invoke("check", file(), "--format", "json").stdout)
-    assert as_json["valid"] and as_json["tasks"] == 2
+    assert as_json["valid"]
+    assert as_json["tasks"] == 2
     bad = invoke("check", file(), "--format", "json", "--set", "duration=5")
     assert bad.exit_code == 3
     assert json.loads(bad.stdout)["problems"][0]["code"] == "UNIT"
@@ -213,23 +248,28 @@ def test_trace(file: Callable[..., str]) -> None:
     assert found["total_ns"] == pytest.approx(sum(stage["ns"] for stage in stages))
     assert "ipvs.hit" in [stage["stage"] for stage in found["request"]]
     text = invoke("trace", file(), "outside", "web:8080").stdout
-    assert "request," in text and "reply," in text and "vxlan.encap" in text
+    assert "request," in text
+    assert "reply," in text
+    assert "vxlan.encap" in text
     wrong = invoke("trace", file(), "outside", "wob:8080")
-    assert wrong.exit_code == 2 and "did you mean web" in wrong.stderr
+    assert wrong.exit_code == 2
+    assert "did you mean web" in wrong.stderr
 
 
 def test_report(engine: dict[str, Any], file: Callable[..., str], tmp_path: Path) -> None:
     invoke("run", file(), "--out", str(tmp_path / "out"))
     (tmp_path / "out" / "report.html").unlink()
     found = invoke("report", str(tmp_path / "out"))
-    assert found.exit_code == 0 and "latency.svg" in found.stdout
+    assert found.exit_code == 0
+    assert "latency.svg" in found.stdout
     assert (tmp_path / "out" / "report.html").stat().st_size > 1_000_000
     assert invoke("report", str(tmp_path / "nothing")).exit_code == 2
     data = json.loads((tmp_path / "out" / "result.json").read_text())
     del data["workloads"]["users"]["latency_s"]["p99"]
     (tmp_path / "out" / "result.json").write_text(json.dumps(data))
     broken = invoke("report", str(tmp_path / "out"))
-    assert broken.exit_code == 2 and "Traceback" not in broken.output
+    assert broken.exit_code == 2
+    assert "Traceback" not in broken.output
 
 
 @pytest.mark.parametrize("there", [True, False])
@@ -245,7 +285,8 @@ def test_report_in_the_browser(
     monkeypatch.setattr("webbrowser.open", lambda address: shown.append(address) or there)
     found = invoke("report", str(tmp_path / "out"), "--open", "--out", str(tmp_path / "new"))
     assert shown == [(tmp_path / "new" / "report.html").as_uri()]
-    assert found.exit_code == 0 and ("no browser is there" in found.output) != there
+    assert found.exit_code == 0
+    assert ("no browser is there" in found.output) != there
 
 
 def test_schema() -> None:
@@ -256,10 +297,12 @@ def test_schema() -> None:
 def test_init_never_overwrites(tmp_path: Path) -> None:
     path = tmp_path / "mine.yaml"
     assert invoke("init", str(path)).exit_code == 0
-    assert path.read_text() == starter() and loads(starter()).name == "starter"
+    assert path.read_text() == starter()
+    assert loads(starter()).name == "starter"
     path.write_text("mine")
     found = invoke("init", str(path))
-    assert found.exit_code == 2 and path.read_text() == "mine"
+    assert found.exit_code == 2
+    assert path.read_text() == "mine"
     assert invoke("init", str(tmp_path / "no" / "folder.yaml")).exit_code == 2
 
 
@@ -275,7 +318,9 @@ def test_overrides_keep_what_stands_after_the_first_equals_sign() -> None:
     assert parse_overrides(["a.b=c=d", "e="]).set == {"a.b": "c=d", "e": ""}
 
 
-def test_main_returns_exit_codes(capsys: pytest.CaptureFixture[str], file: Callable[..., str]) -> None:
+def test_main_returns_exit_codes(
+    capsys: pytest.CaptureFixture[str], file: Callable[..., str]
+) -> None:
     assert cli.main(["--version"]) == 0
     assert capsys.readouterr().out.startswith("netsim ")
     assert cli.main(["check", file()]) == 0
@@ -300,7 +345,8 @@ def test_a_closed_pipe_is_no_error() -> None:
     found = subprocess.run(
         ["bash", "-c", command], capture_output=True, text=True, env=environment, check=False
     )
-    assert found.stderr == "" and found.stdout.startswith("{")
+    assert found.stderr == ""
+    assert found.stdout.startswith("{")
 
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="no device that is always full")
@@ -308,8 +354,10 @@ def test_a_full_disk_behind_standard_output(tmp_path: Path) -> None:
     with open("/dev/full", "w") as full:
         done = subprocess.run(
             [sys.executable, "-m", "netsim", "check", str(ROOT / "scenarios" / "quickstart.yaml")],
-            stdout=full, stderr=subprocess.PIPE, text=True,
-        )  # fmt: skip
+            stdout=full,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
     assert (done.returncode, done.stderr) == (
         2,
         "netsim: cannot write to standard output: no space left on device\n",

@@ -36,7 +36,9 @@ def stored(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder with planted.yaml and its stored result."""
     folder = tmp_path_factory.mktemp("planted")
     (folder / "planted.yaml").write_text(SCENARIO.replace("WORK", "10000"))
-    done = RUN.invoke(cli.app, ["run", str(folder / "planted.yaml"), "--out", str(folder / "base"), "-q"])
+    done = RUN.invoke(
+        cli.app, ["run", str(folder / "planted.yaml"), "--out", str(folder / "base"), "-q"]
+    )
     assert done.exit_code == 0, done.output
     return folder
 
@@ -61,7 +63,8 @@ def test_two_scenarios_and_what_is_set(stored: Path) -> None:
     done = RUN.invoke(
         cli.app, ["compare", file, file, "--replications", "3", "--fail-on", "regression", *more]
     )
-    assert done.exit_code == 99 and "3 replications in pairs" in done.stdout
+    assert done.exit_code == 99
+    assert "3 replications in pairs" in done.stdout
     assert "services.web.work.cpu.lognormal.mean  10000us  11ms\n" in done.stdout
     assert RUN.invoke(cli.app, ["compare", file, file, "--replications", "3"]).stdout.endswith(
         "within 1 %.\n"
@@ -74,25 +77,33 @@ def test_a_regression_by_the_words_of_the_scenario(stored: Path) -> None:
     (stored / "new.yaml").write_text(text)
     words = ["run", str(stored / "new.yaml"), "--baseline", str(stored / "base" / "result.json")]
     done = RUN.invoke(cli.app, words)
-    assert done.exit_code == 99 and "fails  baseline: +1%: found +" in done.stdout
+    assert done.exit_code == 99
+    assert "fails  baseline: +1%: found +" in done.stdout
 
 
 def test_what_is_no_result(tmp_path: Path) -> None:
     done = RUN.invoke(cli.app, ["compare", str(tmp_path), str(tmp_path)])
-    assert done.exit_code == 2 and "expected a result of netsim run" in done.stderr
+    assert done.exit_code == 2
+    assert "expected a result of netsim run" in done.stderr
 
 
 def test_what_is_set_needs_a_scenario(stored: Path) -> None:
     base = str(stored / "base")
     done = RUN.invoke(cli.app, ["compare", base, base, "--set", "services.web.replicas=2"])
-    assert done.exit_code == 2 and "expected a scenario to change" in done.stderr
+    assert done.exit_code == 2
+    assert "expected a scenario to change" in done.stderr
 
 
 @pytest.mark.slow
 def test_a_hundred_comparisons_of_equals_alarm_at_most_four_times() -> None:
     """Different seeds. With a chance of at most 1 % each, more than four happen with a chance of 0.3 %."""
-    text = SCENARIO.replace("WORK", "10000").replace("20s", "8s").replace("warmup: 2s", "warmup: 1s")
+    text = (
+        SCENARIO.replace("WORK", "10000").replace("20s", "8s").replace("warmup: 2s", "warmup: 1s")
+    )
     scenario = loads(text)
     results = [netsim.run(scenario, seed=seed) for seed in range(1, 201)]
-    alarms = [bool(netsim.compare(results[k], results[k + 1]).regressions) for k in range(0, len(results), 2)]
+    alarms = [
+        bool(netsim.compare(results[k], results[k + 1]).regressions)
+        for k in range(0, len(results), 2)
+    ]
     assert len(alarms) == 100 and sum(alarms) <= 4, sum(alarms)

@@ -51,4 +51,6 @@ tab netsim run f.yaml --lo
 
 def test_it_installs_itself(shell: dict[str, str]) -> None:
     script = "netsim --install-completion bash; source ~/.bashrc; complete -p netsim"
-    assert bash(script, shell).splitlines()[-1] == "complete -o default -F _netsim_completion netsim"
+    assert (
+        bash(script, shell).splitlines()[-1] == "complete -o default -F _netsim_completion netsim"
+    )

@@ -41,7 +41,11 @@ def test_every_example_of_an_expectation_parses() -> None:
     lines = yaml.safe_load(block)["expect"]
     assert len(lines) >= 8
     for line in lines:
-        parse(line if isinstance(line, str) else f"baseline: {line['baseline']}", ["users"], ["worker-1"])
+        parse(
+            line if isinstance(line, str) else f"baseline: {line['baseline']}",
+            ["users"],
+            ["worker-1"],
+        )
 
 
 def test_the_grammar_names_every_number() -> None:
@@ -49,7 +53,11 @@ def test_the_grammar_names_every_number() -> None:
 
     (grammar,) = blocks("expectations.md", "ebnf")
     words = set(re.findall(r'"\.?([a-z_0-9]+)\.?"', grammar)) | {"latency", "outage"}
-    for named in (expectations.LATENCIES, expectations.WORKLOAD_METRICS, expectations.FAILOVER_METRICS):
+    for named in (
+        expectations.LATENCIES,
+        expectations.WORKLOAD_METRICS,
+        expectations.FAILOVER_METRICS,
+    ):
         assert set(named) <= words, set(named) - words
 
 
@@ -75,7 +83,9 @@ def test_the_documented_jobs_use_real_options() -> None:
     assert set(used["with"]) <= set(action["inputs"])
     used = next(step for step in github["jobs"]["capacity"]["steps"] if "netsim" in step["uses"])
     assert set(used["with"]) <= set(action["inputs"])
-    assert {word for word in used["with"]["arguments"].split() if word.startswith("--")} <= options("run")
+    assert {word for word in used["with"]["arguments"].split() if word.startswith("--")} <= options(
+        "run"
+    )
 
 
 @pytest.mark.parametrize(
@@ -101,12 +111,17 @@ def test_the_action_simulates(tmp_path: Path, limit: str, precise: str, code: in
         "GITHUB_ACTIONS": "true",
     }
     done = subprocess.run(
-        ["bash", "-eo", "pipefail", "-c", step["run"]], cwd=tmp_path, env=os.environ | given,
-        capture_output=True, text=True, check=False,
-    )  # fmt: skip
+        ["bash", "-eo", "pipefail", "-c", step["run"]],
+        cwd=tmp_path,
+        env=os.environ | given,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     assert done.returncode == code, done.stderr
     assert (tmp_path / "output").read_text() == f"exit-code={code}\n"
-    assert (tmp_path / "out" / "netsim.sarif").exists() and "## netsim" in (tmp_path / "page.md").read_text()
+    assert (tmp_path / "out" / "netsim.sarif").exists()
+    assert "## netsim" in (tmp_path / "page.md").read_text()
     assert ("::error file=my shop.yaml,line=11" in done.stderr) == (code == 99)
 
 
@@ -118,7 +133,15 @@ def test_the_action_says_what_a_change_costs(tmp_path: Path) -> None:
     shop.parent.mkdir()
     text = SCENARIO.replace("expect: [users.latency.p50 < LIMIT]\n", "")
     shop.write_text(text)
-    git = ["git", "-c", "user.name=a", "-c", "user.email=a@example.org", "-c", "commit.gpgsign=false"]
+    git = [
+        "git",
+        "-c",
+        "user.name=a",
+        "-c",
+        "user.email=a@example.org",
+        "-c",
+        "commit.gpgsign=false",
+    ]
     for words in (["init", "-q"], ["add", "."], ["commit", "-qm", "before"]):
         subprocess.run([*git, *words], cwd=shop.parent, check=True)
     shop.write_text(text.replace("cpu: 1ms", "cpu: 9ms"))
@@ -135,9 +158,14 @@ def test_the_action_says_what_a_change_costs(tmp_path: Path) -> None:
         "GITHUB_OUTPUT": str(tmp_path / "output"),
     }
     done = subprocess.run(
-        ["bash", "-eo", "pipefail", "-c", step["run"]], cwd=shop.parent, env=os.environ | given,
-        capture_output=True, text=True, check=False,
-    )  # fmt: skip
+        ["bash", "-eo", "pipefail", "-c", step["run"]],
+        cwd=shop.parent,
+        env=os.environ | given,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     assert done.returncode == 99, done.stderr
     change = (shop.parent / "out" / "change.md").read_text()
-    assert "Regression" in change and "services.web.work.cpu | 1ms | 9ms" in change
+    assert "Regression" in change
+    assert "services.web.work.cpu | 1ms | 9ms" in change

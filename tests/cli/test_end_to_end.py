@@ -43,23 +43,29 @@ def test_run_report_and_again_the_same(file: Path, tmp_path: Path) -> None:
     for key in ("p50", "p99"):
         total = sum(stage["value"] for stage in users["attribution"][key].values())
         assert total == pytest.approx(users["latency_s"][key]["value"], rel=1e-6)
-    assert a["nodes"]["worker-1"]["cpu"]["value"] == pytest.approx(0.05, rel=0.3)  # 50/s, 2 ms, 2 cores
+    assert a["nodes"]["worker-1"]["cpu"]["value"] == pytest.approx(
+        0.05, rel=0.3
+    )  # 50/s, 2 ms, 2 cores
     assert (tmp_path / "a" / "latency.svg").exists()
 
 
 def test_from_python(file: Path) -> None:
     told: list[float] = []
     found = netsim.run(file, replications=2, on_progress=told.append)
-    assert told == sorted(told) and told[-1] == 1.0
+    assert told == sorted(told)
+    assert told[-1] == 1.0
     assert found.workloads.loc["users", "failed"] == 0
-    assert netsim.run(netsim.load(file), replications=2).data["workloads"] == found.data["workloads"]
+    assert (
+        netsim.run(netsim.load(file), replications=2).data["workloads"] == found.data["workloads"]
+    )
     assert netsim.run(file, seed=2, replications=2).data["workloads"] != found.data["workloads"]
 
 
 def test_a_scenario_without_load_is_valid(tmp_path: Path) -> None:
     text = TEXT.split("load:")[0].replace("duration: 10s", "duration: 2s\nwarmup: 0s")
     found = netsim.run(loads(text), replications=2)
-    assert found.data["workloads"] == {} and found.data["bottleneck"]["station"] is None
+    assert found.data["workloads"] == {}
+    assert found.data["bottleneck"]["station"] is None
     found.save(tmp_path)
 
 
@@ -95,10 +101,12 @@ def test_ctrl_c_writes_what_is_complete(file: Path, tmp_path: Path) -> None:
         time.sleep(0.05)
     process.send_signal(signal.SIGINT)
     _, told = process.communicate(timeout=60)
-    assert process.returncode == 130 and "Traceback" not in told
+    assert process.returncode == 130
+    assert "Traceback" not in told
     if out.joinpath("result.json").exists():
         manifest = json.loads((out / "result.json").read_text())["manifest"]
-        assert manifest["interrupted"] and 0 < manifest["replications"] < 500
+        assert manifest["interrupted"]
+        assert 0 < manifest["replications"] < 500
         assert "Interrupted" in told
     else:
         assert "nterrupted" in told

@@ -37,9 +37,7 @@ load: {users: {from: outside, to: "s:80", arrivals: 200/s}}
 expect: [users.latency.p99 < 200ms]
 """
 SWEEP = "sweep: {scenario: s.yaml, vary: {services.s.replicas: [1, 2, 3], load.users.arrivals: [100/s, 200/s, 300/s, 400/s]}}"
-STACK = (
-    "services: {web: {image: nginx, ports: ['80:80']}, db: {image: postgres, environment: {A: 'web:80'}}}\n"
-)
+STACK = "services: {web: {image: nginx, ports: ['80:80']}, db: {image: postgres, environment: {A: 'web:80'}}}\n"
 
 
 class Command:
@@ -67,12 +65,20 @@ class Command:
         with self.told.open("wb") as told:
             return subprocess.Popen(
                 [sys.executable, "-m", "netsim", *self.words],
-                cwd=self.folder, env=environment, stdout=told, stderr=told, start_new_session=True,
-            )  # fmt: skip
+                cwd=self.folder,
+                env=environment,
+                stdout=told,
+                stderr=told,
+                start_new_session=True,
+            )
 
     def files(self) -> dict[str, bytes]:
         """What is there under a name of its own."""
-        found = (path for path in self.folder.rglob("*") if path.is_file() and not path.name.startswith("."))
+        found = (
+            path
+            for path in self.folder.rglob("*")
+            if path.is_file() and not path.name.startswith(".")
+        )
         return {str(path.relative_to(self.folder)): path.read_bytes() for path in found}
 
 
@@ -94,7 +100,8 @@ def check(name: str, content: bytes) -> None:
         json.loads(content)
     elif kind == ".csv":
         rows = list(csv.reader(content.decode().splitlines()))
-        assert content.endswith(b"\n") and len({len(row) for row in rows}) == 1
+        assert content.endswith(b"\n")
+        assert len({len(row) for row in rows}) == 1
     elif kind == ".html":
         assert content.rstrip().endswith(b"</html>")
     elif kind in (".xml", ".svg"):
@@ -121,7 +128,9 @@ def numbers(command: Command) -> dict[str, bytes]:
 def points(command: Command) -> dict[str, int]:
     """Points of sweeps that are kept, and since when."""
     folder = command.cache / "netsim" / "points"
-    return {path.name: path.stat().st_mtime_ns for path in folder.rglob("*.json") if path.name[0] != "."}
+    return {
+        path.name: path.stat().st_mtime_ns for path in folder.rglob("*.json") if path.name[0] != "."
+    }
 
 
 PLAN = "plan s.yaml --max-load users --jobs 2 --tolerance 20% --max-replications 2 --set duration=500ms --out out"
@@ -169,11 +178,13 @@ def test_killed_at_any_moment(name: str, tmp_path: Path) -> None:
         assert before.items() <= points(command).items()  # none was lost, and none ran again
         if code == 0:
             lasts = time.monotonic() - begun  # as busy as the machine is now
-            assert numbers(command) == numbers(calm) and len(points(command)) == kept
+            assert numbers(command) == numbers(calm)
+            assert len(points(command)) == kept
             round_ += 1
             command = another(round_)
     assert command.start().wait() == 0, command.told.read_text()
-    assert numbers(command) == numbers(calm) and len(points(command)) == kept
+    assert numbers(command) == numbers(calm)
+    assert len(points(command)) == kept
 
 
 def _nobody_stays(number: int) -> None:

@@ -51,15 +51,22 @@ def test_check_as_json(full: str) -> None:
     assert done.exit_code == 4
     worst = json.loads(done.stdout)["limits"][0]
     assert {k: worst[k] for k in ("id", "where", "used", "max", "status", "line")} == {
-        "id": "addresses", "where": "shop", "used": 8, "max": 6, "status": "exceeded", "line": 7,
-    }  # fmt: skip
+        "id": "addresses",
+        "where": "shop",
+        "used": 8,
+        "max": 6,
+        "status": "exceeded",
+        "line": 7,
+    }
 
 
 def test_check_within_limits(full: str) -> None:
     done = RUN.invoke(cli.app, ["check", full, "--set", "services.web.replicas=2"])
-    assert done.exit_code == 0 and "exceeded" not in done.output
+    assert done.exit_code == 0
+    assert "exceeded" not in done.output
     quiet = RUN.invoke(cli.app, ["check", full, "--set", "services.web.replicas=2", "-q"])
-    assert quiet.exit_code == 0 and quiet.output == ""
+    assert quiet.exit_code == 0
+    assert quiet.output == ""
 
 
 def test_run_refuses_before_any_work(full: str, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -71,7 +78,9 @@ def test_run_refuses_before_any_work(full: str, monkeypatch: pytest.MonkeyPatch)
 
 def test_run_goes_on_when_told(full: str) -> None:
     load = "load.x={from: web, to: web, arrivals: {constant: 20/s}}"
-    done = RUN.invoke(cli.app, ["run", full, "--ignore-limits", "--add", load, "--engine", "reference"])
+    done = RUN.invoke(
+        cli.app, ["run", full, "--ignore-limits", "--add", load, "--engine", "reference"]
+    )
     assert done.exit_code == 0, done.output
     assert "netsim: 2 tasks get no address and do not run: web.3, web.4" in done.stderr
 
@@ -107,12 +116,22 @@ def test_what_an_operation_makes_too_many_is_told_before_and_shown_by_a_run(tmp_
     assert f"never: {why}\n" in done.stdout  # the failover clock
     told = " ".join(done.stdout.split())
     assert f"fails failover.replaced < 15s: never: 2 tasks of web have no address: {why} " in told
-    assert RUN.invoke(cli.app, ["run", str(file), "--set", "networks.shop.subnet=10.9.0.0/27"]).exit_code == 0
+    assert (
+        RUN.invoke(
+            cli.app, ["run", str(file), "--set", "networks.shop.subnet=10.9.0.0/27"]
+        ).exit_code
+        == 0
+    )
 
 
 def test_a_run_places_and_counts_once(full: str) -> None:
     """Both take seconds where there are 100,000 tasks."""
     rule = Mock(return_value=[])
-    with patch.object(build, "Placer", wraps=build.Placer) as placer, patch.object(limit, "RULES", [rule]):
-        done = RUN.invoke(cli.app, ["run", full, "--set", "services.web.replicas=2", "--advice", "none"])
+    with (
+        patch.object(build, "Placer", wraps=build.Placer) as placer,
+        patch.object(limit, "RULES", [rule]),
+    ):
+        done = RUN.invoke(
+            cli.app, ["run", full, "--set", "services.web.replicas=2", "--advice", "none"]
+        )
     assert (done.exit_code, placer.call_count, rule.call_count) == (0, 1, 1)

@@ -40,10 +40,28 @@ def test_an_answer_with_time_price_and_cause(file: str, tmp_path: Path) -> None:
     """Of even requests that all take as long: two replications know how busy the core is."""
     path, out = Path(file), tmp_path / "out"
     path.write_text(
-        path.read_text().replace("poisson", "constant").replace("{exponential: {mean: 10ms}}", "10ms")
+        path.read_text()
+        .replace("poisson", "constant")
+        .replace("{exponential: {mean: 10ms}}", "10ms")
     )
-    words = ["plan", file, "--max-load", "users", "--keep", "nodes.m-1.cpu < 80%", "--growth", "3%/month", "--jobs", "1",
-             "--tolerance", "8%", "--max-replications", "2", "--out", str(out)]  # fmt: skip
+    words = [
+        "plan",
+        file,
+        "--max-load",
+        "users",
+        "--keep",
+        "nodes.m-1.cpu < 80%",
+        "--growth",
+        "3%/month",
+        "--jobs",
+        "1",
+        "--tolerance",
+        "8%",
+        "--max-replications",
+        "2",
+        "--out",
+        str(out),
+    ]
     done = RUN.invoke(cli.app, words)
     assert done.exit_code == 0, done.output
     assert done.stdout.startswith(
@@ -55,10 +73,15 @@ def test_an_answer_with_time_price_and_cause(file: str, tmp_path: Path) -> None:
     assert answer["value"] == pytest.approx(
         79, rel=0.08
     )  # the network takes about 0.1 ms of the core for each request
-    assert data["limited_by"]["station"] == "m-1/cpu" and data["status"] == "found" and data["monotone"]
+    assert data["limited_by"]["station"] == "m-1/cpu"
+    assert data["status"] == "found"
+    assert data["monotone"]
     assert 6 < data["growth"]["value"] < 10.5
-    assert data["price"]["per_million_requests"] == pytest.approx(0.36 / (answer["value"] * 3600) * 1e6)
-    assert "Limited by: nodes.m-1.cpu < 80%" in done.stdout and "With 3 % more each month: " in done.stdout
+    assert data["price"]["per_million_requests"] == pytest.approx(
+        0.36 / (answer["value"] * 3600) * 1e6
+    )
+    assert "Limited by: nodes.m-1.cpu < 80%" in done.stdout
+    assert "With 3 % more each month: " in done.stdout
 
 
 def test_json_is_all_there_is_and_what_cannot_hold_is_99(file: str) -> None:
@@ -79,10 +102,12 @@ def test_json_is_all_there_is_and_what_cannot_hold_is_99(file: str) -> None:
     done = RUN.invoke(cli.app, words)
     assert done.exit_code == 99, done.output
     data = json.loads(done.stdout)
-    assert data["status"] == "fails" and data["limited_by"]["gone"] == "m-1"
+    assert data["status"] == "fails"
+    assert data["limited_by"]["gone"] == "m-1"
     words = ["plan", file, "--max-load", "users", "--keep", "nodes.m-1.cpu < 0.01%", "--jobs", "1"]
     done = RUN.invoke(cli.app, words)
-    assert done.exit_code == 99 and "There is none." in done.stdout
+    assert done.exit_code == 99
+    assert "There is none." in done.stdout
 
 
 def test_too_few_replications_are_inconclusive(file: str) -> None:
@@ -102,27 +127,48 @@ def test_too_few_replications_are_inconclusive(file: str) -> None:
     ]
     done = RUN.invoke(cli.app, words)
     assert done.exit_code == 98, done.output
-    assert "Inconclusive" in done.stdout and "Replications up to 2 do not know it" in done.stdout
+    assert "Inconclusive" in done.stdout
+    assert "Replications up to 2 do not know it" in done.stdout
 
 
 @pytest.mark.parametrize(
     ("words", "message"),
     [
         ([], "expected a question: --max-load WORKLOAD, --min-nodes GROUP or --n-plus 1"),
-        (["--max-load", "users", "--min-nodes", "m"], "expected one question, got --max-load and --min-nodes"),
-        (["--max-load", "user"], "expected the name of a workload, got --max-load user (did you mean users?)"),
-        (["--min-nodes", "worker"], "expected the name of a group of nodes, got --min-nodes worker (valid groups: m)"),
-        (["--max-load", "copies"], "expected a workload with arrivals or users, got --max-load copies, which is a bulk transfer"),
+        (
+            ["--max-load", "users", "--min-nodes", "m"],
+            "expected one question, got --max-load and --min-nodes",
+        ),
+        (
+            ["--max-load", "user"],
+            "expected the name of a workload, got --max-load user (did you mean users?)",
+        ),
+        (
+            ["--min-nodes", "worker"],
+            "expected the name of a group of nodes, got --min-nodes worker (valid groups: m)",
+        ),
+        (
+            ["--max-load", "copies"],
+            "expected a workload with arrivals or users, got --max-load copies, which is a bulk transfer",
+        ),
         (["--n-plus", "1", "--growth", "3%/month"], "--growth goes with --max-load WORKLOAD"),
-        (["--max-load", "users", "--growth", "3%"], "expected --growth like 3%/month (day, week, month, quarter or year), got --growth 3%"),
-        (["--max-load", "users", "--tolerance", "2"], "expected a share between 0 and 100 %, like 2%, got --tolerance 2"),
+        (
+            ["--max-load", "users", "--growth", "3%"],
+            "expected --growth like 3%/month (day, week, month, quarter or year), got --growth 3%",
+        ),
+        (
+            ["--max-load", "users", "--tolerance", "2"],
+            "expected a share between 0 and 100 %, like 2%, got --tolerance 2",
+        ),
         (["--n-plus", "1"], "expected fewer than all nodes, got --n-plus 1"),
     ],
-)  # fmt: skip
+)
 def test_wrong_questions(tmp_path: Path, words: list[str], message: str) -> None:
     path = tmp_path / "one.yaml"
     path.write_text(SCENARIO)
-    done = RUN.invoke(cli.app, ["plan", str(path), "--keep", "users.errors < 2%", "--jobs", "1", *words])
+    done = RUN.invoke(
+        cli.app, ["plan", str(path), "--keep", "users.errors < 2%", "--jobs", "1", *words]
+    )
     assert done.exit_code == 2, done.output
     assert done.stderr == f"netsim: {message}\n"
 
@@ -131,4 +177,6 @@ def test_a_scenario_with_errors_is_told_as_everywhere(tmp_path: Path) -> None:
     path = tmp_path / "bad.yaml"
     path.write_text(SCENARIO.replace("60/s", "60"))
     done = RUN.invoke(cli.app, ["plan", str(path), "--max-load", "users", "--keep", "p99 < 1s"])
-    assert done.exit_code == 3 and f"{path}:13:" in done.stderr and "write 60/s" in done.stderr
+    assert done.exit_code == 3
+    assert f"{path}:13:" in done.stderr
+    assert "write 60/s" in done.stderr

@@ -28,7 +28,10 @@ def test_a_search_says_between_what_it_is_and_how_long_it_takes() -> None:
     search = Narrowing(0.1, lambda: next(now))
     assert search.told("100/s", "good", 100) == "100/s: holds; looking for a point that fails"
     assert search.told("400/s", "bad", 400) == "400/s: fails; between 100 and 400; about 40 s left"
-    assert search.told("200/s", "open", 200) == "200/s: undecided; between 100 and 400; about 40 s left"
+    assert (
+        search.told("200/s", "open", 200)
+        == "200/s: undecided; between 100 and 400; about 40 s left"
+    )
     assert search.told("250/s", "good", 250) == "250/s: holds; between 250 and 400; about 30 s left"
     assert search.told("all nodes", "good", None) == "all nodes: holds"
 
@@ -50,9 +53,12 @@ def test_a_plan_that_is_stopped_says_what_it_knows(tmp_path: Path) -> None:
         engine="fast",
         on_point=stop,
     )
-    assert found.interrupted and found.low == 20 and found.high is None
+    assert found.interrupted
+    assert found.low == 20
+    assert found.high is None
     text = plan_text(found)
-    assert "\nStopped early: at least 20/s.\n" in text and "\n1 point, 5 replications" in text
+    assert "\nStopped early: at least 20/s.\n" in text
+    assert "\n1 point, 5 replications" in text
     assert "the interval is as far as the search had come" in text
 
 

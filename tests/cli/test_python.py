@@ -23,15 +23,24 @@ def file(tmp_path: Path) -> Path:
 
 def test_check_tells_problems_and_limits(file: Path) -> None:
     good, bad = netsim.check(file), netsim.check(file, {"services.wbe.replicas": 3, "seed": -1})
-    assert good.valid and good.counts["nodes"] == 3 and not good.exceeded
+    assert good.valid
+    assert good.counts["nodes"] == 3
+    assert not good.exceeded
     assert set(good.frame["status"]) <= {"ok", "near", "risk"}
     assert [p.code for p in bad.problems] == [
         "BAD_PATH",
         "OUT_OF_RANGE",
-    ] and "services.wbe" in bad._repr_html_()
-    full = netsim.check(netsim.load(file, {"networks.net.subnet": "10.1.0.0/30", "services.web.replicas": 5}))
-    assert full.valid and {limit["id"] for limit in full.exceeded} == {"addresses"}
-    assert json.loads(RUN.invoke(cli.app, ["check", str(file), "--format", "json"]).stdout) == good.to_dict()
+    ]
+    assert "services.wbe" in bad._repr_html_()
+    full = netsim.check(
+        netsim.load(file, {"networks.net.subnet": "10.1.0.0/30", "services.web.replicas": 5})
+    )
+    assert full.valid
+    assert {limit["id"] for limit in full.exceeded} == {"addresses"}
+    assert (
+        json.loads(RUN.invoke(cli.app, ["check", str(file), "--format", "json"]).stdout)
+        == good.to_dict()
+    )
 
 
 def test_trace_adds_up(file: Path) -> None:

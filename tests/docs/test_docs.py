@@ -44,14 +44,18 @@ def blocks(text: str) -> list[Block]:
     found = []
     for match in _BLOCK.finditer(text):
         title = re.search(r'title="([^"]+)"', match["info"])
-        found.append(Block(match["language"], title and title[1], match["note"] or "", match["text"]))
+        found.append(
+            Block(match["language"], title and title[1], match["note"] or "", match["text"])
+        )
     return found
 
 
 def parts(page: Path) -> tuple[str, dict[str, str]]:
     """The page without its sections that add something to netsim, and these by their titles."""
     sections = re.split(r"^(?=## )", page.read_text(encoding="utf-8"), flags=re.MULTILINE)
-    adding = {section.splitlines()[0]: section for section in sections if section.startswith("## Add a ")}
+    adding = {
+        section.splitlines()[0]: section for section in sections if section.startswith("## Add a ")
+    }
     return "".join(section for section in sections if section not in adding.values()), adding
 
 
@@ -138,9 +142,22 @@ def follow(text: str, folder: Path) -> int:
 
 
 def test_the_site_builds_without_a_warning_and_loads_nothing_from_elsewhere(tmp_path: Path) -> None:
-    words = [sys.executable, "-m", "mkdocs", "build", "--strict", "--quiet", "-d", str(tmp_path / "site")]
+    words = [
+        sys.executable,
+        "-m",
+        "mkdocs",
+        "build",
+        "--strict",
+        "--quiet",
+        "-d",
+        str(tmp_path / "site"),
+    ]
     done = subprocess.run(
-        words, cwd=ROOT, capture_output=True, text=True, env={**os.environ, "NO_MKDOCS_2_WARNING": "1"}
+        words,
+        cwd=ROOT,
+        capture_output=True,
+        text=True,
+        env={**os.environ, "NO_MKDOCS_2_WARNING": "1"},
     )
     assert (done.returncode, done.stdout + done.stderr) == (0, "")
     assert (tmp_path / "site" / "tutorial" / "index.html").exists()

@@ -111,13 +111,17 @@ class Simulation:
             name: Pool(Thread, task.spec.work.workers, False) for name, task in model.tasks.items()
         }
         self.pools: dict[tuple[str, int], Pool] = {}  # of calls, by task
-        self.turns: dict[tuple[str, str], count[int]] = defaultdict(count)  # of balancers and of the entry
+        self.turns: dict[tuple[str, str], count[int]] = defaultdict(
+            count
+        )  # of balancers and of the entry
         self.ways: dict[tuple[Any, ...], Way] = {}
         self.use: dict[str, float] = {}  # of nodes' cores in the measured time
         self.found = {name: Requests() for name in scenario.load}
         for name, load in scenario.load.items():
             clients = (
-                [OUTSIDE] if load.from_ == OUTSIDE else [task.name for task in model.party_tasks(load.from_)]
+                [OUTSIDE]
+                if load.from_ == OUTSIDE
+                else [task.name for task in model.party_tasks(load.from_)]
             )
             for client in clients:
                 pool = connections(load, len(clients))
@@ -136,17 +140,25 @@ class Simulation:
         before = self.worked()
         self.clock.run(self.scenario.duration)
         self.use = {
-            name: (work - before[name]) / self.scenario.duration for name, work in self.worked().items()
+            name: (work - before[name]) / self.scenario.duration
+            for name, work in self.worked().items()
         }
         self.clock.run(math.inf)
         return self.found
 
     def worked(self) -> dict[str, float]:
         """Processor time by node, a core's part."""
-        return {name: sum(core.worked() for core in cores) / len(cores) for name, cores in self.cores.items()}
+        return {
+            name: sum(core.worked() for core in cores) / len(cores)
+            for name, cores in self.cores.items()
+        }
 
     def arrivals(self, name: str, client: str, pool: Pool, rate: float) -> Steps:
-        begin, gaps, poisson = self.clock.now, 0.0, self.scenario.load[name].arrivals.kind == "poisson"
+        begin, gaps, poisson = (
+            self.clock.now,
+            0.0,
+            self.scenario.load[name].arrivals.kind == "poisson",
+        )
         while True:
             gaps += self.chance.expovariate(1) if poisson else 1
             yield begin + round(gaps / rate * S) - self.clock.now
@@ -154,7 +166,9 @@ class Simulation:
                 return
             self.clock.go(self.request(name, client, pool))
 
-    def again(self, name: str, client: str, pool: Pool, asked: Sequence[tuple[int, int | None]]) -> Steps:
+    def again(
+        self, name: str, client: str, pool: Pool, asked: Sequence[tuple[int, int | None]]
+    ) -> Steps:
         for begin, work in asked:
             yield begin - self.clock.now
             self.clock.go(self.request(name, client, pool, work))
@@ -169,7 +183,9 @@ class Simulation:
 
     def request(self, name: str, client: str, pool: Pool, work: int | None = None) -> Steps:
         begin, found = self.clock.now, self.found[name]
-        answered = yield from self.attempts(Client(client, self.scenario.load[name], pool, Thread(), work))
+        answered = yield from self.attempts(
+            Client(client, self.scenario.load[name], pool, Thread(), work)
+        )
         if begin >= 0 and answered:
             found.answered.append((begin, self.clock.now - begin))
         elif begin >= 0:
@@ -276,7 +292,9 @@ class Simulation:
         yield request.wakes  # busy or not
         worker = yield self.workers[task.name].get
         yield from self.compute(node, worker, accepts + request.reads)
-        yield from self.compute(node, worker, self.draw(work.cpu) if client.work is None else client.work)
+        yield from self.compute(
+            node, worker, self.draw(work.cpu) if client.work is None else client.work
+        )
         yield self.draw(work.wait)
         for index, call in enumerate(task.spec.calls):
             pool = self.pools.setdefault((task.name, index), connections(call))
@@ -291,7 +309,9 @@ class Simulation:
             return round(self.chance.expovariate(1 / law.mean))
         if law.kind == "lognormal":
             spread = math.log(1 + law.cv**2)
-            return round(self.chance.lognormvariate(math.log(law.mean) - spread / 2, math.sqrt(spread)))
+            return round(
+                self.chance.lognormvariate(math.log(law.mean) - spread / 2, math.sqrt(spread))
+            )
         return self.chance.randint(law.low, law.high) if law.kind == "uniform" else law.mean
 
     def compute(self, node: Node | None, thread: Thread, work: int) -> Steps:
@@ -299,7 +319,8 @@ class Simulation:
         if node is not None and work:
             if thread.core is None or thread not in thread.core.threads:
                 thread.core = min(
-                    self.cores[node.name], key=lambda core: (len(core.threads), core is not thread.core)
+                    self.cores[node.name],
+                    key=lambda core: (len(core.threads), core is not thread.core),
                 )
             yield partial(thread.core.run, thread, work)
 
@@ -321,7 +342,9 @@ class Simulation:
                 pause, late = sent
             else:
                 core, (work, anew) = self.core_of(connection, where), what
-                work += core.woken(anew, where.profile.cost("irq.moderation").fixed_ps) if anew else 0
+                work += (
+                    core.woken(anew, where.profile.cost("irq.moderation").fixed_ps) if anew else 0
+                )
                 pause, late = core.softirq(work), 0
         yield pause + late
 
@@ -333,7 +356,9 @@ class Simulation:
 
     def core_of(self, connection: Connection, node: Node) -> Core:
         """The core of the receive queue that a card chooses by the flow."""
-        return self.cores[node.name][hash((connection.flow, node.index)) % node.rx_queues % node.cores]
+        return self.cores[node.name][
+            hash((connection.flow, node.index)) % node.rx_queues % node.cores
+        ]
 
     def node(self, client: Client) -> Node | None:
         return None if client.name == OUTSIDE else self.model.tasks[client.name].node
@@ -368,9 +393,12 @@ class Simulation:
             cost = 0 if size <= stage.over_bytes else cost
             if stage.context == Context.LINK:
                 first, end = (
-                    max(LEAST_FRAME_BYTES, part + headers) for part in (min(size, path.mss_bytes), last)
+                    max(LEAST_FRAME_BYTES, part + headers)
+                    for part in (min(size, path.mss_bytes), last)
                 )
-                visits.append((self.links[stage.station], ((packets - 1) * first + end, first, end, packets)))
+                visits.append(
+                    (self.links[stage.station], ((packets - 1) * first + end, first, end, packets))
+                )
             elif stage.context == Context.SOFTIRQ:
                 node = self.model.nodes[stage.node]
                 anew = stage.poll_ps
@@ -392,11 +420,13 @@ class Simulation:
 def thrice(way: Way) -> Way:
     """Three packets without data, one behind the other."""
     visits = [
-        visit if isinstance(visit, int)
-        else (visit[0], (3 * visit[1][0], *visit[1][1:3], 3)) if isinstance(visit[0], Link)
+        visit
+        if isinstance(visit, int)
+        else (visit[0], (3 * visit[1][0], *visit[1][1:3], 3))
+        if isinstance(visit[0], Link)
         else (visit[0], (3 * visit[1][0], visit[1][1]))
         for visit in way.visits
-    ]  # fmt: skip
+    ]
     return replace(way, visits=tuple(visits))
 
 

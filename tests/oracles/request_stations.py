@@ -58,7 +58,9 @@ class Link:
     def __init__(self, spec: LinkSpec) -> None:
         self.rate, self.room, self.places = spec.rate_bps, spec.buffer_bytes, spec.ring_packets
         self.free = self.bytes = self.packets = 0
-        self.waiting: deque[tuple[int, int, int]] = deque()  # when each unit has left, its bytes and packets
+        self.waiting: deque[tuple[int, int, int]] = (
+            deque()
+        )  # when each unit has left, its bytes and packets
 
     def send(self, now: int, late: int, sizes: tuple[int, int, int, int]) -> tuple[int, int] | None:
         """A unit comes, whose last packet is ``late`` behind its first: how long until the first one has left, and how far the
@@ -168,7 +170,9 @@ class Core:
     def wind(self) -> None:
         """Look again when the running thread's work or turn ends."""
         if self.running is not None:
-            ends = self.since + min(self.running.left, max(0, self.running.until - self.running.had))
+            ends = self.since + min(
+                self.running.left, max(0, self.running.until - self.running.had)
+            )
             if ends != self.alarm:
                 self.alarm = ends
                 self.clock.at(ends, self.look, ends)

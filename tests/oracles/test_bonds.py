@@ -45,17 +45,23 @@ def test_many_flows_fill_all_cables_and_a_backup_none(tmp_path: Path) -> None:
 
 
 def test_one_flow_keeps_to_one_cable(tmp_path: Path) -> None:
-    record = run(tmp_path, ", bond: {links: 4}", "copy: {from: web, to: outside, bulk: 1GiB, flows: 1}")
+    record = run(
+        tmp_path, ", bond: {links: 4}", "copy: {from: web, to: outside, bulk: 1GiB, flows: 1}"
+    )
     used = [record.stations[f"m-1/eth0.tx{k}"].bytes_sent for k in range(1, 5)]
     assert sorted(used)[:3] == [0, 0, 0]
 
 
 @pytest.mark.parametrize(("mode", "share"), [("balance", 0.5), ("active-backup", 1.0)])
-def test_a_pulled_cable_is_felt_until_the_next_look(tmp_path: Path, mode: str, share: float) -> None:
+def test_a_pulled_cable_is_felt_until_the_next_look(
+    tmp_path: Path, mode: str, share: float
+) -> None:
     """New connections of one SYN each second way round: those over the dead cable between the cut and the driver's next look
     (here within 2 s) repeat their SYN after a second; of others none. Nothing fails."""
     load = 'users: {from: outside, to: "web:80", arrivals: {constant: 200/s}, timeout: 20s}'
-    text = TEXT.format(bond=f", bond: {{links: 2, mode: {mode}, miimon: 2s}}", load=load, duration="12s")
+    text = TEXT.format(
+        bond=f", bond: {{links: 2, mode: {mode}, miimon: 2s}}", load=load, duration="12s"
+    )
     scenario = scenario_from(text + "faults: [{at: 4s, cut: m-1, cable: 1}]\n", tmp_path)
     record = simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
     looked = next(float(str(line["t_s"])) for line in record.timeline if line["what"] == "bond")

@@ -39,14 +39,27 @@ load:
 
 
 def run(
-    folder: Path, load: str, *, rate_bps: float = 1e10, rtt_s: float = 0.02, buffer: float = 1 << 30,
-    seconds: float = 60, loss: float = 0, senders: int = 1, seed: int = 1,
-) -> RunRecord:  # fmt: skip
+    folder: Path,
+    load: str,
+    *,
+    rate_bps: float = 1e10,
+    rtt_s: float = 0.02,
+    buffer: float = 1 << 30,
+    seconds: float = 60,
+    loss: float = 0,
+    senders: int = 1,
+    seed: int = 1,
+) -> RunRecord:
     """``loss``: of each packet on the sender's card."""
     text = TEXT.format(
-        duration=f"{seconds:g}s", seed=seed, rate_bps=round(rate_bps), one_way_us=round(rtt_s / 2 * 1e6),
-        buffer=round(buffer), senders=senders, load=load,
-    )  # fmt: skip
+        duration=f"{seconds:g}s",
+        seed=seed,
+        rate_bps=round(rate_bps),
+        one_way_us=round(rtt_s / 2 * 1e6),
+        buffer=round(buffer),
+        senders=senders,
+        load=load,
+    )
     scenario = scenario_from(text, folder)
     plane = DataPlane(World(scenario, build_model(scenario), scenario.seed, 0, keep_requests=True))
     if loss:
@@ -55,9 +68,7 @@ def run(
 
 
 def endless(control: str, flows: int = 1) -> str:
-    return (
-        f"  copy: {{from: src, to: dst, bulk: 4TiB, flows: {flows}, connection: {{congestion: {control}}}}}"
-    )
+    return f"  copy: {{from: src, to: dst, bulk: 4TiB, flows: {flows}, connection: {{congestion: {control}}}}}"
 
 
 def goodput(record: RunRecord, seconds: float, name: str = "copy") -> float:
@@ -128,7 +139,9 @@ def test_flows_share_fairly(control: str, flows: int, tmp_path: Path) -> None:
         f"  f{k}: {{from: src, to: dst, bulk: 4TiB, start: {k}ms, connection: {{congestion: {control}}}}}"
         for k in range(flows)
     )
-    record = run(tmp_path, load + MICE, rate_bps=rate, rtt_s=rtt, buffer=rate / 8 * rtt, seconds=seconds)
+    record = run(
+        tmp_path, load + MICE, rate_bps=rate, rtt_s=rtt, buffer=rate / 8 * rtt, seconds=seconds
+    )
     shares = [goodput(record, seconds, f"f{k}") for k in range(flows)]
     assert sum(shares) ** 2 / (flows * sum(x * x for x in shares)) > 0.95
     assert sum(shares) * 8 > 0.92 * rate * MSS / WIRE
@@ -154,29 +167,38 @@ def test_reno_fills_a_link_as_far_as_the_buffer_lets_it(
     )
     part = 0.75 * (1 + share) ** 2 / (1 + share + share**2) if share < 1 else 1.0
     found = goodput(record, seconds) * 8 / (rate * MSS / WIRE)
-    assert found == pytest.approx(part, rel=0.10) and found <= 1
+    assert found == pytest.approx(part, rel=0.10)
+    assert found <= 1
 
 
 @pytest.mark.parametrize("rtt_s", [0.002, 0.02, 0.1])
 @pytest.mark.parametrize("control", ["cubic", "bbr"])
-def test_one_flow_fills_a_link_at_every_round_trip(control: str, rtt_s: float, tmp_path: Path) -> None:
+def test_one_flow_fills_a_link_at_every_round_trip(
+    control: str, rtt_s: float, tmp_path: Path
+) -> None:
     """CUBIC's window falls to 0.7 of (1 + b) products: half of one in the buffer is enough. BBR lives with less, but for its
     looks at the smallest round trip, 200 ms in ten seconds."""
     rate, seconds = 1e8, 20 + 2000 * rtt_s
     buffer = max(0.5 * rate / 8 * rtt_s, 45 * WIRE)  # one unit
-    record = run(tmp_path, endless(control), rate_bps=rate, rtt_s=rtt_s, buffer=buffer, seconds=seconds)
+    record = run(
+        tmp_path, endless(control), rate_bps=rate, rtt_s=rtt_s, buffer=buffer, seconds=seconds
+    )
     assert goodput(record, seconds) * 8 > 0.95 * rate * MSS / WIRE
 
 
 @pytest.mark.parametrize("control", ["cubic", "reno"])
 @pytest.mark.parametrize("rounds", [1, 2, 3, 5, 7])
-def test_slow_start_doubles_the_window_each_round_trip(control: str, rounds: int, tmp_path: Path) -> None:
+def test_slow_start_doubles_the_window_each_round_trip(
+    control: str, rounds: int, tmp_path: Path
+) -> None:
     """From ten packets: 10 (2^n - 1) packets take a round trip for the handshake, n - 1 for acknowledgements and half of one for
     the last window; one byte more takes another round trip. Sending the windows takes as long besides as it does at 10 Gbit/s."""
     rtt = 0.08
     for extra in (0, 1):
         size = 10 * (2**rounds - 1) * MSS + extra
-        load = f"  copy: {{from: src, to: dst, bulk: {size}B, connection: {{congestion: {control}}}}}"
+        load = (
+            f"  copy: {{from: src, to: dst, bulk: {size}B, connection: {{congestion: {control}}}}}"
+        )
         log = run(tmp_path, load, rtt_s=rtt, seconds=2).workloads["copy"].log
         took = (log.finish_ps[0] - log.start_ps[0]) / 1e12
         expected = rtt * (1 + (rounds - 1 + extra) + 0.5)
@@ -192,7 +214,11 @@ def test_incast_collapses_and_a_larger_buffer_cures_it(tmp_path: Path) -> None:
     ideal = flows * size * WIRE / MSS * 8 / rate
     took = {}
     for buffer in (32 * 1024, flows * size * 2):
-        log = run(tmp_path, load, rate_bps=rate, rtt_s=1e-4, buffer=buffer, seconds=30).workloads["copy"].log
+        log = (
+            run(tmp_path, load, rate_bps=rate, rtt_s=1e-4, buffer=buffer, seconds=30)
+            .workloads["copy"]
+            .log
+        )
         assert (log.fate == 0).all()
         took[buffer] = (log.finish_ps.max() - log.start_ps.min()) / 1e12
     small, large = took.values()
@@ -207,7 +233,8 @@ def test_bbr_does_not_mind_losses(tmp_path: Path) -> None:
     full = rate / 8 * MSS / WIRE
     found = {
         (control, loss): goodput(
-            run(tmp_path, endless(control), rate_bps=rate, rtt_s=rtt, loss=loss, seconds=seconds), seconds
+            run(tmp_path, endless(control), rate_bps=rate, rtt_s=rtt, loss=loss, seconds=seconds),
+            seconds,
         )
         for control in ("bbr", "cubic")
         for loss in (0.001, 0.01, 0.05)
@@ -226,7 +253,12 @@ def test_bbr_fills_a_link_and_not_its_buffer(tmp_path: Path) -> None:
     waits = {}
     for control in ("bbr", "cubic"):
         record = run(
-            tmp_path, endless(control), rate_bps=rate, rtt_s=rtt, buffer=10 * rate / 8 * rtt, seconds=seconds
+            tmp_path,
+            endless(control),
+            rate_bps=rate,
+            rtt_s=rtt,
+            buffer=10 * rate / 8 * rtt,
+            seconds=seconds,
         )
         assert goodput(record, seconds) * 8 > 0.95 * rate * MSS / WIRE
         port = record.stations["switch/b-1"]

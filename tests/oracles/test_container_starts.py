@@ -43,7 +43,9 @@ def late_ms(count: int) -> tuple[float, float]:
     with patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table):
         for number in range(10):
             record = simulate(DataPlane, scenario, model, 1, number, keep_requests=True)
-            last = max(float(str(row["t_s"])) for row in record.timeline if row["what"] == "running")
+            last = max(
+                float(str(row["t_s"])) for row in record.timeline if row["what"] == "running"
+            )
             log = record.workloads["users"].log
             start_s, took_ms = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e9
             meanwhile = took_ms[(start_s >= 1.1) & (start_s < last)]

@@ -89,13 +89,16 @@ def test_without_a_queue_loss_is_erlangs(tmp_path: Path) -> None:
     )
     scenario = scenario_from(text.replace("cores: 2", "cores: 6"), tmp_path)
     weights = [
-        load**k / (math.factorial(min(k, servers)) * servers ** max(0, k - servers)) for k in range(most + 1)
+        load**k / (math.factorial(min(k, servers)) * servers ** max(0, k - servers))
+        for k in range(most + 1)
     ]
     found = []
     for replication in range(REPLICATIONS):
         seen = counts(run(scenario, replication), "stream")
         found.append(seen["buffer_full"] / sum(seen.values()))
-    assert abs(fmean(found) - weights[-1] / sum(weights)) < T_99_9 * stdev(found) / math.sqrt(REPLICATIONS)
+    assert abs(fmean(found) - weights[-1] / sum(weights)) < T_99_9 * stdev(found) / math.sqrt(
+        REPLICATIONS
+    )
 
 
 def test_jitter_is_the_mean_difference_of_what_arrives(tmp_path: Path) -> None:

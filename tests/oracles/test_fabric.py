@@ -69,7 +69,9 @@ def test_an_oversubscribed_uplink_is_full_and_carries_what_its_headers_leave() -
     goodput = result.data["workloads"]["copy"]["goodput_bps"]["value"]
     assert uplink > 0.995
     assert goodput == pytest.approx(uplink * 1e9 * 1398 / 1538, rel=0.005)
-    assert result.stations_all["switch/b.down1"]["utilisation"]["value"] == pytest.approx(uplink, abs=0.002)
+    assert result.stations_all["switch/b.down1"]["utilisation"]["value"] == pytest.approx(
+        uplink, abs=0.002
+    )
 
 
 def test_one_switch_forwards_what_its_rate_lets_it() -> None:
@@ -79,7 +81,8 @@ def test_one_switch_forwards_what_its_rate_lets_it() -> None:
     result = netsim.run(loads(text(", rate: 2Gbit, buffer: 4MiB", load, "3s", "2s")))
     use = result.stations_all["switch/fabric"]["utilisation"]["value"]
     goodput = result.data["workloads"]["copy"]["goodput_bps"]["value"]
-    assert use > 0.995 and result.data["bottleneck"]["station"] == "switch/fabric"
+    assert use > 0.995
+    assert result.data["bottleneck"]["station"] == "switch/fabric"
     assert goodput * 1538 / 1398 == pytest.approx(use * 2e9, rel=0.01)
     free = trace(build_model(loads(text(""))), "src.1", "dst.1")
     blocking = trace(build_model(loads(text(", rate: 2Gbit"))), "src.1", "dst.1")
@@ -93,9 +96,14 @@ def test_what_crosses_is_what_the_flows_were() -> None:
     load = "  copy: {from: src, to: dst, bulk: 20GiB, flows: 2}\n"
     shares = set()
     for seed in range(4):
-        scenario = loads(text(", leaf_spine: {spines: 4, uplink: 1Gbit, buffer: 4MiB}", load, "500ms"))
+        scenario = loads(
+            text(", leaf_spine: {spines: 4, uplink: 1Gbit, buffer: 4MiB}", load, "500ms")
+        )
         result = netsim.run(scenario, seed=seed, replications=1)
-        uses = [result.stations_all[f"switch/a.up{k}"]["utilisation"]["value"] or 0.0 for k in range(1, 5)]
+        uses = [
+            result.stations_all[f"switch/a.up{k}"]["utilisation"]["value"] or 0.0
+            for k in range(1, 5)
+        ]
         shares.add(sum(use > 0.5 for use in uses))
         assert all(use > 0.5 or use < 0.05 for use in uses), uses
     assert shares <= {1, 2}
@@ -128,9 +136,12 @@ def test_the_outside_stands_at_the_spines() -> None:
     way = trace(model, "outside", "src:80")
     switches = [line["station"] for line in way["request"] if line["stage"] == "switch"]
     assert (
-        switches[0] == f"switch/{'a' if way['entered_by'] in ('m-1', 'm-3', 'm-5', 'm-7') else 'b'}.down1-2"
+        switches[0]
+        == f"switch/{'a' if way['entered_by'] in ('m-1', 'm-3', 'm-5', 'm-7') else 'b'}.down1-2"
     )
-    assert [line["station"] for line in way["reply"] if line["stage"] == "switch"][-1] == "switch/outside"
+    assert [line["station"] for line in way["reply"] if line["stage"] == "switch"][
+        -1
+    ] == "switch/outside"
 
 
 def test_limits_of_racks_and_sites() -> None:
@@ -139,7 +150,8 @@ def test_limits_of_racks_and_sites() -> None:
     )
     found = {(limit.id, limit.where): limit for limit in audit(model)}
     over = found["oversubscription", "rack a"]
-    assert (over.used, over.most, over.status) == (40.0, 20.0, "risk") and "2 to 1" in over.detail
+    assert (over.used, over.most, over.status) == (40.0, 20.0, "risk")
+    assert "2 to 1" in over.detail
     quorum = found["single-point.site-quorum", "site x"]
     assert (quorum.used, quorum.most, quorum.status) == (4, 3, "risk")
     assert not any(limit.id == "single-point.switch" for limit in audit(model))
@@ -167,7 +179,10 @@ def test_zones_are_as_far_apart_as_each_pair_says() -> None:
     scenario = loads(ZONES)
     model = build_model(scenario)
     underlay = Underlay(model)
-    assert [underlay.delay(0, k) - HOSTS_PS for k in (1, 2)] == [2 * 10**6 + 3 * 10**9, 2 * 10**6 + 7 * 10**9]
+    assert [underlay.delay(0, k) - HOSTS_PS for k in (1, 2)] == [
+        2 * 10**6 + 3 * 10**9,
+        2 * 10**6 + 7 * 10**9,
+    ]
     assert underlay.delay(1, 2) - HOSTS_PS == 2 * 10**6 + 10**9
     latency = netsim.run(scenario).data["workloads"]["users"]["latency_s"]
     near = latency["mean"]["value"]

@@ -36,7 +36,9 @@ OFFLOADS = "tx-checksum, rx-checksum, tso, gro, rfs"
 
 
 def recorded() -> dict[str, Any]:
-    found: dict[str, Any] = json.loads((ROOT / "tests/data/lab/gro.json").read_text(encoding="utf-8"))
+    found: dict[str, Any] = json.loads(
+        (ROOT / "tests/data/lab/gro.json").read_text(encoding="utf-8")
+    )
     return found
 
 
@@ -68,17 +70,25 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_flows_that_alternate_share_a_poll() -> None:
     """As a real kernel merged them, for as many flows as one bucket of its table holds (8; a card's hash spreads more over eight
     buckets, which the recorded packets do not have)."""
-    rows = {r["flows"]: r["packets"] / r["skbs"] for r in recorded()["by_hand"] if r["in_a_row"] == 1}
+    rows = {
+        r["flows"]: r["packets"] / r["skbs"] for r in recorded()["by_hand"] if r["in_a_row"] == 1
+    }
     for flows in (2, 4, 8):
-        assert merged_packets(poll_packets(), 1, LONG_PS, flows) == pytest.approx(rows[flows], rel=0.01)
+        assert merged_packets(poll_packets(), 1, LONG_PS, flows) == pytest.approx(
+            rows[flows], rel=0.01
+        )
 
 
 def test_flows_that_do_not_alternate_keep_their_skbs(folder: Path) -> None:
     """A real kernel made skbs of 39 packets of one connection and of 30 of sixteen, whose units follow each other in one queue. In
     the model a sender of one core has one queue, and a receiver's core carries as much of sixteen flows as of one, within a fifth."""
-    rows = {r["flows"]: r["packets"] / r["skbs"] for r in recorded()["iperf3"] if r["sender_cores"] == 1}
+    rows = {
+        r["flows"]: r["packets"] / r["skbs"] for r in recorded()["iperf3"] if r["sender_cores"] == 1
+    }
     assert rows[16] > 0.75 * rows[1]
-    in_a_row = {r["flows"]: r["packets"] / r["skbs"] for r in recorded()["by_hand"] if r["in_a_row"] == 16}
+    in_a_row = {
+        r["flows"]: r["packets"] / r["skbs"] for r in recorded()["by_hand"] if r["in_a_row"] == 16
+    }
     assert in_a_row[64] == pytest.approx(16, rel=0.01)
     one, sixteen = (measured(folder, 1, 24, flows)[1] for flows in (1, 16))
     assert sixteen == pytest.approx(one, rel=0.2)

@@ -41,7 +41,9 @@ def test_tandem_of_exponential_queues(tmp_path: Path, load: float) -> None:
     exponential work, whose mean does not depend on the discipline.)"""
     work = "work: {cpu: {exponential: {mean: 10ms}}, workers: 3000}"
     text = FREE.format(duration="300s") + "services:\n" + place("src", 1, "work: {}")
-    text += place("a", 2, work + ", calls: [{to: b, connection: {pool: 3000}}]") + place("b", 3, work)
+    text += place("a", 2, work + ", calls: [{to: b, connection: {pool: 3000}}]") + place(
+        "b", 3, work
+    )
     text += f"load:\n  jobs: {{from: src, to: a, arrivals: {load * 100}/s, connection: {{pool: 3000}}}}\n"
     scenario = scenario_from(text, tmp_path)
     means, used = [], []
@@ -120,7 +122,9 @@ def test_a_saturated_link_gives_the_goodput_of_header_arithmetic(
         .replace("nodes:", "outside: {rtt: 200us}\nnodes:")
     )
     text += "services:\n" + place("c", 1, "work: {}") + place("d", 2, "work: {}")
-    text += BULK.format(source=source, target=target, flows=4).replace("flows: 4", "flows: 4, start: 0s")
+    text += BULK.format(source=source, target=target, flows=4).replace(
+        "flows: 4", "flows: 4, start: 0s"
+    )
     record = run(scenario_from(text, tmp_path))
     station = record.stations["host-1/eth0.tx"]
     # From the first full window on: the slices after the start-up.

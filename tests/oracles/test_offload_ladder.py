@@ -47,7 +47,9 @@ LADDER = {
 def run(folder: Path, mtu: int, offloads: str, network: str = "host", cores: int = 8) -> RunRecord:
     profile = (ROOT / "scenarios/profiles/skylake.yaml").read_text(encoding="utf-8")
     (folder / "skylake.yaml").write_text(profile)
-    scenario = scenario_from(TEXT.format(mtu=mtu, offloads=offloads, network=network, cores=cores), folder)
+    scenario = scenario_from(
+        TEXT.format(mtu=mtu, offloads=offloads, network=network, cores=cores), folder
+    )
     return run_out(DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True)))
 
 
@@ -77,9 +79,13 @@ def test_the_rows_that_were_fitted_are_full_where_the_real_ones_are(tmp_path: Pa
         record = run(tmp_path, *LADDER[row][1:])
         assert goodput(record) == pytest.approx(measured, rel=0.05)
         busy = sorted(
-            s.busy_ps / (SECONDS * PS_PER_S) for n, s in record.stations.items() if n.startswith("b-1/cpu")
+            s.busy_ps / (SECONDS * PS_PER_S)
+            for n, s in record.stations.items()
+            if n.startswith("b-1/cpu")
         )
-        assert busy[-1] > 0.99 and 0.6 < busy[-2] < 0.95 and busy[-3] < 0.01
+        assert busy[-1] > 0.99
+        assert 0.6 < busy[-2] < 0.95
+        assert busy[-3] < 0.01
 
 
 def test_what_a_card_needs_for_an_overlay(tmp_path: Path) -> None:
@@ -109,10 +115,10 @@ MODERATION = "stages: {irq.moderation: {fixed: 4000}}"
 def test_a_packet_costs_less_the_more_there_are(mpps: float) -> None:
     """198 ns a packet, and interrupts of 800 ns that a card raises every 4 us at the most and not while its core polls:
     within 20 % of each measured share, over a factor of four in the cost of a packet."""
-    text = (
-        "netsim: 1\nduration: 1s\nwarmup: 0s\nnodes: {n: {role: manager, cores: 1, profile: packets.yaml}}\n"
+    text = "netsim: 1\nduration: 1s\nwarmup: 0s\nnodes: {n: {role: manager, cores: 1, profile: packets.yaml}}\n"
+    stage = PathStage(
+        "nic.rx", "n-1", Context.SOFTIRQ, "n-1/cpu", per_packet_ps=198_000, poll_ps=800_000
     )
-    stage = PathStage("nic.rx", "n-1", Context.SOFTIRQ, "n-1/cpu", per_packet_ps=198_000, poll_ps=800_000)
     found, gap, count = Packets(text, [stage], profile=MODERATION), round(1e6 / mpps), 5000
     for k in range(count):
         found.send(k * gap, 18)

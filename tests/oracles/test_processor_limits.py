@@ -30,7 +30,8 @@ load:
 def waits_s(folder: Path, busy: int) -> np.ndarray:
     """How long each request waits for a core; none is lost."""
     log = run(scenario_from(TEXT.format(busy=busy), folder), 0).workloads["asks"].log
-    assert (log.fate == 0).all() and len(log.fate) > 5500
+    assert (log.fate == 0).all()
+    assert len(log.fate) > 5500
     return np.array([s.get("queue:cpu", 0) / 1e12 for s in log.split])
 
 
@@ -39,7 +40,9 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tmp_path_factory.mktemp("limits")
 
 
-@pytest.mark.parametrize(("busy", "full_after_s"), [(0, PERIOD_S), (1, 0.05), (2, 0.025), (4, 0.025)])
+@pytest.mark.parametrize(
+    ("busy", "full_after_s"), [(0, PERIOD_S), (1, 0.05), (2, 0.025), (4, 0.025)]
+)
 def test_a_request_waits_for_the_next_period_and_no_longer(
     busy: int, full_after_s: float, folder: Path
 ) -> None:
@@ -55,7 +58,9 @@ def test_a_request_waits_for_the_next_period_and_no_longer(
 
 def test_a_real_kernel_lets_them_wait_as_long(folder: Path) -> None:
     """Nothing was fitted. Means of 500 waits that are spread over most of a period: standard error below 5 %."""
-    rows = json.loads((ROOT / "tests/data/lab/processor-limits.json").read_text(encoding="utf-8"))["rows"]
+    rows = json.loads((ROOT / "tests/data/lab/processor-limits.json").read_text(encoding="utf-8"))[
+        "rows"
+    ]
     assert [row["busy"] for row in rows] == [1, 2, 4]
     for row in rows:
         found = waits_s(folder, row["busy"]) * 1e3

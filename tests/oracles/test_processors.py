@@ -39,11 +39,15 @@ def test_speeds_add_up_to_what_the_cores_give(cores: int, speed: int) -> None:
     for busy in range(1, 2 * cores + 1):
         pairs = max(0, busy - cores)
         expected = (min(busy, 2 * cores - busy) if pairs else busy) * MILLION + 2 * pairs * speed
-        assert busy * (MILLION - smt_loss(busy, 2 * cores, speed)) == pytest.approx(expected, abs=busy)
+        assert busy * (MILLION - smt_loss(busy, 2 * cores, speed)) == pytest.approx(
+            expected, abs=busy
+        )
 
 
 @pytest.mark.parametrize("speed", [0.5, 0.6, 0.75, 1.0])
-def test_a_full_machine_gives_twice_the_speed_of_a_pair_for_each_core(tmp_path: Path, speed: float) -> None:
+def test_a_full_machine_gives_twice_the_speed_of_a_pair_for_each_core(
+    tmp_path: Path, speed: float
+) -> None:
     """Two cores with two threads each: 4 x speed / 4 ms requests a second at the most."""
     done = run(tmp_path, 4, 2000, f", smt: {speed}").workloads["users"].completed_in_period / 5
     assert done == pytest.approx(4 * speed / 4e-3, rel=0.01)
@@ -65,13 +69,17 @@ def test_what_busy_threads_give_follows_the_cores(threads: int) -> None:
     assert given == sorted(given)
 
 
-def test_the_room_that_is_left_knows_that_idle_threads_do_less_than_busy_ones(tmp_path: Path) -> None:
+def test_the_room_that_is_left_knows_that_idle_threads_do_less_than_busy_ones(
+    tmp_path: Path,
+) -> None:
     """Four threads do 4 x 0.6 / 4 ms = 600/s, whatever the load at which the room is asked: with 200/s and with 400/s."""
     for rate in (200, 400):
         record = run(tmp_path, 4, rate, ", smt: 0.6")
         found = bottleneck(station_numbers([record]).values(), {"m-1/cpu": (4, 0.6)})
         room, use = found.headroom.value, found.utilisation.value
-        assert found.station == "m-1/cpu" and room is not None and use is not None
+        assert found.station == "m-1/cpu"
+        assert room is not None
+        assert use is not None
         assert rate * (1 + room) == pytest.approx(600, rel=0.1)
         assert rate / use > 700, "what the share of busy threads alone would promise"
 

@@ -29,7 +29,11 @@ services:
 load: {users: {from: outside, to: "proxy:80", arrivals: {constant: [[0s, 10/s], [85s, 10/s], [85s, 0/s]]}, timeout: 100s}}
 """
 #: What happens to a task, and when: it does not listen, its address is gone, or its process is killed.
-EVENTS = {"refused": (What.TASK_TERMS, 0), "silent": (What.SANDBOX_GONE, 5), "killed": (What.TASK_GONE, 5)}
+EVENTS = {
+    "refused": (What.TASK_TERMS, 0),
+    "silent": (What.SANDBOX_GONE, 5),
+    "killed": (What.TASK_GONE, 5),
+}
 CASES = [(event, name) for event, found in RECORD["found"].items() for name in found]
 
 

@@ -66,7 +66,9 @@ def test_one_flow_gains_only_what_driver_and_stack_share() -> None:
     """One inner flow is one core, whatever is steered: the stack's work is that core's, the driver's another's."""
     found = played(card(4, True), STACK * 1.03, 1)
     records = found.records()
-    busy = np.array([records[f"n-1/cpu{k}"].busy_ps for k in range(4)]) / (7_000 * STACK * 1.03 * NS)
+    busy = np.array([records[f"n-1/cpu{k}"].busy_ps for k in range(4)]) / (
+        7_000 * STACK * 1.03 * NS
+    )
     assert found.lost() == 0
     assert busy == pytest.approx([(DRIVER + HAND_ON) / STACK / 1.03, 0, 0, 1 / 1.03], abs=0.01)
 

@@ -19,7 +19,9 @@ from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
 from tests.helpers import ROOT, scenario_from
 
-ROWS = json.loads((ROOT / "tests/data/ns3/request_beside_bulk.json").read_text(encoding="utf-8"))["rows"]
+ROWS = json.loads((ROOT / "tests/data/ns3/request_beside_bulk.json").read_text(encoding="utf-8"))[
+    "rows"
+]
 CASES = {f"{r['control']}-{r['flows']}-{r['rtt_s']}s-{r['buffer_bytes']}B": r for r in ROWS}
 
 TEXT = """netsim: 1
@@ -55,9 +57,13 @@ def waits(
         for k in range(flows)
     )
     text = TEXT.format(
-        seconds=WARM_S + MEASURED_S, fast=round(10 * rate), rate=round(rate), one_way_us=rtt / 2 * 1e6,
-        buffer=round(float(row["buffer_bytes"])), bulk=bulk,
-    )  # fmt: skip
+        seconds=WARM_S + MEASURED_S,
+        fast=round(10 * rate),
+        rate=round(rate),
+        one_way_us=rtt / 2 * 1e6,
+        buffer=round(float(row["buffer_bytes"])),
+        bulk=bulk,
+    )
     scenario = scenario_from(text, folder)
     world = World(scenario, build_model(scenario), scenario.seed, 0, keep_requests=True)
     if unit_packets is not None:

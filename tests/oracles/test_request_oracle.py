@@ -70,9 +70,16 @@ load:
   others: {from: outside, to: "long:81", arrivals: 150/s, response: 2796B, connection: {pool: 50}}
 """
 USUAL: dict[str, object] = {
-    "duration": "1s", "cores": 1, "rate": "10Gbit", "entry": "host-1, host-2, host-3, host-4", "replicas": 1, "work": "cpu: 1ms",
-    "calls": "", "request": "400B", "response": "2796B",
-}  # fmt: skip
+    "duration": "1s",
+    "cores": 1,
+    "rate": "10Gbit",
+    "entry": "host-1, host-2, host-3, host-4",
+    "replicas": 1,
+    "work": "cpu: 1ms",
+    "calls": "",
+    "request": "400B",
+    "response": "2796B",
+}
 FROM_OUTSIDE, FROM_INSIDE = 'from: outside, to: "web:80"', "from: src, to: web"
 SELDOM = "arrivals: {constant: 9/s}"
 #: False alarms over all comparisons of generated scenarios, if seeds were not fixed.
@@ -91,7 +98,11 @@ def both(scenario: Scenario, model: Model, replication: int) -> tuple[RunRecord,
     for name, load in scenario.load.items():
         log = record.workloads[name].log
         known = (log.fate == 0).all() and not any(task.spec.calls for task in model.tasks.values())
-        works = [split.get("app.work", 0) for split in log.split] if known else [None] * len(log.start_ps)
+        works = (
+            [split.get("app.work", 0) for split in log.split]
+            if known
+            else [None] * len(log.start_ps)
+        )
         if load.arrivals is not None:
             asked[name] = list(zip(log.start_ps.tolist(), works, strict=True))
     oracle = Simulation(scenario, model, replication, asked)
@@ -102,11 +113,16 @@ def both(scenario: Scenario, model: Model, replication: int) -> tuple[RunRecord,
 def differences_ps(log: RequestLog, found: Requests) -> np.ndarray:
     """By how much each request took longer than the oracle says; 1 s for those that only one of the two gave up."""
     done = log.fate == 0
-    times = dict(zip(log.start_ps[done].tolist(), (log.finish_ps - log.start_ps)[done].tolist(), strict=True))
+    times = dict(
+        zip(log.start_ps[done].tolist(), (log.finish_ps - log.start_ps)[done].tolist(), strict=True)
+    )
     expected = dict(found.answered)
     assert len(log.start_ps) == len(expected) + len(found.failed)
     return np.array(
-        [times[at] - expected[at] if at in times and at in expected else S for at in times | expected]
+        [
+            times[at] - expected[at] if at in times and at in expected else S
+            for at in times | expected
+        ]
     )
 
 
@@ -117,7 +133,9 @@ SINGLE = {
         f"{FROM_INSIDE}, {SELDOM}, connection: {{pool: 2}}", cores=4, replicas=3
     ),
     "new connections by the virtual address": text(f"{FROM_INSIDE}, {SELDOM}", cores=2, replicas=2),
-    "ten segments over a slow card": text(f"{FROM_INSIDE}, {SELDOM}", rate="100Mbit", response="13980B"),
+    "ten segments over a slow card": text(
+        f"{FROM_INSIDE}, {SELDOM}", rate="100Mbit", response="13980B"
+    ),
     "calls": text(f"{FROM_OUTSIDE}, {SELDOM}", calls="{to: db, count: 3, response: 1398B}"),
     "calls over new connections, some on one node": text(
         f"{FROM_OUTSIDE}, {SELDOM}", replicas=3, calls="{to: db, connection: new, response: 1398B}"
@@ -144,7 +162,9 @@ def crowd(number: int) -> str:
     law = f"{{exponential: {{mean: {mean_us}us}}}}" if busy < 1 else f"{mean_us}us"
     workers, pool = chance.choice([1, 3, 20]), chance.choice([3, 10, 40])
     patience = (
-        f", timeout: {chance.randint(20, 150)}ms, retries: {{max: 1, backoff: 5ms}}" if busy > 1 else ""
+        f", timeout: {chance.randint(20, 150)}ms, retries: {{max: 1, backoff: 5ms}}"
+        if busy > 1
+        else ""
     )
     rate = 1e6 * busy / mean_us
     load = f"{chance.choice([FROM_INSIDE, FROM_OUTSIDE])}, arrivals: {rate:.3f}/s, connection: {{pool: {pool}}}{patience}"
@@ -165,7 +185,11 @@ def swarm(number: int) -> str:
     chance, busy = Random(number), (0.5, 0.9, 1.2)[number % 3]
     if number in (4, 9, 14):
         return slow_port(busy)
-    cores, replicas, mean_us = chance.choice([2, 4]), chance.randint(1, 3), chance.randint(1000, 8000)
+    cores, replicas, mean_us = (
+        chance.choice([2, 4]),
+        chance.randint(1, 3),
+        chance.randint(1000, 8000),
+    )
     rate = 1e6 * busy * cores * replicas / mean_us
     law = chance.choice(["exponential: {mean: %dus}", "lognormal: {mean: %dus, cv: 1}"])
     asks = f"arrivals: {rate:.1f}/s"
@@ -185,8 +209,13 @@ def slow_port(busy: float) -> str:
     rate = busy * 1000 / 2.3
     return text(
         f"{FROM_OUTSIDE}, arrivals: {rate:.1f}/s, timeout: 150ms, connection: {{pool: 300}}",
-        duration=f"{200 / rate:.3f}s", rate="10Mbit", entry="host-1", request="1300B", response="1300B", work="cpu: 50us",
-    )  # fmt: skip
+        duration=f"{200 / rate:.3f}s",
+        rate="10Mbit",
+        entry="host-1",
+        request="1300B",
+        response="1300B",
+        work="cpu: 50us",
+    )
 
 
 def numbers(
@@ -195,7 +224,12 @@ def numbers(
     """Requests answered in time, share of failures, mean, median and ninth decile of the latency (ms), use of the busiest node."""
     latency = [times_ps.mean(), *np.quantile(times_ps, [0.5, 0.9])]
     answered = float((begins + times_ps < end_ps).sum())
-    return [answered, failed / (failed + len(times_ps)), *(value / 1e9 for value in latency), max(use)]
+    return [
+        answered,
+        failed / (failed + len(times_ps)),
+        *(value / 1e9 for value in latency),
+        max(use),
+    ]
 
 
 def pairs(scenario: Scenario) -> tuple[np.ndarray, np.ndarray]:
@@ -206,16 +240,27 @@ def pairs(scenario: Scenario) -> tuple[np.ndarray, np.ndarray]:
         log, found = record.workloads["asks"].log, oracle.found["asks"]
         done = log.fate == 0
         busy = [
-            sum(row.busy_ps for name, row in record.stations.items() if name.startswith(f"{node.name}/cpu"))
-            / node.cores / scenario.duration
+            sum(
+                row.busy_ps
+                for name, row in record.stations.items()
+                if name.startswith(f"{node.name}/cpu")
+            )
+            / node.cores
+            / scenario.duration
             for node in model.nodes.values()
-        ]  # fmt: skip
+        ]
         times = (log.finish_ps - log.start_ps)[done]
         begins, latencies = np.array(found.answered).T
         rows.append(
             [
                 numbers(log.start_ps[done], times, int((~done).sum()), scenario.duration, busy),
-                numbers(begins, latencies, len(found.failed), scenario.duration, list(oracle.use.values())),
+                numbers(
+                    begins,
+                    latencies,
+                    len(found.failed),
+                    scenario.duration,
+                    list(oracle.use.values()),
+                ),
             ]
         )
     engine, expected = np.array(rows).swapaxes(0, 1)
@@ -231,7 +276,11 @@ def agree(engine: np.ndarray, oracle: np.ndarray) -> bool:
 
 
 @pytest.mark.parametrize(
-    "number", [pytest.param(number, marks=[pytest.mark.slow] * (number >= 10)) for number in range(SCENARIOS)]
+    "number",
+    [
+        pytest.param(number, marks=[pytest.mark.slow] * (number >= 10))
+        for number in range(SCENARIOS)
+    ],
 )
 def test_loads_of_a_swarm(number: int, tmp_path: Path) -> None:
     """The first ten are of all kinds: below, near and above what cores or a slow card can do, open and closed."""

@@ -50,14 +50,18 @@ class Port:
     rate=st.sampled_from([10**8, 10**9, 10**10]),
     share=st.integers(1, 90),
     credit=st.integers(0, 10**7),
-    gaps=st.lists(st.tuples(st.integers(1, 10**10), st.integers(64, 65_000)), min_size=1, max_size=60),
+    gaps=st.lists(
+        st.tuples(st.integers(1, 10**10), st.integers(64, 65_000)), min_size=1, max_size=60
+    ),
 )
 def test_no_interval_carries_more_than_the_bucket_allows(
     rate: int, share: int, credit: int, gaps: list[tuple[int, int]]
 ) -> None:
     """What has left by any time is at most the credit and the baseline's share of the time (RFC 2697, exact rationals)."""
     base = rate * share // 100
-    one = Port(f"rate: {rate // 1000}kbit, burst: {{baseline: {base // 1000}kbit, credit: {credit}B}}")
+    one = Port(
+        f"rate: {rate // 1000}kbit, burst: {{baseline: {base // 1000}kbit, credit: {credit}B}}"
+    )
     now, sent = 0, 0
     for gap, size in gaps:
         now += gap
@@ -67,7 +71,9 @@ def test_no_interval_carries_more_than_the_bucket_allows(
 
 
 @pytest.mark.parametrize(("credit", "size"), [(0, 1500), (10**6, 1500), (10**8, 65_000)])
-def test_a_busy_card_sends_its_credit_at_the_line_rate_and_then_the_baseline(credit: int, size: int) -> None:
+def test_a_busy_card_sends_its_credit_at_the_line_rate_and_then_the_baseline(
+    credit: int, size: int
+) -> None:
     rate, base, packets = 10**9, 10**8, 4600
     one = Port(f"rate: 1Gbit, ring: 8192, burst: {{baseline: 100Mbit, credit: {credit}B}}")
     for _ in range(packets):
@@ -161,7 +167,8 @@ def test_a_transfer_uses_the_credit_and_then_the_baseline(tmp_path: Path) -> Non
     record = run(BULK.format(cap="burst: {baseline: 200Mbit, credit: 50MB}"), tmp_path)
     station = record.stations["m-1/eth0.tx"]
     assert station.bytes_sent == pytest.approx(50e6 + 4 * 25e6, rel=0.005)
-    assert station.credit_out_ps is not None and (station.credit_left_bytes or 0) < 72_000
+    assert station.credit_out_ps is not None
+    assert (station.credit_left_bytes or 0) < 72_000
     assert station.credit_out_ps / S == pytest.approx(
         50e6 * 8 / 0.8e9, rel=0.03
     )  # slow start lasts some round trips

@@ -37,7 +37,9 @@ load:
 """
 
 
-def beside(folder: Path, flows: int, latency: str = "5us", control: str = "cubic") -> tuple[RunRecord, float]:
+def beside(
+    folder: Path, flows: int, latency: str = "5us", control: str = "cubic"
+) -> tuple[RunRecord, float]:
     """A run, and how long requests took in the median (s)."""
     scenario = scenario_from(TEXT.format(flows=flows, latency=latency, control=control), folder)
     record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True)))
@@ -65,7 +67,9 @@ def test_where_flows_take_turns_a_request_waits_for_what_the_card_has(
 ) -> None:
     """The unit that is sent, half of it in the mean, and the next one, however many flows there are; but for requests whose
     flow shares one of the 1,024 queues of fq_codel with a bulk transfer. The card is as busy as in order of arrival."""
-    monkeypatch.setitem(globals(), "TEXT", TEXT.replace("rate: 1Gbit}}", "rate: 1Gbit, qdisc: fq_codel}}"))
+    monkeypatch.setitem(
+        globals(), "TEXT", TEXT.replace("rate: 1Gbit}}", "rate: 1Gbit, qdisc: fq_codel}}")
+    )
     record, took = beside(tmp_path, flows)
     one = UNIT * FRAME * 8 / 1e9
     assert one < took < 2 * one
@@ -82,7 +86,8 @@ def test_far_flows_fill_a_few_milliseconds_however_many_they_are(tmp_path: Path)
     the most), and two to three units of all flows take as long as two to three such times."""
     tick = 1 / 1024
     found = [beside(tmp_path, flows, "5ms")[1] - 0.010 for flows in (16, 32)]
-    assert found[0] == pytest.approx(found[1], rel=0.15) and min(found) > 2 * 1.2 * tick
+    assert found[0] == pytest.approx(found[1], rel=0.15)
+    assert min(found) > 2 * 1.2 * tick
     assert 2 * tick < beside(tmp_path, 32, "5ms", "bbr")[1] - 0.010 < 3 * 1.25 * tick
 
 
@@ -96,7 +101,9 @@ def test_the_bound_is_the_kernel_s() -> None:
     assert flow.queue_limit(40_000, MSS, 50_000) == 50_000
     flow.lost(1, 99, flow.sent(0))
     assert flow.packets == 50
-    assert flow.queue_limit(1, MSS, 1 << 20) == pytest.approx(1.2 * 50 * MSS / 0.010 / 1024, abs=MSS)
+    assert flow.queue_limit(1, MSS, 1 << 20) == pytest.approx(
+        1.2 * 50 * MSS / 0.010 / 1024, abs=MSS
+    )
 
 
 def test_what_bbr_paces_has_no_other_bound() -> None:

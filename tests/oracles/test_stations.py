@@ -62,7 +62,9 @@ def waits_s(found: list[RunRecord]) -> list[float]:
 def test_one_worker(load: float, tmp_path: Path) -> None:
     """M/M/1."""
     length = {0.5: 30, 0.8: 80, 0.95: 900}[load]
-    found = runs(tmp_path, "cpu: 0s, wait: {exponential: {mean: 10ms}}, workers: 1", load * 100, length)
+    found = runs(
+        tmp_path, "cpu: 0s, wait: {exponential: {mean: 10ms}}, workers: 1", load * 100, length
+    )
     mean, half = interval(waits_s(found))
     assert abs(mean - load / (1 - load) * 0.010) < half
     used, half = interval([r.stations["web.1/workers"].busy_ps / r.duration_ps for r in found])
@@ -70,7 +72,9 @@ def test_one_worker(load: float, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("load", [0.5, 0.95, 1.1])
-def test_one_worker_that_always_takes_as_long_waits_as_lindley_says(load: float, tmp_path: Path) -> None:
+def test_one_worker_that_always_takes_as_long_waits_as_lindley_says(
+    load: float, tmp_path: Path
+) -> None:
     """D. V. Lindley's recursion over the same arrivals gives each wait, so there is no chance in it: (wait + work - gap) or nothing."""
     rate, seconds = load * 100, 100
     (found,) = runs(tmp_path, "cpu: 0s, wait: 10ms, workers: 1", rate, seconds, replications=1)
@@ -84,7 +88,9 @@ def test_one_worker_that_always_takes_as_long_waits_as_lindley_says(load: float,
         now += gap(index) / rate
         if now > seconds * 1.1:
             break
-    assert waits_s([found]) == pytest.approx([fmean(waits)], rel=1e-3)  # who arrives as it begins or ends
+    assert waits_s([found]) == pytest.approx(
+        [fmean(waits)], rel=1e-3
+    )  # who arrives as it begins or ends
 
 
 @pytest.mark.parametrize("load", LOADS)
@@ -106,7 +112,9 @@ def test_threads_share_a_core_like_processor_sharing(tmp_path: Path) -> None:
     times = []
     for record in found:
         total_s, rest_ps, _ = record.workloads["users"].latency.sum(axis=0).tolist()
-        times.append((total_s + rest_ps / PS_PER_S) / record.workloads["users"].fates[:, 0].sum() - 0.001)
+        times.append(
+            (total_s + rest_ps / PS_PER_S) / record.workloads["users"].fates[:, 0].sum() - 0.001
+        )
     mean, half = interval(times)
     assert abs(mean - mean_s / (1 - load)) < half + 0.003  # the 3 ms time slice is not zero
     assert half < 0.35

@@ -37,14 +37,18 @@ def latency_ms(folder: Path, packets: int, room: float, connection: str = "new")
 
 
 @pytest.mark.parametrize("lost", [2, 4])
-def test_lost_last_packets_cost_two_round_trips_and_not_a_time_out(lost: int, tmp_path: Path) -> None:
+def test_lost_last_packets_cost_two_round_trips_and_not_a_time_out(
+    lost: int, tmp_path: Path
+) -> None:
     """The others are acknowledged a round trip after they left; two round trips and two jiffies later one packet is sent again, and
     what is left when that is acknowledged."""
     more = latency_ms(tmp_path, 10, 10 - lost + 0.5) - latency_ms(tmp_path, 10, 1000)
     assert more == pytest.approx(RTT_MS + 2 * RTT_MS + JIFFIES_MS + RTT_MS, abs=0.2)
 
 
-def test_a_last_packet_alone_waits_for_an_acknowledgement_that_may_be_delayed(tmp_path: Path) -> None:
+def test_a_last_packet_alone_waits_for_an_acknowledgement_that_may_be_delayed(
+    tmp_path: Path,
+) -> None:
     """tcp_schedule_loss_probe: with one packet on its way 200 ms more, so the retransmission time-out comes first."""
     more = latency_ms(tmp_path, 10, 9.5) - latency_ms(tmp_path, 10, 1000)
     assert more == pytest.approx(200 + RTT_MS, abs=0.2)
@@ -72,7 +76,8 @@ def test_a_probe_is_due_by_the_last_that_was_sent_or_heard() -> None:
     flow.acked(160 * MS, 1, 2, stamp, 20 * MS)
     assert flow.probe_due(160 * MS, 2, stamp, 8 * MS, 200 * MS) < NEVER
     flow.lost(1, 1, stamp)
-    assert flow.row.recovery == RECOVERY and flow.probe_due(160 * MS, 2, stamp, 8 * MS, 200 * MS) == NEVER
+    assert flow.row.recovery == RECOVERY
+    assert flow.probe_due(160 * MS, 2, stamp, 8 * MS, 200 * MS) == NEVER
 
 
 def test_the_last_packets_of_a_unit_belong_to_its_event_and_are_known_by_what_follows() -> None:
@@ -91,6 +96,7 @@ def test_a_probe_that_repairs_the_only_loss_cuts_the_window() -> None:
     flow = window()
     flow.sent(0)
     flow.probe_told(0)
-    assert flow.packets == 5 and flow.row.recovery == RECOVERY
+    assert flow.packets == 5
+    assert flow.row.recovery == RECOVERY
     flow.acked(50 * MS, 1, 1, flow.sent(30 * MS), 20 * MS)
     assert flow.row.recovery == OPEN

@@ -20,7 +20,9 @@ def tree(folder: Path, *more: str) -> Path:
     for name in ("pyproject.toml", "README.md", "LICENSE", "Dockerfile", ".dockerignore", *more):
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(ROOT / name, folder / name)
-    shutil.copytree(ROOT / "sim", folder / "sim", ignore=shutil.ignore_patterns("__pycache__", "code"))
+    shutil.copytree(
+        ROOT / "sim", folder / "sim", ignore=shutil.ignore_patterns("__pycache__", "code")
+    )
     return folder
 
 
@@ -30,7 +32,8 @@ def engine() -> bool:
         return False
     known = subprocess.run(["docker", "image", "inspect", BASE], capture_output=True, check=False)
     return known.returncode == 0 or (
-        subprocess.run(["docker", "pull", "-q", BASE], capture_output=True, check=False).returncode == 0
+        subprocess.run(["docker", "pull", "-q", BASE], capture_output=True, check=False).returncode
+        == 0
     )
 
 
@@ -59,4 +62,5 @@ def test_the_image_answers_at_once(tmp_path: Path) -> None:
     finally:
         subprocess.run(["docker", "rmi", "-f", image], capture_output=True, check=False)
     assert done.returncode in (0, 98, 99), done.stderr
-    assert "compiling" not in done.stderr and (tmp_path / "out" / "report.html").exists()
+    assert "compiling" not in done.stderr
+    assert (tmp_path / "out" / "report.html").exists()

@@ -15,7 +15,9 @@ HEAVY = {"pandas", "plotly", "scipy.stats", "matplotlib"}
 
 def loaded(code: str) -> set[str]:
     script = f"import sys\n{code}\nprint('\\n'.join(sys.modules))"
-    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
+    done = subprocess.run(
+        [sys.executable, "-c", script], capture_output=True, text=True, check=True
+    )
     return set(done.stdout.split())
 
 
@@ -49,7 +51,12 @@ def test_any_package_may_be_imported_first(first: str) -> None:
 def test_handlers_import_only_from_those_before_them() -> None:
     """In the order that their package tells."""
     folder = ROOT / "sim/netsim/dataplane/handlers"
-    told = (folder / "__init__.py").read_text().partition("from those before them:")[2].partition(".")[0]
+    told = (
+        (folder / "__init__.py")
+        .read_text()
+        .partition("from those before them:")[2]
+        .partition(".")[0]
+    )
     order = [name.strip() for name in told.split(",")]
     for place, name in enumerate(order):
         lines = (folder / f"{name}.py").read_text().splitlines()

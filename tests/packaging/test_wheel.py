@@ -19,9 +19,12 @@ from tests.packaging.test_image import tree
 def test_the_first_run_from_a_wheel_compiles_nothing(tmp_path: Path) -> None:
     source = tree(tmp_path / "source", ".ci/wheel")
     told = subprocess.run(
-        [source / ".ci" / "wheel", tmp_path / "dist"], env=os.environ | {"PYTHONS": sys.executable}, check=False,
-        capture_output=True, text=True,
-    )  # fmt: skip
+        [source / ".ci" / "wheel", tmp_path / "dist"],
+        env=os.environ | {"PYTHONS": sys.executable},
+        check=False,
+        capture_output=True,
+        text=True,
+    )
     assert told.returncode == 0, told.stderr
     [wheel] = (tmp_path / "dist").glob("swarm_netsim-*-manylinux_*.whl")
     site = tmp_path / "site"
@@ -33,10 +36,24 @@ def test_the_first_run_from_a_wheel_compiles_nothing(tmp_path: Path) -> None:
             shutil.rmtree(site / "netsim" / "runtime" / "code")
         began = time.perf_counter()
         found = subprocess.run(
-            [sys.executable, "-m", "netsim", "run", ROOT / "scenarios" / "quickstart.yaml", "--replications", "1", "--advice", "none"],
-            env=os.environ | {"PYTHONPATH": str(site), "NETSIM_CACHE_DIR": str(tmp_path / f"cache-{brought}")},
-            capture_output=True, text=True, check=False, cwd=tmp_path,
-        )  # fmt: skip
+            [
+                sys.executable,
+                "-m",
+                "netsim",
+                "run",
+                ROOT / "scenarios" / "quickstart.yaml",
+                "--replications",
+                "1",
+                "--advice",
+                "none",
+            ],
+            env=os.environ
+            | {"PYTHONPATH": str(site), "NETSIM_CACHE_DIR": str(tmp_path / f"cache-{brought}")},
+            capture_output=True,
+            text=True,
+            check=False,
+            cwd=tmp_path,
+        )
         seconds.append(time.perf_counter() - began)
         assert found.returncode in (0, 98, 99), found.stderr
         assert ("compiling for this machine" in found.stderr) is not brought

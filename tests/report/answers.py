@@ -9,7 +9,11 @@ from typing import Any
 from netsim.results.result import Result
 
 FACTORS = (0.5, 0.8, 1.0, 1.25, 1.6, 2.0, 2.5)
-CAUSE = {"code": "cpu", "where": "worker-1/cpu", "text": "the cores of worker-1 are busy all the time"}
+CAUSE = {
+    "code": "cpu",
+    "where": "worker-1/cpu",
+    "text": "the cores of worker-1 are busy all the time",
+}
 ADVICE = {
     "set": {"nodes.worker.count": 3},
     "text": "3 worker nodes (now 2): carries 2.1 times the present load (now 1.4 times)",
@@ -37,10 +41,14 @@ def curve(
         late = p50_s / max(0.04, 1 - 0.9 * carried / limit)
         found.append(
             {
-                "factor": factor, "offered_per_s": factor * per_s, "throughput_per_s": carried * per_s,
-                "p50_s": late, "p99_s": 4 * late, "errors": 1 - carried / factor,
+                "factor": factor,
+                "offered_per_s": factor * per_s,
+                "throughput_per_s": carried * per_s,
+                "p50_s": late,
+                "p99_s": 4 * late,
+                "errors": 1 - carried / factor,
             }
-        )  # fmt: skip
+        )
     return found
 
 
@@ -54,10 +62,15 @@ def answered(result: Result, limit: float = 1.4, text: str = "", **answer: Any) 
         "verdict": "fits",
         "workload": next(iter(loads), None),
         "text": text or f"It carries this load and {limit:g} times as much.",
-        "capacity": {"factor": {"value": limit, "low": 0.95 * limit, "high": 1.05 * limit}, "cause": CAUSE},
+        "capacity": {
+            "factor": {"value": limit, "low": 0.95 * limit, "high": 1.05 * limit},
+            "cause": CAUSE,
+        },
         "causes": [],
         "advice": [ADVICE],
-        "curve": curve(per_s, p50_s, limit, sorted({*FACTORS, *(f * limit for f in (0.5, 0.8, 1, 1.2))})),
+        "curve": curve(
+            per_s, p50_s, limit, sorted({*FACTORS, *(f * limit for f in (0.5, 0.8, 1, 1.2))})
+        ),
         **answer,
     }
     return Result(data, result.make_stations, result.series_rows)

@@ -9,8 +9,15 @@ from netsim.results.metrics.station_columns import StationColumns
 from netsim.results.result import Result
 from tests.results.fake_results import result
 
-CLOCK = {"exit_seen_s": 0.2, "gossip_removed_s": 4.5, "node_down_s": 16.0, "leader_elected_s": None,
-         "replaced_s": 19.0, "whole_s": 21.5, "node_back_s": None}  # fmt: skip
+CLOCK = {
+    "exit_seen_s": 0.2,
+    "gossip_removed_s": 4.5,
+    "node_down_s": 16.0,
+    "leader_elected_s": None,
+    "replaced_s": 19.0,
+    "whole_s": 21.5,
+    "node_back_s": None,
+}
 
 
 def estimate(value: float | None, part: float = 0.05) -> dict[str, float | None]:
@@ -29,30 +36,62 @@ def large(workers: int, faults: int = 0) -> Result:
     data["nodes"] = {}
     for k, name in enumerate(nodes):
         use = (k % 80) / 100
-        data["nodes"][name] = {"cpu": estimate(use), "nic_tx": estimate(use / 3), "nic_rx": estimate(use / 4),
-                               "tasks": 3, "conntrack_peak": 100 + k}  # fmt: skip
+        data["nodes"][name] = {
+            "cpu": estimate(use),
+            "nic_tx": estimate(use / 3),
+            "nic_rx": estimate(use / 4),
+            "tasks": 3,
+            "conntrack_peak": 100 + k,
+        }
         wait = {"mean": estimate(0.001), "p99": estimate(0.01)}
         for station, kind, share in (
-            (f"{name}/cpu", "node_cpu", use), (f"{name}/eth0.tx", "nic_tx", use / 3), (f"switch/{name}", "switch", use / 4),
+            (f"{name}/cpu", "node_cpu", use),
+            (f"{name}/eth0.tx", "nic_tx", use / 3),
+            (f"switch/{name}", "switch", use / 4),
             (f"web.{k}/workers", "workers", use / 2),
-        ):  # fmt: skip
-            found = {"kind": kind, "node": name, "utilisation": estimate(share), "wait_s": wait, "drops": 0}
+        ):
+            found = {
+                "kind": kind,
+                "node": name,
+                "utilisation": estimate(share),
+                "wait_s": wait,
+                "drops": 0,
+            }
             stations[station] = found
-    stations = dict(sorted(stations.items(), key=lambda item: -(item[1]["utilisation"]["value"] or 0)))
+    stations = dict(
+        sorted(stations.items(), key=lambda item: -(item[1]["utilisation"]["value"] or 0))
+    )
     busiest = next(iter(stations))
     use = stations[busiest]["utilisation"]
-    data["bottleneck"] = {"station": busiest, "utilisation": use, "line": 0, "column": 0,
-                          "headroom": {"value": 1 / use["value"] - 1, "low": 1 / use["high"] - 1, "high": 1 / use["low"] - 1}}  # fmt: skip
+    data["bottleneck"] = {
+        "station": busiest,
+        "utilisation": use,
+        "line": 0,
+        "column": 0,
+        "headroom": {
+            "value": 1 / use["value"] - 1,
+            "low": 1 / use["high"] - 1,
+            "high": 1 / use["low"] - 1,
+        },
+    }
     data["stations"] = dict(list(stations.items())[:200])
     data["setup"]["nodes"][1]["count"] = workers
     data["setup"]["services"][0]["tasks"] = len(nodes)
     data["failovers"] = [
-        {"fault": f"crash worker-{k + 1}", "at_s": 2.0 + k,
-         **{key: estimate(value) | {"samples": [value] * 3} for key, value in CLOCK.items()},
-         "views": {f"worker-{n}": 4 + n / workers for n in range(1, min(workers, 100) + 1) if n != k + 1},
-         "outage_s": estimate(0.7 + k / 10) | {"samples": [0.7 + k / 10] * 3}, "failed": 30}
+        {
+            "fault": f"crash worker-{k + 1}",
+            "at_s": 2.0 + k,
+            **{key: estimate(value) | {"samples": [value] * 3} for key, value in CLOCK.items()},
+            "views": {
+                f"worker-{n}": 4 + n / workers
+                for n in range(1, min(workers, 100) + 1)
+                if n != k + 1
+            },
+            "outage_s": estimate(0.7 + k / 10) | {"samples": [0.7 + k / 10] * 3},
+            "failed": 30,
+        }
         for k in range(faults)
-    ]  # fmt: skip
+    ]
     data["paths"] = [
         {
             "workload": "users",
@@ -68,12 +107,16 @@ def large(workers: int, faults: int = 0) -> Result:
                 ["nic.tx", "manager", "manager/eth0.tx", 0.0],
                 ["core.wake", "worker-1", "-", 55000.0],
             ],
-            "reply": [["tcp.send", "worker-1", "worker-1/cpu", 856.0], ["outside", "outside", "-", 1e7]],
+            "reply": [
+                ["tcp.send", "worker-1", "worker-1/cpu", 856.0],
+                ["outside", "outside", "-", 1e7],
+            ],
             "total_ns": 20057336.0,
         }
         for source, target, entered in (("outside", "web:8080", "manager"), ("web.1", "db", None))
     ]
     data["timeline"] = [
-        {"t_s": 2.0 + k, "what": "fault", "who": f"crash worker-{k + 1}", "detail": ""} for k in range(faults)
+        {"t_s": 2.0 + k, "what": "fault", "who": f"crash worker-{k + 1}", "detail": ""}
+        for k in range(faults)
     ]
     return Result(data, lambda: StationColumns.of(stations), small.series_rows)

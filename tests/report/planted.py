@@ -24,7 +24,9 @@ def _own_words(part: Any) -> set[str]:
     found: set[str] = set()
     if isinstance(part, dict):
         found |= {*part.get("properties", ()), *part.get("enum", ()), part.get("const")}
-    for inner in part.values() if isinstance(part, dict) else part if isinstance(part, list) else ():
+    for inner in (
+        part.values() if isinstance(part, dict) else part if isinstance(part, list) else ()
+    ):
         found |= _own_words(inner)
     return found
 

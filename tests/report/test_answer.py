@@ -18,9 +18,16 @@ from tests.report.large import large
 from tests.results.fake_results import result
 
 COMMAND = {
-    "file": "my shop.yaml", "set": {"load.users.arrivals": "{poisson: 800/s}"}, "add": {}, "load": "3x", "seed": 7,
-    "replications": 3, "engine": "fast", "advice": "quick", "ignore_limits": False,
-}  # fmt: skip
+    "file": "my shop.yaml",
+    "set": {"load.users.arrivals": "{poisson: 800/s}"},
+    "add": {},
+    "load": "3x",
+    "seed": 7,
+    "replications": 3,
+    "engine": "fast",
+    "advice": "quick",
+    "ignore_limits": False,
+}
 
 
 def test_capacity_is_a_factor_with_its_interval_and_cause() -> None:
@@ -36,7 +43,11 @@ def test_what_limits_a_load_that_does_not_fit_is_told_once() -> None:
         {"code": "ports", "where": "web", "text": "ports are used up"},
     ]
     found = answer(answered(result(), 0.7, verdict="full", causes=wrong))
-    assert (found.look, found.limit, found.relieved) == ("bad", CAUSE["text"], "with far more of it 0 % fail")
+    assert (found.look, found.limit, found.relieved) == (
+        "bad",
+        CAUSE["text"],
+        "with far more of it 0 % fail",
+    )
     assert found.wrong == [("ports are used up", "")]
 
 
@@ -59,7 +70,8 @@ def test_only_numbers_that_a_change_moves_are_told() -> None:
         ("carries", "1.4 ×", "2.1 ×"),
         ("p99", "325 ms", "121 ms"),
     ]
-    assert told.text == "3 worker nodes (now 2)" and told.command == "--set nodes.worker.count=3"
+    assert told.text == "3 worker nodes (now 2)"
+    assert told.command == "--set nodes.worker.count=3"
     priced = answered(result())
     priced.data["setup"]["nodes"][1]["price_per_h"] = 0.25
     (told,) = answer(priced).advice
@@ -86,7 +98,9 @@ def test_a_change_against_a_fault_is_told_by_what_the_fault_costs() -> None:
 
 
 def test_what_a_change_costs_is_left_out_where_the_run_ends_too_early() -> None:
-    early = AGAINST | {"after": {"outcome": None, "whole_s": None, "lost": None, "duration_s": 105.0}}
+    early = AGAINST | {
+        "after": {"outcome": None, "whole_s": None, "lost": None, "duration_s": 105.0}
+    }
     (told,) = answer(answered(result(), advice=[early])).advice
     assert [(e.label, e.before, e.after) for e in told.effects] == [
         ("all running again", "never", "not by the end")
@@ -96,13 +110,17 @@ def test_what_a_change_costs_is_left_out_where_the_run_ends_too_early() -> None:
 def test_a_change_is_tried_with_the_command_of_the_run() -> None:
     found = answered(result())
     found.data["manifest"]["command"] = COMMAND
-    words = "--set 'load.users.arrivals={poisson: 800/s}' --set nodes.worker.count=3 --load 3x --seed 7"
+    words = (
+        "--set 'load.users.arrivals={poisson: 800/s}' --set nodes.worker.count=3 --load 3x --seed 7"
+    )
     assert words in answer(found).advice[0].command
 
 
 def test_the_worst_fault_comes_first() -> None:
     found = answered(large(5, faults=3))
-    for row, outcome in zip(found.data["failovers"], ("recovered", "never", "degraded"), strict=True):
+    for row, outcome in zip(
+        found.data["failovers"], ("recovered", "never", "degraded"), strict=True
+    ):
         row |= {"outcome": outcome, "cause": None, "lost": 12}
     told = answer(found).faults
     assert [fault.word for fault in told] == ["never recovers", "partly recovers", "recovers"]
@@ -114,24 +132,27 @@ def test_an_earlier_result_says_that_nothing_was_searched() -> None:
     old = large(5, faults=1)
     found = answer(old)
     assert (found.word, found.text, found.advice) == ("Not searched", UNSEARCHED, ())
-    assert found.faults[0].word == "" and found.faults[0].cost.startswith(
-        "10 requests lost"
-    )  # 30 in 3 replications
+    assert found.faults[0].word == ""
+    assert found.faults[0].cost.startswith("10 requests lost")
     page = render(old)
-    assert UNSEARCHED in page and "How much fits" not in page and 'id="figure-curve"' not in page
+    assert UNSEARCHED in page
+    assert "How much fits" not in page
+    assert 'id="figure-curve"' not in page
 
 
 def test_without_a_search_the_rest_of_the_answer_stands() -> None:
     found = answered(result(), capacity=None, advice=[], curve=[], text="It carries this load.")
     assert answer(found).more == ""
-    assert "It carries this load." in render(found) and curve_chart(found).rows == []
+    assert "It carries this load." in render(found)
+    assert curve_chart(found).rows == []
 
 
 def test_the_curve_has_every_load_that_was_tried() -> None:
     chart = curve_chart(answered(result(), 2.0))
     assert [row[0] for row in chart.rows] == sorted(row[0] for row in chart.rows)  # type: ignore[type-var]
     asked, carried = zip(*((row[1], row[2]) for row in chart.rows), strict=True)
-    assert max(carried) == pytest.approx(200, rel=0.01) and max(asked) > 249  # type: ignore[type-var]
+    assert max(carried) == pytest.approx(200, rel=0.01)
+    assert max(asked) > 249
 
 
 def test_run_it_again_only_where_it_is_known() -> None:
@@ -170,7 +191,8 @@ def test_risks_are_told_one_by_one_and_what_is_kept_in_one_line() -> None:
         "care",
         "db",
         "one task",
-    ) and "if its node fails" in risk.meaning
+    )
+    assert "if its node fails" in risk.meaning
     assert kept_text(found) == "Far from their limit: size of packets (2 checked)."
 
 
@@ -181,7 +203,11 @@ def test_every_limit_that_is_counted_has_a_meaning() -> None:
             if isinstance(node, ast.Call) and getattr(node.func, "id", "") == "Limit":
                 name = node.args[0]
                 parts = name.values if isinstance(name, ast.JoinedStr) else [name]
-                names.add("".join(part.value if isinstance(part, ast.Constant) else "rack" for part in parts))
+                names.add(
+                    "".join(
+                        part.value if isinstance(part, ast.Constant) else "rack" for part in parts
+                    )
+                )
     assert len(names) > 20
     assert [name for name in names if not meaning(name)[1]] == []
 
@@ -190,11 +216,19 @@ def test_a_scenario_that_fails_at_any_load_has_a_curve() -> None:
     found = answered(result(), text="It fails at any load: no task.")
     found.data["answer"]["capacity"]["factor"] = {"value": 0.0, "low": 0.0, "high": 0.001}
     found.data["answer"]["curve"] = [
-        {"factor": factor, "offered_per_s": 100 * factor, "throughput_per_s": 0.0, "p50_s": None, "p99_s": None, "errors": 1.0}
+        {
+            "factor": factor,
+            "offered_per_s": 100 * factor,
+            "throughput_per_s": 0.0,
+            "p50_s": None,
+            "p99_s": None,
+            "errors": 1.0,
+        }
         for factor in (0.001, 0.1, 1.0)
-    ]  # fmt: skip
+    ]
     page = render(found)
-    assert "<b>now</b>" in page.replace("\\u003c", "<") and "<b>limit</b>" not in page.replace("\\u003c", "<")
+    assert "<b>now</b>" in page.replace("\\u003c", "<")
+    assert "<b>limit</b>" not in page.replace("\\u003c", "<")
 
 
 def test_a_guessed_load_is_told_in_requests() -> None:
@@ -203,22 +237,37 @@ def test_a_guessed_load_is_told_in_requests() -> None:
     found.data["answer"] |= {"load_guessed": True, "workload": next(iter(found.data["workloads"]))}
     told = curve_chart(found)
     point = found.data["answer"]["curve"][-1]
-    assert told.columns[0].endswith("per second") and told.rows[-1][0] == pytest.approx(
-        point["offered_per_s"], rel=0.1
-    )
-    assert "times this load" not in told.reading and "<b>now</b>" not in render(found).replace("\\u003c", "<")
+    assert told.columns[0].endswith("per second")
+    assert told.rows[-1][0] == pytest.approx(point["offered_per_s"], rel=0.1)
+    assert "times this load" not in told.reading
+    assert "<b>now</b>" not in render(found).replace("\\u003c", "<")
 
 
 def test_the_clock_of_faults_is_shown_with_faults_alone() -> None:
-    lost = {"fault": "crash worker-1", "at_s": 1.0, "outcome": "recovered", "cause": None, "lost": 3.0,
-            "outage_s": {"value": 2.0}, "whole_s": {"value": 20.0}, "node": "worker-1",
-            "remedy": {"text": "a time-out of 1 s for the calls of web", "lost": 1.0, "set": {"services.web.calls[0].timeout": "1s"}}}  # fmt: skip
+    lost = {
+        "fault": "crash worker-1",
+        "at_s": 1.0,
+        "outcome": "recovered",
+        "cause": None,
+        "lost": 3.0,
+        "outage_s": {"value": 2.0},
+        "whole_s": {"value": 20.0},
+        "node": "worker-1",
+        "remedy": {
+            "text": "a time-out of 1 s for the calls of web",
+            "lost": 1.0,
+            "set": {"services.web.calls[0].timeout": "1s"},
+        },
+    }
     found = answered(result(), node_loss=lost)
     page = render(found)
     assert "if worker-1 dies" in page.replace('<span class="whole">', "").replace("</span>", "")
     assert "What happened after each fault" not in page
     first = answer(found).advice[0]
-    assert (first.text, first.command) == (lost["remedy"]["text"], "--set 'services.web.calls[0].timeout=1s'")
+    assert (first.text, first.command) == (
+        lost["remedy"]["text"],
+        "--set 'services.web.calls[0].timeout=1s'",
+    )
     assert first.effects == [Effect("requests lost if worker-1 dies", "3", "1")]
 
 
@@ -242,7 +291,9 @@ def test_what_lasts_to_the_end_of_the_run_is_not_taken_for_its_length() -> None:
         "outage_s": {"value": 39.5},
         "whole_s": {"value": None},
     }
-    assert fault(row, 1, 45.0).cost == "9 requests lost, users feel it to the end of the run (39.5 s)"
+    assert (
+        fault(row, 1, 45.0).cost == "9 requests lost, users feel it to the end of the run (39.5 s)"
+    )
     assert fault(row, 1, 60.0).cost == "9 requests lost, users feel it for 39.5 s"
 
 
@@ -255,8 +306,11 @@ def test_what_keeps_a_stack_from_being_deployed_stands_above_the_answer() -> Non
     found = answered(result(), text="It carries this load.")
     found.data["findings"] = [
         {"code": code, "file": "stack.yml", "line": 3, "text": text}
-        for code, text in (("SINGLE_TASK", "web runs once"), ("WILL_NOT_DEPLOY", "docker stack deploy will refuse this"))
-    ]  # fmt: skip
+        for code, text in (
+            ("SINGLE_TASK", "web runs once"),
+            ("WILL_NOT_DEPLOY", "docker stack deploy will refuse this"),
+        )
+    ]
     page = render(found)
     assert page.index("docker stack deploy will refuse this") < page.index("It carries this load")
     assert page.index("It carries this load") < page.index("web runs once")

@@ -9,7 +9,9 @@ from netsim.report.html.infrastructure import credit_table, place_table
 from tests.helpers import ROOT
 
 
-@pytest.mark.parametrize(("credit", "duration", "end"), [("500MB", "22s", "ran out at"), ("20GB", "5s", "")])
+@pytest.mark.parametrize(
+    ("credit", "duration", "end"), [("500MB", "22s", "ran out at"), ("20GB", "5s", "")]
+)
 def test_burst_credit_is_told_by_card_and_direction(credit: str, duration: str, end: str) -> None:
     given = {
         "duration": duration,
@@ -29,8 +31,6 @@ def test_places_are_told_with_their_busiest_link() -> None:
     result = netsim.run(netsim.load(ROOT / "scenarios" / "leaf-spine.yaml", given), replications=2)
     table = place_table(result)
     assert [row[:3] for row in table[1:]] == [["rack a", "8", "7"], ["rack b", "8", "7"]]
-    assert (
-        "the link from b up to the spine" in table[2][4]
-        and "the link from the spine down to a" in table[1][4]
-    )
+    assert "the link from b up to the spine" in table[2][4]
+    assert "the link from the spine down to a" in table[1][4]
     assert credit_table(result) == []

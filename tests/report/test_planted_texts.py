@@ -41,8 +41,12 @@ def hostile(tmp_path_factory: pytest.TempPathFactory) -> Result:
 def both(hostile: Result, tmp_path_factory: pytest.TempPathFactory) -> Comparison:
     """With another one, whose inputs are others."""
     inputs = json.loads((ROOT / "reports" / NAME / "result.json").read_text())["inputs"]
-    changed = {path: "another" if isinstance(value, str) else value for path, value in inputs.items()}
-    return compare_results(hostile, planted(NAME, tmp_path_factory.mktemp("planted") / "b", inputs=changed))
+    changed = {
+        path: "another" if isinstance(value, str) else value for path, value in inputs.items()
+    }
+    return compare_results(
+        hostile, planted(NAME, tmp_path_factory.mktemp("planted") / "b", inputs=changed)
+    )
 
 
 @pytest.fixture(scope="module")
@@ -58,44 +62,70 @@ def formulas(text: str) -> list[str]:
 
 def test_pages(hostile: Result, harmless: Result, both: Comparison) -> None:
     page, known = Reader(pages.render(hostile)), Reader(pages.render(harmless))
-    assert page.made <= known.made and READ in page.read
+    assert page.made <= known.made
+    assert READ in page.read
     assert not set(ORDERS) & set(page.read) - set(known.read)
     tables = [base64.b64decode(uri.partition(",")[2]).decode() for uri in page.tables]
-    assert len(tables) > 5 and any(READ in text for text in tables) and not any(map(formulas, tables))
+    assert len(tables) > 5
+    assert any(READ in text for text in tables)
+    assert not any(map(formulas, tables))
     compared = Reader(comparisons.render(both))
-    assert not {"img", "onerror"} & compared.made and READ in compared.read
+    assert not {"img", "onerror"} & compared.made
+    assert READ in compared.read
 
 
 def test_pictures_and_cells_of_notebooks(hostile: Result, harmless: Result) -> None:
     ElementTree.fromstring(latency_svg(hostile))
     cell = Reader(html(hostile))
-    assert cell.made <= Reader(html(harmless)).made and READ in cell.read
+    assert cell.made <= Reader(html(harmless)).made
+    assert READ in cell.read
 
 
 def test_what_build_servers_read(hostile: Result) -> None:
     cases = ElementTree.fromstring(junit_xml(hostile)).findall("testcase")
-    assert cases and all(READ in case.get("name", "") for case in cases)
-    texts = [one["message"]["text"] for one in json.loads(sarif_text(hostile))["runs"][0]["results"]]
-    assert texts and not any("![p](" in text for text in texts)
+    assert cases
+    assert all(READ in case.get("name", "") for case in cases)
+    texts = [
+        one["message"]["text"] for one in json.loads(sarif_text(hostile))["runs"][0]["results"]
+    ]
+    assert texts
+    assert not any("![p](" in text for text in texts)
     for line in github_commands(hostile):
-        assert line.startswith("::") and "\n" not in line
+        assert line.startswith("::")
+        assert "\n" not in line
 
 
 def test_markdown(hostile: Result, both: Comparison) -> None:
     reader = MarkdownIt("commonmark", {"html": True}).enable("table")
     for text in (result_markdown(hostile), comparison_markdown(both)):
         page = Reader(reader.render(text))
-        wanted = {"h2", "p", "ul", "li", "strong", "code", "table", "thead", "tbody", "tr", "th", "td"}
-        assert page.made <= wanted and READ in page.read
+        wanted = {
+            "h2",
+            "p",
+            "ul",
+            "li",
+            "strong",
+            "code",
+            "table",
+            "thead",
+            "tbody",
+            "tr",
+            "th",
+            "td",
+        }
+        assert page.made <= wanted
+        assert READ in page.read
         rows = [line for line in text.splitlines() if line.startswith("|")]
         assert len(rows) > 3
 
 
 def test_tables_and_the_terminal(hostile: Result, both: Comparison) -> None:
     for text in (stations_text(hostile), timeseries_text(hostile)):
-        assert READ in text and formulas(text) == []
+        assert READ in text
+        assert formulas(text) == []
     for text in (summary(hostile, []), comparison_text(both), stations_text(hostile)):
-        assert READ in text and not set(ORDERS) & set(text)
+        assert READ in text
+        assert not set(ORDERS) & set(text)
     assert PLANT not in str(hostile.data)
 
 
@@ -104,14 +134,19 @@ def test_sweeps_and_plans() -> None:
     paths = {path: f"{path}{PLANT}" for path in known.varied}
     points = [
         replace(
-            point, reason=point.reason and PLANT, values={paths[path]: PLANT + value for path, value in point.values.items()},
+            point,
+            reason=point.reason and PLANT,
+            values={paths[path]: PLANT + value for path, value in point.values.items()},
             expectations={PLANT + text: status for text, status in point.expectations.items()},
         )
         for point in known.points
-    ]  # fmt: skip
+    ]
     hurt = replace(known, scenario=PLANT, varied=list(paths.values()), points=points)
     page = Reader(sweeps.render(hurt))
-    assert page.made <= Reader(sweeps.render(known)).made and READ in page.read
-    assert READ in hurt.csv() and formulas(hurt.csv()) == []
+    assert page.made <= Reader(sweeps.render(known)).made
+    assert READ in page.read
+    assert READ in hurt.csv()
+    assert formulas(hurt.csv()) == []
     page = Reader(plans.render(replace(asked, scenario=PLANT, notes=[PLANT])))
-    assert page.made <= Reader(plans.render(replace(asked, notes=["a"]))).made and READ in page.read
+    assert page.made <= Reader(plans.render(replace(asked, notes=["a"]))).made
+    assert READ in page.read

@@ -27,7 +27,9 @@ def test_spread_counts_every_completed_request_where_it_belongs() -> None:
     steps = spread(result().data["workloads"]["users"])
     assert sum(step.count for step in steps) == len(exact) == 3000
     for step in steps:
-        assert step.count == np.sum((exact >= step.low_s * (1 - 1e-12)) & (exact < step.high_s * (1 - 1e-12)))
+        assert step.count == np.sum(
+            (exact >= step.low_s * (1 - 1e-12)) & (exact < step.high_s * (1 - 1e-12))
+        )
         assert step.slower == pytest.approx(np.mean(exact >= step.high_s * (1 - 1e-12)))
         assert step.high_s / step.low_s < 1.13
     assert steps[-1].slower == 0
@@ -37,7 +39,8 @@ def test_an_earlier_result_has_no_spread() -> None:
     old = result()
     for found in old.data["workloads"].values():
         del found["latency_histogram"], found["errors_over_time"]
-    assert spread(old.data["workloads"]["users"]) == [] and errors(old) == []
+    assert spread(old.data["workloads"]["users"]) == []
+    assert errors(old) == []
     assert spread_chart(old).rows == []
 
 
@@ -47,8 +50,12 @@ def test_waterfall_goes_without_gaps_to_the_quantile() -> None:
     assert [fall.part.stage for fall in falls] == ["app.work", "queue:cpu"]
     for before, after in zip(falls, falls[1:], strict=False):
         assert after.begin_s == pytest.approx(before.begin_s + before.part.seconds)
-    assert falls[-1].begin_s + falls[-1].part.seconds == pytest.approx(found["latency_s"]["p99"]["value"])
-    assert waterfall_reading(found).startswith("75 % of the p99 is the application's own processor time")
+    assert falls[-1].begin_s + falls[-1].part.seconds == pytest.approx(
+        found["latency_s"]["p99"]["value"]
+    )
+    assert waterfall_reading(found).startswith(
+        "75 % of the p99 is the application's own processor time"
+    )
     assert "25 % of the p99" in waterfall_reading(found)
 
 
@@ -93,18 +100,23 @@ def test_the_clock_has_only_hands_that_moved() -> None:
 
 def test_heatmap_of_few_nodes_has_each() -> None:
     columns = heatmap(large(5))
-    assert [column.label for column in columns] == ["manager", *(f"worker-{k}" for k in range(1, 6))]
+    assert [column.label for column in columns] == [
+        "manager",
+        *(f"worker-{k}" for k in range(1, 6)),
+    ]
     assert columns[5].shares == pytest.approx((0.05, 0.05 / 3, 0.05 / 4))
 
 
 def test_heatmap_of_many_nodes_shows_the_busiest_of_each_column() -> None:
     found = large(1000)
     columns = heatmap(found)
-    assert len(columns) <= 61 and sum(column.nodes for column in columns) == 1001
+    assert len(columns) <= 61
+    assert sum(column.nodes for column in columns) == 1001
     assert columns[1].shares[0] == 0.79  # worker-79, worker-159, ...
     shares = [column.shares[0] or 0.0 for column in columns[1:]]
     assert shares == sorted(shares, reverse=True)
-    assert "up to 17 nodes" in heatmap_chart(found).reading and len(node_rows(found)) == 1001
+    assert "up to 17 nodes" in heatmap_chart(found).reading
+    assert len(node_rows(found)) == 1001
 
 
 def test_the_busiest_place_stands_for_those_like_it() -> None:
@@ -115,7 +127,9 @@ def test_the_busiest_place_stands_for_those_like_it() -> None:
         ("the link from worker-79 to the switch", 79),
         ("the link from the switch to worker-79", 79),
     ]
-    assert [place.utilisation for place in found] == pytest.approx([0.79, 0.79 / 2, 0.79 / 3, 0.79 / 4])
+    assert [place.utilisation for place in found] == pytest.approx(
+        [0.79, 0.79 / 2, 0.79 / 3, 0.79 / 4]
+    )
     assert all(place.low <= place.utilisation <= place.high for place in found)
 
 
@@ -125,22 +139,30 @@ def test_places_that_idle_are_not_told_one_by_one() -> None:
     ]  # 1 %, its other resources less
     idle = large(1)
     idle.stations_all = StationColumns()
-    assert places(idle) == [] and places_chart(idle).reading == "Nothing was busy."
+    assert places(idle) == []
+    assert places_chart(idle).reading == "Nothing was busy."
 
 
 def test_topology_groups_nodes_and_counts_them_by_band() -> None:
     manager, worker = groups(large(1000))
     assert (manager.name, manager.count, len(manager.machines)) == ("manager", 1, 1)
-    assert worker.count == 1000 and not worker.machines
+    assert worker.count == 1000
+    assert not worker.machines
     expected = [sum(band(k % 80 / 100) == number for k in range(1, 1001)) for number in range(5)]
-    assert [(number, n) for number, _, n in worker.bands] == [(k, n) for k, n in enumerate(expected) if n]
-    assert worker.busiest is not None and worker.busiest.cpu == 0.79
-    assert worker.link == pytest.approx(0.79 / 3) and worker.services == [("web", 1000)]
+    assert [(number, n) for number, _, n in worker.bands] == [
+        (k, n) for k, n in enumerate(expected) if n
+    ]
+    assert worker.busiest is not None
+    assert worker.busiest.cpu == 0.79
+    assert worker.link == pytest.approx(0.79 / 3)
+    assert worker.services == [("web", 1000)]
     assert "1001 nodes in 2 groups" in topology_chart(large(1000)).reading
     assert len(groups(large(5))[1].machines) == 5
 
 
-@pytest.mark.parametrize(("share", "number"), [(0, 0), (0.299, 0), (0.3, 1), (0.7, 3), (0.9, 4), (1.0, 4)])
+@pytest.mark.parametrize(
+    ("share", "number"), [(0, 0), (0.299, 0), (0.3, 1), (0.7, 3), (0.9, 4), (1.0, 4)]
+)
 def test_bands(share: float, number: int) -> None:
     assert band(share) == number
 
@@ -151,7 +173,9 @@ def test_csv_has_all_rows_and_the_page_the_first() -> None:
     head, _, data = chart.csv_uri.partition(",")
     assert head == "data:text/csv;base64"
     rows = list(csv.reader(io.StringIO(base64.b64decode(data).decode())))
-    assert rows[0] == ["a", "b"] and len(rows) == MAX_ROWS + 6 and rows[-1] == ["204", "0.1"]
+    assert rows[0] == ["a", "b"]
+    assert len(rows) == MAX_ROWS + 6
+    assert rows[-1] == ["204", "0.1"]
 
 
 @pytest.mark.parametrize(

@@ -45,7 +45,9 @@ class Page(HTMLParser):
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         self.tags.append(tag)
         self._hidden += tag in ("script", "style")
-        self.loads += [value or "" for key, value in attrs if key in ("src", "href", "srcset", "data")]
+        self.loads += [
+            value or "" for key, value in attrs if key in ("src", "href", "srcset", "data")
+        ]
 
     def handle_endtag(self, tag: str) -> None:
         self._hidden -= tag in ("script", "style")
@@ -68,11 +70,15 @@ def page() -> Page:
 
 
 def test_it_loads_nothing_from_elsewhere(page: Page) -> None:
-    assert page.loads and all(target.startswith(("#", "data:text/csv;")) for target in page.loads)
-    assert "link" not in page.tags and "img" not in page.tags and "iframe" not in page.tags
+    assert page.loads
+    assert all(target.startswith(("#", "data:text/csv;")) for target in page.loads)
+    assert "link" not in page.tags
+    assert "img" not in page.tags
+    assert "iframe" not in page.tags
     text = render(result())
     style = "".join(re.findall(r"<style>(.*?)</style>", text, re.S))
-    assert "url(" not in style and "@import" not in style
+    assert "url(" not in style
+    assert "@import" not in style
     assert "newPlot" in text
 
 
@@ -120,11 +126,14 @@ def test_no_text_of_the_user_becomes_markup() -> None:
     data["workloads"][evil] = data["workloads"].pop("users")
     data["workloads"][evil]["attribution"]["p99"][evil] = {"value": 1.0, "low": None, "high": None}
     hurt.series_rows[:] = [replace(row, workload=evil) for row in hurt.series_rows]
-    stations = {evil if name == "worker-1/cpu" else name: one for name, one in hurt.stations_all.items()}
+    stations = {
+        evil if name == "worker-1/cpu" else name: one for name, one in hurt.stations_all.items()
+    }
     hurt.stations_all = StationColumns.of(stations)
     data["bottleneck"]["station"] = evil
     text = render(hurt)
-    assert evil not in text and "<b>x</b>" not in text
+    assert evil not in text
+    assert "<b>x</b>" not in text
     assert len(re.findall(r"<script", text)) == len(re.findall(r"<script", render(result(*EXPECT))))
     picture = latency_svg(hurt)
     assert evil not in picture
@@ -132,7 +141,9 @@ def test_no_text_of_the_user_becomes_markup() -> None:
 
 
 def test_parts_sum_to_the_whole_and_small_ones_are_together() -> None:
-    split = {f"s{k}": {"value": v, "low": None, "high": None} for k, v in enumerate((50, 49.2, 0.5, 0.3))}
+    split = {
+        f"s{k}": {"value": v, "low": None, "high": None} for k, v in enumerate((50, 49.2, 0.5, 0.3))
+    }
     found = parts(split)
     assert [part.stage for part in found] == ["s0", "s1", "other"]
     assert sum(part.seconds for part in found) == pytest.approx(100)
@@ -180,9 +191,9 @@ def test_nothing_completed_and_no_load_still_make_a_report() -> None:
 def test_picture_is_a_drawing_of_the_numbers() -> None:
     root = ElementTree.fromstring(latency_svg(result()))
     words = [element.text for element in root.iter() if element.text]
-    assert (
-        "p99" in words and "the application's own processor time" in words and "waiting for a core" in words
-    )
+    assert "p99" in words
+    assert "the application's own processor time" in words
+    assert "waiting for a core" in words
     width = float(root.get("width", "0"))
     for element in root.iter("{http://www.w3.org/2000/svg}rect"):
         assert float(element.get("x", "0")) + float(element.get("width", "0")) <= width
@@ -202,15 +213,17 @@ def test_words_for_all_names() -> None:
     from netsim.results.records.run_record import FATES
 
     assert set(ERRORS) == set(FATES[1:])
-    assert all(stage_text(stage) for stage in [*STAGES, "app.work", "wire", "switch", "queue:cpu", "queue:x"])
+    assert all(
+        stage_text(stage)
+        for stage in [*STAGES, "app.work", "wire", "switch", "queue:cpu", "queue:x"]
+    )
     colours = stage_colours(["other", "app.work", "queue:cpu", "app.work", "wire"])
-    assert list(colours)[-1] == "other" and len(set(colours.values())) == 4
+    assert list(colours)[-1] == "other"
+    assert len(set(colours.values())) == 4
 
 
 def test_the_data_of_a_report_needs_no_plotting() -> None:
-    code = (
-        "import sys, netsim.report.html.data, netsim.report.html.figures; sys.exit('plotly' in sys.modules)"
-    )
+    code = "import sys, netsim.report.html.data, netsim.report.html.figures; sys.exit('plotly' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
 
 

@@ -32,21 +32,27 @@ def test_a_way_in_one_sentence() -> None:
     )
     assert "entering" not in way_reading(second)
     rows = way_chart(large(5), first).rows
-    assert len(rows) == 7 and rows[1][:3] == ("there", "the cores of manager", pytest.approx(1.13))
+    assert len(rows) == 7
+    assert rows[1][:3] == ("there", "the cores of manager", pytest.approx(1.13))
 
 
 def test_views_stand_in_the_clock() -> None:
     found = large(5, faults=2)
     assert [view.seconds["worker-5"] for view in views(found)] == [5.0, 5.0]
     chart = clock_chart(found)
-    assert [row[2] for row in chart.rows].count("worker-5 stops sending there (first replication)") == 2
-    assert chart.reading.endswith("The first node stops sending there after 4.4 s, the last after 5 s.")
+    assert [row[2] for row in chart.rows].count(
+        "worker-5 stops sending there (first replication)"
+    ) == 2
+    assert chart.reading.endswith(
+        "The first node stops sending there after 4.4 s, the last after 5 s."
+    )
 
 
 def test_what_fails_is_drawn_over_the_clock() -> None:
     """3 of 10 requests fail in the small result with errors: the axis of the clock has a second drawing above it."""
     found = large(5, faults=1)
     shares = [share for _, share in failing(found)]
-    assert max(shares) > 0 and all(0 <= share <= 1 for share in shares)
+    assert max(shares) > 0
+    assert all(0 <= share <= 1 for share in shares)
     assert [trace.name for trace in found.figure("failover").data][0] == "failing"
     assert failing(result()) == []

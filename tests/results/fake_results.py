@@ -46,9 +46,14 @@ def scenario(*expect: str) -> Scenario:
 
 
 def workload(
-    start: list[int], latency: list[int], fate: list[int] | None = None, size: int = 1000, name: str = "users",
-    duration: int = 10 * S, splits: dict[int, dict[str, int]] | None = None,
-) -> WorkloadRecord:  # fmt: skip
+    start: list[int],
+    latency: list[int],
+    fate: list[int] | None = None,
+    size: int = 1000,
+    name: str = "users",
+    duration: int = 10 * S,
+    splits: dict[int, dict[str, int]] | None = None,
+) -> WorkloadRecord:
     """Requests with 3 parts of application work to 1 part of waiting, or the given split; times in ps."""
     fates = fate or [0] * len(start)
     rows = np.zeros((len(start), W_ROW), np.int64)
@@ -71,9 +76,22 @@ def station(name: str, kind: str, node: str, share: float, servers: int = 1) -> 
     """A station of the 10 s, busy for that share, with 100 waits of 1 ms."""
     busy = round(share * 10 * S * servers)
     return StationRecord(
-        name, kind, node, servers, busy, 100 * MS, 100, {bucket(MS): 100}, 2, 100, 98, 2, 0, 0,
+        name,
+        kind,
+        node,
+        servers,
+        busy,
+        100 * MS,
+        100,
+        {bucket(MS): 100},
+        2,
+        100,
+        98,
+        2,
+        0,
+        0,
         [busy // 40] * 40,
-    )  # fmt: skip
+    )
 
 
 @lru_cache(maxsize=512)
@@ -87,7 +105,9 @@ def users(replication: int, errors: int, count: int) -> WorkloadRecord:
     return workload(start.tolist(), latency.tolist(), fate.tolist())
 
 
-def record(replication: int = 0, errors: int = 0, busy: float = 0.5, count: int = 1000) -> RunRecord:
+def record(
+    replication: int = 0, errors: int = 0, busy: float = 0.5, count: int = 1000
+) -> RunRecord:
     """One replication of `users`."""
     stations = [
         station("worker-1/cpu0", "cpu", "worker-1", busy + 0.2 + 0.01 * replication),

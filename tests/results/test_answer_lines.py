@@ -15,16 +15,24 @@ ANSWER: dict[str, Any] = {
     "text": "This load does not fit: the swarm carries 57 % of it (55 % to 60 %), since the workers of traefik are full.",
     "capacity": {"factor": {"value": 0.57, "low": 0.55, "high": 0.6}, "cause": None},
     "causes": [
-        {"code": "workers", "where": "traefik", "text": "the workers of traefik are full",
-         "effect": "with it relieved 0 % fail, p99 57 ms (now 42.8 %, 3 s)"}
+        {
+            "code": "workers",
+            "where": "traefik",
+            "text": "the workers of traefik are full",
+            "effect": "with it relieved 0 % fail, p99 57 ms (now 42.8 %, 3 s)",
+        }
     ],
     "advice": [
-        {"set": {"services.traefik.work.workers": 64}, "text": "64 workers in each task of traefik: carries 2.1 times the load",
-         "before": {"p99_s": 3.0, "errors": 0.428, "factor": 0.57}, "after": {"p99_s": 0.057, "errors": 0.0, "factor": 2.1},
-         "price_per_h": 1.2}
+        {
+            "set": {"services.traefik.work.workers": 64},
+            "text": "64 workers in each task of traefik: carries 2.1 times the load",
+            "before": {"p99_s": 3.0, "errors": 0.428, "factor": 0.57},
+            "after": {"p99_s": 0.057, "errors": 0.0, "factor": 2.1},
+            "price_per_h": 1.2,
+        }
     ],
     "curve": [],
-}  # fmt: skip
+}
 
 
 def answered(*expect: str, **more: Any) -> Result:
@@ -37,8 +45,16 @@ def answered(*expect: str, **more: Any) -> Result:
 def event(
     fault: str, outcome: str, whole: float | None, cause: str | None = None, lost: int = 0
 ) -> dict[str, Any]:
-    return {"fault": fault, "at_s": 5.0, "outcome": outcome, "whole_s": {"value": whole}, "lost": lost,
-            "cause": None if cause is None else {"code": "no_majority", "where": "redis", "text": cause}}  # fmt: skip
+    return {
+        "fault": fault,
+        "at_s": 5.0,
+        "outcome": outcome,
+        "whole_s": {"value": whole},
+        "lost": lost,
+        "cause": None
+        if cause is None
+        else {"code": "no_majority", "where": "redis", "text": cause},
+    }
 
 
 def test_a_load_that_was_not_tried_without_its_faults_is_not_called_idle() -> None:
@@ -67,7 +83,11 @@ def test_answer_cause_and_advice() -> None:
 def test_what_faults_cost() -> None:
     rows = [
         event(
-            "crash manager-1", "never", None, "redis was never replaced: 1 of 2 managers is no majority", 3351
+            "crash manager-1",
+            "never",
+            None,
+            "redis was never replaced: 1 of 2 managers is no majority",
+            3351,
         ),
         event("crash worker-1", "recovered", 17.9, lost=12),
     ]
@@ -88,7 +108,9 @@ def test_what_faults_cost() -> None:
 
 def test_what_costs_requests_though_all_is_whole_again_has_a_line_of_its_own() -> None:
     rows = [event("drain w-1", "recovered", 15.0), event("drain w-2", "recovered", 16.0, lost=676)]
-    rows += [event("update slow", "recovered", 42.0, "slow loses open requests: SIGKILL comes early", 45)]
+    rows += [
+        event("update slow", "recovered", 42.0, "slow loses open requests: SIGKILL comes early", 45)
+    ]
     rows += [event("drain w-3", "recovered", 17.0)]
     assert [text for _, text in answer_lines(answered(failovers=rows))][-3:] == [
         "drain w-2 at 5 s: whole again after 16 s; 676 requests lost",
@@ -117,9 +139,15 @@ def test_risks_that_the_numbers_do_not_tell_stand_beside_them() -> None:
 
 def test_the_worst_events_are_told_first() -> None:
     rows = [event(f"crash m-{k}", "degraded", None, f"m-{k} is locked") for k in (1, 2, 3)]
-    rows.append(event("crash w-1", "never", None, "web was never replaced: none of 3 managers is left"))
+    rows.append(
+        event("crash w-1", "never", None, "web was never replaced: none of 3 managers is left")
+    )
     found = [text for what, text in answer_lines(answered(failovers=rows)) if what in ("event", "")]
-    assert [text.partition(" at ")[0] for text in found[:3]] == ["crash w-1", "crash m-1", "crash m-2"]
+    assert [text.partition(" at ")[0] for text in found[:3]] == [
+        "crash w-1",
+        "crash m-1",
+        "crash m-2",
+    ]
     assert found[3] == "1 more event did not end well: result.json, failovers"
 
 
@@ -133,9 +161,8 @@ def test_the_summary_begins_with_it_and_has_no_long_lines() -> None:
 
 def test_results_without_an_answer_are_shown_too() -> None:
     found = result("users.latency.p50 < 1s")
-    assert answer_lines(found) == [] and summary(found).startswith(
-        "holds  users.latency.p50 < 1s\n\nworkload"
-    )
+    assert answer_lines(found) == []
+    assert summary(found).startswith("holds  users.latency.p50 < 1s\n\nworkload")
 
 
 def test_a_change_can_be_pasted_into_a_shell_and_costs_only_what_is_new() -> None:
@@ -160,7 +187,12 @@ def test_no_half_requests_are_lost() -> None:
 def test_a_guessed_load_begins_with_the_range_and_no_number() -> None:
     found = answered()
     text = "As assumed, 810/s of users fit. That rests on guesses: it may be 81/s to 15,000/s."
-    more = {"text": text, "load_guessed": True, "range_per_s": {"low": 81.0, "high": 15_000.0}, "causes": []}
+    more = {
+        "text": text,
+        "load_guessed": True,
+        "range_per_s": {"low": 81.0, "high": 15_000.0},
+        "causes": [],
+    }
     found.data["answer"] = ANSWER | more | {"advice": []}
     assert answer_lines(found) == [
         (
@@ -171,14 +203,24 @@ def test_a_guessed_load_begins_with_the_range_and_no_number() -> None:
 
 
 def test_a_database_on_a_dead_nodes_disk_comes_back_empty() -> None:
-    loss = {"node": "ant", "text": "if ant dies: 5 requests lost within 17 s, all is whole again after 18 s"}
+    loss = {
+        "node": "ant",
+        "text": "if ant dies: 5 requests lost within 17 s, all is whole again after 18 s",
+    }
     found = answered()
     found.data["answer"] = ANSWER | {"node_loss": loss}
     found.data["stations"] = {
-        "db.1/workers": {"node": "ant"}, "web.1/workers": {"node": "ant"}, "api.1/workers": {"node": "bee"},
-    }  # fmt: skip
+        "db.1/workers": {"node": "ant"},
+        "web.1/workers": {"node": "ant"},
+        "api.1/workers": {"node": "bee"},
+    }
     found.data["findings"] = [
-        {"code": "LOCAL_DATA", "file": "s.yml", "line": 3, "text": f"{name} has its data on one node's disk"}
+        {
+            "code": "LOCAL_DATA",
+            "file": "s.yml",
+            "line": 3,
+            "text": f"{name} has its data on one node's disk",
+        }
         for name in ("db", "api")
     ]
     assert answer_lines(found)[-1] == (

@@ -26,7 +26,9 @@ def test_sums_to_the_quantile_in_every_replication() -> None:
 
 def test_only_the_requests_of_the_bucket_count() -> None:
     latency = [10 * MS] * 98 + [100 * MS, 110 * MS]
-    record = workload(list(range(100)), latency, splits={98: {"wire": 50 * MS, "queue:cpu": 50 * MS}})
+    record = workload(
+        list(range(100)), latency, splits={98: {"wire": 50 * MS, "queue:cpu": 50 * MS}}
+    )
     assert bucket(latency[-1]) != bucket(latency[-2])
     assert attribution(record, 0.99) == {
         "queue:cpu": pytest.approx(0.05),

@@ -47,14 +47,30 @@ def test_every_number_of_the_contract_is_there() -> None:
     data = result(*EXPECT).data
     users = data["workloads"]["users"]
     assert set(users) >= {
-        "offered_per_s", "throughput_per_s", "goodput_bps", "sent", "completed", "failed", "errors",
-        "latency_s", "outage_s", "attribution",
-    }  # fmt: skip
+        "offered_per_s",
+        "throughput_per_s",
+        "goodput_bps",
+        "sent",
+        "completed",
+        "failed",
+        "errors",
+        "latency_s",
+        "outage_s",
+        "attribution",
+    }
     assert list(users["latency_s"]) == ["mean", "p50", "p90", "p95", "p99", "p999", "max"]
     assert set(data["manifest"]) >= {
-        "seed", "replications", "engine", "versions", "wall_s", "simulated_s", "events", "warnings",
-    }  # fmt: skip
-    assert data["schema"] == 1 and data["failovers"] == []
+        "seed",
+        "replications",
+        "engine",
+        "versions",
+        "wall_s",
+        "simulated_s",
+        "events",
+        "warnings",
+    }
+    assert data["schema"] == 1
+    assert data["failovers"] == []
     limits = {limit["id"]: limit for limit in data["limits"]}
     assert set(limits["addresses"]) >= {"id", "where", "used", "max", "status"}
 
@@ -117,7 +133,9 @@ def test_a_control_plane_alone_has_no_stations() -> None:
     alone.stations = {}
     for records in ([alone], [alone, alone]):
         found = station_numbers(records)
-        assert not found.columns() and not found.unknown() and bottleneck(found.values()).station is None
+        assert not found.columns()
+        assert not found.unknown()
+        assert bottleneck(found.values()).station is None
 
 
 def test_nodes() -> None:
@@ -140,8 +158,16 @@ def test_waits_and_drops_of_a_station() -> None:
 def test_expectations_and_their_status() -> None:
     found = {e["text"]: e["status"] for e in result(*EXPECT).data["expectations"]}
     assert list(found.values()) == [
-        "pass", "pass", "pass", "pass", "fail", "fail", "pass", "pass", "inconclusive",
-    ]  # fmt: skip
+        "pass",
+        "pass",
+        "pass",
+        "pass",
+        "fail",
+        "fail",
+        "pass",
+        "pass",
+        "inconclusive",
+    ]
     assert result(*EXPECT).status == "fail"
     assert result().status == "pass"
 
@@ -151,7 +177,8 @@ def test_outage_reads_the_95th_percentile_over_replications() -> None:
     records = [record(k, errors) for k, errors in enumerate([0, 0, 400])]
     data = build_result(small, build_model(small), records, "reference", 1.0).data
     p95, p50, most = data["expectations"]
-    assert p95["value"] == most["value"] > 3 and p50["value"] == 0
+    assert p95["value"] == most["value"] > 3
+    assert p50["value"] == 0
     assert (p95["status"], most["status"]) == ("inconclusive", "fail")
 
 
@@ -165,7 +192,8 @@ def test_incomplete_replications_do_not_count() -> None:
     half = record(2)
     half.complete = False
     built = build_result(small, build_model(small), [record(0), record(1), half], "reference", 1.0)
-    assert built.data["manifest"]["replications"] == 2 and built.interrupted
+    assert built.data["manifest"]["replications"] == 2
+    assert built.interrupted
     with pytest.raises(ValueError, match="no complete replication"):
         build_result(small, build_model(small), [half], "reference", 1.0)
 
@@ -175,10 +203,8 @@ def test_a_station_that_there_is_not() -> None:
     with pytest.raises(ScenarioError) as caught:
         check_stations(small, station_names(build_model(small)))
     text = str(caught.value)
-    assert (
-        text.startswith("<scenario>:19:5: UNKNOWN_STATION expect[0]:")
-        and "did you mean worker-1/eth0.tx?" in text
-    )
+    assert text.startswith("<scenario>:19:5: UNKNOWN_STATION expect[0]:")
+    assert "did you mean worker-1/eth0.tx?" in text
 
 
 def test_series_by_slice() -> None:
@@ -196,7 +222,9 @@ def test_series_by_slice() -> None:
 
 def test_assumptions_tell_the_entry_and_the_profile() -> None:
     told = " ".join(result().data["setup"]["assumptions"])
-    assert "round-robin" in told and "the default" in told and "host profile stock" in told
+    assert "round-robin" in told
+    assert "the default" in told
+    assert "host profile stock" in told
 
 
 def test_profiles_of_one_file_name_in_two_folders_are_two(tmp_path: Path) -> None:
@@ -209,7 +237,10 @@ def test_profiles_of_one_file_name_in_two_folders_are_two(tmp_path: Path) -> Non
     (tmp_path / "two.yaml").write_text(f"netsim: 1\nnodes: {nodes}\n")
     scenario = netsim.load(tmp_path / "two.yaml")
     model = build_model(scenario)
-    assert [model.nodes[n].profile.cost("veth").fixed_ps for n in ("m-1", "w-1")] == [100_000, 900_000]
+    assert [model.nodes[n].profile.cost("veth").fixed_ps for n in ("m-1", "w-1")] == [
+        100_000,
+        900_000,
+    ]
     told = "\n".join(assumptions(scenario, model))
     assert "of m come from the host profile a/mine.yaml: costs 100" in told
     assert "of w come from the host profile b/mine.yaml: costs 900" in told

@@ -27,7 +27,9 @@ def changed(factors: dict[str, float], seed: int = 1) -> Result:
 
 def test_equal_results_are_the_same() -> None:
     found = compare_results(result(), result())
-    assert found.paired and not found.regressions and found.notes == []
+    assert found.paired
+    assert not found.regressions
+    assert found.notes == []
     assert {one.verdict for one in found.differences} == {"same"}
 
 
@@ -55,7 +57,11 @@ def test_worse_better_and_changed() -> None:
     assert verdicts["users.latency.p99"] == verdicts["users.throughput"] == "worse"
     assert verdicts["users.latency.p50"] == "better"
     assert verdicts["users.latency.p95"] == "same"  # certain, but below 1 %
-    assert verdicts["stations.web.1/workers.utilisation"] == verdicts["nodes.worker-1.cpu"] == "changed"
+    assert (
+        verdicts["stations.web.1/workers.utilisation"]
+        == verdicts["nodes.worker-1.cpu"]
+        == "changed"
+    )
     assert verdicts["nodes.worker-*.cpu"] == "worse"
     assert [one.what for one in found.differences[:7]] == [
         "users.throughput",  # worse, by 10 %
@@ -93,7 +99,8 @@ def test_what_went_into_them() -> None:
 
 def test_other_seeds_are_no_pairs() -> None:
     found = compare_results(result(), changed({"workloads.users.latency_s.p99": 1.02}, seed=2))
-    assert not found.paired and "seeds differ" in found.notes[0]
+    assert not found.paired
+    assert "seeds differ" in found.notes[0]
     p99 = next(one for one in found.differences if one.what == "users.latency.p99")
     assert p99.verdict == "unclear"
 
@@ -106,9 +113,9 @@ def test_what_few_replications_leave_open_is_told() -> None:
         x * factor for x, factor in zip(p99, (1.05, 1.6, 2.27), strict=True)
     ]
     text = verdict_text(compare_results(result(), other))
-    assert re.search(r"users\.latency\.p99 may be worse, \+6[0-9.]+ % \(-[0-9.]+ % to \+[0-9]+ %\)", text), (
-        text
-    )
+    assert re.search(
+        r"users\.latency\.p99 may be worse, \+6[0-9.]+ % \(-[0-9.]+ % to \+[0-9]+ %\)", text
+    ), text
     assert "No regression" not in text
 
 
@@ -131,7 +138,8 @@ def test_new_errors_are_a_regression() -> None:
 def test_as_json_and_table() -> None:
     found = netsim.compare(result(), changed({"workloads.users.latency_s.p99": 1.05}))
     data = json.loads(json.dumps(found.to_dict(), allow_nan=False))
-    assert data["regression"] is True and data["differences"][0]["what"] == "users.latency.p99"
+    assert data["regression"] is True
+    assert data["differences"][0]["what"] == "users.latency.p99"
     assert data["differences"][0]["relative"]["value"] == pytest.approx(0.05)
     assert found.frame.loc["users.latency.p99", "relative_low"] == pytest.approx(0.05)
     assert "1 regressions" in repr(found)

@@ -31,7 +31,9 @@ def numbers(jobs: int, engine: str, told: Callable[[float], None]) -> str:
     scenario = netsim.load(SCENARIO).model_copy(
         update={"duration": S // 4 if engine == "fast" else S // 20, "warmup": S // 20}
     )
-    data = netsim.run(scenario, replications=3, engine=engine, jobs=jobs, on_progress=told).to_dict()
+    data = netsim.run(
+        scenario, replications=3, engine=engine, jobs=jobs, on_progress=told
+    ).to_dict()
     data["manifest"].pop("wall_s")
     return json.dumps(data)
 
@@ -42,13 +44,17 @@ def test_any_number_of_jobs_gives_the_same_bytes_and_the_progress_of_all(engine:
     alone, together = list[float](), list[float]()
     assert numbers(1, engine, alone.append) == numbers(2, engine, together.append)
     for told in (alone, together):
-        assert told[-1] == 1.0 and all(0 <= share <= 1 for share in told)
+        assert told[-1] == 1.0
+        assert all(0 <= share <= 1 for share in told)
 
 
 def test_a_process_that_dies_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     scenario = netsim.load(SCENARIO)
     monkeypatch.setattr(executor, "_replicate", _die)
-    with pytest.raises(EngineError, match="died"), executor.pool_at(2, scenario, "fast", 1, 2) as pool:
+    with (
+        pytest.raises(EngineError, match="died"),
+        executor.pool_at(2, scenario, "fast", 1, 2) as pool,
+    ):
         pool.run(range(2), lambda: False, lambda clocks: None)
 
 
@@ -108,15 +114,29 @@ def test_a_dask_cluster_that_loses_a_worker_gives_the_same_bytes() -> None:
         there = netsim.run(
             scenario, advice="none", dask_address=cluster.scheduler_address, on_progress=progress
         ).to_dict()
-    assert killed[0] < 1 and here["manifest"].pop("wall_s") != there["manifest"].pop("wall_s")
+    assert killed[0] < 1
+    assert here["manifest"].pop("wall_s") != there["manifest"].pop("wall_s")
     assert json.dumps(there) == json.dumps(here)
 
 
 def test_ctrl_c_leaves_nobody_behind(tmp_path: Path) -> None:
     command = [
-        sys.executable, "-m", "netsim", "run", str(ROOT / "scenarios" / "quickstart.yaml"), "--engine", "reference",
-        "--replications", "40", "--jobs", "2", "--out", str(tmp_path / "out"), "--set", "duration=5s",
-    ]  # fmt: skip
+        sys.executable,
+        "-m",
+        "netsim",
+        "run",
+        str(ROOT / "scenarios" / "quickstart.yaml"),
+        "--engine",
+        "reference",
+        "--replications",
+        "40",
+        "--jobs",
+        "2",
+        "--out",
+        str(tmp_path / "out"),
+        "--set",
+        "duration=5s",
+    ]
     process = subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
     )
@@ -128,7 +148,8 @@ def test_ctrl_c_leaves_nobody_behind(tmp_path: Path) -> None:
     time.sleep(2)  # they simulate
     os.killpg(process.pid, signal.SIGINT)
     _, told = process.communicate(timeout=60)
-    assert process.returncode == 130 and "Traceback" not in told
+    assert process.returncode == 130
+    assert "Traceback" not in told
     until = time.monotonic() + 20
     while alive(process.pid):  # the whole group goes, multiprocessing's own helper last
         assert time.monotonic() < until

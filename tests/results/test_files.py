@@ -42,10 +42,13 @@ def test_equal_runs_differ_in_wall_time_only(tmp_path: Path) -> None:
         assert (tmp_path / "a" / name).read_bytes() == (tmp_path / "b" / name).read_bytes()
     a, b = (json.loads((tmp_path / x / "result.json").read_text()) for x in "ab")
     assert (a["manifest"].pop("wall_s"), b["manifest"].pop("wall_s")) == (1.0, 2.0)
-    assert a == b and list(a["stations"]) == list(b["stations"])
+    assert a == b
+    assert list(a["stations"]) == list(b["stations"])
 
 
-def test_a_failed_write_leaves_the_old_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_write_leaves_the_old_file(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     write_atomic(tmp_path / "x", "old")
 
     def fail(source: object, target: object) -> None:
@@ -103,10 +106,13 @@ def test_tables(tmp_path: Path) -> None:
     save(result(), tmp_path)
     with (tmp_path / "timeseries.csv").open() as stream:
         rows = list(csv.DictReader(stream))
-    assert len(rows) == 50 and rows[3]["t_s"] == "0.6" and rows[3]["workload"] == "users"
+    assert len(rows) == 50
+    assert rows[3]["t_s"] == "0.6"
+    assert rows[3]["workload"] == "users"
     with (tmp_path / "stations.csv").open() as stream:
         stations = list(csv.DictReader(stream))
-    assert len(stations) == 8 and stations[0]["station"] == "worker-1/cpu0"
+    assert len(stations) == 8
+    assert stations[0]["station"] == "worker-1/cpu0"
     assert float(stations[0]["utilisation"]) == pytest.approx(0.71)
 
 
@@ -116,7 +122,9 @@ def test_the_table_of_stations_says_what_the_result_says(tmp_path: Path) -> None
     assert found.stations_all == found.data["stations"]
     for name, read in load_result(tmp_path).stations_all.items():
         told = flatten(found.data["stations"][name]).items()
-        assert flatten(read) == {k: pytest.approx(v, rel=1e-8) if k in NUMBERS else v for k, v in told}
+        assert flatten(read) == {
+            k: pytest.approx(v, rel=1e-8) if k in NUMBERS else v for k, v in told
+        }
 
 
 def test_no_station_is_a_formula_to_a_spreadsheet() -> None:
@@ -130,9 +138,11 @@ def test_junit(tmp_path: Path) -> None:
     suite = ElementTree.parse(tmp_path / "junit.xml").getroot()
     assert (suite.get("tests"), suite.get("failures"), suite.get("skipped")) == ("3", "1", "1")
     good, bad, open_one = suite.findall("testcase")
-    assert good.get("name") == "users.latency.p99 < 1s" and len(good) == 0
+    assert good.get("name") == "users.latency.p99 < 1s"
+    assert len(good) == 0
     failure = bad.find("failure")
-    assert failure is not None and failure.get("message") == "found 0 % (95 %: 0 % to 0 %)"
+    assert failure is not None
+    assert failure.get("message") == "found 0 % (95 %: 0 % to 0 %)"
     assert open_one.find("skipped") is not None
 
 
@@ -168,7 +178,9 @@ def test_what_is_no_number_in_the_table_of_stations(tmp_path: Path, number: str)
     save(result(), tmp_path)
     table = tmp_path / "stations.csv"
     table.write_text(table.read_text().replace(",0.71,", f",{number},", 1))
-    with pytest.raises(ResultError, match=f"expected the tables of netsim run, got {number} where a number"):
+    with pytest.raises(
+        ResultError, match=f"expected the tables of netsim run, got {number} where a number"
+    ):
         load_result(tmp_path)
 
 
@@ -194,7 +206,11 @@ def test_another_version_and_broken_tables(tmp_path: Path) -> None:
             "workloads.users.latency_s: 'mean' is a required property",
         ),
         (("bottleneck",), {}, "run it again:\n  bottleneck: "),
-        (("workloads", "users", "latency_histogram", "counts"), [1], "columns of one length expected, got"),
+        (
+            ("workloads", "users", "latency_histogram", "counts"),
+            [1],
+            "columns of one length expected, got",
+        ),
         (("paths", 0, "request", 0), ["tcp.send", 1.5, "-", 3], "1.5 is not of type 'string'"),
     ],
 )
@@ -211,7 +227,9 @@ def test_a_damaged_result_says_where(
     with pytest.raises(ResultError) as raised:
         load_result(tmp_path)
     assert told in str(raised.value)
-    assert str(raised.value).startswith(f"{tmp_path / 'result.json'}: damaged, or not written by netsim run")
+    assert str(raised.value).startswith(
+        f"{tmp_path / 'result.json'}: damaged, or not written by netsim run"
+    )
 
 
 def test_control_characters_of_somebody_elses_result_are_spelled_out(tmp_path: Path) -> None:
@@ -233,4 +251,5 @@ def test_what_is_refused_is_spelled_out_too(key: str, value: object, tmp_path: P
     (tmp_path / "result.json").write_text(json.dumps(data | {key: value}))
     with pytest.raises(ResultError) as raised:
         load_result(tmp_path)
-    assert r"\x1b" in str(raised.value) and "\x1b" not in str(raised.value)
+    assert r"\x1b" in str(raised.value)
+    assert "\x1b" not in str(raised.value)

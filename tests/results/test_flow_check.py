@@ -59,8 +59,11 @@ def test_windows_are_so_much_of_the_time_and_do_not_meet(percent: float) -> None
     found = windows(scenario(), 7, percent)
     assert found == windows(scenario(), 7, percent)
     assert found != windows(scenario(), 8, percent) or percent == 100
-    assert sum(w.end_ps - w.start_ps for w in found) == pytest.approx(20 * S * percent / 100, rel=1e-9)
-    assert found[0].start_ps >= 0 and found[-1].end_ps <= 20 * S
+    assert sum(w.end_ps - w.start_ps for w in found) == pytest.approx(
+        20 * S * percent / 100, rel=1e-9
+    )
+    assert found[0].start_ps >= 0
+    assert found[-1].end_ps <= 20 * S
     assert all(a.end_ps <= b.start_ps for a, b in zip(found, found[1:], strict=False))
     assert len(found) == (2 if percent == 1 else min(5, percent // 5))
 
@@ -68,9 +71,8 @@ def test_windows_are_so_much_of_the_time_and_do_not_meet(percent: float) -> None
 def test_windows_before_the_first_fault_and_one_around_it() -> None:
     found = windows(scenario("faults: [{at: 10s, kill_task: web.1}]"), 1, 50)
     assert [w.changes for w in found] == [False] * 5 + [True]
-    assert found[-2].end_ps <= 10 * S and sum(w.end_ps - w.start_ps for w in found[:-1]) == pytest.approx(
-        5 * S
-    )
+    assert found[-2].end_ps <= 10 * S
+    assert sum(w.end_ps - w.start_ps for w in found[:-1]) == pytest.approx(5 * S)
     assert found[-1] == Window(5 * S, 15 * S, True)
 
 
@@ -84,15 +86,20 @@ def test_a_window_has_the_faults_of_its_time() -> None:
         "faults: [{at: 10s, kill_task: web.1}, {at: 12s, kill_task: web.2}, {at: 18s, kill_task: web.1}]"
     )
     cut = windowed(whole, windows(whole, 1, 50)[-1])
-    assert [(fault.at, fault.kill_task) for fault in cut.faults] == [(5 * S, "web.1"), (7 * S, "web.2")]
+    assert [(fault.at, fault.kill_task) for fault in cut.faults] == [
+        (5 * S, "web.1"),
+        (7 * S, "web.2"),
+    ]
     assert not windowed(whole, Window(0, 10 * S)).faults
 
 
 def test_a_window_has_the_rates_of_its_time() -> None:
     whole, cut = scenario(), windowed(scenario(), Window(5 * S, 9 * S))
-    assert cut.duration == 4 * S and cut.warmup_ps == whole.warmup_ps
+    assert cut.duration == 4 * S
+    assert cut.warmup_ps == whole.warmup_ps
     here, there = cut.load["users"].arrivals, whole.load["users"].arrivals
-    assert here is not None and there is not None
+    assert here is not None
+    assert there is not None
     for a, b in ((0, 1), (1, 4), (-2, 0)):
         found = mean_rate(here, a * S, b * S)
         assert found == pytest.approx(mean_rate(there, (a + 5) * S, (b + 5) * S))
@@ -107,7 +114,9 @@ def test_a_window_has_the_rates_of_its_time() -> None:
         ("flow", 101, "", "got 101"),
     ],
 )
-def test_where_there_is_nothing_to_check(engine: str, percent: float, more: str, words: str) -> None:
+def test_where_there_is_nothing_to_check(
+    engine: str, percent: float, more: str, words: str
+) -> None:
     with pytest.raises(EngineError, match=words):
         refuse_unfit(scenario(more), engine, percent)
 
@@ -116,7 +125,9 @@ def test_both_engines_on_the_same_windows(tmp_path: Path) -> None:
     result = netsim.run(scenario(), engine="flow", check=20)
     found = result.data["check"]
     jsonschema.validate(result.data, schema())
-    assert found["share"] == 0.2 and found["engine"] == "fast" and len(found["windows"]) == 4
+    assert found["share"] == 0.2
+    assert found["engine"] == "fast"
+    assert len(found["windows"]) == 4
     users = found["workloads"]["users"]
     # The same arrivals; only what is under way at the ends differs.
     assert abs(users["throughput_per_s"]["difference"]["value"]) < 0.01
@@ -127,7 +138,8 @@ def test_both_engines_on_the_same_windows(tmp_path: Path) -> None:
     assert not any("The flow engine is off" in warning for warning in result.warnings)
     result.save(tmp_path)
     page = (tmp_path / "report.html").read_text(encoding="utf-8")
-    assert "How far the flow engine is from the fast one" in page and "within 30%" in page
+    assert "How far the flow engine is from the fast one" in page
+    assert "within 30%" in page
 
 
 def test_what_is_off_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -139,7 +151,8 @@ def test_what_is_off_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Sampler, "draw", slow)
     result = netsim.run(scenario(duration="10s"), engine="flow", check=20)
     users = result.data["check"]["workloads"]["users"]
-    assert users["latency_s.p50"]["outside"] and not users["latency_s.p99"]["outside"]
+    assert users["latency_s.p50"]["outside"]
+    assert not users["latency_s.p99"]["outside"]
     assert any("users latency.p50 by +" in warning for warning in result.warnings)
 
 
@@ -155,6 +168,7 @@ def test_what_is_off_after_a_change_only_is_told(monkeypatch: pytest.MonkeyPatch
         assert not any(row["outside"] for row in found[part]["users"].values())
     monkeypatch.setattr(netsim.simulation.analytic.simulate, "replay", lambda *_: ({}, []))
     told = check(lost, 1, 50)
-    assert told is not None and not any(row["outside"] for row in told["workloads"]["users"].values())
+    assert told is not None
+    assert not any(row["outside"] for row in told["workloads"]["users"].values())
     warnings = check_warnings(told)
     assert any("around the first change: users" in warning for warning in warnings), warnings

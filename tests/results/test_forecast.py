@@ -86,7 +86,9 @@ def test_a_run_with_changes_pays_for_the_control_plane_and_the_replay() -> None:
     )  # mostly heartbeats
     # 80,000 of its requests are replayed; start and set-up are paid once.
     requests_s = chosen(busy(200)).seconds["fast"] - calm.seconds["fast"]
-    assert more["flow"] - more["fast"] == pytest.approx(80_000 / (100 * 3605) * requests_s, rel=0.02)
+    assert more["flow"] - more["fast"] == pytest.approx(
+        80_000 / (100 * 3605) * requests_s, rel=0.02
+    )
 
 
 def test_visits_grow_with_load_time_and_replications() -> None:
@@ -95,22 +97,26 @@ def test_visits_grow_with_load_time_and_replications() -> None:
     longer = chosen(busy(100, "2h"))
     assert longer.visits == pytest.approx(one.visits * 7205 / 3605)
     start_s = costs()["start_s"]
-    assert longer.seconds["fast"] - start_s == pytest.approx(2 * (one.seconds["fast"] - start_s), rel=0.02)
+    assert longer.seconds["fast"] - start_s == pytest.approx(
+        2 * (one.seconds["fast"] - start_s), rel=0.02
+    )
 
 
 def test_short_runs_are_exact_and_long_ones_computed() -> None:
     short, long = chosen(busy(1000, "10s")), chosen(busy(4000, "4h"))
-    assert short.engine == "fast" and short.seconds["fast"] < costs()["patience_s"]
-    assert long.engine == "flow" and long.seconds["flow"] * costs()["advantage"] < long.seconds["fast"]
-    assert "approximations" in long.line and "billion visits would take the fast engine about" in long.line
+    assert short.engine == "fast"
+    assert short.seconds["fast"] < costs()["patience_s"]
+    assert long.engine == "flow"
+    assert long.seconds["flow"] * costs()["advantage"] < long.seconds["fast"]
+    assert "approximations" in long.line
+    assert "billion visits would take the fast engine about" in long.line
     assert "\n" not in long.line
 
 
 def test_what_flow_cannot_run_is_named() -> None:
     found = chosen(busy(4000, "4h"), "services that scale themselves")
-    assert (
-        found.engine == "fast" and "the flow engine cannot run services that scale themselves" in found.line
-    )
+    assert found.engine == "fast"
+    assert "the flow engine cannot run services that scale themselves" in found.line
 
 
 def test_the_choice_is_told_and_recorded() -> None:
@@ -119,7 +125,8 @@ def test_the_choice_is_told_and_recorded() -> None:
     result = netsim.run(scenario, replications=1, engine="auto", on_choice=told.append)
     jsonschema.validate(result.data, schema())
     choice = result.data["manifest"]["choice"]
-    assert told == [f"auto: fast, since {choice['why']}"] and result.data["manifest"]["engine"] == "fast"
+    assert told == [f"auto: fast, since {choice['why']}"]
+    assert result.data["manifest"]["engine"] == "fast"
     assert "choice" not in netsim.run(scenario, replications=1, engine="fast").data["manifest"]
     assert not told[1:]
 
@@ -136,7 +143,8 @@ def test_flow_refuses_what_fills_a_table() -> None:
 
 def test_calls_by_the_names_of_tasks_count() -> None:
     one, two, three = (chosen(busy(100, to=f"tasks.db, count: {n}")).visits for n in (1, 2, 3))
-    assert three - two == pytest.approx(two - one) and two > one
+    assert three - two == pytest.approx(two - one)
+    assert two > one
 
 
 def test_flow_runs_what_is_only_just_over_a_table(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -149,7 +157,10 @@ def test_flow_runs_what_is_only_just_over_a_table(monkeypatch: pytest.MonkeyPatc
         "  api: {replicas: 1, networks: [net], work: {cpu: 10us, workers: 64}}\n"
         "load: {users: {from: web, to: api, arrivals: {poisson: RATE/s}, connection: new}}\n"
     )
-    assert netsim.run(loads(text.replace("RATE", "7100")), engine="flow").data["manifest"]["engine"] == "flow"
+    assert (
+        netsim.run(loads(text.replace("RATE", "7100")), engine="flow").data["manifest"]["engine"]
+        == "flow"
+    )
     with pytest.raises(netsim.EngineError, match="client-ports"):
         netsim.run(loads(text.replace("RATE", "8500")), engine="flow")
 
@@ -174,13 +185,17 @@ def refusal(monkeypatch: pytest.MonkeyPatch, memory: str, text: str, **options: 
     return str(told.value)
 
 
-def test_what_does_not_fit_into_memory_is_refused_with_what_would(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_what_does_not_fit_into_memory_is_refused_with_what_would(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     assert refusal(monkeypatch, "1GiB", large(1000, 8), jobs=8) == (
         "this run needs about 1.97GiB of memory (a forecast, right within half to twice), and there is 1GiB\n"
         "  what would fit: --jobs 3\n"
         "  to try it all the same, say that there is more: NETSIM_MEMORY=1TiB"
     )
-    assert "what would fit: --replications 5, or about" in refusal(monkeypatch, "320MiB", large(1000, 8))
+    assert "what would fit: --replications 5, or about" in refusal(
+        monkeypatch, "320MiB", large(1000, 8)
+    )
     for nothing_helps in (large(10), "netsim: 1\nnodes: {m: {role: manager}}\n"):
         assert "no smaller run would fit" in refusal(monkeypatch, "64MiB", nothing_helps)
     assert (
@@ -193,10 +208,13 @@ def test_the_swarm_that_would_fit_does(monkeypatch: pytest.MonkeyPatch) -> None:
     told = re.search(r"about ([\d,]+) nodes", refusal(monkeypatch, "160MiB", large(1000)))
     assert told is not None
     nodes = int(told[1])
-    assert 100 < nodes < 1000 and netsim.run(loads(large(nodes)), advice="none").data["manifest"]["events"]
+    assert 100 < nodes < 1000
+    assert netsim.run(loads(large(nodes)), advice="none").data["manifest"]["events"]
 
 
-def test_a_container_has_no_more_than_its_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_container_has_no_more_than_its_limit(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     limit = tmp_path / "memory.max"
     monkeypatch.setattr(forecasts, "LIMITS", (str(limit), str(tmp_path / "none")))
     limit.write_text("max\n")
@@ -209,20 +227,29 @@ def calling(nodes: int, faults: str = "") -> str:
     """`large` with a service that web calls, in five racks."""
     text = large(nodes).replace("cores: 8}", "cores: 8, labels: {rack: [a, b, c, d, e]}}")
     more = f"calls: [{{to: api}}]}}, api: {{replicas: {5 * nodes}, networks: [app]}}}}"
-    return text.replace('"8080:80"]}}', f'"8080:80"], {more}').replace("2s", "40s") + f"faults: [{faults}]\n"
+    return (
+        text.replace('"8080:80"]}}', f'"8080:80"], {more}').replace("2s", "40s")
+        + f"faults: [{faults}]\n"
+    )
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.parametrize(
-    "texts", [(large(40), large(1000)), (calling(40), calling(150, "{at: 1s, crash: rack=b}"))], ids=["nodes", "rack"]
-)  # fmt: skip
-def test_large_swarms_take_the_memory_that_is_foretold(tmp_path: Path, texts: tuple[str, str]) -> None:
+    "texts",
+    [(large(40), large(1000)), (calling(40), calling(150, "{at: 1s, crash: rack=b}"))],
+    ids=["nodes", "rack"],
+)
+def test_large_swarms_take_the_memory_that_is_foretold(
+    tmp_path: Path, texts: tuple[str, str]
+) -> None:
     """Within half to twice, of what is more than Python itself."""
     code = "import sys, netsim; netsim.run(sys.argv[1], advice='none'); print(open('/proc/self/status').read().split('VmHWM:')[1].split()[0])"
     took, told = [], []
     for text in (texts[0], *texts):  # the first one may compile
         (tmp_path / "s.yaml").write_text(text)
-        took.append(1024 * int(subprocess.check_output([sys.executable, "-c", code, tmp_path / "s.yaml"])))
+        took.append(
+            1024 * int(subprocess.check_output([sys.executable, "-c", code, tmp_path / "s.yaml"]))
+        )
         told.append(forecast(demand(build_model(loads(text))), "fast").memory_bytes(1))
     assert 0.5 < (told[2] - told[1]) / (took[2] - took[1]) < 2
 
@@ -232,7 +259,8 @@ def test_lists_that_are_told_of_a_lost_rack_take_memory_on_the_flow_engine_too()
     calm, lost = (
         demand(build_model(loads(calling(500, fault)))) for fault in ("", "{at: 1s, crash: rack=b}")
     )
-    assert lost["backend_change"] == pytest.approx(500 * 7500 / 5, rel=0.01) and not calm["backend_change"]
+    assert lost["backend_change"] == pytest.approx(500 * 7500 / 5, rel=0.01)
+    assert not calm["backend_change"]
     for engine in ("fast", "flow"):
         assert forecast(lost, engine).memory_bytes(1) > 5 * forecast(calm, engine).memory_bytes(1)
 
@@ -249,11 +277,16 @@ def test_who_calls_thousands_of_tasks_costs_no_more_than_who_calls_one() -> None
         return sum(entry.callcount for entry in profile.getstats()), len(builder.lists)
 
     _, small, big = map(set_up, (5, 25, 100))  # the first one loads modules
-    assert big[0] < 4.4 * small[0] and big[1] < 4.4 * small[1]
+    assert big[0] < 4.4 * small[0]
+    assert big[1] < 4.4 * small[1]
 
 
 def test_progress_knows_that_a_large_swarm_is_set_up_before_its_clock_moves() -> None:
     shares, foretold = list[float](), list[float]()
-    netsim.run(loads(large(300)), advice="none", on_progress=shares.append, on_forecast=foretold.append)
-    assert len(foretold) == 1 and foretold[0] > costs()["start_s"]
-    assert shares == sorted(shares) and next(share for share in shares if share) > 0.5
+    netsim.run(
+        loads(large(300)), advice="none", on_progress=shares.append, on_forecast=foretold.append
+    )
+    assert len(foretold) == 1
+    assert foretold[0] > costs()["start_s"]
+    assert shares == sorted(shares)
+    assert next(share for share in shares if share) > 0.5

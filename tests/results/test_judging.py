@@ -12,7 +12,9 @@ from netsim.results.result import Result
 from tests.results.fake_results import record, result, scenario
 
 
-def against(text: str, factor: float = 1.0, errors: int = 0, base: Result | None = None) -> dict[str, Any]:
+def against(
+    text: str, factor: float = 1.0, errors: int = 0, base: Result | None = None
+) -> dict[str, Any]:
     """One expectation of the small result, against itself with a latency that is ``factor`` times lower."""
     stored = base or copy.deepcopy(result())
     for path, values in stored.data["samples"].items():
@@ -27,7 +29,8 @@ def against(text: str, factor: float = 1.0, errors: int = 0, base: Result | None
 def test_all_that_match_must_satisfy() -> None:
     (found,) = result("nodes.worker-1*.cpu < 50%").data["expectations"]
     assert (found["status"], found["where"]) == ("inconclusive", "worker-1")
-    assert found["more_replications"] and found["reason"]
+    assert found["more_replications"]
+    assert found["reason"]
     (found,) = result("stations.worker-1/cpu*.utilisation < 60%").data["expectations"]
     assert (found["status"], found["where"]) == ("fail", "worker-1/cpu0")
     (found,) = result("stations.worker-1/cpu?.utilisation > 10%").data["expectations"]
@@ -52,16 +55,21 @@ def test_every_expectation_knows_its_line() -> None:
 
 def test_against_a_baseline() -> None:
     found = against("users.latency.p99 < baseline + 5%", 1.02)
-    assert found["status"] == "pass" and abs(found["value"] - 0.02) < 1e-6 and found["limit"] == 0.05
+    assert found["status"] == "pass"
+    assert abs(found["value"] - 0.02) < 1e-6
+    assert found["limit"] == 0.05
     assert against("users.latency.p99 < baseline + 5%", 1.08)["status"] == "fail"
     assert against("users.throughput > baseline - 5%")["status"] == "pass"
-    assert against("nodes.worker-*.cpu <= baseline")["status"] == "inconclusive"  # worker-2 was never seen
+    assert (
+        against("nodes.worker-*.cpu <= baseline")["status"] == "inconclusive"
+    )  # worker-2 was never seen
 
 
 def test_nothing_may_get_worse() -> None:
     assert against("baseline: +5%", 1.02)["status"] == "pass"
     found = against("baseline: +5%", 1.08)
-    assert found["status"] == "fail" and found["where"].startswith("users.latency")
+    assert found["status"] == "fail"
+    assert found["where"].startswith("users.latency")
     assert against("baseline: +5%", 0.5)["status"] == "pass"  # twice as fast
     found = against("baseline: +5%", errors=30)
     assert (found["status"], found["where"]) == ("fail", "users.errors")
@@ -70,7 +78,8 @@ def test_nothing_may_get_worse() -> None:
 def test_without_a_baseline() -> None:
     for text in ("baseline: +5%", "users.latency.p99 < baseline + 5%"):
         (found,) = result(text).data["expectations"]
-        assert found["status"] == "inconclusive" and "--baseline FILE" in found["reason"]
+        assert found["status"] == "inconclusive"
+        assert "--baseline FILE" in found["reason"]
 
 
 def test_a_baseline_of_something_else() -> None:
@@ -78,4 +87,6 @@ def test_a_baseline_of_something_else() -> None:
     other.data["samples"] = {"workloads.shop.latency_s.p99": [1.0, 1.0, 1.0]}
     assert "nothing" not in against("baseline: +5%", base=other)["reason"]
     assert "no number in common" in against("baseline: +5%", base=other)["reason"]
-    assert "no samples of workloads.users" in against("users.errors <= baseline", base=other)["reason"]
+    assert (
+        "no samples of workloads.users" in against("users.errors <= baseline", base=other)["reason"]
+    )

@@ -49,18 +49,40 @@ def judged(*outcomes: Outcome, expect: str = "failover.replaced < 5s") -> Result
     [
         ([never(PINNED)] * 2, "failover.replaced < 5s", "fail", f"never: {PINNED.text}"),
         ([never(PINNED)], "failover.whole < 6s", "fail", f"never: {PINNED.text}"),
-        ([never(PINNED)] * 2, "failover.replaced < 7s", "inconclusive",
-         "the run ended 6 s after crash worker-4; a duration of 11 s would tell"),
-        ([never(PINNED, stands=True)] * 2, "failover.replaced < 7s", "fail", f"never: {PINNED.text}"),
-        ([never(None)] * 2, "failover.replaced < 5s", "fail", "never: not within the 6 s after crash worker-4"),
-        ([never(PINNED), RECOVERED, RECOVERED], "failover.replaced < 5s", "fail",
-         f"never: {PINNED.text} (in 1 of 3 replications)"),
+        (
+            [never(PINNED)] * 2,
+            "failover.replaced < 7s",
+            "inconclusive",
+            "the run ended 6 s after crash worker-4; a duration of 11 s would tell",
+        ),
+        (
+            [never(PINNED, stands=True)] * 2,
+            "failover.replaced < 7s",
+            "fail",
+            f"never: {PINNED.text}",
+        ),
+        (
+            [never(None)] * 2,
+            "failover.replaced < 5s",
+            "fail",
+            "never: not within the 6 s after crash worker-4",
+        ),
+        (
+            [never(PINNED), RECOVERED, RECOVERED],
+            "failover.replaced < 5s",
+            "fail",
+            f"never: {PINNED.text} (in 1 of 3 replications)",
+        ),
         ([never(PINNED), RECOVERED, RECOVERED], "failover.replaced.p50 < 5s", "pass", None),
-        ([never(PINNED), never(PINNED), RECOVERED], "failover.replaced.p50 < 5s", "fail",
-         f"never: {PINNED.text} (in 2 of 3 replications)"),
+        (
+            [never(PINNED), never(PINNED), RECOVERED],
+            "failover.replaced.p50 < 5s",
+            "fail",
+            f"never: {PINNED.text} (in 2 of 3 replications)",
+        ),
         ([RECOVERED] * 3, "failover.replaced < 5s", "pass", None),
     ],
-)  # fmt: skip
+)
 def test_an_expectation_on_what_never_happened(
     outcomes: list[Outcome], expect: str, status: str, reason: str | None
 ) -> None:
@@ -83,22 +105,33 @@ def test_causes_of_several_replications() -> None:
         "db",
     )
     assert (
-        row["cause"]["text"] == f"in 2 of 4 replications {PINNED.text}; in 1: 1 of 2 managers is no majority"
+        row["cause"]["text"]
+        == f"in 2 of 4 replications {PINNED.text}; in 1: 1 of 2 managers is no majority"
     )
 
 
 def test_the_table_has_the_cause_where_a_number_is_missing() -> None:
     def cells(*outcomes: Outcome) -> list[str]:
         head, row = failover_table(judged(*outcomes).data["failovers"])
-        assert head == ["event", "at", "rows gone", "replaced", *(["whole"] if RECOVERED in outcomes else [])]
+        assert head == [
+            "event",
+            "at",
+            "rows gone",
+            "replaced",
+            *(["whole"] if RECOVERED in outcomes else []),
+        ]
         return row[3:]
 
     why = "no other node meets node.hostname == worker-4"
     assert cells(never(PINNED), never(PINNED)) == [f"never: {why}"]
     assert cells(never(PINNED), RECOVERED) == [f"2 s, 1 never: {why}", "2.2 s, 1 never"]
-    under_way = Cause("run_ended", "db", "db was not complete yet: the run ended 6 s after crash worker-4")
+    under_way = Cause(
+        "run_ended", "db", "db was not complete yet: the run ended 6 s after crash worker-4"
+    )
     missed = frozenset({"replaced_s", "whole_s"})
-    assert cells(Outcome(None, under_way, missed)) == ["not yet: the run ended 6 s after crash worker-4"]
+    assert cells(Outcome(None, under_way, missed)) == [
+        "not yet: the run ended 6 s after crash worker-4"
+    ]
 
 
 def test_lost_is_what_fails_beyond_the_usual() -> None:

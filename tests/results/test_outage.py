@@ -58,4 +58,6 @@ def test_no_requests_no_outage() -> None:
 def test_a_short_last_bucket_has_its_own_length() -> None:
     start = [k * MS for k in range(140)]
     fates = [0] * 100 + [TIMEOUT] * 40
-    assert outage_s(workload(start, [MS] * 140, fates, duration=140 * MS), 140 * MS) == pytest.approx(0.04)
+    assert outage_s(
+        workload(start, [MS] * 140, fates, duration=140 * MS), 140 * MS
+    ) == pytest.approx(0.04)

@@ -21,7 +21,10 @@ ROOT = Path(__file__).parents[2]
 def test_a_way_sums_up_and_calls_follow() -> None:
     model = build_model(load(ROOT / "scenarios" / "quickstart.yaml"))
     found = request_ways(model)
-    assert [(way["from"], way["to"]) for way in found][:2] == [("outside", "web:8080"), ("web.1", "api")]
+    assert [(way["from"], way["to"]) for way in found][:2] == [
+        ("outside", "web:8080"),
+        ("web.1", "api"),
+    ]
     assert len(found) == len({(way["from"], way["to"]) for way in found}) <= MAX_WAYS
     for way in found:
         total = sum(ns for key in ("request", "reply") for *_, ns in way[key])
@@ -43,9 +46,11 @@ def test_every_live_node_has_a_view_of_a_dead_one() -> None:
 def test_validity_names_what_is_there() -> None:
     scenario = load(ROOT / "scenarios" / "node-crash.yaml")
     texts = validity(scenario, "fast")
-    assert any("real swarm" in text for text in texts) and any("IPVS" in text for text in texts)
+    assert any("real swarm" in text for text in texts)
+    assert any("IPVS" in text for text in texts)
     assert not any("flow engine" in text for text in texts)
     assert any("flow engine" in text for text in validity(scenario, "flow"))
     rows = yaml.safe_load((ROOT / "sim" / "netsim" / "data" / "validity.yaml").read_text())
     for row in rows.values():
-        assert row["when"] in WHEN and (row["source"] == "the scenario" or (ROOT / row["source"]).exists())
+        assert row["when"] in WHEN
+        assert row["source"] == "the scenario" or (ROOT / row["source"]).exists()

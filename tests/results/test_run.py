@@ -23,9 +23,15 @@ class Fake:
         self.calls: list[tuple[int, int]] = []
         self.interrupt_at = interrupt_at
 
-    def __call__(self, scenario: Any, model: Any, seed: int, replication: int,
-                 on_progress: Callable[[int], None] | None = None,
-                 stop: Callable[[], bool] | None = None) -> Any:  # fmt: skip
+    def __call__(
+        self,
+        scenario: Any,
+        model: Any,
+        seed: int,
+        replication: int,
+        on_progress: Callable[[int], None] | None = None,
+        stop: Callable[[], bool] | None = None,
+    ) -> Any:
         self.calls.append((seed, replication))
         found = record(replication)
         if on_progress is not None:
@@ -33,7 +39,8 @@ class Fake:
             on_progress(scenario.duration)
         if replication == self.interrupt_at:
             os.kill(os.getpid(), signal.SIGINT)
-            assert stop is not None and stop()
+            assert stop is not None
+            assert stop()
             found.complete = False
         return found
 
@@ -74,7 +81,8 @@ def test_ctrl_c_keeps_what_is_complete(monkeypatch: pytest.MonkeyPatch) -> None:
     before = signal.getsignal(signal.SIGINT)
     found = netsim.run(scenario())
     assert len(fake.calls) == 2
-    assert found.interrupted and found.data["manifest"]["replications"] == 1
+    assert found.interrupted
+    assert found.data["manifest"]["replications"] == 1
     assert found.warnings == ["Interrupted: 1 of 3 replications are complete and reported."]
     assert signal.getsignal(signal.SIGINT) is before
 
@@ -85,7 +93,9 @@ def test_ctrl_c_before_the_first_is_complete(monkeypatch: pytest.MonkeyPatch) ->
         netsim.run(scenario())
 
 
-def test_ctrl_c_while_other_loads_are_tried_keeps_all_numbers(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ctrl_c_while_other_loads_are_tried_keeps_all_numbers(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     fake = Fake()
 
     def simulate(*args: Any) -> Any:
@@ -97,9 +107,13 @@ def test_ctrl_c_while_other_loads_are_tried_keeps_all_numbers(monkeypatch: pytes
 
     monkeypatch.setattr(runner, "simulator", lambda name, same=None: simulate)
     found = netsim.run(scenario(), advice="quick")
-    assert found.data["manifest"]["replications"] == 3 and not found.interrupted
-    assert found.warnings[-1].startswith("Interrupted: the numbers are complete, but what limits the load")
-    assert "was not looked for" in found.data["answer"]["text"] and found.data["answer"]["curve"] == []
+    assert found.data["manifest"]["replications"] == 3
+    assert not found.interrupted
+    assert found.warnings[-1].startswith(
+        "Interrupted: the numbers are complete, but what limits the load"
+    )
+    assert "was not looked for" in found.data["answer"]["text"]
+    assert found.data["answer"]["curve"] == []
 
 
 def test_works_outside_the_main_thread(engine: Fake) -> None:

@@ -38,10 +38,18 @@ def told(result: Result) -> dict[str, Any]:
 def test_it_stops_when_every_number_is_known(engine: list[int]) -> None:
     found = netsim.run(loads(TEXT), precision=0.02)
     said = told(found)
-    assert said["stopped"] == "precision" and said["reached"] <= 0.02 and said["wanted"] == 0.02
-    assert engine == list(range(said["rounds"][-1])) and said["rounds"][0] == 5 and len(said["rounds"]) > 1
+    assert said["stopped"] == "precision"
+    assert said["reached"] <= 0.02
+    assert said["wanted"] == 0.02
+    assert engine == list(range(said["rounds"][-1]))
+    assert said["rounds"][0] == 5
+    assert len(said["rounds"]) > 1
     users = found.data["workloads"]["users"]
-    for number in (users["throughput_per_s"], users["latency_s"]["mean"], users["latency_s"]["p99"]):
+    for number in (
+        users["throughput_per_s"],
+        users["latency_s"]["mean"],
+        users["latency_s"]["p99"],
+    ):
         assert (number["high"] - number["low"]) / 2 <= 0.02 * number["value"] * (1 + 1e-9)
     same = netsim.run(loads(TEXT), replications=said["rounds"][-1])
     assert same.data["workloads"] == found.data["workloads"]
@@ -52,7 +60,8 @@ def test_words_of_the_scenario_and_a_fixed_number(engine: list[int]) -> None:
     found = netsim.run(loads(text))
     assert (told(found)["stopped"], told(found)["rounds"]) == ("max_replications", [5, 12])
     exactly = netsim.run(loads(text), replications=3)
-    assert exactly.data["manifest"]["replications"] == 3 and "precision" not in exactly.data["manifest"]
+    assert exactly.data["manifest"]["replications"] == 3
+    assert "precision" not in exactly.data["manifest"]
 
 
 def test_the_budget_of_time(engine: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
@@ -60,13 +69,15 @@ def test_the_budget_of_time(engine: list[int], monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(stopping.time, "perf_counter", lambda: float(next(clock)))
     found = netsim.run(loads(TEXT), precision=0.0001, max_time_s=8.0)
     said = told(found)
-    assert said["stopped"] == "max_time" and not found.interrupted
+    assert said["stopped"] == "max_time"
+    assert not found.interrupted
     assert 5 <= found.data["manifest"]["replications"] == said["rounds"][-1] < 20
 
 
 def test_nothing_to_measure(engine: list[int]) -> None:
     found = netsim.run(loads(TEXT.split("load:")[0]), precision=0.05)
-    assert told(found)["stopped"] == "nothing to measure" and told(found)["reached"] is None
+    assert told(found)["stopped"] == "nothing to measure"
+    assert told(found)["reached"] is None
 
 
 @pytest.mark.parametrize("bad", [0.0, 1.0, -0.1])

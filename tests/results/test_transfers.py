@@ -38,5 +38,8 @@ def test_a_transfer_has_a_speed_whether_it_is_over_or_not(tmp_path: Path) -> Non
     assert long["took_s"]["value"] is None
     assert [e["status"] for e in result.data["expectations"]] == ["pass", "fail"]
     text = summary(result)
-    assert "transfer" in text and "Mbit/s" in text and "not over at the end" in text
-    assert "unknown" not in text and "p99" not in text
+    assert "transfer" in text
+    assert "Mbit/s" in text
+    assert "not over at the end" in text
+    assert "unknown" not in text
+    assert "p99" not in text

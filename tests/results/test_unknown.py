@@ -30,14 +30,18 @@ def test_p999_of_200_requests(replications: int) -> None:
     assert latency["p999"] == {"value": None, "low": None, "high": None}
     assert latency["p99"]["value"] is not None
     reason = found.data["unknown"]["workloads.users.latency_s.p999"]
-    assert reason == "unknown: 200 requests completed in a replication, and fewer than 1,000 do not tell p999"
+    assert (
+        reason
+        == "unknown: 200 requests completed in a replication, and fewer than 1,000 do not tell p999"
+    )
     assert "unknown" not in summary(found)  # which does not show it
     assert found.data["samples"]["workloads.users.latency_s.p999"] == [None] * replications
 
 
 def test_a_quantile_that_is_unknown_has_no_attribution() -> None:
     users = built([record(k, count=99) for k in range(3)]).data["workloads"]["users"]
-    assert users["latency_s"]["p99"]["value"] is None and users["attribution"]["p99"] == {}
+    assert users["latency_s"]["p99"]["value"] is None
+    assert users["attribution"]["p99"] == {}
     assert users["attribution"]["p50"]
 
 
@@ -67,7 +71,9 @@ def settling(replications: int, first_ms: int, extra: str = "", until: int = 2) 
         one = record(k)
         starts = list(range(0, 10 * S, 10 * MS))
         late = [20 * MS + (i * 7919 + k * 104729) % 5000 * MS // 1000 for i in range(len(starts))]
-        late = [t + (first_ms * MS if s < until * S else 0) for s, t in zip(starts, late, strict=True)]
+        late = [
+            t + (first_ms * MS if s < until * S else 0) for s, t in zip(starts, late, strict=True)
+        ]
         one.workloads["users"] = workload(starts, late)
         records.append(one)
     from tests.results.fake_results import TEXT
@@ -87,7 +93,8 @@ def test_a_short_warm_up_is_told(replications: int) -> None:
     )
     assert match is not None, told
     more = int(match[1])
-    assert 2000 <= more <= 5000 and int(match[2]) == 5000 + more
+    assert 2000 <= more <= 5000
+    assert int(match[2]) == 5000 + more
 
 
 def test_only_until_the_first_fault() -> None:

@@ -54,7 +54,9 @@ def test_what_a_later_release_mends_is_told() -> None:
     assert list(mended_later(said("29.7"))) == [f"with Docker 29.7 {names}"]
     assert list(mended_later(said("20.10"))) == [f"with Docker 20.10 {names}"]
     assert list(mended_later(said("next"))) == []
-    drained = SWARM.replace("faults: [{at: 5s, cut: w-1, for: 8s}]", "operations: [{at: 5s, drain: w-1}]")
+    drained = SWARM.replace(
+        "faults: [{at: 5s, cut: w-1, for: 8s}]", "operations: [{at: 5s, drain: w-1}]"
+    )
     assert list(mended_later(said("29.1.2", drained))) == [
         "with Docker 29.1.2 connections through the mesh to a task that stops are cut at once, whatever its grace period; "
         "from Docker 29.1.5 on they go on until its process ends"
@@ -71,7 +73,8 @@ def test_a_release_that_is_none_says_nothing() -> None:
 def test_a_program_that_raises_its_limit_of_open_files_is_not_concerned() -> None:
     image = {"services.traefik.image": "traefik:v3"}
     told = upgrade_lines(said("20.10", **image), said("29.7", **image))
-    assert len(told) == 3 and not any("open 1,024 files" in line for line in told)
+    assert len(told) == 3
+    assert not any("open 1,024 files" in line for line in told)
 
 
 def test_what_does_not_concern_a_scenario_is_not_told() -> None:
@@ -95,7 +98,9 @@ def test_what_does_not_concern_a_scenario_is_not_told() -> None:
 def test_the_engine_is_an_assumption_and_so_is_what_nobody_measured() -> None:
     mixed = said("29.7", **{"nodes.w.engine": "27.3"})["assumptions"]
     assert "The nodes run Docker Engine 29.7 (m) and 27.3 (w)." in mixed
-    assert any(line.startswith("Nobody has measured Docker Engine 27.3 for netsim") for line in mixed)
+    assert any(
+        line.startswith("Nobody has measured Docker Engine 27.3 for netsim") for line in mixed
+    )
     assert "The nodes run Docker Engine 29.7." in said("29.7")["assumptions"]
 
 
@@ -105,13 +110,21 @@ def test_a_release_without_quotes_keeps_its_last_zero(value: object, tmp_path: P
     written = SWARM.replace("nodes:", "swarm: {engine: 20.10}\nnodes:").replace(
         "{count: 2}", "{count: 2, engine: 20.10}"
     )
-    for scenario in (loads(written), loads(SWARM, "s", {"swarm.engine": value, "nodes.w.engine": value})):
+    for scenario in (
+        loads(written),
+        loads(SWARM, "s", {"swarm.engine": value, "nodes.w.engine": value}),
+    ):
         said = scenario.written()
         assert (said["swarm"]["engine"], said["nodes"]["w"]["engine"]) == ("20.10", "20.10")
         assert not any(word.endswith("20.1") for word in scenario.overrides.words())
     (tmp_path / "s.yaml").write_text(SWARM)
-    (tmp_path / "sweep.yaml").write_text("sweep: {scenario: s.yaml, vary: {swarm.engine: [20.10, 29.7]}}\n")
-    assert [point["swarm.engine"] for point in read(tmp_path / "sweep.yaml").points()] == ["20.10", "29.7"]
+    (tmp_path / "sweep.yaml").write_text(
+        "sweep: {scenario: s.yaml, vary: {swarm.engine: [20.10, 29.7]}}\n"
+    )
+    assert [point["swarm.engine"] for point in read(tmp_path / "sweep.yaml").points()] == [
+        "20.10",
+        "29.7",
+    ]
 
 
 def test_open_files_are_a_risk_since_the_units_name_no_limit() -> None:

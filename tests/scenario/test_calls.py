@@ -29,8 +29,15 @@ load:
 
 @pytest.mark.parametrize(
     ("target", "party"),
-    [("web", "web"), ("web:80", "web"), ("tasks.db", "db"), ("web.2", "web"), ("outside", "outside"), ("node-1", "node-1")],
-)  # fmt: skip
+    [
+        ("web", "web"),
+        ("web:80", "web"),
+        ("tasks.db", "db"),
+        ("web.2", "web"),
+        ("outside", "outside"),
+        ("node-1", "node-1"),
+    ],
+)
 def test_party(target: str, party: str) -> None:
     assert party_of(loads(TEXT), target) == party
 

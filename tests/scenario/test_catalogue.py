@@ -16,9 +16,8 @@ def test_every_machine_can_be_named(name: str) -> None:
     group = loads(TEXT % f"machine: {name}").nodes["m"]
     facts = catalogue()[name]
     assert group.cores == facts["cores"].value
-    assert (group.nic.burst is not None) == ("baseline" in facts) and (group.price is not None) == (
-        "price" in facts
-    )
+    assert (group.nic.burst is not None) == ("baseline" in facts)
+    assert (group.price is not None) == ("price" in facts)
     if group.nic.burst is not None:
         assert group.nic.burst.baseline < group.nic.rate
     assert {fact.confidence for fact in facts.values()} <= {"high", "medium", "low"}
@@ -30,7 +29,8 @@ def test_what_the_group_says_itself_counts() -> None:
         % "machine: aws/c5.xlarge, cores: 3, price: 1/h, nic: {mtu: 9000, burst: {baseline: 2Gbit, credit: 1GB}}"
     ).nodes["m"]
     assert (group.cores, group.price, group.nic.mtu) == (3, 1.0, 9000)
-    assert group.nic.rate == 10 * 10**9 and group.nic.burst is not None
+    assert group.nic.rate == 10 * 10**9
+    assert group.nic.burst is not None
     assert (group.nic.burst.baseline, group.nic.burst.credit) == (2 * 10**9, 10**9)
 
 

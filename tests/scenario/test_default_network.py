@@ -33,7 +33,9 @@ def test_who_calls_and_who_is_called_share_the_network_of_the_stack() -> None:
 
 
 def test_a_network_of_its_own_is_no_default_one() -> None:
-    with pytest.raises(ScenarioError, match="a network that web and api share, got default and back"):
+    with pytest.raises(
+        ScenarioError, match="a network that web and api share, got default and back"
+    ):
         loads(CALLS % "networks: [back]" + "networks: {back: {}}\n")
 
 

@@ -28,10 +28,19 @@ operations: [{at: 1s, drain: web}]
 def test_a_hostname_means_its_node() -> None:
     """Own names come first: m-1 is the first one, whatever another machine is called."""
     found = loads(TEXT)
-    assert [one.crash or one.kill_task or one.cut for one in found.faults[:3]] == ["m-1", "web", "m-1"]
+    assert [one.crash or one.kill_task or one.cut for one in found.faults[:3]] == [
+        "m-1",
+        "web",
+        "m-1",
+    ]
     assert found.faults[3].partition == (("m-1", "w-2"), ("m-2",))
-    assert found.operations[0].drain == "w-1" and found.containers["box"].node == "m-2"
-    assert found.hypervisors["host"].nodes == ("m-1", "w-*") and found.outside.entry.nodes == ("m-1", "m-2")
+    assert found.operations[0].drain == "w-1"
+    assert found.containers["box"].node == "m-2"
+    assert found.hypervisors["host"].nodes == ("m-1", "w-*")
+    assert found.outside.entry.nodes == (
+        "m-1",
+        "m-2",
+    )
 
 
 def test_a_name_that_nobody_has_is_told() -> None:

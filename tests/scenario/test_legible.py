@@ -41,7 +41,9 @@ def planted(tree: Any, path: tuple[str | int, ...]) -> str:
 
 
 def harmless(text: str) -> bool:
-    return not set(ORDERS) & set(text) and not any(line.startswith("FORGED") for line in text.splitlines())
+    return not set(ORDERS) & set(text) and not any(
+        line.startswith("FORGED") for line in text.splitlines()
+    )
 
 
 def test_every_text_of_a_scenario() -> None:
@@ -50,7 +52,9 @@ def test_every_text_of_a_scenario() -> None:
     for file in sorted((ROOT / "scenarios").glob("*.yaml")):
         tree = yaml.safe_load(file.read_text())
         for path in texts(tree):
-            kind = tuple("*" if k == 1 or isinstance(part, int) else part for k, part in enumerate(path))
+            kind = tuple(
+                "*" if k == 1 or isinstance(part, int) else part for k, part in enumerate(path)
+            )
             if kind in seen:
                 continue
             seen.add(kind)
@@ -61,7 +65,8 @@ def test_every_text_of_a_scenario() -> None:
             else:
                 taken += 1
                 assert not set(ORDERS) & set(found.model_dump_json()), path
-    assert len(seen) > 100 and taken > 5
+    assert len(seen) > 100
+    assert taken > 5
 
 
 STACK = {
@@ -84,11 +89,20 @@ def test_every_text_of_a_stack_file(path: tuple[str | int, ...], tmp_path: Path)
     told = RUN.invoke(
         cli.app, ["import", str(tmp_path / "docker-stack.yml"), "-o", str(tmp_path / "swarm.yaml")]
     )
-    assert told.exit_code == 0 and harmless(told.output)
+    assert told.exit_code == 0
+    assert harmless(told.output)
     written = (tmp_path / "swarm.yaml").read_text()
-    assert harmless(written) and set(yaml.safe_load(written)) <= {
-        "netsim", "name", "stack", "duration", "replications", "nodes", "services", "load",
-    }  # fmt: skip
+    assert harmless(written)
+    assert set(yaml.safe_load(written)) <= {
+        "netsim",
+        "name",
+        "stack",
+        "duration",
+        "replications",
+        "nodes",
+        "services",
+        "load",
+    }
     assert harmless(RUN.invoke(cli.app, ["check", str(tmp_path / "swarm.yaml")]).output)
 
 

@@ -29,9 +29,11 @@ def scenario() -> Scenario:
 
 def test_every_kind_of_load_grows_in_its_own_way(scenario: Scenario) -> None:
     more = with_load(scenario, 2.5).load
-    assert more["steady"].arrivals is not None and more["steady"].arrivals.points == ((0, 250.0),)
+    assert more["steady"].arrivals is not None
+    assert more["steady"].arrivals.points == ((0, 250.0),)
     ramp, before = more["ramp"].arrivals, scenario.load["ramp"].arrivals
-    assert ramp is not None and before is not None
+    assert ramp is not None
+    assert before is not None
     assert [rate for _, rate in ramp.points] == [25.0, 100.0]
     assert ([at for at, _ in ramp.points], ramp.cv) == ([at for at, _ in before.points], 2)
     assert more["people"].users == 12  # 12.5, rounded

@@ -44,7 +44,10 @@ def test_one_broken_value_makes_no_name_unknown() -> None:
                 loads(yaml.safe_dump(broken), str(file))
             except ScenarioError as error:
                 told += 1
-                assert not {p.code for p in error.problems} & NAMES or len(error.problems) == 1, (file, path)
+                assert not {p.code for p in error.problems} & NAMES or len(error.problems) == 1, (
+                    file,
+                    path,
+                )
     assert told > 4 * len(SHIPPED)
 
 

@@ -49,19 +49,29 @@ def test_values_are_numbers_lists_and_mappings_as_well_as_texts(tmp_path: Path) 
     found = netsim.load(tmp_path / "f.yaml", more)
     web, arrivals = found.services["web"], found.load["users"].arrivals
     assert (web.replicas, len(web.ports), found.nodes["worker"].live_restore) == (8, 2, True)
-    assert arrivals is not None and arrivals.points == ((0, 3.0),)
-    assert found.sha256 == netsim.load(tmp_path / "f.yaml", more | {"services.web.replicas": "8"}).sha256
+    assert arrivals is not None
+    assert arrivals.points == ((0, 3.0),)
+    assert (
+        found.sha256
+        == netsim.load(tmp_path / "f.yaml", more | {"services.web.replicas": "8"}).sha256
+    )
 
 
 def test_a_key_that_the_language_knows_need_not_be_in_the_file() -> None:
-    more = {"services.web.resources.limits.cpus": 0.5, "outside.entry.nodes": ["worker-1"], "operations": []}
+    more = {
+        "services.web.resources.limits.cpus": 0.5,
+        "outside.entry.nodes": ["worker-1"],
+        "operations": [],
+    }
     found = changed(set=more)
     assert found.services["web"].resources.limits.cpus == 0.5
     assert found.outside.entry.nodes == ("worker-1",)
 
 
 def test_keys_with_dots_and_places_in_lists() -> None:
-    found = changed(set={"networks.shop.options.com.docker.network.driver.mtu": 1300, "faults[0].at": "7s"})
+    found = changed(
+        set={"networks.shop.options.com.docker.network.driver.mtu": 1300, "faults[0].at": "7s"}
+    )
     assert found.networks["shop"].options == {"com.docker.network.driver.mtu": 1300}
     assert found.faults[0].at == 7 * 10**12
 
@@ -87,9 +97,11 @@ def test_what_is_added_can_be_changed_at_once() -> None:
 
 
 def test_what_an_alias_shares_changes_in_one_place_only() -> None:
-    text = TEXT.replace("services:\n  web: &web {image: nginx, networks: [shop], ports: [\"8080:80\"]}\n  api: *web",
-                        "services:\n  web: {networks: [shop], ports: [\"8080:80\"], work: &w {cpu: 1ms}}\n"
-                        "  api: {networks: [shop], work: *w}")  # fmt: skip
+    text = TEXT.replace(
+        'services:\n  web: &web {image: nginx, networks: [shop], ports: ["8080:80"]}\n  api: *web',
+        'services:\n  web: {networks: [shop], ports: ["8080:80"], work: &w {cpu: 1ms}}\n'
+        "  api: {networks: [shop], work: *w}",
+    )
     found = loads(text, overrides={"services.api.work.workers": 3})
     assert found.services["api"].work.workers == 3
     assert found.services["web"] == loads(text).services["web"]
@@ -98,35 +110,56 @@ def test_what_an_alias_shares_changes_in_one_place_only() -> None:
 @pytest.mark.parametrize(
     ("path", "lines"),
     [
-        ("services.wbe.replicas", [
-            "BAD_PATH services.wbe.replicas: expected a name in services, got wbe",
-            "did you mean services.web.replicas? --add services.wbe.replicas makes a new one",
-        ]),
-        ("service.web.replicas", [
-            "UNKNOWN_KEY service.web.replicas: expected a known key, got service",
-            "did you mean services.web.replicas?",
-        ]),
-        ("web.replicas", [
-            "UNKNOWN_KEY web.replicas: expected a known key, got web",
-            "did you mean services.web.replicas?",
-        ]),
-        ("services.web.resource.limits.cpu", [
-            "UNKNOWN_KEY services.web.resource.limits.cpu: expected a known key, got resource",
-            "did you mean services.web.resources.limits.cpus?",
-        ]),
-        ("nodes.manager.labels.zone", [
-            "BAD_PATH nodes.manager.labels.zone: expected a name in nodes.manager.labels, got zone",
-            "did you mean nodes.worker.labels.zone? --add nodes.manager.labels.zone makes a new one",
-        ]),
+        (
+            "services.wbe.replicas",
+            [
+                "BAD_PATH services.wbe.replicas: expected a name in services, got wbe",
+                "did you mean services.web.replicas? --add services.wbe.replicas makes a new one",
+            ],
+        ),
+        (
+            "service.web.replicas",
+            [
+                "UNKNOWN_KEY service.web.replicas: expected a known key, got service",
+                "did you mean services.web.replicas?",
+            ],
+        ),
+        (
+            "web.replicas",
+            [
+                "UNKNOWN_KEY web.replicas: expected a known key, got web",
+                "did you mean services.web.replicas?",
+            ],
+        ),
+        (
+            "services.web.resource.limits.cpu",
+            [
+                "UNKNOWN_KEY services.web.resource.limits.cpu: expected a known key, got resource",
+                "did you mean services.web.resources.limits.cpus?",
+            ],
+        ),
+        (
+            "nodes.manager.labels.zone",
+            [
+                "BAD_PATH nodes.manager.labels.zone: expected a name in nodes.manager.labels, got zone",
+                "did you mean nodes.worker.labels.zone? --add nodes.manager.labels.zone makes a new one",
+            ],
+        ),
     ],
-)  # fmt: skip
+)
 def test_the_nearest_path(path: str, lines: list[str]) -> None:
     assert told(set={path: 3}) == [f"--set {path}: {lines[0]}", f"  help: {lines[1]}"]
 
 
 def test_all_problems_at_once() -> None:
     found = told(
-        set={"services.wbe.replicas": 3, "duration": "", "seed": -1, "faults[4].at": "1s", "name": {1, 2}},
+        set={
+            "services.wbe.replicas": 3,
+            "duration": "",
+            "seed": -1,
+            "faults[4].at": "1s",
+            "name": {1, 2},
+        },
         add={"services.web": {}, "load.users.color": "red"},
     )
     assert [line for line in found if "help" not in line] == [

@@ -31,16 +31,28 @@ def test_is_a_valid_draft_07_schema() -> None:
 
 @pytest.mark.parametrize("path", SCENARIOS, ids=lambda p: p.stem)
 def test_scenarios_satisfy_it_and_load(path: Path, validator: jsonschema.Draft7Validator) -> None:
-    as_json = json.loads(json.dumps(yaml.safe_load(path.read_text())))  # where every key is a string
+    as_json = json.loads(
+        json.dumps(yaml.safe_load(path.read_text()))
+    )  # where every key is a string
     validator.validate(as_json)
     assert load(path).name == path.stem
 
 
 @pytest.mark.parametrize(
     "name",
-    ["unknown-key", "rate-gbps", "role-typo", "bare-duration", "count-zero", "no-nodes", "version-two"],
+    [
+        "unknown-key",
+        "rate-gbps",
+        "role-typo",
+        "bare-duration",
+        "count-zero",
+        "no-nodes",
+        "version-two",
+    ],
 )
-def test_it_refuses_what_the_loader_refuses(name: str, validator: jsonschema.Draft7Validator) -> None:
+def test_it_refuses_what_the_loader_refuses(
+    name: str, validator: jsonschema.Draft7Validator
+) -> None:
     text = (ROOT / "tests" / "errors" / "corpus" / f"{name}.yaml").read_text()
     with pytest.raises(jsonschema.ValidationError):
         validator.validate(yaml.safe_load(text))
@@ -80,4 +92,6 @@ def test_overrides_change_the_scenario_and_its_hash() -> None:
 def test_unknown_names_in_expectations_are_told_with_the_rest() -> None:
     with pytest.raises(ScenarioError) as caught:
         loads(BASE + "seed: -1\nexpect: ['nodes.x.cpu < 50%']\n")
-    assert [p.code for p in caught.value.problems] == ["OUT_OF_RANGE"]  # sums need valid parts first
+    assert [p.code for p in caught.value.problems] == [
+        "OUT_OF_RANGE"
+    ]  # sums need valid parts first

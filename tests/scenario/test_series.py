@@ -31,7 +31,9 @@ def test_the_points_of_a_table(tmp_path: Path) -> None:
     assert arrivals("{constant: day.csv}", "3,10\n43203,20\n\n24h3s,5\n", tmp_path) == Arrivals(
         "constant", points
     )
-    assert arrivals("day.csv", "06:30,10\n18:30:00,20\n30:30,5\n", tmp_path) == Arrivals("poisson", points)
+    assert arrivals("day.csv", "06:30,10\n18:30:00,20\n30:30,5\n", tmp_path) == Arrivals(
+        "poisson", points
+    )
 
 
 def test_a_day_in_a_minute(tmp_path: Path) -> None:
@@ -57,4 +59,5 @@ def test_a_day_in_a_minute(tmp_path: Path) -> None:
 def test_what_cannot_be_read(words: str, table: str, told: str, tmp_path: Path) -> None:
     with pytest.raises(ScenarioError) as error:
         arrivals(words, table, tmp_path)
-    assert told in str(error.value) and len(error.value.problems) == 1
+    assert told in str(error.value)
+    assert len(error.value.problems) == 1

@@ -27,28 +27,44 @@ def with_words(proxy: str = "mode: replicated", web: str = "mode: replicated") -
 
 
 def test_by_name_and_by_image() -> None:
-    for words in ("software: nginx", "image: 'registry.example.org:5000/library/nginx:1.27-alpine'"):
+    for words in (
+        "software: nginx",
+        "image: 'registry.example.org:5000/library/nginx:1.27-alpine'",
+    ):
         proxy = with_words(words).services["proxy"]
         [call] = proxy.calls
         assert (call.connection.kind, call.timeout, proxy.work.backlog) == ("new", 60 * S, 511)
-        assert proxy.image.stop == 10 * 0.3 * S  # it finishes requests, which take 300 ms in the mean
+        assert (
+            proxy.image.stop == 10 * 0.3 * S
+        )  # it finishes requests, which take 300 ms in the mean
 
 
 @pytest.mark.parametrize(
     ("image", "program"),
     [
-        ("mysql:8.4", "mariadb"), ("percona/percona-server:8.0", "mariadb"), ("bitnami/postgresql:16", "postgres"),
-        ("timescale/timescaledb:latest-pg16", "postgres"), ("confluentinc/cp-kafka:7.7.0", "kafka"), ("httpd:2.4", "apache"),
-        ("php:8.3-fpm-alpine", "php-fpm"), ("wordpress:6-php8.2-fpm", "php-fpm"), ("php:8.3-apache", None), ("wordpress:6", None),
-        ("python:3.13-slim", "python"), ("nginxinc/nginx-unprivileged", "nginx"), ("mysql@sha256:0123", "mariadb"),
+        ("mysql:8.4", "mariadb"),
+        ("percona/percona-server:8.0", "mariadb"),
+        ("bitnami/postgresql:16", "postgres"),
+        ("timescale/timescaledb:latest-pg16", "postgres"),
+        ("confluentinc/cp-kafka:7.7.0", "kafka"),
+        ("httpd:2.4", "apache"),
+        ("php:8.3-fpm-alpine", "php-fpm"),
+        ("wordpress:6-php8.2-fpm", "php-fpm"),
+        ("php:8.3-apache", None),
+        ("wordpress:6", None),
+        ("python:3.13-slim", "python"),
+        ("nginxinc/nginx-unprivileged", "nginx"),
+        ("mysql@sha256:0123", "mariadb"),
     ],
-)  # fmt: skip
+)
 def test_images_as_they_are_called(image: str, program: str | None) -> None:
     assert by_image(image) == program
 
 
 def test_what_is_said_counts() -> None:
-    scenario = with_words("software: nginx, work: {backlog: 9}", "software: gunicorn, image: {stop: 1s}")
+    scenario = with_words(
+        "software: nginx, work: {backlog: 9}", "software: gunicorn, image: {stop: 1s}"
+    )
     assert scenario.services["proxy"].work.backlog == 9
     assert scenario.services["web"].work.workers == 1
     assert scenario.services["web"].image.stop == S
@@ -56,7 +72,11 @@ def test_what_is_said_counts() -> None:
 
 
 def test_nothing_is_taken_on_without_a_known_name() -> None:
-    for words in ("software: unknown, image: nginx", "image: my-nginx-of-sorts", "mode: replicated"):
+    for words in (
+        "software: unknown, image: nginx",
+        "image: my-nginx-of-sorts",
+        "mode: replicated",
+    ):
         assert not with_words(words).habits
 
 
@@ -69,9 +89,8 @@ def test_traefik_asks_tasks_that_managers_tell() -> None:
 def test_lists_of_addresses_are_for_names_that_have_several() -> None:
     for web, to in (("mode: replicated", "web"), ("endpoint_mode: dnsrr", "tasks.web")):
         [call] = with_words("software: nginx", web).services["proxy"].calls
-        assert call.to == to and (call.discovery is not None) == (call.passive_check is not None) == (
-            to != "web"
-        )
+        assert call.to == to
+        assert (call.discovery is not None) == (call.passive_check is not None) == (to != "web")
     for image, takes in (("node:20", "nearest"), ("node:20-alpine", "any")):
         [call] = with_words(f"image: '{image}'", "endpoint_mode: dnsrr").services["proxy"].calls
         assert call.dns.takes == takes

@@ -26,7 +26,11 @@ def test_uplinks_of_the_rack_of_answers_are_half_full_and_then_a_copy_comes() ->
 
 def test_beyond_the_knee_the_uplinks_are_full() -> None:
     """The two uplinks carry 20 Gbit/s x 1398 / 1538 / 256 KiB = 8,669 answers a second at the most."""
-    given = {"duration": "1s", "load.copy.start": "999ms", "load.users.arrivals": "{poisson: 9500/s}"}
+    given = {
+        "duration": "1s",
+        "load.copy.start": "999ms",
+        "load.users.arrivals": "{poisson: 9500/s}",
+    }
     result = netsim.run(netsim.load(ROOT / "scenarios" / "leaf-spine.yaml", given), replications=1)
     assert result.data["bottleneck"]["station"].startswith(("switch/b.up", "switch/a.down"))
     done = result.data["workloads"]["users"]["throughput_per_s"]["value"]
@@ -37,7 +41,9 @@ def test_calls_over_the_wan_take_its_round_trip_longer() -> None:
     """Entry, web and db on two sites: a request crosses the WAN not at all, once or twice there and back, 30 ms each.
     Half cross at least once, and over 1 in 100 twice; who waits for a worker on one site is among its slowest, so the p99 differs
     by a little less."""
-    scenario = netsim.load(ROOT / "scenarios" / "two-sites.yaml", {"faults": "[]", "duration": "10s"})
+    scenario = netsim.load(
+        ROOT / "scenarios" / "two-sites.yaml", {"faults": "[]", "duration": "10s"}
+    )
     far = netsim.run(scenario, replications=1).data["workloads"]["users"]["latency_s"]
     near = netsim.run(
         netsim.load(
@@ -69,16 +75,22 @@ SIDES = "partition: [[m-1, m-3, m-5], [m-2, m-4, m-6]]"
 
 @pytest.mark.parametrize(
     ("db", "fault", "fails"),
-    [("m-2", SIDES, True), ("m-3", SIDES, False), ("m-2", "switch_down: b", True), ("m-3", "switch_down: b", False),
-     ("m-3", "switch_down: true", True)],
-)  # fmt: skip
+    [
+        ("m-2", SIDES, True),
+        ("m-3", SIDES, False),
+        ("m-2", "switch_down: b", True),
+        ("m-3", "switch_down: b", False),
+        ("m-3", "switch_down: true", True),
+    ],
+)
 def test_racks_that_do_not_reach_each_other(db: str, fault: str, fails: bool) -> None:
     """web in rack a calls db there or in rack b, while the racks are apart, the leaf of b is down, or all switches are."""
     result = netsim.run(loads(PARTED % (db, fault)))
     rows = {row.t_s: row for row in result.series_rows}
     during = [row for at, row in rows.items() if 2.05 < at < 3.7]
     around = [row for at, row in rows.items() if at < 1.7 or 5.5 < at < 7.7]
-    assert during and around
+    assert during
+    assert around
     assert all(row.completed_per_s == 0 for row in during) is fails
     assert all(row.failed_per_s == 0 for row in around)
     assert (result.data["workloads"]["users"]["failed"] > 0) is fails

@@ -20,12 +20,15 @@ def test_the_credit_runs_out_after_minutes_and_requests_fail_from_then_on() -> N
     lasts = 6e9 * 8 / (sent - 256e6) - 5
     for row in result.data["credit"]:
         if row["station"].endswith(".tx"):
-            assert row["out"] == 1 and row["out_s"]["value"] == pytest.approx(lasts, rel=0.06)
+            assert row["out"] == 1
+            assert row["out_s"]["value"] == pytest.approx(lasts, rel=0.06)
     rows = [row for row in result.series_rows if row.workload == "users"]
     before = [row.failed_per_s for row in rows if row.t_s < 0.9 * lasts]
     after = [row for row in rows if 1.15 * lasts < row.t_s < 235]
-    assert before and max(before) == 0
-    assert after and min(row.failed_per_s for row in after) > 50
+    assert before
+    assert max(before) == 0
+    assert after
+    assert min(row.failed_per_s for row in after) > 50
     carried = sum(row.completed_per_s for row in after) / len(after)
     assert 450 * 256e6 / sent < carried < 3 * 256e6 / (262_144 * 8 * 1538 / 1448)
 
@@ -47,4 +50,5 @@ def test_no_store_stops_requests_and_each_elects_in_its_own_time() -> None:
             assert early["whole_s"]["value"] is None
             assert crash["leader_elected_s"]["value"] > 60
     alone = [led[kind, "crash leader"] for kind in ("etcd", "zookeeper", "consul")]
-    assert alone == sorted(alone) and alone[0] < 4 < alone[1] < 12.7 < alone[2] < 21.3
+    assert alone == sorted(alone)
+    assert alone[0] < 4 < alone[1] < 12.7 < alone[2] < 21.3

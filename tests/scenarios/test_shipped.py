@@ -26,7 +26,8 @@ SHIPPED = [path for path in ALL if path.stem not in REFUSED]
 @pytest.mark.parametrize("path", ALL, ids=lambda p: p.stem)
 def test_is_short_and_says_what_it_shows(path: Path) -> None:
     lines = path.read_text(encoding="utf-8").splitlines()
-    assert len(lines) < 60 and lines[0].startswith("# ")
+    assert len(lines) < 60
+    assert lines[0].startswith("# ")
 
 
 @pytest.mark.parametrize("name", list(REFUSED))
@@ -38,7 +39,9 @@ def test_is_refused_for_its_limit_and_works_with_the_remedy(name: str) -> None:
         build_model(netsim.load(path))
     line = next(line for line in path.read_text().splitlines() if "--set" in line)
     remedy = dict(
-        word.partition("=")[::2] for word in line.replace("`", " ").replace(".\n", " ").split() if "=" in word
+        word.partition("=")[::2]
+        for word in line.replace("`", " ").replace(".\n", " ").split()
+        if "=" in word
     )
     remedy = {key: value.rstrip(".") for key, value in remedy.items()}
     again = audit(build_model(netsim.load(path, remedy), audit=True))
@@ -52,13 +55,15 @@ def test_in_a_black_hole_small_packets_pass_and_large_ones_do_not(tmp_path: Path
     result = netsim.run(scenario)
     found = result.to_dict()
     small, large = found["workloads"]["status"], found["workloads"]["upload"]
-    assert small["errors"] == {} and set(large["errors"]) == {"mtu"}
+    assert small["errors"] == {}
+    assert set(large["errors"]) == {"mtu"}
     # Three of seven entries are managers. Entries are taken in turn; whether one is a small or a large request's is
     # chance: five standard deviations of that, one false alarm in a million.
     share = large["errors"]["mtu"] / large["sent"]
     assert abs(share - 3 / 7) < 5 * (3 / 7 * 4 / 7 / large["sent"]) ** 0.5
     drops = {name for name, station in found["stations"].items() if station["drops"]}
-    assert drops and all(name.startswith("worker-") and ".rx" in name for name in drops)
+    assert drops
+    assert all(name.startswith("worker-") and ".rx" in name for name in drops)
     assert [limit["id"] for limit in found["limits"] if limit["status"] == "exceeded"] == ["mtu"]
     result.save(tmp_path)
     assert "larger than the path takes" in (tmp_path / "report.html").read_text(encoding="utf-8")
@@ -69,9 +74,15 @@ def short(path: Path) -> dict[str, int]:
     if path.stem == "idle-900s":
         return {}
     scenario = netsim.load(path)
-    fast = any(load.bulk is not None for load in scenario.load.values()) and path.stem != "saturated-uplink"
+    fast = (
+        any(load.bulk is not None for load in scenario.load.values())
+        and path.stem != "saturated-uplink"
+    )
     least = S if fast else 4 * S
-    return {"duration": min(least, scenario.duration), "warmup": min(S, scenario.duration // 4, least // 4)}
+    return {
+        "duration": min(least, scenario.duration),
+        "warmup": min(S, scenario.duration // 4, least // 4),
+    }
 
 
 LOADED = [path for path in SHIPPED if netsim.load(path).load]
@@ -91,7 +102,8 @@ def test_nothing_is_lost(path: Path) -> None:
 def test_quickstart_offers_at_most_40000_requests_and_is_about_70_percent_busy() -> None:
     scenario = netsim.load(ROOT / "scenarios" / "quickstart.yaml")
     arrivals = scenario.load["users"].arrivals
-    assert arrivals is not None and scenario.warmup is not None
+    assert arrivals is not None
+    assert scenario.warmup is not None
     seconds = (scenario.duration + scenario.warmup) / S
     assert arrivals.points[0][1] * seconds * scenario.replications <= 40_000
     found = netsim.run(scenario, replications=2).to_dict()
@@ -107,7 +119,10 @@ def differences(found: object, recorded: object, path: str = "") -> Iterator[str
     elif isinstance(found, list) and isinstance(recorded, list) and len(found) == len(recorded):
         for k, value in enumerate(found):
             yield from differences(value, recorded[k], f"{path}[{k}]")
-    elif not (isinstance(found, float) and found == pytest.approx(recorded, rel=1e-7)) and found != recorded:
+    elif (
+        not (isinstance(found, float) and found == pytest.approx(recorded, rel=1e-7))
+        and found != recorded
+    ):
         yield f"{path}: {found!r}, recorded {recorded!r}"
 
 
@@ -116,7 +131,9 @@ def test_recorded_result_is_what_the_code_gives(name: str) -> None:
     """All numbers but the wall time; versions of libraries may differ too."""
     recorded = json.loads((ROOT / "reports" / name / "result.json").read_text(encoding="utf-8"))
     level = recorded["manifest"]["command"]["advice"]
-    found = json.loads(json.dumps(netsim.run(ROOT / "scenarios" / f"{name}.yaml", advice=level).to_dict()))
+    found = json.loads(
+        json.dumps(netsim.run(ROOT / "scenarios" / f"{name}.yaml", advice=level).to_dict())
+    )
     for result in (recorded, found):
         assert result["manifest"]["command"].pop("file").endswith(f"scenarios/{name}.yaml")
         result["manifest"].pop("wall_s")
@@ -127,7 +144,9 @@ def test_recorded_result_is_what_the_code_gives(name: str) -> None:
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda p: p.stem)
 def test_first_replication_is_as_recorded(path: Path) -> None:
     """Where a change of the model is meant, ``python -m tools.record_reports`` records all results again."""
-    recorded = json.loads((ROOT / "tests/data/baselines" / f"{path.stem}.json").read_text(encoding="utf-8"))
+    recorded = json.loads(
+        (ROOT / "tests/data/baselines" / f"{path.stem}.json").read_text(encoding="utf-8")
+    )
     assert json.loads(json.dumps(counts(once(path.stem)))) == recorded
 
 

@@ -14,8 +14,14 @@ from tests.helpers import ROOT
 
 #: By the shares that stand in the file.
 WANTED = {
-    "proxy": 1, "web": 1, "cache": 0.7, "db": 0.7 * 0.1 + 0.25 * 2 + 0.05, "rabbitmq": 0.05, "packer": 0.05, "mailer": 0.05,
-}  # fmt: skip
+    "proxy": 1,
+    "web": 1,
+    "cache": 0.7,
+    "db": 0.7 * 0.1 + 0.25 * 2 + 0.05,
+    "rabbitmq": 0.05,
+    "packer": 0.05,
+    "mailer": 0.05,
+}
 
 
 def test_rates_and_use_are_those_of_arithmetic() -> None:
@@ -23,7 +29,10 @@ def test_rates_and_use_are_those_of_arithmetic() -> None:
     assert asked_of(scenario, "proxy:80") == pytest.approx(WANTED)
     record = simulate(scenario, build_model(scenario), 1, 0)
     sent = int(record.workloads["users"].fates.sum())
-    routes = {name: int(found.fates.sum()) / sent for name, found in record.workloads["users"].routes.items()}
+    routes = {
+        name: int(found.fates.sum()) / sent
+        for name, found in record.workloads["users"].routes.items()
+    }
     assert routes == pytest.approx({"/": 0.7, "/search": 0.25, "/order": 0.05}, rel=0.1)
     asked = dict.fromkeys(WANTED, 0.0)
     busy = dict(asked)
@@ -52,8 +61,13 @@ def test_arithmetic_within_two_percent() -> None:
     assert asked == pytest.approx({name: 300 * share for name, share in WANTED.items()}, rel=0.02)
     assert busy["packer"] == pytest.approx(300 * 0.05 * 0.2, rel=0.02)
     assert busy["mailer"] == pytest.approx(300 * 0.05 * 0.305, rel=0.02)
-    cores = sum(one.busy_ps for one in record.stations.values() if one.kind == "cpu") / scenario.duration
-    own = 0.2 + 0.7 * 4 + 0.25 * 12 + 0.05 * 8 + 0.7 * 0.05 + 0.62 * 1 + 0.05 * 0.1 + 0.05 * 5  # ms a request
+    cores = (
+        sum(one.busy_ps for one in record.stations.values() if one.kind == "cpu")
+        / scenario.duration
+    )
+    own = (
+        0.2 + 0.7 * 4 + 0.25 * 12 + 0.05 * 8 + 0.7 * 0.05 + 0.62 * 1 + 0.05 * 0.1 + 0.05 * 5
+    )  # ms a request
     assert 300 * own / 1000 < cores < 300 * (own + 1.5) / 1000  # and what its packets cost
 
 
@@ -76,9 +90,19 @@ def test_without_the_queue_the_flow_engine_says_the_same() -> None:
     found = []
     for engine in ("flow", "fast"):
         data = netsim.run(loads(text), engine=engine, replications=3, advice="none").data
-        found.append([
-            sum(one["utilisation"]["value"] for one in data["stations"].values() if one["kind"] == "cpu"),
-            sum(one["utilisation"]["value"] for name, one in data["stations"].items() if name.startswith("db.")),
-            data["workloads"]["users"]["latency_s"]["p50"]["value"],
-        ])  # fmt: skip
+        found.append(
+            [
+                sum(
+                    one["utilisation"]["value"]
+                    for one in data["stations"].values()
+                    if one["kind"] == "cpu"
+                ),
+                sum(
+                    one["utilisation"]["value"]
+                    for name, one in data["stations"].items()
+                    if name.startswith("db.")
+                ),
+                data["workloads"]["users"]["latency_s"]["p50"]["value"],
+            ]
+        )
     assert found[0] == pytest.approx(found[1], rel=0.02)

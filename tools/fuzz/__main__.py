@@ -27,11 +27,15 @@ MAX_SHOWN = 2000
 
 def main(
     files: Annotated[
-        list[Path], typer.Argument(help="Scenarios, stack files and result.json, as many as there are.")
+        list[Path],
+        typer.Argument(help="Scenarios, stack files and result.json, as many as there are."),
     ],
     seconds: Annotated[float, typer.Option(help="How long to go on (s).")] = 60.0,
     most: Annotated[
-        int, typer.Option(help="How many inputs at most; with enough time the same ones on every machine.")
+        int,
+        typer.Option(
+            help="How many inputs at most; with enough time the same ones on every machine."
+        ),
     ] = 1 << 31,
     seed: Annotated[int, typer.Option(help="Another seed, other files.")] = 1,
     run_each: Annotated[
@@ -40,7 +44,9 @@ def main(
             help="One in so many is simulated or drawn; the others are only read and checked, which takes a twentieth of the time."
         ),
     ] = 1,
-    out: Annotated[Path, typer.Option(help="Where files that show a fault are kept.")] = Path("out/fuzz"),
+    out: Annotated[Path, typer.Option(help="Where files that show a fault are kept.")] = Path(
+        "out/fuzz"
+    ),
 ) -> None:
     """Look for inputs that netsim answers with a traceback, a hang or an impossible number. Exit code 1 if there are some."""
     kinds: dict[str, list[tuple[Path, Any]]] = {}
@@ -48,7 +54,9 @@ def main(
         tree = parse(file.read_text("utf-8"), str(file), []).plain()
         kinds.setdefault(kind_of(tree), []).append((file, tree))
     warm_up(everything=True)
-    KINDS["scenario"](SMALLEST, Path.cwd())  # processes begin with what this and the next have imported
+    KINDS["scenario"](
+        SMALLEST, Path.cwd()
+    )  # processes begin with what this and the next have imported
     for kind in kinds.keys() - {"scenario"}:
         file, tree = kinds[kind][0]
         KINDS[kind](_text(tree), file.parent)
@@ -88,8 +96,13 @@ def search(
         if verdict.end == "fault" and verdict.what not in faults:
             faults[verdict.what] = verdict
             typer.echo(f"{verdict.what}\n{verdict.detail}")
-            least = shrunk(mutant, lambda one: judge(kind, _text(one), file.parent).what == verdict.what)  # noqa: B023
-            [kept] = write_texts(out, {f"{kind.replace(' ', '-')}-{seed}-{number}.yaml": _text(least)})
+            least = shrunk(
+                mutant,
+                lambda one: judge(kind, _text(one), file.parent).what == verdict.what,  # noqa: B023
+            )
+            [kept] = write_texts(
+                out, {f"{kind.replace(' ', '-')}-{seed}-{number}.yaml": _text(least)}
+            )
             typer.echo(f"from {file}, kept as {kept}:\n{_text(least)[:MAX_SHOWN]}\n")
     told = ", ".join(f"{count} {what}" for what, count in sorted(counts.items()))
     typer.echo(

@@ -84,9 +84,13 @@ def _inside(told: Connection, kind: str, text: str, folder: Path) -> None:
     except Impossible as error:
         verdict = Verdict("fault", str(error).partition(":")[0], str(error))
     except Exception as error:  # every other one is what we look for
-        frames = [one for one in traceback.extract_tb(error.__traceback__) if "netsim" in one.filename]
+        frames = [
+            one for one in traceback.extract_tb(error.__traceback__) if "netsim" in one.filename
+        ]
         place = f"{Path(frames[-1].filename).name} {frames[-1].name}" if frames else "?"
-        verdict = Verdict("fault", f"{type(error).__name__} in {place}", traceback.format_exc(limit=-6))
+        verdict = Verdict(
+            "fault", f"{type(error).__name__} in {place}", traceback.format_exc(limit=-6)
+        )
     told.send(verdict)
 
 
@@ -131,7 +135,9 @@ def scenario(text: str, folder: Path) -> Verdict:
             raise Impossible(f"{engine}: {wrong}")
         if len(text) % SHOWN_EACH == 0:
             _shown(result)
-    compiled, *others = (json.dumps(_numbers(told[engine]), sort_keys=True) for engine in ("fast", *plain))
+    compiled, *others = (
+        json.dumps(_numbers(told[engine]), sort_keys=True) for engine in ("fast", *plain)
+    )
     for other in others:
         if compiled != other:
             raise Impossible("compiled and plain disagree: " + _first_difference(compiled, other))
@@ -185,9 +191,13 @@ def result_read(text: str, folder: Path) -> Verdict:
 
 
 KINDS: Mapping[str, Callable[[str, Path], Verdict]] = {
-    "scenario": scenario, "stack": stack, "result": result,
-    "scenario read": scenario_read, "stack read": stack, "result read": result_read,
-}  # fmt: skip
+    "scenario": scenario,
+    "stack": stack,
+    "result": result,
+    "scenario read": scenario_read,
+    "stack read": stack,
+    "result read": result_read,
+}
 
 
 def _shown(value: Any) -> None:
@@ -211,7 +221,9 @@ def impossible(data: Mapping[str, Any]) -> Iterator[str]:
             yield f"more requests ended than were sent: {name}"
         if sum(numbers["errors"].values()) != numbers["failed"]:
             yield f"causes of errors are not all errors: {name}"
-        known = [numbers["latency_s"][key]["value"] for key in QUANTILES if numbers["latency_s"].get(key)]
+        known = [
+            numbers["latency_s"][key]["value"] for key in QUANTILES if numbers["latency_s"].get(key)
+        ]
         known = [value for value in known if value is not None]
         if any(a > b * (1 + 1e-9) for a, b in zip(known, known[1:], strict=False)):
             yield f"quantiles are out of order: {name} {known}"
@@ -225,7 +237,13 @@ def impossible(data: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _not_finite(data: Any, path: str) -> Iterator[str]:
-    items = data.items() if isinstance(data, dict) else enumerate(data) if isinstance(data, list) else ()
+    items = (
+        data.items()
+        if isinstance(data, dict)
+        else enumerate(data)
+        if isinstance(data, list)
+        else ()
+    )
     for key, value in items:
         yield from _not_finite(value, f"{path}.{key}")
     if isinstance(data, float) and not math.isfinite(data):
@@ -234,11 +252,14 @@ def _not_finite(data: Any, path: str) -> Iterator[str]:
 
 def _numbers(data: Mapping[str, Any]) -> dict[str, Any]:
     """What compiled and plain code have to agree on."""
-    return {key: data.get(key) for key in ("workloads", "stations", "failovers", "timeline", "services")}
+    return {
+        key: data.get(key) for key in ("workloads", "stations", "failovers", "timeline", "services")
+    }
 
 
 def _first_difference(one: str, other: str) -> str:
     at = next(
-        (k for k, (a, b) in enumerate(zip(one, other, strict=False)) if a != b), min(len(one), len(other))
+        (k for k, (a, b) in enumerate(zip(one, other, strict=False)) if a != b),
+        min(len(one), len(other)),
     )
     return f"...{one[max(0, at - 120) : at + 40]}... and ...{other[max(0, at - 20) : at + 40]}..."

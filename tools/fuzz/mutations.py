@@ -11,13 +11,31 @@ from tools.fuzz.words import EXTREMES, Schema, below, value
 
 Path = tuple[str | int, ...]
 #: Parts of a scenario that make sense in another one.
-PARTS = ("load", "faults", "operations", "services", "fabric", "outside", "networks", "swarm", "containers")
+PARTS = (
+    "load",
+    "faults",
+    "operations",
+    "services",
+    "fabric",
+    "outside",
+    "networks",
+    "swarm",
+    "containers",
+)
 
 
-def places(tree: Any, schema: Schema | None, path: Path = ()) -> Iterator[tuple[Path, Any, Schema | None]]:
+def places(
+    tree: Any, schema: Schema | None, path: Path = ()
+) -> Iterator[tuple[Path, Any, Schema | None]]:
     """Every place of a tree, what stands there, and what may."""
     yield path, tree, schema
-    items = tree.items() if isinstance(tree, dict) else enumerate(tree) if isinstance(tree, list) else ()
+    items = (
+        tree.items()
+        if isinstance(tree, dict)
+        else enumerate(tree)
+        if isinstance(tree, list)
+        else ()
+    )
     for key, one in items:
         yield from places(one, None if schema is None else below(schema, key), (*path, key))
 
@@ -48,7 +66,15 @@ def mutated(tree: Any, others: Sequence[Any], schema: Schema | None, random: Ran
     mutant = copy.deepcopy(tree)
     for _ in range(random.choice((1, 1, 1, 2, 2, 3))):
         change = random.choice(
-            (_another_word, _another_word, _another_value, _another_value, _crossed, _fewer, _extreme)
+            (
+                _another_word,
+                _another_word,
+                _another_value,
+                _another_value,
+                _crossed,
+                _fewer,
+                _extreme,
+            )
         )
         change(mutant, others, schema, random)
     return mutant
@@ -75,7 +101,9 @@ def _mappings(schema: Schema) -> Iterator[Schema]:
 def _another_value(tree: Any, others: Sequence[Any], schema: Schema | None, random: Random) -> None:
     """Another value that may stand there, or what stands somewhere else."""
     ends = [
-        (path, here) for path, one, here in places(tree, schema) if path and not isinstance(one, dict | list)
+        (path, here)
+        for path, one, here in places(tree, schema)
+        if path and not isinstance(one, dict | list)
     ]
     if not ends:
         return

@@ -74,7 +74,8 @@ class Checked:
 
 
 def check(
-    scenario: Scenario | str | os.PathLike[str], overrides: Mapping[str, object] | Overrides | None = None
+    scenario: Scenario | str | os.PathLike[str],
+    overrides: Mapping[str, object] | Overrides | None = None,
 ) -> Checked:
     """Read a scenario, or check one that was read, and count its limits. ``overrides``: as for `netsim.load`, for a file.
 
@@ -83,7 +84,9 @@ def check(
     try:
         parsed = scenario if isinstance(scenario, Scenario) else load(scenario, overrides)
         model = build_model(parsed, audit=True)
-        if parsed.expect:  # only then: results need numpy, which takes longer to load than most checks last
+        if (
+            parsed.expect
+        ):  # only then: results need numpy, which takes longer to load than most checks last
             from netsim.results.expectations.evaluate import check_stations
             from netsim.results.metrics.stations import station_names
 

@@ -34,7 +34,9 @@ class Trace:
         import pandas as pd
 
         rows = [
-            {"way": name, **stage} for name in ("request", "reply", "lookup") for stage in self.data[name]
+            {"way": name, **stage}
+            for name in ("request", "reply", "lookup")
+            for stage in self.data[name]
         ]
         return pd.DataFrame(rows)
 

@@ -100,9 +100,7 @@ class Verification:
     def load(self) -> str:
         """With which load the model was run."""
         if self.load_factor is None:
-            return (
-                "No file tells the requests of the time that was measured, so the scenario's own load was run"
-            )
+            return "No file tells the requests of the time that was measured, so the scenario's own load was run"
         return f"The scenario was run with {self.load_factor:.3g} times its load, which is what came as the swarm was measured"
 
     def json(self) -> str:
@@ -139,11 +137,15 @@ def verify(
     result = simulate(scenario)
     rows = _rows(scenario, result, recording)
     known = [
-        _by_chance(_by_its_cost(scenario, row), within) if row.judged and abs(row.error) > within else row
+        _by_chance(_by_its_cost(scenario, row), within)
+        if row.judged and abs(row.error) > within
+        else row
         for row in rows
     ]
     if any(row.judged and abs(row.error) > within and not row.guess for row in known):
-        known = _by_trials(scenario, known, within, lambda one: _rows(one, simulate(one), recording))
+        known = _by_trials(
+            scenario, known, within, lambda one: _rows(one, simulate(one), recording)
+        )
     return Verification(scenario, source, within, factor, known, result.data["manifest"])
 
 
@@ -161,7 +163,9 @@ def _load_factor(scenario: Scenario, recording: Recording) -> float | None:
 def _rows(scenario: Scenario, result: Result, recording: Recording) -> list[Row]:
     rates: dict[str, float] = {}
     for name, load in scenario.load.items():
-        served = result.data["workloads"].get(name, {}).get("throughput_per_s", {}).get("value") or 0.0
+        served = (
+            result.data["workloads"].get(name, {}).get("throughput_per_s", {}).get("value") or 0.0
+        )
         for party, times in asked_of(scenario, load.to, load.from_).items():
             rates[party] = rates.get(party, 0.0) + served * times
     return [
@@ -233,7 +237,9 @@ def _users(scenario: Scenario, result: Result, recording: Recording) -> Iterator
             value = workloads[0]["latency_s"][name]["value"]
             if value is not None and name in traffic.latency:
                 ends = _ends(workloads[0]["latency_s"][name], less=away)
-                yield Row(f"latency {name}", "s", max(0.0, value - away), traffic.latency[name], ends)
+                yield Row(
+                    f"latency {name}", "s", max(0.0, value - away), traffic.latency[name], ends
+                )
 
 
 def way_s(scenario: Scenario, load: str) -> float:
@@ -244,7 +250,9 @@ def way_s(scenario: Scenario, load: str) -> float:
     return trips * scenario.outside.rtt / PS_PER_S
 
 
-def _ends(estimate: Mapping[str, Any], times: float = 1.0, less: float = 0.0) -> tuple[float, float] | None:
+def _ends(
+    estimate: Mapping[str, Any], times: float = 1.0, less: float = 0.0
+) -> tuple[float, float] | None:
     if estimate.get("low") is None or estimate.get("high") is None:
         return None
     return max(0.0, times * estimate["low"] - less), max(0.0, times * estimate["high"] - less)
@@ -252,12 +260,17 @@ def _ends(estimate: Mapping[str, Any], times: float = 1.0, less: float = 0.0) ->
 
 def _by_its_cost(scenario: Scenario, row: Row) -> Row:
     """What a request would have to cost at a service for its use to fit, if that is a guess."""
-    own = [one for one in scenario.guesses if one.path[:2] == ("services", row.what) and "work" in one.path]
+    own = [
+        one
+        for one in scenario.guesses
+        if one.path[:2] == ("services", row.what) and "work" in one.path
+    ]
     if row.unit != "cores" or not own or not row.model:
         return row
     mean = scenario.services[row.what].work.cpu.mean * row.measured / row.model / PS_PER_S
     return replace(
-        row, guess=f"{show_path(own[0].path)} is guessed as {own[0].value}; {mean * 1000:.3g}ms would fit"
+        row,
+        guess=f"{show_path(own[0].path)} is guessed as {own[0].value}; {mean * 1000:.3g}ms would fit",
     )
 
 

@@ -45,7 +45,9 @@ def command(
     elif checked.problems:
         raise ScenarioError(checked.problems)
     elif not quiet:
-        told = ", ".join(f"{n} {what if n != 1 else what[:-1]}" for what, n in checked.counts.items())
+        told = ", ".join(
+            f"{n} {what if n != 1 else what[:-1]}" for what, n in checked.counts.items()
+        )
         typer.echo(f"{file}: {checked.refused or f'valid: {told}'}")
         if checked.findings:
             typer.echo(
@@ -58,14 +60,18 @@ def command(
 
 def findings_text(findings: Sequence[Mapping[str, Any]]) -> str:
     """What is found in stack files, each with its place."""
-    return "\n".join(f"{one['file']}:{one['line']}: {one['code']} {one['text']}" for one in findings)
+    return "\n".join(
+        f"{one['file']}:{one['line']}: {one['code']} {one['text']}" for one in findings
+    )
 
 
 def limits_text(limits: Sequence[Mapping[str, Any]]) -> str:
     """The limits as a table, the worst first."""
     from netsim.report.text.terminal import table
 
-    rows: list[tuple[str, ...]] = [("limit", "where", "used", "max", "status", "line", "what counts")]
+    rows: list[tuple[str, ...]] = [
+        ("limit", "where", "used", "max", "status", "line", "what counts")
+    ]
     for limit in limits:
         most = "-" if limit["max"] is None else f"{limit['max']:,}"
         line = str(limit["line"] or "-")

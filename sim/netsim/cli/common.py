@@ -69,10 +69,13 @@ Additions = Annotated[
 ]
 Factor = Annotated[
     str | None,
-    typer.Option("--load", metavar="FACTOR", help="Multiply the load of all workloads, like 3x or 0.5x."),
+    typer.Option(
+        "--load", metavar="FACTOR", help="Multiply the load of all workloads, like 3x or 0.5x."
+    ),
 ]
 Seed = Annotated[
-    int | None, typer.Option(min=0, max=2**63 - 1, help="Seed of all chance, instead of the scenario's.")
+    int | None,
+    typer.Option(min=0, max=2**63 - 1, help="Seed of all chance, instead of the scenario's."),
 ]
 Engine = Annotated[str, typer.Option(metavar="NAME", help="fast, reference, flow or auto.")]
 Jobs = Annotated[
@@ -80,7 +83,9 @@ Jobs = Annotated[
 ]
 Dask = Annotated[
     str | None,
-    typer.Option(metavar="ADDRESS", help="Simulate on the Dask cluster of the scheduler at this address."),
+    typer.Option(
+        metavar="ADDRESS", help="Simulate on the Dask cluster of the scheduler at this address."
+    ),
 ]
 Output = Annotated[Format, typer.Option("--format", help="Text to read, or JSON to process.")]
 Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Only errors and warnings.")]
@@ -159,7 +164,9 @@ def writing(out: Path | None) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise UsageError(f"cannot write to {out}: {(error.strerror or 'an error').lower()}") from None
+        raise UsageError(
+            f"cannot write to {out}: {(error.strerror or 'an error').lower()}"
+        ) from None
 
 
 def guarded(command: Callable[P, R]) -> Callable[P, R]:
@@ -195,7 +202,11 @@ def explain(error: BaseException) -> Code:
 
             for problem in error.problems:
                 text = f"{problem.path}: expected {problem.expected}, got {problem.found}"
-                say(github_command("error", text, problem.code, problem.file, problem.line, problem.col))
+                say(
+                    github_command(
+                        "error", text, problem.code, problem.file, problem.line, problem.col
+                    )
+                )
         return Code.INVALID
     if isinstance(error, (UsageError, EngineError, ResultError, LiveError, LogError)):
         say(f"netsim: {error}")
@@ -207,7 +218,9 @@ def explain(error: BaseException) -> Code:
         say("netsim: interrupted")
         return Code.INTERRUPTED
     if isinstance(error, OSError) and error.errno in _OF_THE_SYSTEM:
-        say(f"netsim: cannot write to {error.filename or 'standard output'}: {str(error.strerror).lower()}")
+        say(
+            f"netsim: cannot write to {error.filename or 'standard output'}: {str(error.strerror).lower()}"
+        )
         return Code.USAGE
     return internal(error)
 
@@ -222,7 +235,9 @@ def internal(error: BaseException) -> Code:
     what = f"{type(error).__name__}: {text[0][:200]}" if text else type(error).__name__
     say(f"netsim: internal error: {what}")
     if not debugging():
-        say(f"This is a bug. Run it again with NETSIM_DEBUG=1 and send what it prints to {HELP_URL}.")
+        say(
+            f"This is a bug. Run it again with NETSIM_DEBUG=1 and send what it prints to {HELP_URL}."
+        )
     return Code.INTERNAL
 
 

@@ -40,18 +40,22 @@ class FailOn(StrEnum):
 
 
 Side = Annotated[
-    Path, typer.Argument(metavar="A", help="A scenario, a result.json or the folder that holds one.")
+    Path,
+    typer.Argument(metavar="A", help="A scenario, a result.json or the folder that holds one."),
 ]
 
 
 @guarded
 def command(
     a: Side,
-    b: Annotated[Path, typer.Argument(metavar="B", help="What to compare with it, of either kind.")],
+    b: Annotated[
+        Path, typer.Argument(metavar="B", help="What to compare with it, of either kind.")
+    ],
     fail_on: Annotated[
         FailOn,
         typer.Option(
-            "--fail-on", help="regression: exit code 99 if anything is worse beyond doubt, by over 1 %."
+            "--fail-on",
+            help="regression: exit code 99 if anything is worse beyond doubt, by over 1 %.",
         ),
     ] = FailOn.NOTHING,
     seed: Seed = None,
@@ -59,7 +63,8 @@ def command(
         int | None, typer.Option(min=1, max=10_000, help="Repetitions of what is run.")
     ] = None,
     engine: Annotated[
-        str | None, typer.Option(metavar="NAME", help="fast, reference, flow or auto, for what is run.")
+        str | None,
+        typer.Option(metavar="NAME", help="fast, reference, flow or auto, for what is run."),
     ] = None,
     jobs: Jobs = 1,
     overrides: Overrides = None,
@@ -124,7 +129,9 @@ def comparison_text(comparison: Comparison) -> str:
 
     how = "in pairs with common random numbers" if comparison.paired else "as independent runs"
     counts = " and ".join(str(n) for n in dict.fromkeys(comparison.replications))
-    head = f"{comparison.a} -> {comparison.b}: {counts} replications {how}; 95 % intervals in brackets"
+    head = (
+        f"{comparison.a} -> {comparison.b}: {counts} replications {how}; 95 % intervals in brackets"
+    )
     given = input_rows(comparison)
     inputs = "Nothing differs in what went into them."
     if given:

@@ -11,7 +11,16 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from netsim.cli.common import Format, Output, Quiet, UsageError, guarded, say
-from netsim.cli.live import For, Hosts, Live, LogFormat, Prometheus, Requests, look_at, read_requests
+from netsim.cli.live import (
+    For,
+    Hosts,
+    Live,
+    LogFormat,
+    Prometheus,
+    Requests,
+    look_at,
+    read_requests,
+)
 
 if TYPE_CHECKING:
     from netsim.importers.logs.traffic import Traffic
@@ -30,11 +39,15 @@ def command(
     out: Annotated[
         Path | None,
         typer.Option(
-            "--out", "-o", metavar="FILE", help="Where to write the scenario; without it, to standard output."
+            "--out",
+            "-o",
+            metavar="FILE",
+            help="Where to write the scenario; without it, to standard output.",
         ),
     ] = None,
     nodes: Annotated[
-        str | None, typer.Option(metavar="3x4", help="Machines, and cores of each; without it, a guess.")
+        str | None,
+        typer.Option(metavar="3x4", help="Machines, and cores of each; without it, a guess."),
     ] = None,
     load: Annotated[
         str | None,
@@ -43,7 +56,9 @@ def command(
     env_files: Annotated[
         list[Path] | None,
         typer.Option(
-            "--env-file", metavar="FILE", help="Variables for the stack files, beside the environment."
+            "--env-file",
+            metavar="FILE",
+            help="Variables for the stack files, beside the environment.",
         ),
     ] = None,
     live: Live = False,
@@ -148,7 +163,9 @@ def _write(imported: Imported, out: Path) -> list[str]:
 
 def _tell(imported: Imported, out: Path, kept: list[str]) -> None:
     services, guesses = len(imported.stack.services), len(imported.guesses)
-    say(f"{out} is written: {services} services, {len(imported.graph)} calls between them, {guesses} guesses")
+    say(
+        f"{out} is written: {services} services, {len(imported.graph)} calls between them, {guesses} guesses"
+    )
     if kept:
         say(f"as you changed them: {', '.join(kept)}")
     if imported.alone:

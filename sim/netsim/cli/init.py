@@ -18,7 +18,9 @@ def starter() -> str:
 
 @guarded
 def command(
-    file: Annotated[Path, typer.Argument(metavar="FILE", help="Where to write it.")] = Path("scenario.yaml"),
+    file: Annotated[Path, typer.Argument(metavar="FILE", help="Where to write it.")] = Path(
+        "scenario.yaml"
+    ),
     quiet: Quiet = False,
 ) -> None:
     """Write a first scenario, with a comment on every part. Never overwrites a file."""
@@ -30,4 +32,6 @@ def command(
     except OSError as error:
         raise UsageError(f"cannot write {file}: {(error.strerror or 'an error').lower()}") from None
     if not quiet:
-        typer.echo(f"{file} is written. Next: netsim check {file}, then netsim run {file} --out out")
+        typer.echo(
+            f"{file} is written. Next: netsim check {file}, then netsim run {file} --out out"
+        )

@@ -20,7 +20,8 @@ LOOKS = 20
 LATEST_S = 60.0
 
 Live = Annotated[
-    bool, typer.Option("--live", help="Ask the engines of a running swarm; nothing is changed there.")
+    bool,
+    typer.Option("--live", help="Ask the engines of a running swarm; nothing is changed there."),
 ]
 Hosts = Annotated[
     list[str] | None,
@@ -32,7 +33,10 @@ Hosts = Annotated[
     ),
 ]
 For = Annotated[
-    str, typer.Option("--for", metavar="TIME", help="How long use of processors and networks is looked at.")
+    str,
+    typer.Option(
+        "--for", metavar="TIME", help="How long use of processors and networks is looked at."
+    ),
 ]
 Prometheus = Annotated[
     str | None,
@@ -84,7 +88,10 @@ def look_at(
         read(5 * LATEST_S, True)  # what cannot be read is told before the wait
     every = max(2.0, span / LOOKS) if read is not None else 0.0
     swarm = ask(
-        hosts or (), span, every, tell=(lambda _: None) if quiet else lambda line: say(f"netsim: {line}")
+        hosts or (),
+        span,
+        every,
+        tell=(lambda _: None) if quiet else lambda line: say(f"netsim: {line}"),
     )
     if prometheus is not None:
         from netsim.importers.live.prometheus import add_from_prometheus
@@ -97,13 +104,17 @@ def look_at(
     return Recording(swarm, None if read is None else read(span + LATEST_S, quiet))
 
 
-def _reader(log: Path, form: str | None, prometheus: str | None) -> Callable[[float, bool], Traffic]:
+def _reader(
+    log: Path, form: str | None, prometheus: str | None
+) -> Callable[[float, bool], Traffic]:
     """How requests are read, of the last seconds if it is a counter of a Prometheus and no file; the second argument is ``quiet``."""
     if prometheus is None or log.exists():
         return lambda _, quiet: read_requests(log, form, quiet)
     from netsim.importers.live.prometheus import requests_counted
 
-    return lambda seconds, quiet: _told(str(log), requests_counted(prometheus, str(log), seconds), quiet)
+    return lambda seconds, quiet: _told(
+        str(log), requests_counted(prometheus, str(log), seconds), quiet
+    )
 
 
 def read_requests(log: Path, form: str | None, quiet: bool) -> Traffic:

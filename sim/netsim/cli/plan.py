@@ -43,13 +43,19 @@ def command(
     file: ScenarioFile,
     max_load: Annotated[
         str | None,
-        typer.Option("--max-load", metavar="WORKLOAD", help="How much of this workload can be carried?"),
+        typer.Option(
+            "--max-load", metavar="WORKLOAD", help="How much of this workload can be carried?"
+        ),
     ] = None,
     min_nodes: Annotated[
-        str | None, typer.Option("--min-nodes", metavar="GROUP", help="How few nodes of this group will do?")
+        str | None,
+        typer.Option("--min-nodes", metavar="GROUP", help="How few nodes of this group will do?"),
     ] = None,
     n_plus: Annotated[
-        int, typer.Option("--n-plus", min=0, max=10, help="With any so many nodes gone; alone: does it hold?")
+        int,
+        typer.Option(
+            "--n-plus", min=0, max=10, help="With any so many nodes gone; alone: does it hold?"
+        ),
     ] = 0,
     keep: Annotated[
         list[str] | None,
@@ -61,7 +67,9 @@ def command(
     ] = None,
     growth: Annotated[
         str | None,
-        typer.Option(metavar="SHARE/PERIOD", help="How long is there with this growth, like 3%/month?"),
+        typer.Option(
+            metavar="SHARE/PERIOD", help="How long is there with this growth, like 3%/month?"
+        ),
     ] = None,
     tolerance: Annotated[
         str, typer.Option(metavar="SHARE", help="How well the load has to be known, to each side.")
@@ -94,10 +102,21 @@ def command(
         prepare_folder(out)
     with _progress(not quiet and terminal(), share) as told:
         planned = plan(
-            file, max_load=max_load, min_nodes=min_nodes, n_plus=n_plus, keep=keep or (), growth=rate,
-            overrides=parse_overrides(overrides, additions, load_factor), seed=seed, engine=engine, jobs=jobs or usable_cores(), tolerance=share,
-            max_replications=max_replications, on_point=told, on_compile=None if quiet else Compiling().told,
-        )  # fmt: skip
+            file,
+            max_load=max_load,
+            min_nodes=min_nodes,
+            n_plus=n_plus,
+            keep=keep or (),
+            growth=rate,
+            overrides=parse_overrides(overrides, additions, load_factor),
+            seed=seed,
+            engine=engine,
+            jobs=jobs or usable_cores(),
+            tolerance=share,
+            max_replications=max_replications,
+            on_point=told,
+            on_compile=None if quiet else Compiling().told,
+        )
     with writing(out):
         paths = planned.save(out) if out is not None else []
     if output is Format.JSON:
@@ -137,7 +156,9 @@ def read_tolerance(text: str) -> float:
     try:
         return parse_precision(text)
     except UnitError:
-        raise UsageError(f"expected a share between 0 and 100 %, like 2%, got --tolerance {text}") from None
+        raise UsageError(
+            f"expected a share between 0 and 100 %, like 2%, got --tolerance {text}"
+        ) from None
 
 
 def plan_text(plan: Plan) -> str:
@@ -149,14 +170,23 @@ def plan_text(plan: Plan) -> str:
     keep = [f"{text} (implied)" if k >= implied else text for k, text in enumerate(plan.kept.texts)]
     lines = [words.question_text(plan), f"Kept: {'; '.join(keep)}", "", words.answer_text(plan)]
     lines += [
-        line for line in (words.limited_text(plan), words.growth_text(plan), words.price_text(plan)) if line
+        line
+        for line in (words.limited_text(plan), words.growth_text(plan), words.price_text(plan))
+        if line
     ]
-    looked = sum(point.outcome.replications > 0 or point.outcome.side == "bad" for point in plan.points)
+    looked = sum(
+        point.outcome.replications > 0 or point.outcome.side == "bad" for point in plan.points
+    )
     points = f"{looked} point{'' if looked == 1 else 's'}"
-    lines += ["", f"{points}, {manifest['replications']} replications, seed {manifest['seed']}, engine "
-              f"{manifest['engine']}, {manifest['wall_s']:.1f} s of computing"]  # fmt: skip
+    lines += [
+        "",
+        f"{points}, {manifest['replications']} replications, seed {manifest['seed']}, engine "
+        f"{manifest['engine']}, {manifest['wall_s']:.1f} s of computing",
+    ]
     if plan.value is not None and not plan.contradictions:
-        lines[-1] += "; less was better and more was worse wherever looked" if words.is_load(plan) else ""
+        lines[-1] += (
+            "; less was better and more was worse wherever looked" if words.is_load(plan) else ""
+        )
     return "\n".join([*lines, *(f"Note: {note}" for note in plan.notes[:MAX_NOTES])])
 
 

@@ -33,7 +33,11 @@ class Compiling:
             after = "the next start finds it ready" if FOLDER else UNKEPT
             say(f"netsim: compiling for this machine takes about {_rounded(left_s)}; {after}")
         if self.live:
-            typer.echo(f"\rnetsim: {share:4.0%} compiled" + ("\n" if share == 1 else ""), err=True, nl=False)
+            typer.echo(
+                f"\rnetsim: {share:4.0%} compiled" + ("\n" if share == 1 else ""),
+                err=True,
+                nl=False,
+            )
 
 
 class Narrowing:
@@ -55,10 +59,14 @@ class Narrowing:
         if at is None:
             return line
         self.sides[at] = side
-        good, bad = ([x for x, where in self.sides.items() if where == wanted] for wanted in ("good", "bad"))
+        good, bad = (
+            [x for x, where in self.sides.items() if where == wanted] for wanted in ("good", "bad")
+        )
         if not good or not bad:
             return f"{line}; looking for a point that {'fails' if good else 'holds'}"
-        near = min(((a, b) for a in good for b in bad), key=lambda pair: abs(math.log(pair[0] / pair[1])))
+        near = min(
+            ((a, b) for a in good for b in bad), key=lambda pair: abs(math.log(pair[0] / pair[1]))
+        )
         halvings = math.log2(
             max(1.0, abs(math.log(near[0] / near[1])) / math.log1p(2 * self.tolerance or 0.02))
         )
@@ -101,7 +109,11 @@ class TimeLeft:
 
     def __rich__(self) -> str:
         left_s = self.seconds()
-        return "time left unknown" if left_s is None else f"about {timedelta(seconds=math.ceil(left_s))} left"
+        return (
+            "time left unknown"
+            if left_s is None
+            else f"about {timedelta(seconds=math.ceil(left_s))} left"
+        )
 
 
 @contextmanager
@@ -122,5 +134,7 @@ def progress_bar(shown: bool) -> Iterator[TimeLeft | None]:
         grid.add_row("simulating", ProgressBar(1.0, left.done, width=40), f"{left.done:4.0%}", left)
         return grid
 
-    with Live(console=Console(stderr=True), transient=True, get_renderable=line, refresh_per_second=10):
+    with Live(
+        console=Console(stderr=True), transient=True, get_renderable=line, refresh_per_second=10
+    ):
         yield left

@@ -14,9 +14,12 @@ from netsim.cli.common import Quiet, UsageError, guarded
 def command(
     folder: Annotated[Path, typer.Argument(metavar="DIR", help="A folder that netsim run wrote.")],
     out: Annotated[
-        Path | None, typer.Option(metavar="DIR", help="Where to write; without it, beside the result.")
+        Path | None,
+        typer.Option(metavar="DIR", help="Where to write; without it, beside the result."),
     ] = None,
-    show: Annotated[bool, typer.Option("--open", help="Show the page in the browser as well.")] = False,
+    show: Annotated[
+        bool, typer.Option("--open", help="Show the page in the browser as well.")
+    ] = False,
     quiet: Quiet = False,
 ) -> None:
     """Render report.html and latency.svg again from the files of a result."""

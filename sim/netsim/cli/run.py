@@ -41,7 +41,8 @@ if TYPE_CHECKING:
 def command(
     file: ScenarioFile,
     out: Annotated[
-        Path | None, typer.Option(metavar="DIR", help="Write result.json, tables and report.html here.")
+        Path | None,
+        typer.Option(metavar="DIR", help="Write result.json, tables and report.html here."),
     ] = None,
     seed: Seed = None,
     replications: Annotated[
@@ -55,11 +56,14 @@ def command(
         ),
     ] = None,
     max_replications: Annotated[
-        int | None, typer.Option(min=2, max=10_000, help="Most repetitions for --precision; without it 100.")
+        int | None,
+        typer.Option(min=2, max=10_000, help="Most repetitions for --precision; without it 100."),
     ] = None,
     max_time: Annotated[
         str | None,
-        typer.Option(metavar="TIME", help="Begin no repetition for --precision after this time, like 10m."),
+        typer.Option(
+            metavar="TIME", help="Begin no repetition for --precision after this time, like 10m."
+        ),
     ] = None,
     engine: Engine = "auto",
     check: Annotated[
@@ -75,15 +79,18 @@ def command(
     additions: Additions = None,
     load_factor: Factor = None,
     baseline: Annotated[
-        Path | None, typer.Option(metavar="FILE", help="A stored result for expectations against a baseline.")
+        Path | None,
+        typer.Option(metavar="FILE", help="A stored result for expectations against a baseline."),
     ] = None,
     summary_file: Annotated[
-        Path | None, typer.Option("--summary", metavar="FILE", help="Write a summary in Markdown here.")
+        Path | None,
+        typer.Option("--summary", metavar="FILE", help="Write a summary in Markdown here."),
     ] = None,
     sarif: Annotated[
         Path | None,
         typer.Option(
-            metavar="FILE", help="Write failed expectations and the bottleneck here, as SARIF 2.1.0."
+            metavar="FILE",
+            help="Write failed expectations and the bottleneck here, as SARIF 2.1.0.",
         ),
     ] = None,
     advice: Annotated[
@@ -181,7 +188,9 @@ def write_override(scenario: Scenario, result: Result, file: Path) -> None:
         return
     with writing(file):
         write_atomic(file, override.text)
-    say(f"netsim: {file} is written: docker stack deploy -c {' -c '.join(stack.files)} -c {file} STACK")
+    say(
+        f"netsim: {file} is written: docker stack deploy -c {' -c '.join(stack.files)} -c {file} STACK"
+    )
 
 
 def read_budget(
@@ -192,13 +201,17 @@ def read_budget(
     from netsim.core.units import UnitError, parse_duration, parse_precision
 
     if precision is None and scenario.precision is None and (most is not None or time is not None):
-        raise UsageError("--max-replications and --max-time go with --precision, like --precision 5%")
+        raise UsageError(
+            "--max-replications and --max-time go with --precision, like --precision 5%"
+        )
     try:
         share = None if precision is None else parse_precision(precision)
         seconds = None if time is None else parse_duration(time, positive=True) / PS_PER_S
     except UnitError as error:
         given = (
-            f"--precision {precision}" if error.expected.startswith("a precision") else f"--max-time {time}"
+            f"--precision {precision}"
+            if error.expected.startswith("a precision")
+            else f"--max-time {time}"
         )
         raise UsageError(f"expected {error.expected}, got {given}") from None
     return share, most, seconds
@@ -229,4 +242,6 @@ def exit_code(result: Result) -> Code:
     """What the shell gets: interrupted, then the verdict on the expectations."""
     if result.interrupted:
         return Code.INTERRUPTED
-    return {"pass": Code.DONE, "inconclusive": Code.INCONCLUSIVE, "fail": Code.FAILED}[result.status]
+    return {"pass": Code.DONE, "inconclusive": Code.INCONCLUSIVE, "fail": Code.FAILED}[
+        result.status
+    ]

@@ -13,10 +13,12 @@ from netsim.cli.common import UsageError, guarded
 @guarded
 def command(
     result: Annotated[
-        bool, typer.Option("--result", help="The schema of result.json instead of that of scenarios.")
+        bool,
+        typer.Option("--result", help="The schema of result.json instead of that of scenarios."),
     ] = False,
     sweep: Annotated[
-        bool, typer.Option("--sweep", help="The schema of sweep files instead of that of scenarios.")
+        bool,
+        typer.Option("--sweep", help="The schema of sweep files instead of that of scenarios."),
     ] = False,
 ) -> None:
     """Print the JSON Schema of scenarios, for editors that complete and check."""

@@ -39,7 +39,8 @@ if TYPE_CHECKING:
 def command(
     file: Annotated[Path, typer.Argument(metavar="FILE", help="The sweep, a YAML file.")],
     out: Annotated[
-        Path | None, typer.Option(metavar="DIR", help="Write points.csv, sweep.json and report.html here.")
+        Path | None,
+        typer.Option(metavar="DIR", help="Write points.csv, sweep.json and report.html here."),
     ] = None,
     seed: Seed = None,
     replications: Annotated[
@@ -59,14 +60,17 @@ def command(
     sensitivity: Annotated[
         str | None,
         typer.Option(
-            metavar="METHOD", help="Which fields explain a metric? morris (few points) or sobol (shares)."
+            metavar="METHOD",
+            help="Which fields explain a metric? morris (few points) or sobol (shares).",
         ),
     ] = None,
     of: Annotated[
-        str | None, typer.Option(metavar="METRIC", help="The metric to explain; without it the first p99.")
+        str | None,
+        typer.Option(metavar="METRIC", help="The metric to explain; without it the first p99."),
     ] = None,
     size: Annotated[
-        int | None, typer.Option(help="Ways through the space (morris, 10) or base points (sobol, 64).")
+        int | None,
+        typer.Option(help="Ways through the space (morris, 10) or base points (sobol, 64)."),
     ] = None,
     output: Output = Format.TEXT,
     quiet: Quiet = False,
@@ -86,11 +90,22 @@ def command(
     if out is not None:
         prepare_folder(out)
     with _progress(not quiet and terminal()) as progress:
-        run = partial(explain, method=sensitivity, of=of, size=size) if sensitivity is not None else sweep
+        run = (
+            partial(explain, method=sensitivity, of=of, size=size)
+            if sensitivity is not None
+            else sweep
+        )
         swept = run(
-            file, seed=seed, replications=replications, engine=engine, jobs=jobs or usable_cores(), dask_address=dask,
-            overrides=parse_overrides(overrides, additions), cache=not no_cache, on_progress=progress,
-        )  # fmt: skip
+            file,
+            seed=seed,
+            replications=replications,
+            engine=engine,
+            jobs=jobs or usable_cores(),
+            dask_address=dask,
+            overrides=parse_overrides(overrides, additions),
+            cache=not no_cache,
+            on_progress=progress,
+        )
     with writing(out):
         paths = swept.save(out, parquet) if out is not None else []
     if output is Format.JSON:
@@ -102,7 +117,9 @@ def command(
     if swept.interrupted:
         say("netsim: interrupted; the same command goes on where it was")
         raise typer.Exit(Code.INTERRUPTED)
-    raise typer.Exit(Code.DONE if any(point.status == "ok" for point in swept.points) else Code.INVALID)
+    raise typer.Exit(
+        Code.DONE if any(point.status == "ok" for point in swept.points) else Code.INVALID
+    )
 
 
 def _need_pyarrow() -> None:
@@ -151,18 +168,24 @@ def explained(ranking: dict[str, Any]) -> list[str]:
     from netsim.report.text.terminal import table
 
     morris = ranking["method"] == "morris"
-    keys = ("mu_star", "mu_star_half", "sigma") if morris else ("total", "total_half", "first", "first_half")
+    keys = (
+        ("mu_star", "mu_star_half", "sigma")
+        if morris
+        else ("total", "total_half", "first", "first_half")
+    )
     head = ("", "mu*", "+-", "sigma") if morris else ("", "total", "+-", "alone", "+-")
     what = "share of the variance that goes with a field, in total and alone (95 %)"
     if morris:
-        what = (
-            "mean change over the whole range of a field (mu*, 95 %), and its spread with the others (sigma)"
-        )
+        what = "mean change over the whole range of a field (mu*, 95 %), and its spread with the others (sigma)"
     rows = [
         (f["path"], *(f"{f[k]:.3g}" if morris else f"{100 * f[k]:.3g} %" for k in keys))
         for f in ranking["fields"]
     ]
-    return ["", f"{ranking['of']}: {what}", *table([head, *rows], right=range(1, len(head))).splitlines()]
+    return [
+        "",
+        f"{ranking['of']}: {what}",
+        *table([head, *rows], right=range(1, len(head))).splitlines(),
+    ]
 
 
 @contextmanager
@@ -172,7 +195,14 @@ def _progress(shown: bool) -> Iterator[Progress | None]:
         yield None
         return
     from rich.console import Console
-    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TaskID, TextColumn, TimeRemainingColumn
+    from rich.progress import (
+        BarColumn,
+        MofNCompleteColumn,
+        Progress,
+        TaskID,
+        TextColumn,
+        TimeRemainingColumn,
+    )
 
     columns = (TextColumn("points"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     with Progress(*columns, console=Console(stderr=True), transient=True) as bar:

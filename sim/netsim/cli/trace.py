@@ -24,7 +24,8 @@ from netsim.cli.common import (
 def command(
     file: ScenarioFile,
     source: Annotated[
-        str, typer.Argument(metavar="FROM", help="outside, a task, a service, a container or a node.")
+        str,
+        typer.Argument(metavar="FROM", help="outside, a task, a service, a container or a node."),
     ],
     target: Annotated[str, typer.Argument(metavar="TO", help="The same, or service:port.")],
     overrides: Overrides = None,
@@ -91,4 +92,7 @@ def _before(traced: Mapping[str, Any], lines: list[str]) -> list[str]:
     """The name that a new connection needs."""
     if not lines:
         return []
-    return [f"before a new connection, its name, {sum(s['ns'] for s in traced['lookup']):,.1f} ns", *lines]
+    return [
+        f"before a new connection, its name, {sum(s['ns'] for s in traced['lookup']):,.1f} ns",
+        *lines,
+    ]

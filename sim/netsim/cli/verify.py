@@ -37,7 +37,8 @@ def command(
         Path, typer.Option(metavar="SOURCE", help="What was measured: a folder of netsim record.")
     ],
     within: Annotated[
-        str, typer.Option(metavar="SHARE", help="Errors above this end the command with exit code 99.")
+        str,
+        typer.Option(metavar="SHARE", help="Errors above this end the command with exit code 99."),
     ] = "20%",
     seed: Seed = None,
     replications: Annotated[
@@ -47,7 +48,8 @@ def command(
     jobs: Jobs = 1,
     overrides: Overrides = None,
     out: Annotated[
-        Path | None, typer.Option(metavar="DIR", help="Write verification.json and report.html here.")
+        Path | None,
+        typer.Option(metavar="DIR", help="Write verification.json and report.html here."),
     ] = None,
     output: Output = Format.TEXT,
     quiet: Quiet = False,
@@ -71,11 +73,18 @@ def command(
         prepare_folder(out)
     recording, scenario = read_recording(against), load(str(file), parse_overrides(overrides))
     simulate = partial(
-        run, seed=seed, replications=replications, engine=engine, jobs=jobs or usable_cores(), advice="none"
+        run,
+        seed=seed,
+        replications=replications,
+        engine=engine,
+        jobs=jobs or usable_cores(),
+        advice="none",
     )
     verified = verify(scenario, recording, against.name or str(against), most, simulate)
     if not verified.rows:
-        raise UsageError(f"{file} and {against} have no service or load in common: nothing can be compared")
+        raise UsageError(
+            f"{file} and {against} have no service or load in common: nothing can be compared"
+        )
     if verified.load_factor is None and not quiet:
         say(f"netsim: {verified.load}")
     with writing(out):

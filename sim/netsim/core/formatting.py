@@ -98,7 +98,9 @@ def duration(seconds: float) -> str:
         return f"{seconds:,.0f} s"
     for unit in ("s", "ms", "us"):
         if abs(seconds) * PS_PER_S >= DURATION_UNITS[unit]:
-            return f"{seconds * PS_PER_S / DURATION_UNITS[unit]:.3g} {'µs' if unit == 'us' else unit}"
+            return (
+                f"{seconds * PS_PER_S / DURATION_UNITS[unit]:.3g} {'µs' if unit == 'us' else unit}"
+            )
     return f"{seconds * 1e9:.3g} ns"
 
 

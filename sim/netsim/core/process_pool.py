@@ -24,7 +24,9 @@ class _Deaf(SpawnProcess):
         if not hasattr(signal, "pthread_sigmask"):
             super().start()
             return
-        before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})  # which a new process inherits
+        before = signal.pthread_sigmask(
+            signal.SIG_BLOCK, {signal.SIGINT}
+        )  # which a new process inherits
         try:
             super().start()
         finally:
@@ -35,7 +37,9 @@ class _Context(SpawnContext):
     Process = _Deaf
 
 
-def workers(count: int, begin: Callable[..., object] | None = None, *args: Any) -> ProcessPoolExecutor:
+def workers(
+    count: int, begin: Callable[..., object] | None = None, *args: Any
+) -> ProcessPoolExecutor:
     """So many processes, each of which calls ``begin(*args)`` first. They inherit no locks or threads of this process."""
     return ProcessPoolExecutor(count, _Context(), _begin, (begin, args))
 

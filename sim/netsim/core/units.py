@@ -62,7 +62,9 @@ SHARE_EXPECTED = "a share from 0 to 1, or a percentage like 0.1%"
 class UnitError(ValueError):
     """A value that is not the quantity it should be. ``found`` replaces the text of the value if set."""
 
-    def __init__(self, code: str, expected: str, help: str | None = None, found: str | None = None) -> None:
+    def __init__(
+        self, code: str, expected: str, help: str | None = None, found: str | None = None
+    ) -> None:
         super().__init__(f"expected {expected}")
         self.code = code
         self.expected = expected
@@ -118,7 +120,9 @@ def parse_memory(value: object, *, positive: bool = True) -> int:
     power = " kmgt".index((match[2] or " ").lower())
     size: int = round(Fraction(match[1]) * 2 ** (10 * power))
     if not int(positive) <= size <= MAX_SIZE_BYTES:
-        raise UnitError("OUT_OF_RANGE", f"{'more than 0B and ' if positive else ''}at most 1024TiB of memory")
+        raise UnitError(
+            "OUT_OF_RANGE", f"{'more than 0B and ' if positive else ''}at most 1024TiB of memory"
+        )
     return size
 
 
@@ -171,7 +175,11 @@ def parse_precision(value: object) -> float:
 
 
 def parse_number(
-    value: object, *, low: float | None = None, high: float | None = None, expected: str = "a number"
+    value: object,
+    *,
+    low: float | None = None,
+    high: float | None = None,
+    expected: str = "a number",
 ) -> float:
     """A plain finite number without a unit."""
     if isinstance(value, bool) or not isinstance(value, (int, float)):
@@ -248,7 +256,9 @@ def _unit_error(text: str, units: dict[str, int], expected: str, default_unit: s
     if sign:
         return UnitError("NEGATIVE", expected)
     if unit is None:
-        return UnitError("UNIT", expected, help=f"write {number}{default_unit} if that is what you mean")
+        return UnitError(
+            "UNIT", expected, help=f"write {number}{default_unit} if that is what you mean"
+        )
     wanted = unit.lower().removesuffix("/s").removesuffix("ps") if "bit" in units else unit.lower()
     wanted = _SPOKEN.get(wanted, wanted)
     for known in units:

@@ -53,7 +53,12 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
     services = _tasks(scenario, nodes, problems)
     containers = {
         name: Task(
-            name, None, 0, nodes[spec.node], spec, scenario.container_networks(name) or (DEFAULT_BRIDGE,)
+            name,
+            None,
+            0,
+            nodes[spec.node],
+            spec,
+            scenario.container_networks(name) or (DEFAULT_BRIDGE,),
         )
         for name, spec in scenario.containers.items()
     }
@@ -64,7 +69,9 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
     meshed = {port.party for port in ports if port.mode == "ingress"}
     gateways: dict[tuple[str, ...], str | None] = {}
     for task in tasks.values():
-        key = (*task.networks, mesh) if task.party in meshed else task.spec.networks or task.networks
+        key = (
+            (*task.networks, mesh) if task.party in meshed else task.spec.networks or task.networks
+        )
         if key not in gateways or task.service is None:
             gateways[key] = _gateway(key, scenario)
         task.egress = gateways[key]
@@ -77,7 +84,9 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
     if starved:
         tasks = {name: task for name, task in tasks.items() if name not in addresses.starved}
         containers = {name: task for name, task in containers.items() if name in tasks}
-        services = {name: [task for task in own if task.name in tasks] for name, own in services.items()}
+        services = {
+            name: [task for task in own if task.name in tasks] for name, own in services.items()
+        }
     model = Model(
         scenario,
         scenario.fabric,
@@ -119,7 +128,9 @@ def joined(model: Model, service: str, spec: Service) -> tuple[tuple[str, ...], 
     meshed = any(port.mode == "ingress" and port.party == service for port in model.ports)
     egress = _gateway((*spec.networks, model.mesh) if meshed else spec.networks, model.scenario)
     attached = attachments(spec.networks, egress, model.mesh if meshed else None)
-    return tuple(name for name, plan in model.addresses.items() if plan.subnet and name in attached), egress
+    return tuple(
+        name for name, plan in model.addresses.items() if plan.subnet and name in attached
+    ), egress
 
 
 def _tasks(scenario: Scenario, nodes: dict[str, Node], problems: Problems) -> dict[str, list[Task]]:
@@ -152,7 +163,9 @@ def _ports(scenario: Scenario, problems: Problems) -> tuple[PublishedPort, ...]:
             if published is None:
                 room = LAST_DYNAMIC_PORT - FIRST_DYNAMIC_PORT + 1
                 expected = f"a free port from {FIRST_DYNAMIC_PORT} to {LAST_DYNAMIC_PORT}"
-                problems.add(("services", name, "ports", i), "PORTS_FULL", expected, f"all {room} taken")
+                problems.add(
+                    ("services", name, "ports", i), "PORTS_FULL", expected, f"all {room} taken"
+                )
                 continue
             ports.append(PublishedPort(published, port.target, port.protocol, port.mode, name))
     ephemeral: Counter[str] = Counter()

@@ -108,7 +108,10 @@ def _grounds(
 
 def _limits(model: Model) -> list[dict[str, object]]:
     """What `netsim check` finds, the worst first."""
-    from netsim.network.limits import audit, to_dict  # a later room, which is not needed to read results
+    from netsim.network.limits import (
+        audit,
+        to_dict,
+    )  # a later room, which is not needed to read results
 
     return [to_dict(limit, model) for limit in audit(model)]
 
@@ -131,10 +134,16 @@ def _version(distribution: str) -> str:
 
 
 def _manifest(
-    records: Sequence[RunRecord], engine: str, wall_s: float, warnings: Sequence[str], interrupted: bool
+    records: Sequence[RunRecord],
+    engine: str,
+    wall_s: float,
+    warnings: Sequence[str],
+    interrupted: bool,
 ) -> dict[str, object]:
     told = [*warnings, *(text for record in records for text in record.warnings)]
-    method = "t interval across replications" if len(records) > 1 else "batch means of one replication"
+    method = (
+        "t interval across replications" if len(records) > 1 else "batch means of one replication"
+    )
     return {
         "seed": records[0].seed,
         "replications": len(records),
@@ -157,10 +166,14 @@ def _told_once(warnings: Sequence[str]) -> list[str]:
     return list(first.values())
 
 
-def _place(scenario: Scenario, station: str | None, stations: Mapping[str, StationNumbers]) -> dict[str, int]:
+def _place(
+    scenario: Scenario, station: str | None, stations: Mapping[str, StationNumbers]
+) -> dict[str, int]:
     """Where the scenario sizes the station."""
     line, column = (
-        (0, 0) if station is None else place_of_station(scenario, stations[station].to_dict(), station)
+        (0, 0)
+        if station is None
+        else place_of_station(scenario, stations[station].to_dict(), station)
     )
     return {"line": line, "column": column}
 

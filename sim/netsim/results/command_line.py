@@ -9,7 +9,9 @@ from typing import Any
 from netsim.scenario.schema.root import Scenario
 
 
-def command_of(scenario: Scenario, seed: int, replications: int, engine: str, advice: str) -> dict[str, Any]:
+def command_of(
+    scenario: Scenario, seed: int, replications: int, engine: str, advice: str
+) -> dict[str, Any]:
     """What ``netsim run`` needs to give the same numbers; ``file`` is null for a scenario that was in no file."""
     asked = scenario.overrides
     return {

@@ -40,12 +40,16 @@ def _asks_dockerd(scenario: Scenario, _: Model) -> bool:
 
 
 def _meshed_stop(scenario: Scenario, _: Model) -> bool:
-    meshed = any(port.mode == "ingress" for spec in scenario.services.values() for port in spec.ports)
+    meshed = any(
+        port.mode == "ingress" for spec in scenario.services.values() for port in spec.ports
+    )
     return meshed and any(operation.verb in STOPS for operation in scenario.operations)
 
 
 def _start_period(scenario: Scenario, _: Model) -> bool:
-    checks = [spec.healthcheck for spec in scenario.services.values() if spec.healthcheck is not None]
+    checks = [
+        spec.healthcheck for spec in scenario.services.values() if spec.healthcheck is not None
+    ]
     return any(check.start_period and not check.disable for check in checks)
 
 
@@ -73,7 +77,9 @@ def _overlaid(scenario: Scenario, model: Model) -> bool:
 
 #: Whether something that differs matters to a scenario, by what `data/engines.yaml` calls it.
 MATTERS: dict[str, Callable[[Scenario, Model], bool]] = {
-    "unreachable nodes": lambda scenario, _: any(fault.kind.unreachable for fault in scenario.faults),
+    "unreachable nodes": lambda scenario, _: any(
+        fault.kind.unreachable for fault in scenario.faults
+    ),
     "stops behind the mesh": _meshed_stop,
     "health checks with a start period": _start_period,
     "starts": lambda scenario, _: bool(
@@ -85,7 +91,9 @@ MATTERS: dict[str, Callable[[Scenario, Model], bool]] = {
     "connections": lambda _, model: any(
         used > NEAR * most(model, party, recorded()) for party, used in held(model).items()
     ),
-    "names without an answer": lambda scenario, _: any(net.internal for net in scenario.networks.values()),
+    "names without an answer": lambda scenario, _: any(
+        net.internal for net in scenario.networks.values()
+    ),
     "small subnets": lambda scenario, _: any(
         net.subnet is not None and IPv4Network(net.subnet).prefixlen > 30
         for net in scenario.networks.values()
@@ -98,7 +106,9 @@ def docker(scenario: Scenario, model: Model) -> dict[str, Any]:
     """``setup.docker`` of ``result.json``: the release on each group of nodes, and which of the known differences matter here."""
     return {
         "releases": {group: scenario.release(group) for group in scenario.nodes},
-        "matters": [name for name, fact in facts().items() if MATTERS[fact.matters](scenario, model)],
+        "matters": [
+            name for name, fact in facts().items() if MATTERS[fact.matters](scenario, model)
+        ],
     }
 
 
@@ -117,7 +127,9 @@ def release_assumptions(scenario: Scenario) -> Iterator[str]:
     releases = {group: scenario.release(group) for group in scenario.nodes}
     yield f"The nodes run Docker Engine {releases_text(releases)}."
     strange = [
-        name for name in dict.fromkeys(releases.values()) if name not in {*recorded(), *recorded().values()}
+        name
+        for name in dict.fromkeys(releases.values())
+        if name not in {*recorded(), *recorded().values()}
     ]
     if strange:
         known = ", ".join(name for name in recorded() if name != "next")
@@ -151,7 +163,11 @@ def mended_later(setup: Mapping[str, Any]) -> Iterator[str]:
         for release in [one for one in used if fact.at(one).value is fact.hurts][:1]:
             later = fact.after(release)
             if later:
-                since = "the coming release" if later.since == releases()[-1] else f"Docker {later.since}"
+                since = (
+                    "the coming release"
+                    if later.since == releases()[-1]
+                    else f"Docker {later.since}"
+                )
                 yield f"with Docker {release} {fact.what} {fact.at(release).text}; from {since} on they {later.text}"
 
 

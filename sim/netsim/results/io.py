@@ -47,7 +47,11 @@ def save(result: Result, directory: str | os.PathLike[str]) -> list[str]:
 
     folder = Path(directory)
     folder.mkdir(parents=True, exist_ok=True)
-    texts = {RESULT: json_text(result), TIMESERIES: timeseries_text(result), STATIONS: stations_text(result)}
+    texts = {
+        RESULT: json_text(result),
+        TIMESERIES: timeseries_text(result),
+        STATIONS: stations_text(result),
+    }
     if result.data["expectations"]:
         texts[JUNIT] = junit_xml(result)
     else:
@@ -72,13 +76,19 @@ def write_texts(directory: str | os.PathLike[str], texts: Mapping[str, str]) -> 
 
 def json_text(result: Result) -> str:
     """``result.json``: equal runs give equal text, but for ``manifest.wall_s``. Inputs, samples and paths take one line each."""
-    rest = {key: value for key, value in result.data.items() if key not in ("paths", "inputs", "samples")}
+    rest = {
+        key: value
+        for key, value in result.data.items()
+        if key not in ("paths", "inputs", "samples")
+    }
     text = json.dumps(rest, indent=1, ensure_ascii=False, allow_nan=False)[:-2]
     if "paths" in result.data:
         text += f',\n "paths": [{",".join(_line(way) for way in result.data["paths"])}\n ]'
     for key in ("inputs", "samples"):
         if key in result.data:
-            lines = (f"{_line(path)}: {_inline(values)}" for path, values in result.data[key].items())
+            lines = (
+                f"{_line(path)}: {_inline(values)}" for path, values in result.data[key].items()
+            )
             text += f',\n "{key}": {{{",".join(lines)}\n }}'
     return text + "\n}\n"
 
@@ -101,7 +111,9 @@ def stations_text(result: Result) -> str:
     """``stations.csv``: all stations, the busiest first."""
     # What stands in a column several times is made text once: most of 30,000 stations never keep anybody waiting.
     columns = result.stations_all.columns.values()
-    cells = (map({one: _cell(one, DIGITS) for one in set(column)}.get, column) for column in columns)
+    cells = (
+        map({one: _cell(one, DIGITS) for one in set(column)}.get, column) for column in columns
+    )
     return _text(chain([COLUMNS], zip(*cells, strict=True)))
 
 
@@ -147,9 +159,13 @@ def load_result(path: str | os.PathLike[str]) -> Result:
     _refuse_damaged(file, data)
     try:
         stations = _read_stations(file.parent / STATIONS) or StationColumns.of(data["stations"])
-        return Result(data, partial(StationColumns, stations.columns), _read_series(file.parent / TIMESERIES))
+        return Result(
+            data, partial(StationColumns, stations.columns), _read_series(file.parent / TIMESERIES)
+        )
     except (OSError, ValueError, KeyError, csv.Error) as error:
-        raise ResultError(f"{file.parent}: expected the tables of netsim run, got {error}") from None
+        raise ResultError(
+            f"{file.parent}: expected the tables of netsim run, got {error}"
+        ) from None
 
 
 def _refuse_damaged(file: Path, data: Any) -> None:
@@ -159,14 +175,17 @@ def _refuse_damaged(file: Path, data: Any) -> None:
     errors = [
         f"{'.'.join(map(str, error.absolute_path)) or 'the whole'}: {error.message[:200]}"
         for error in sorted(
-            Draft7Validator(schema()).iter_errors(data), key=lambda e: list(map(str, e.absolute_path))
+            Draft7Validator(schema()).iter_errors(data),
+            key=lambda e: list(map(str, e.absolute_path)),
         )
     ]
     errors += [] if errors else list(_uneven(data))
     if errors:
         more = [f"and {len(errors) - MAX_PROBLEMS} more"] if len(errors) > MAX_PROBLEMS else []
         lines = "\n  ".join([*errors[:MAX_PROBLEMS], *more])
-        raise ResultError(f"{file}: damaged, or not written by netsim run; run it again:\n  {lines}")
+        raise ResultError(
+            f"{file}: damaged, or not written by netsim run; run it again:\n  {lines}"
+        )
 
 
 def _uneven(data: Any) -> Iterator[str]:
@@ -216,8 +235,12 @@ def _read_stations(file: Path) -> StationColumns:
         return StationColumns()
     with file.open(encoding="utf-8", newline="") as stream:
         rows = {row["station"]: row for row in csv.DictReader(stream, restval="")}.values()
-    readers = dict.fromkeys(COLUMNS, legible_lines) | dict.fromkeys(NUMBERS, _number) | {"drops": int}
-    return StationColumns({name: [read(row[name]) for row in rows] for name, read in readers.items()})
+    readers = (
+        dict.fromkeys(COLUMNS, legible_lines) | dict.fromkeys(NUMBERS, _number) | {"drops": int}
+    )
+    return StationColumns(
+        {name: [read(row[name]) for row in rows] for name, read in readers.items()}
+    )
 
 
 def _number(text: str) -> float | None:

@@ -65,7 +65,9 @@ class Result:
     def price_per_h(self) -> float | None:
         """Of all nodes that have a price; None without any."""
         groups = self.data.get("setup", {}).get("nodes", [])
-        known = [group["count"] * group["price_per_h"] for group in groups if "price_per_h" in group]
+        known = [
+            group["count"] * group["price_per_h"] for group in groups if "price_per_h" in group
+        ]
         return sum(known) if known else None
 
     @property
@@ -73,7 +75,9 @@ class Result:
         """One row per workload; estimates as ``NAME``, ``NAME_low``, ``NAME_high``."""
         rows: dict[str, dict[str, Any]] = {}
         for name, numbers in self.data["workloads"].items():
-            flat = {key: value for key, value in numbers.items() if key not in ("errors", "attribution")}
+            flat = {
+                key: value for key, value in numbers.items() if key not in ("errors", "attribution")
+            }
             flat["errors"] = {f"{cause}": n for cause, n in numbers["errors"].items()}
             rows[name] = flatten(flat)
         return frame(rows, "workload")
@@ -81,19 +85,25 @@ class Result:
     @property
     def stations(self) -> pd.DataFrame:
         """One row per station, the busiest first."""
-        return frame({name: flatten(numbers) for name, numbers in self.stations_all.items()}, "station")
+        return frame(
+            {name: flatten(numbers) for name, numbers in self.stations_all.items()}, "station"
+        )
 
     @property
     def nodes(self) -> pd.DataFrame:
         """One row per node."""
-        return frame({name: flatten(numbers) for name, numbers in self.data["nodes"].items()}, "node")
+        return frame(
+            {name: flatten(numbers) for name, numbers in self.data["nodes"].items()}, "node"
+        )
 
     @property
     def timeseries(self) -> pd.DataFrame:
         """One row per time slice and workload; columns as in ``timeseries.csv``."""
         import pandas as pd
 
-        return pd.DataFrame([astuple(row) for row in self.series_rows], columns=list(SERIES_COLUMNS))
+        return pd.DataFrame(
+            [astuple(row) for row in self.series_rows], columns=list(SERIES_COLUMNS)
+        )
 
     def figure(self, name: str) -> go.Figure:
         """A figure of the report: ``latency``, ``throughput``, ``attribution``, ``stations``."""

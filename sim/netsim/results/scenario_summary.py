@@ -49,7 +49,9 @@ def _entry(scenario: Scenario, model: Model) -> str:
             f"{', '.join(model.entry_nodes())} (VRRP version {entry.vrrp.version}, an advertisement every "
             f"{format_duration(entry.vrrp.advert_int)}); when a node of a higher priority returns, it {back}."
         )
-    who = f"all {len(model.nodes)} nodes" if entry.nodes == "all" else ", ".join(model.entry_nodes())
+    who = (
+        f"all {len(model.nodes)} nodes" if entry.nodes == "all" else ", ".join(model.entry_nodes())
+    )
     default = " (the default: the scenario says nothing else)" if entry == Entry() else ""
     check = "no health check"
     if entry.check is not None:
@@ -82,8 +84,10 @@ def assumptions(scenario: Scenario, model: Model) -> list[str]:
         )
     store = scenario.cluster_store
     if store is not None:
-        lines.append(f"Overlays are shared by {store.kind} on {len(scenario.store_nodes())} nodes, without swarm mode; engines "
-                     "from 23.0 on cannot do this any more. Names and connections that are there need no store.")  # fmt: skip
+        lines.append(
+            f"Overlays are shared by {store.kind} on {len(scenario.store_nodes())} nodes, without swarm mode; engines "
+            "from 23.0 on cannot do this any more. Names and connections that are there need no store."
+        )
     lines += _profiles(scenario, model)
     lines.append(
         f"The first {format_duration(scenario.warmup_ps)} of every replication are warm-up and not counted."
@@ -203,20 +207,28 @@ def _machines(scenario: Scenario) -> Iterator[str]:
             rest = f" Of low confidence: {'; '.join(doubtful)}." if doubtful else ""
             yield f"{group} is {spec.machine} as the catalogue of machines has it.{rest}"
         if spec.smt is not None:
-            yield (f"The cores of {group} are hardware threads, two on a core, each at {spec.smt:g} of its speed while both work: "
-                   f"the second half of them adds {2 * spec.smt - 1:.0%}.")  # fmt: skip
+            yield (
+                f"The cores of {group} are hardware threads, two on a core, each at {spec.smt:g} of its speed while both work: "
+                f"the second half of them adds {2 * spec.smt - 1:.0%}."
+            )
         if spec.sockets > 1:
             yield f"Of {spec.sockets} sockets of {group} one has the card; copies on the others cost more, in the mean of all."
         if spec.nic.burst is not None:
-            yield (f"Cards of {group} start with full burst credit, {size_text(spec.nic.burst.credit)} in each direction, "
-                   f"which comes back at {rate_text(spec.nic.burst.baseline)}.")  # fmt: skip
+            yield (
+                f"Cards of {group} start with full burst credit, {size_text(spec.nic.burst.credit)} in each direction, "
+                f"which comes back at {rate_text(spec.nic.burst.baseline)}."
+            )
     for name, machine in scenario.hypervisors.items():
         if machine.nic is not None:
-            yield (f"The nodes on {name} share its card behind a virtual switch; vhost's work is done on the virtual "
-                   "cores that send or receive, in their turn.")  # fmt: skip
+            yield (
+                f"The nodes on {name} share its card behind a virtual switch; vhost's work is done on the virtual "
+                "cores that send or receive, in their turn."
+            )
     if scenario.fabric.alpha is not None:
-        yield (f"The ports of a switch share its buffer; each may queue up to {scenario.fabric.alpha:g} times what is free "
-               "of it.")  # fmt: skip
+        yield (
+            f"The ports of a switch share its buffer; each may queue up to {scenario.fabric.alpha:g} times what is free "
+            "of it."
+        )
 
 
 def fabric_text(model: Model) -> str:
@@ -271,7 +283,9 @@ def _profiles(scenario: Scenario, model: Model) -> Iterator[str]:
         groups.setdefault(spec.profile, []).append(group)
     profiles = {node.group: node.profile for node in model.nodes.values()}
     names = Counter(profiles[here[0]].name for here in groups.values())
-    for written, here in sorted(groups.items(), key=lambda item: (profiles[item[1][0]].name, item[0])):
+    for written, here in sorted(
+        groups.items(), key=lambda item: (profiles[item[1][0]].name, item[0])
+    ):
         profile = profiles[here[0]]
         name = profile.name if names[profile.name] == 1 else written
         text = f": {profile.description}" if profile.description else ""
@@ -290,7 +304,9 @@ def _network(scenario: Scenario, model: Model, name: str) -> dict[str, object]:
         "driver": plan.spec.driver,
         "subnet": plan.subnet,
         "parties": sorted({task.party for task in on}),
-        "groups": [group for group in scenario.nodes if any(task.node.group == group for task in on)],
+        "groups": [
+            group for group in scenario.nodes if any(task.node.group == group for task in on)
+        ],
     }
 
 
@@ -332,7 +348,9 @@ def load_text(load: Load) -> str:
     elif load.users is not None:
         who = f"{load.users} users thinking {distribution_text(load.think)}"
     sizes = f"{size_text(load.request)} out, {size_text(load.response)} back"
-    timeout = f", timeout {format_duration(load.timeout)}" if load.timeout is not None else ", no timeout"
+    timeout = (
+        f", timeout {format_duration(load.timeout)}" if load.timeout is not None else ", no timeout"
+    )
     tries = f", up to {load.retries.max} retries" if load.retries.max else ", no retries"
     return f"{load.from_} to {as_asked(load.to)}: {who}; {sizes}; {connection_text(load.connection)}{timeout}{tries}"
 
@@ -360,7 +378,9 @@ def distribution_text(distribution: Distribution) -> str:
     if distribution.kind == "constant":
         return format_duration(distribution.mean)
     if distribution.kind == "uniform":
-        return f"uniform, {format_duration(distribution.low)} to {format_duration(distribution.high)}"
+        return (
+            f"uniform, {format_duration(distribution.low)} to {format_duration(distribution.high)}"
+        )
     return f"{distribution.kind}, mean {format_duration(distribution.mean)}"
 
 

@@ -52,12 +52,18 @@ def _path_of(scenario: Scenario, station: Mapping[str, Any], name: str) -> PathT
         owner = name.removesuffix("/workers")
         service = owner.rpartition(".")[0]
         return (
-            ("services", service, "work", "workers") if service else ("containers", owner, "work", "workers")
+            ("services", service, "work", "workers")
+            if service
+            else ("containers", owner, "work", "workers")
         )
     group = node.rpartition("-")[0]
     if group not in scenario.nodes:
         return ("outside",)
-    return ("nodes", group, "cores") if kind in ("cpu", "node_cpu") else ("nodes", group, "nic", "rate")
+    return (
+        ("nodes", group, "cores")
+        if kind in ("cpu", "node_cpu")
+        else ("nodes", group, "nic", "rate")
+    )
 
 
 def findings(result: Result) -> list[Finding]:
@@ -79,7 +85,9 @@ def findings(result: Result) -> list[Finding]:
     if busiest["station"] is not None:
         use = quantity(busiest["utilisation"]["value"], "share")
         text = f"The busiest place: {station_text(result, busiest['station'])}, {use} of the time."
-        remarks.append(Finding("bottleneck", "note", text, busiest.get("line", 0), busiest.get("column", 0)))
+        remarks.append(
+            Finding("bottleneck", "note", text, busiest.get("line", 0), busiest.get("column", 0))
+        )
     for one in result.data.get("findings", ()):
         remarks.append(Finding("stack-file", "warning", one["text"], one["line"], 0, one["file"]))
     return remarks
@@ -146,7 +154,11 @@ def sarif_text(result: Result) -> str:
         results.append(entry)
     driver = {"name": "netsim", "version": versions()["netsim"], "rules": rules}
     run = {"tool": {"driver": driver}, "columnKind": "unicodeCodePoints", "results": results}
-    log = {"$schema": "https://json.schemastore.org/sarif-2.1.0.json", "version": "2.1.0", "runs": [run]}
+    log = {
+        "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
+        "version": "2.1.0",
+        "runs": [run],
+    }
     return json.dumps(log, indent=1, ensure_ascii=False) + "\n"
 
 

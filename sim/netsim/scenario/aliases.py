@@ -74,7 +74,9 @@ class _Aliases:
                     self._add((room, name, "networks", str(network), "aliases"), network, name)
         for i, operation in enumerate(scenario.operations):
             for name, network in (operation.connect or {}).items():
-                self._add(("operations", i, "connect", name, str(network), "aliases"), network, name)
+                self._add(
+                    ("operations", i, "connect", name, str(network), "aliases"), network, name
+                )
             for name, networks in operation.new_networks():
                 if name in self.networks:
                     self.networks[name] |= set(networks)
@@ -95,13 +97,25 @@ class _Aliases:
                 others.append(alias)
             if network in WITHOUT:
                 help = "make a network of your own"
-                yield path, "BAD_VALUE", "a network that keeps aliases", f"{alias} on {network}", help
+                yield (
+                    path,
+                    "BAD_VALUE",
+                    "a network that keeps aliases",
+                    f"{alias} on {network}",
+                    help,
+                )
             elif alias in taken:
                 help = "give it another alias"
                 yield path, "BAD_VALUE", "a name that nothing else has", alias, help
             elif others:
                 what = f"{alias} as a name of {party} and of {others[0]} on {network}, among whose addresses DNS takes turns"
-                yield path, "UNSUPPORTED", "what can be simulated", what, "give each an alias of its own"
+                yield (
+                    path,
+                    "UNSUPPORTED",
+                    "what can be simulated",
+                    what,
+                    "give each an alias of its own",
+                )
 
     def updates(self) -> Iterator[Finding]:
         """Aliases come and go with the networks of an update, and nobody follows that."""
@@ -109,12 +123,16 @@ class _Aliases:
             for name, words in (operation.update or {}).items():
                 new = words.get("networks")
                 given = isinstance(new, dict) and any(
-                    isinstance(settings, dict) and "aliases" in settings for settings in new.values()
+                    isinstance(settings, dict) and "aliases" in settings
+                    for settings in new.values()
                 )
                 had = any(party == name for owners in self.known.values() for _, party in owners)
                 if given or (new is not None and had):
                     path = ("operations", i, "update", name, "networks")
-                    what, help = f"an update of networks of {name} beside aliases", "leave out the aliases"
+                    what, help = (
+                        f"an update of networks of {name} beside aliases",
+                        "leave out the aliases",
+                    )
                     yield path, "UNSUPPORTED", "what can be simulated", what, help
 
     def calls(
@@ -122,17 +140,22 @@ class _Aliases:
     ) -> tuple[Call, ...]:
         """Calls by own names."""
         return tuple(
-            self.asked((*path, "calls", i, "to"), source, call, problems) for i, call in enumerate(calls)
+            self.asked((*path, "calls", i, "to"), source, call, problems)
+            for i, call in enumerate(calls)
         )
 
-    def routes(self, source: str, routes: dict[str, Route], problems: list[Finding]) -> dict[str, Route]:
+    def routes(
+        self, source: str, routes: dict[str, Route], problems: list[Finding]
+    ) -> dict[str, Route]:
         """Routes whose calls are by own names."""
         return {
             name: route
             if route.calls is None
             else route.model_copy(
                 update={
-                    "calls": self.calls(("services", source, "routes", name), source, route.calls, problems)
+                    "calls": self.calls(
+                        ("services", source, "routes", name), source, route.calls, problems
+                    )
                 }
             )
             for name, route in routes.items()
@@ -148,17 +171,25 @@ class _Aliases:
         target = self._means(path, party, short, problems)
         if target is None:
             return ask
-        return ask.model_copy(update={"to": f"{TASKS if short != name else ''}{target}{colon}{port}"})
+        return ask.model_copy(
+            update={"to": f"{TASKS if short != name else ''}{target}{colon}{port}"}
+        )
 
-    def _means(self, path: PathTuple, source: str, alias: str, problems: list[Finding]) -> str | None:
+    def _means(
+        self, path: PathTuple, source: str, alias: str, problems: list[Finding]
+    ) -> str | None:
         """Whose alias it is to a service or container."""
         mine, known = self.networks[source], self.known[alias]
         here = [(network, party) for network, party in known if network in mine]
         if not here:
             network, party = known[0]
-            help = f"attach {source} to {network}, or give {party} the alias on a network of {source}"
+            help = (
+                f"attach {source} to {network}, or give {party} the alias on a network of {source}"
+            )
             found = f"{alias}, an alias of {party} on {network}"
-            problems.append((path, "UNKNOWN_TARGET", f"a name on a network of {source}", found, help))
+            problems.append(
+                (path, "UNKNOWN_TARGET", f"a name on a network of {source}", found, help)
+            )
             return None
         parties = {party for _, party in here}
         target = here[0][1]

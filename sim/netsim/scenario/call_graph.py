@@ -27,9 +27,13 @@ def party_of(scenario: Scenario, target: str, source: str = "") -> str:
     if name == LOCALHOST:
         parties = publishers(scenario, port)
         here = [
-            one for one in parties if one in scenario.containers and scenario.containers[one].node == source
+            one
+            for one in parties
+            if one in scenario.containers and scenario.containers[one].node == source
         ]
-        return next(iter([*here, *(one for one in parties if one in scenario.services), *parties]), name)
+        return next(
+            iter([*here, *(one for one in parties if one in scenario.services), *parties]), name
+        )
     short = name.removeprefix(TASKS)
     if name not in scenario.services and short in scenario.services:
         return short
@@ -40,7 +44,11 @@ def party_of(scenario: Scenario, target: str, source: str = "") -> str:
 def publishers(scenario: Scenario, port: str) -> list[str]:
     """The services and containers that publish a port by its number; of containers there may be one on each node."""
     specs = scenario.parties
-    return [name for name, spec in specs.items() if any(str(one.published) == port for one in spec.ports)]
+    return [
+        name
+        for name, spec in specs.items()
+        if any(str(one.published) == port for one in spec.ports)
+    ]
 
 
 def at_node(scenario: Scenario, target: str, protocol: str = "tcp") -> str | None:
@@ -59,9 +67,10 @@ def at_node(scenario: Scenario, target: str, protocol: str = "tcp") -> str | Non
         (one.mode == "host", name)
         for name, spec in specs.items()
         for one in spec.ports
-        if str(one.published) == port and one.protocol == protocol
+        if str(one.published) == port
+        and one.protocol == protocol
         and (name not in scenario.containers or scenario.containers[name].node == node)
-    ]  # fmt: skip
+    ]
     here = [name for _, name in owners if name in scenario.containers]
     return next(iter([*here, *(name for _, name in sorted(owners, key=lambda one: one[0]))]), None)
 
@@ -78,7 +87,9 @@ def by_publishers(scenario: Scenario) -> Scenario:
     for name, spec in scenario.load.items():
         node, _, port = spec.to.partition(":")
         party = at_node(scenario, spec.to, "tcp" if spec.datagram is None else "udp")
-        load[name] = spec if party is None else spec.model_copy(update={"to": f"{party}:{port}{AT}{node}"})
+        load[name] = (
+            spec if party is None else spec.model_copy(update={"to": f"{party}:{port}{AT}{node}"})
+        )
     return scenario if load == scenario.load else scenario.model_copy(update={"load": load})
 
 
@@ -122,12 +133,16 @@ def written_calls(spec: Service | Container) -> Iterator[tuple[PathTuple, Call]]
     """All calls that are written at a service or container, with their ways from there: its own, then those of its routes."""
     yield from ((("calls", k), call) for k, call in enumerate(spec.calls))
     for name, route in getattr(spec, "routes", {}).items():
-        yield from ((("routes", name, "calls", k), call) for k, call in enumerate(route.calls or ()))
+        yield from (
+            (("routes", name, "calls", k), call) for k, call in enumerate(route.calls or ())
+        )
 
 
 def made_per_request(spec: Service | Container, call: Call) -> float:
     """How often one of its written calls is made for a request that asks for no route in particular."""
-    return call.per_request * sum(one.share for one in served(spec) if any(call is c for c in one.calls))
+    return call.per_request * sum(
+        one.share for one in served(spec) if any(call is c for c in one.calls)
+    )
 
 
 def queues_at(scenario: Scenario, party: str) -> list[str]:
@@ -137,7 +152,11 @@ def queues_at(scenario: Scenario, party: str) -> list[str]:
 
 def consumers_of(scenario: Scenario, queue: str | None) -> list[str]:
     """The services that work a queue off."""
-    return [name for name, one in scenario.services.items() if queue is not None and one.consume == queue]
+    return [
+        name
+        for name, one in scenario.services.items()
+        if queue is not None and one.consume == queue
+    ]
 
 
 def routes_of(scenario: Scenario, load: str) -> list[str]:
@@ -151,7 +170,9 @@ def routes_of(scenario: Scenario, load: str) -> list[str]:
 def discovers(scenario: Scenario) -> bool:
     """Whether somebody asks managers for the tasks of a service."""
     return any(
-        call.discovery is not None for one in scenario.services.values() for _, call in written_calls(one)
+        call.discovery is not None
+        for one in scenario.services.values()
+        for _, call in written_calls(one)
     )
 
 
@@ -205,7 +226,9 @@ class Course:
     """What one request to a target leads to. ``route``: that it asks for. ``circular``: whether some calls lead back. ``endless``: whether calls that nobody waits for go round in a
     circle that never ends; then those are made up to a certain depth alone (`deepest`)."""
 
-    def __init__(self, scenario: Scenario, target: str, source: str = "", route: str | None = None) -> None:
+    def __init__(
+        self, scenario: Scenario, target: str, source: str = "", route: str | None = None
+    ) -> None:
         self.scenario = scenario
         self._served: dict[str, tuple[Served, ...]] = {}
         self.order: list[str] = []
@@ -252,7 +275,9 @@ class Course:
             if share:
                 yield (party, k), share
 
-    def _rounds(self, now: dict[_Served, float], deepest: int = MAX_ROUNDS + 1) -> list[dict[_Served, float]]:
+    def _rounds(
+        self, now: dict[_Served, float], deepest: int = MAX_ROUNDS + 1
+    ) -> list[dict[_Served, float]]:
         """What is asked by the request itself, by that, and so on until nothing is left; ``deepest``: where calls that nobody waits for end."""
         rounds: list[dict[_Served, float]] = []
         while now and len(rounds) <= MAX_ROUNDS:
@@ -262,7 +287,10 @@ class Course:
                 for call in self._served[party][k].calls:
                     if not call.wait and len(rounds) >= deepest:
                         continue
-                    asked = [party_of(self.scenario, call.to), *consumers_of(self.scenario, call.publish)]
+                    asked = [
+                        party_of(self.scenario, call.to),
+                        *consumers_of(self.scenario, call.publish),
+                    ]
                     for k, target in enumerate(
                         asked
                     ):  # a message goes to one of those who work its queue off
@@ -301,7 +329,9 @@ class Course:
         )
 
 
-def asked_of(scenario: Scenario, target: str, source: str = "", route: str | None = None) -> dict[str, float]:
+def asked_of(
+    scenario: Scenario, target: str, source: str = "", route: str | None = None
+) -> dict[str, float]:
     """How many requests each service and container gets for one request of ``source`` to ``target``, by calls of calls; callers stand
     before whom they call. Empty if the target is neither."""
     return Course(scenario, target, source, route).asked()

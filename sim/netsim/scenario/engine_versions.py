@@ -55,7 +55,11 @@ def facts() -> dict[str, Fact]:
     """What differs, by name; the first change the most."""
     return {
         name: Fact(
-            name, row["what"], row["matters"], tuple(Step(**step) for step in row["steps"]), row.get("hurts")
+            name,
+            row["what"],
+            row["matters"],
+            tuple(Step(**step) for step in row["steps"]),
+            row.get("hurts"),
         )
         for name, row in table("engines.yaml")["facts"].items()
     }
@@ -97,7 +101,11 @@ def parse_release(value: Any) -> str:
     if not isinstance(value, str):
         raise UnitError("WRONG_TYPE", expected)
     series, patch = ".".join(value.split(".")[:2]), value.split(".")[2:]
-    if series not in known or len(patch) > 1 or not all(part.isascii() and part.isdigit() for part in patch):
+    if (
+        series not in known
+        or len(patch) > 1
+        or not all(part.isascii() and part.isdigit() for part in patch)
+    ):
         raise UnitError("BAD_VALUE", expected, help=_nearest(value) or suggest(series, known))
     return value
 

@@ -27,9 +27,16 @@ WORKLOAD_METRICS = (
     "failed",
 )
 FAILOVER_METRICS = (
-    "exit_seen", "gossip_removed", "node_down", "leader_elected", "replaced", "whole", "node_back", "takeover",
+    "exit_seen",
+    "gossip_removed",
+    "node_down",
+    "leader_elected",
+    "replaced",
+    "whole",
+    "node_back",
+    "takeover",
     "outage",
-)  # fmt: skip
+)
 _STATION_METRICS = ("utilisation", "wait", "drops")
 _NODE_METRICS = ("cpu", "nic_tx", "nic_rx")
 _OVER_REPLICATIONS = ("p50", "p95", "max")
@@ -64,7 +71,9 @@ class Expectation:
     def matching(self, names: Iterable[str]) -> list[str]:
         """Those of ``names`` that it is about."""
         return (
-            [name for name in names if fnmatchcase(name, self.name)] if is_pattern(self.name) else [self.name]
+            [name for name in names if fnmatchcase(name, self.name)]
+            if is_pattern(self.name)
+            else [self.name]
         )
 
     @property
@@ -128,12 +137,18 @@ def _parse(text: str, workloads: list[str], nodes: list[str]) -> Expectation:
     if relative is not None:
         if kind in ("bottleneck", "failover") or metric == "drops":
             found = f"{path[0]} against a baseline"
-            raise ExpectError("BAD_EXPECTATION", "a limit of its own for this number", found, column=at + 1)
+            raise ExpectError(
+                "BAD_EXPECTATION", "a limit of its own for this number", found, column=at + 1
+            )
         sign = -1 if relative["sign"] == "-" else 1
         share = _change(text, at + relative.start("share")) if relative["sign"] else 0.0
-        return Expectation(text, kind, name, metric, detail, operator[0], sign * share, relative=True)
+        return Expectation(
+            text, kind, name, metric, detail, operator[0], sign * share, relative=True
+        )
     if not limit:
-        raise ExpectError("BAD_EXPECTATION", "a limit after the comparison", "nothing", column=at + 1)
+        raise ExpectError(
+            "BAD_EXPECTATION", "a limit after the comparison", "nothing", column=at + 1
+        )
     try:
         number = _limit_parser(kind, metric)(limit)
     except UnitError as error:
@@ -181,7 +196,9 @@ class _Path:
 
 def _metric(path: _Path, workloads: list[str], nodes: list[str]) -> tuple[str, str, str, str]:
     head, rest = path.split()
-    if head in workloads or (is_pattern(head) and any(fnmatchcase(name, head) for name in workloads)):
+    if head in workloads or (
+        is_pattern(head) and any(fnmatchcase(name, head) for name in workloads)
+    ):
         metric, detail = rest.split()
         _one_of(rest, metric, WORKLOAD_METRICS, path)
         if metric == "latency":
@@ -189,7 +206,9 @@ def _metric(path: _Path, workloads: list[str], nodes: list[str]) -> tuple[str, s
         elif metric == "outage":
             _one_of(detail, detail.text or "p95", _OVER_REPLICATIONS, path)
         elif detail.text:
-            raise ExpectError("BAD_EXPECTATION", f"nothing after {metric}", detail.text, column=detail.column)
+            raise ExpectError(
+                "BAD_EXPECTATION", f"nothing after {metric}", detail.text, column=detail.column
+            )
         return "workload", head, metric, detail.text
     if head == "bottleneck":
         _one_of(rest, rest.text, ("utilisation", "headroom"), path)
@@ -202,10 +221,15 @@ def _metric(path: _Path, workloads: list[str], nodes: list[str]) -> tuple[str, s
     if head in ("stations", "nodes"):
         name, metric_path = rest.split_last()
         _one_of(
-            metric_path, metric_path.text, _STATION_METRICS if head == "stations" else _NODE_METRICS, path
+            metric_path,
+            metric_path.text,
+            _STATION_METRICS if head == "stations" else _NODE_METRICS,
+            path,
         )
         if head == "nodes" and not any(fnmatchcase(node, name.text) for node in nodes):
-            expected = "a pattern that a node matches" if is_pattern(name.text) else "the name of a node"
+            expected = (
+                "a pattern that a node matches" if is_pattern(name.text) else "the name of a node"
+            )
             found, help = name.text or path.text, suggest(name.text, nodes)
             raise ExpectError("UNKNOWN_NODE", expected, found, help, name.column)
         return head[:-1], name.text, metric_path.text, ""
@@ -218,7 +242,9 @@ def _one_of(place: _Path, word: str, valid: tuple[str, ...], path: _Path) -> Non
     if word not in valid:
         expected = f"one of {', '.join(valid)} in {path.text}"
         column = min(place.column, path.column + len(path.text))
-        raise ExpectError("BAD_EXPECTATION", expected, word or "nothing", suggest(word, valid), column)
+        raise ExpectError(
+            "BAD_EXPECTATION", expected, word or "nothing", suggest(word, valid), column
+        )
 
 
 def _seconds(text: str) -> float:

@@ -29,7 +29,9 @@ def by_node_names(tree: Node) -> None:
         own.add(group[0])
         for i, hostname in enumerate(_values(group[1], ("hostnames", None)), 1):
             real[str(hostname[1].value)] = f"{group[0]}-{i}"
-    known = {name: node for name, node in real.items() if name not in own and name not in real.values()}
+    known = {
+        name: node for name, node in real.items() if name not in own and name not in real.values()
+    }
     for place in _PLACES if known else ():
         for _, node in _values(tree, place):
             if isinstance(node.value, str) and node.value in known:

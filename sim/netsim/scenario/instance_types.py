@@ -44,7 +44,8 @@ def catalogue() -> dict[str, dict[str, Fact]]:
     sources = data["sources"]
     return {
         name: {
-            word: Fact(value, sources[key], confidence) for word, (value, key, confidence) in facts.items()
+            word: Fact(value, sources[key], confidence)
+            for word, (value, key, confidence) in facts.items()
         }
         for name, facts in data["machines"].items()
     }
@@ -53,7 +54,9 @@ def catalogue() -> dict[str, dict[str, Fact]]:
 def filled(words: Mapping[Any, Any], facts: Mapping[str, Fact]) -> dict[Any, Any]:
     """The words of a group of nodes with those of its machine below them."""
     values = {
-        word: facts[word].value for word in ("cores", "processor", "memory", "price") if word in facts
+        word: facts[word].value
+        for word in ("cores", "processor", "memory", "price")
+        if word in facts
     } | dict(words)
     nic = values.get("nic")
     if nic is None or isinstance(nic, dict):
@@ -73,12 +76,25 @@ def page() -> str:
     for name, facts in catalogue().items():
         cells = [
             _cell(facts.get(word))
-            for word in ("cores", "processor", "memory", "rate", "baseline", "credit", "price", "offloads")
+            for word in (
+                "cores",
+                "processor",
+                "memory",
+                "rate",
+                "baseline",
+                "credit",
+                "price",
+                "offloads",
+            )
         ]
         lines.append(f"| `{name}` | {' | '.join(cells)} |")
     told = dict.fromkeys(fact.source for facts in catalogue().values() for fact in facts.values())
     return (
-        INTRO + "\n".join(lines) + "\n\n## Sources\n\n" + "\n".join(f"- {source}" for source in told) + "\n"
+        INTRO
+        + "\n".join(lines)
+        + "\n\n## Sources\n\n"
+        + "\n".join(f"- {source}" for source in told)
+        + "\n"
     )
 
 

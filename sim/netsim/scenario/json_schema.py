@@ -14,7 +14,11 @@ DRAFT = "http://json-schema.org/draft-07/schema#"
 def build() -> dict[str, Any]:
     """The schema, made from the models."""
     schema = _draft07(Scenario.model_json_schema(by_alias=True))
-    return {"$schema": DRAFT, "title": "netsim scenario", **{k: v for k, v in schema.items() if k != "title"}}
+    return {
+        "$schema": DRAFT,
+        "title": "netsim scenario",
+        **{k: v for k, v in schema.items() if k != "title"},
+    }
 
 
 def text() -> str:
@@ -33,7 +37,9 @@ def _draft07(value: Any) -> Any:
         return [_draft07(item) for item in value]
     if not isinstance(value, dict):
         return value.replace("#/$defs/", "#/definitions/") if isinstance(value, str) else value
-    new = {("definitions" if key == "$defs" else key): _draft07(item) for key, item in value.items()}
+    new = {
+        ("definitions" if key == "$defs" else key): _draft07(item) for key, item in value.items()
+    }
     if "$ref" in new and len(new) > 1:
         new["allOf"] = [{"$ref": new.pop("$ref")}]
     new.pop("default", None)

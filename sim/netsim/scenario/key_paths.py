@@ -53,7 +53,9 @@ class _Change:
         if value is None or way is None:
             return
         if self.new and _at(self.tree, way) is not None:
-            self._refuse("a path that is not there yet", "one that is", f"--set {self.path} replaces it")
+            self._refuse(
+                "a path that is not there yet", "one that is", f"--set {self.path} replaces it"
+            )
             return
         node = self.tree
         for part, after in zip(way[:-1], way[1:], strict=True):
@@ -76,7 +78,9 @@ class _Change:
             self.problems += error.problems
             return None
 
-    def _refuse(self, expected: str, found: str, help: str | None = None, code: str = "BAD_PATH") -> None:
+    def _refuse(
+        self, expected: str, found: str, help: str | None = None, code: str = "BAD_PATH"
+    ) -> None:
         self.problems.append(Problem(self.file, 0, 0, code, self.path, expected, found, help))
 
     def _way(self, parts: list[str]) -> PathTuple | None:
@@ -88,7 +92,9 @@ class _Change:
             if node is not None and isinstance(node.value, list):
                 number = _index(parts[0], len(node.value) + self.new)
                 if number is None:
-                    self._refuse("an index of the list", f"{parts[0]} in a list of {len(node.value)}")
+                    self._refuse(
+                        "an index of the list", f"{parts[0]} in a list of {len(node.value)}"
+                    )
                     return None
                 step = number, parts[1:]
             elif node is None or node.value is None or isinstance(node.value, dict):
@@ -102,7 +108,9 @@ class _Change:
             way, node = (*way, key), node and node.child(key)
         return way
 
-    def _key(self, node: Node | None, way: PathTuple, parts: list[str]) -> tuple[str | int, list[str]] | None:
+    def _key(
+        self, node: Node | None, way: PathTuple, parts: list[str]
+    ) -> tuple[str | int, list[str]] | None:
         """The key that the parts begin with, and the parts after it. Keys may have dots, like net.core.somaxconn."""
         there = node.value if node is not None and isinstance(node.value, dict) else {}
         for count in range(len(parts), 0, -1):
@@ -178,8 +186,14 @@ def _nearest(tree: Node, path: str, way: PathTuple, parts: list[str]) -> str | N
     if mended is not None:
         start = show_path((*way, mended))
         whole = start + "".join(part if part.startswith("[") else f".{part}" for part in parts[1:])
-        return whole if whole in every else nearest(whole, [one for one in every if one.startswith(start)])
-    return nearest(path, [one for one in every if one.rpartition(".")[2] == path.rpartition(".")[2]])
+        return (
+            whole
+            if whole in every
+            else nearest(whole, [one for one in every if one.startswith(start)])
+        )
+    return nearest(
+        path, [one for one in every if one.rpartition(".")[2] == path.rpartition(".")[2]]
+    )
 
 
 def _paths(node: Node | None, way: PathTuple) -> Iterator[PathTuple]:

@@ -66,7 +66,13 @@ def _too_much(scenario: Scenario, name: str, load: Load, factor: float) -> list[
             file = scenario.source or "<text>"
             problems.append(
                 Problem(
-                    file, line, col, "OUT_OF_RANGE", f"load.{name}.{key}", f"at most {most:.16g}{unit}", text
+                    file,
+                    line,
+                    col,
+                    "OUT_OF_RANGE",
+                    f"load.{name}.{key}",
+                    f"at most {most:.16g}{unit}",
+                    text,
                 )
             )
     return problems

@@ -44,7 +44,18 @@ def with_series(tree: Node, problems: list[Problem]) -> str:
                     texts.append(_put(node))
                 except UnitError as error:
                     path = show_path(("load", name, "arrivals", *way))
-                    problems.append(Problem(node.file, node.line, node.col, error.code, path, error.expected, error.found or "", error.help))  # fmt: skip
+                    problems.append(
+                        Problem(
+                            node.file,
+                            node.line,
+                            node.col,
+                            error.code,
+                            path,
+                            error.expected,
+                            error.found or "",
+                            error.help,
+                        )
+                    )
                     node.value = "1/s"
     return "".join(texts)
 
@@ -79,7 +90,12 @@ def _put(node: Node) -> str:
         ) from None
     points = [[f"{round(at / speed)}ps", f"{rate}/s"] for at, rate in _rows(text, named)]
     node.value = [
-        Node(node.file, node.line, node.col, [Node(node.file, node.line, node.col, cell) for cell in point])
+        Node(
+            node.file,
+            node.line,
+            node.col,
+            [Node(node.file, node.line, node.col, cell) for cell in point],
+        )
         for point in points
     ]
     return text
@@ -95,7 +111,9 @@ def _rows(text: str, file: str) -> Iterator[tuple[int, float]]:
         where = f"{', '.join(cells[:3])} in line {number} of {file}"
         if len(cells) < 2 or number > MAX_LINES:
             raise UnitError(
-                "BAD_VALUE", f"a time and a rate in each of at most {MAX_LINES:,} lines", found=where
+                "BAD_VALUE",
+                f"a time and a rate in each of at most {MAX_LINES:,} lines",
+                found=where,
             )
         try:
             at, rate = _time(cells[0]), _rate(cells[1])

@@ -45,7 +45,9 @@ _SERVICES = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
 _LANGUAGE = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
 
 
-def load(path: str | os.PathLike[str], overrides: Mapping[str, object] | Overrides | None = None) -> Scenario:
+def load(
+    path: str | os.PathLike[str], overrides: Mapping[str, object] | Overrides | None = None
+) -> Scenario:
     """Read a scenario file, or a stack file (services without ``netsim:``), for which the rest is guessed.
 
     ``overrides`` maps paths like ``services.web.replicas`` to new values: numbers, true or false, lists, mappings, or
@@ -56,7 +58,9 @@ def load(path: str | os.PathLike[str], overrides: Mapping[str, object] | Overrid
     text = read_text(file)
     if not _LANGUAGE.search(text):
         if _SERVICES.search(text):
-            return loads(resolve_name(GUESSES)(file), f"guesses beside {file}", overrides, source=file)
+            return loads(
+                resolve_name(GUESSES)(file), f"guesses beside {file}", overrides, source=file
+            )
         refuse_another_kind(text, file)
     return loads(text, file, overrides, source=file)
 
@@ -103,7 +107,9 @@ def loads(
     if joined is not None:
         known._notes, known._guesses = joined.notes, joined.guesses
     known._overrides = replace(asked, load=1.0)
-    known._sha256 = hashlib.sha256((text + asked.lines()).encode("utf-8", "surrogatepass")).hexdigest()
+    known._sha256 = hashlib.sha256(
+        (text + asked.lines()).encode("utf-8", "surrogatepass")
+    ).hexdigest()
     return known if asked.load == 1 else with_load(known, asked.load)
 
 
@@ -111,7 +117,9 @@ def _validate(tree: Node, problems: list[Problem]) -> Scenario | None:
     _name_kernels(tree)
     plain = tree.plain()
     if not isinstance(plain, dict):
-        problems.append(_problem(tree, (), "WRONG_TYPE", "a mapping with netsim: 1 and nodes", show(plain)))
+        problems.append(
+            _problem(tree, (), "WRONG_TYPE", "a mapping with netsim: 1 and nodes", show(plain))
+        )
         return None
     try:
         scenario = Scenario.model_validate(plain)
@@ -119,7 +127,9 @@ def _validate(tree: Node, problems: list[Problem]) -> Scenario | None:
         problems += [_translate(tree, dict(one)) for one in error.errors(include_url=False)]
         return None
     if scenario.warmup is None:
-        scenario = scenario.model_copy(update={"warmup": max(5 * PS_PER_S, scenario.duration // 10)})
+        scenario = scenario.model_copy(
+            update={"warmup": max(5 * PS_PER_S, scenario.duration // 10)}
+        )
     return scenario
 
 
@@ -134,7 +144,10 @@ def _name_kernels(tree: Node) -> None:
 
 def _name_releases(scenario: Scenario, tree: Node) -> None:
     """What is shown of the tree later says 20.10 and not 20.1."""
-    places: list[PathTuple] = [("swarm", "engine"), *(("nodes", group, "engine") for group in scenario.nodes)]
+    places: list[PathTuple] = [
+        ("swarm", "engine"),
+        *(("nodes", group, "engine") for group in scenario.nodes),
+    ]
     for node in (_at(tree, path) for path in places):
         if node is not None:
             node.value = as_written(node.value)
@@ -156,11 +169,15 @@ def _translate(tree: Node, error: dict[str, Any]) -> Problem:
         of_key = "[key]" in error["loc"]
         value = node.plain() if node is not None and not of_key else error.get("input")
         shown = context["found"] or show(value)
-        return _problem(tree, path, context["code"], context["expected"], shown, context["help"], of_key)
+        return _problem(
+            tree, path, context["code"], context["expected"], shown, context["help"], of_key
+        )
     if kind == "extra_forbidden":
         model = model_at(path[:-1])
         words = keys_of(model) if model else []
-        help = (instead(model.__name__, path[-1]) if model else None) or suggest(path[-1], words, "keys")
+        help = (instead(model.__name__, path[-1]) if model else None) or suggest(
+            path[-1], words, "keys"
+        )
         return _problem(tree, path, "UNKNOWN_KEY", "a known key", show(path[-1]), help, of_key=True)
     if kind == "missing":
         missing = str(error["loc"][-1])

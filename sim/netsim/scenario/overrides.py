@@ -46,12 +46,16 @@ class Overrides:
 
     def in_yaml(self, problems: list[Problem]) -> Overrides:
         """With all values as texts; what cannot be one is a problem."""
-        return Overrides(_texts(self.set, "--set", problems), _texts(self.add, "--add", problems), self.load)
+        return Overrides(
+            _texts(self.set, "--set", problems), _texts(self.add, "--add", problems), self.load
+        )
 
     def words(self) -> list[str]:
         """Each value as ``PATH=VALUE``, and the factor as ``3x the load``."""
         said = [
-            f"{path}={as_text(value)}" for values in (self.add, self.set) for path, value in values.items()
+            f"{path}={as_text(value)}"
+            for values in (self.add, self.set)
+            for path, value in values.items()
         ]
         return said if self.load == 1 else [*said, f"{self.load:g}x the load"]
 
@@ -88,5 +92,7 @@ def _texts(values: Mapping[str, object], option: str, problems: list[Problem]) -
             texts[path] = as_text(written_at(path, value))
         except (TypeError, ValueError) as error:
             expected = "a text, a number, true or false, a list or a mapping"
-            problems.append(Problem(f"{option} {path}", 0, 0, "WRONG_TYPE", path, expected, str(error)))
+            problems.append(
+                Problem(f"{option} {path}", 0, 0, "WRONG_TYPE", path, expected, str(error))
+            )
     return texts

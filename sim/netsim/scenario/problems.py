@@ -32,7 +32,9 @@ class Problem:
         """``file:line:col: CODE path: expected ..., got ...`` and, if there is one, a line of help."""
         place = f"{self.file}:{self.line}:{self.col}: " if self.line else f"{self.file}: "
         path = f" {self.path}" if self.path else ""
-        first = legible_lines(f"{place}{self.code}{path}: expected {self.expected}, got {self.found}")
+        first = legible_lines(
+            f"{place}{self.code}{path}: expected {self.expected}, got {self.found}"
+        )
         return f"{first}\n  help: {legible_lines(self.help)}" if self.help else str(first)
 
 

@@ -23,7 +23,9 @@ def at_brokers(scenario: Scenario) -> Scenario:
     def asked(calls: tuple[Call, ...]) -> tuple[Call, ...]:
         known = scenario.queues
         return tuple(
-            call.model_copy(update={"to": known[call.publish].at}) if call.publish in known else call
+            call.model_copy(update={"to": known[call.publish].at})
+            if call.publish in known
+            else call
             for call in calls
         )
 
@@ -31,7 +33,9 @@ def at_brokers(scenario: Scenario) -> Scenario:
         more: dict[str, object] = {"calls": asked(spec.calls)}
         if isinstance(spec, Service):
             more["routes"] = {
-                name: route if route.calls is None else route.model_copy(update={"calls": asked(route.calls)})
+                name: route
+                if route.calls is None
+                else route.model_copy(update={"calls": asked(route.calls)})
                 for name, route in spec.routes.items()
             }
         return spec.model_copy(update=more)
@@ -52,11 +56,18 @@ def check_queues(finder: Finder) -> None:
         if not any(service.consume == name for service in scenario.services.values()):
             help = f"say consume: {name} at a service"
             finder.add(
-                ("queues", name), "BAD_VALUE", "a queue that somebody works off", name, help, of_key=True
+                ("queues", name),
+                "BAD_VALUE",
+                "a queue that somebody works off",
+                name,
+                help,
+                of_key=True,
             )
     for name, service in scenario.services.items():
         path: PathTuple = ("services", name, "consume")
-        if service.consume is not None and finder.reference(path, service.consume, scenario.queues, "queue"):
+        if service.consume is not None and finder.reference(
+            path, service.consume, scenario.queues, "queue"
+        ):
             at = scenario.queues[service.consume].at
             if at in scenario.services:
                 shares_network(finder, path, name, at)

@@ -31,7 +31,9 @@ def values_along(scenario: Scenario, path: PathTuple) -> Iterator[Any]:
 
 
 def _name(model: BaseModel, part: str | int) -> str:
-    return {field.alias or name: name for name, field in type(model).model_fields.items()}[str(part)]
+    return {field.alias or name: name for name, field in type(model).model_fields.items()}[
+        str(part)
+    ]
 
 
 def _put(holder: Any, path: PathTuple, value: Any) -> Any:
@@ -45,4 +47,6 @@ def _put(holder: Any, path: PathTuple, value: Any) -> Any:
         return {**holder, first: _put(holder[first], rest, value)}
     if isinstance(holder, tuple):
         return tuple(_put(one, rest, value) if k == first else one for k, one in enumerate(holder))
-    return dataclasses.replace(holder, **{str(first): _put(getattr(holder, str(first)), rest, value)})
+    return dataclasses.replace(
+        holder, **{str(first): _put(getattr(holder, str(first)), rest, value)}
+    )

@@ -5,9 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 #: C0 but for tabs and line ends, DEL and C1; then what changes the direction of writing (Unicode's UAX 9).
-_ORDERS = {code: f"\\x{code:02x}" for code in (*range(32), *range(127, 160)) if chr(code) not in "\t\n"}
+_ORDERS = {
+    code: f"\\x{code:02x}" for code in (*range(32), *range(127, 160)) if chr(code) not in "\t\n"
+}
 _ORDERS |= {
-    code: f"\\u{code:04x}" for code in (0x200E, 0x200F, *range(0x202A, 0x202F), *range(0x2066, 0x206A))
+    code: f"\\u{code:04x}"
+    for code in (0x200E, 0x200F, *range(0x202A, 0x202F), *range(0x2066, 0x206A))
 }
 _ONE_LINE = _ORDERS | {ord("\t"): " ", ord("\n"): " "}
 

@@ -76,10 +76,14 @@ def with_habits(scenario: Scenario) -> tuple[Scenario, tuple[Habits, ...]]:
     """The scenario with the habits of known programs where it says nothing itself."""
     taken: list[Habits] = []
     services = {name: _of(scenario, name, spec, taken) for name, spec in scenario.services.items()}
-    containers = {name: _of(scenario, name, spec, taken) for name, spec in scenario.containers.items()}
+    containers = {
+        name: _of(scenario, name, spec, taken) for name, spec in scenario.containers.items()
+    }
     if not taken:
         return scenario, ()
-    return scenario.model_copy(update={"services": services, "containers": containers}), tuple(taken)
+    return scenario.model_copy(update={"services": services, "containers": containers}), tuple(
+        taken
+    )
 
 
 def _of(scenario: Scenario, party: str, spec: Spec, taken: list[Habits]) -> Spec:
@@ -104,7 +108,9 @@ def _of(scenario: Scenario, party: str, spec: Spec, taken: list[Habits]) -> Spec
             update = {key: _value(scenario, party, model, key, fact) for key, fact in given.items()}
             new = new.model_copy(update={group: part.model_copy(update=update)})
             values += [habit(f"{group}.{key}", fact) for key, fact in given.items()]
-    asks = {word.partition(".")[2]: fact for word, fact in habits.items() if word.startswith("calls.")}
+    asks = {
+        word.partition(".")[2]: fact for word, fact in habits.items() if word.startswith("calls.")
+    }
     if asks:
         new, used = _with_calls(scenario, new, asks)
         values += [habit(f"calls.{key}", asks[key]) for key in asks if key in used]
@@ -116,9 +122,15 @@ def _of(scenario: Scenario, party: str, spec: Spec, taken: list[Habits]) -> Spec
 def _pools_are_written(scenario: Scenario, party: str) -> bool:
     """Whether the scenario says how many connections each caller of a service keeps: a limit of connections means nothing beside a number that
     nobody wrote."""
-    callers: list[Service | Container] = [*scenario.services.values(), *scenario.containers.values()]
+    callers: list[Service | Container] = [
+        *scenario.services.values(),
+        *scenario.containers.values(),
+    ]
     calls = [
-        call for one in callers for _, call in written_calls(one) if party_of(scenario, call.to) == party
+        call
+        for one in callers
+        for _, call in written_calls(one)
+        if party_of(scenario, call.to) == party
     ]
     return all("connection" in call.model_fields_set for call in calls)
 
@@ -127,10 +139,14 @@ def habit(word: str, fact: dict[str, Any]) -> Habit:
     if "after" in fact:
         return Habit(word, f"{fact['after']} after its last request", str(fact["how"]))
     if "per_core" in fact:
-        return Habit(word, f"{fact['per_core']} for each core and {fact['more']} more", str(fact["how"]))
+        return Habit(
+            word, f"{fact['per_core']} for each core and {fact['more']} more", str(fact["how"])
+        )
     value = fact["value"]
     shown = (
-        ", ".join(f"{k}: {v}" for k, v in value.items()) if isinstance(value, dict) else str(value).lower()
+        ", ".join(f"{k}: {v}" for k, v in value.items())
+        if isinstance(value, dict)
+        else str(value).lower()
     )
     return Habit(word, f"{{{shown}}}" if isinstance(value, dict) else shown, str(fact["how"]))
 
@@ -141,8 +157,15 @@ def _value(scenario: Scenario, party: str, model: Any, key: str, fact: dict[str,
         longest = max(MIN_PS, round(LONGEST * Course(scenario, party).work_ps()))
         return longest + (Image.model_validate({"stop": fact["after"]}).stop or 0)
     if "per_core" in fact:
-        return int(fact["per_core"] * max(group.cores for group in scenario.nodes.values())) + fact["more"]
-    return None if fact["value"] == "never" else getattr(model.model_validate({key: fact["value"]}), key)
+        return (
+            int(fact["per_core"] * max(group.cores for group in scenario.nodes.values()))
+            + fact["more"]
+        )
+    return (
+        None
+        if fact["value"] == "never"
+        else getattr(model.model_validate({key: fact["value"]}), key)
+    )
 
 
 def _with_calls(scenario: Scenario, spec: Spec, asks: dict[str, Any]) -> tuple[Spec, set[str]]:
@@ -155,7 +178,9 @@ def _with_calls(scenario: Scenario, spec: Spec, asks: dict[str, Any]) -> tuple[S
     more: dict[str, Any] = {"calls": of(spec.calls)}
     if isinstance(spec, Service):
         more["routes"] = {
-            name: route if route.calls is None else route.model_copy(update={"calls": of(route.calls)})
+            name: route
+            if route.calls is None
+            else route.model_copy(update={"calls": of(route.calls)})
             for name, route in spec.routes.items()
         }
     return spec.model_copy(update=more), used

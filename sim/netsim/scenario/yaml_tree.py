@@ -30,7 +30,9 @@ _INT = re.compile(r"[-+]?(?:0|[1-9][0-9]{0,29})")
 _FLOAT = re.compile(r"[-+]?(?:\.[0-9]{1,30}|[0-9]{1,30}(?:\.[0-9]{0,30})?)(?:[eE][-+]?[0-9]{1,4})?")
 _SPECIAL_FLOAT = re.compile(r"[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)")
 #: Written as what it is: Python takes ten times as long to read a list of what it is not, at every start.
-_NOT_TEXT = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufeff\ufffe\uffff]")
+_NOT_TEXT = re.compile(
+    "[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufeff\ufffe\uffff]"
+)
 _EXPECTED_FOUND = re.compile(r"expected (.+?),? but (?:found|got) (.+)", re.DOTALL)
 
 Scalar = str | int | float | bool | None
@@ -91,7 +93,11 @@ class Node:
         """
         node, at = self, (self.file, self.line, self.col)
         for index, part in enumerate(path):
-            entry = node.value.get(part) if isinstance(node.value, dict) and isinstance(part, str) else None
+            entry = (
+                node.value.get(part)
+                if isinstance(node.value, dict) and isinstance(part, str)
+                else None
+            )
             below = node.child(part)
             if below is None:
                 return at
@@ -177,11 +183,17 @@ def parse(
             tree = _Builder(file, told, at, dialect).build(_alike(quick(text)))
             problems += told
             return tree
-    return parse_slowly(text, file, problems, at, dialect)  # its words for what is wrong are the better ones
+    return parse_slowly(
+        text, file, problems, at, dialect
+    )  # its words for what is wrong are the better ones
 
 
 def parse_slowly(
-    text: str, file: str, problems: list[Problem], at: tuple[int, int], dialect: Dialect | None = None
+    text: str,
+    file: str,
+    problems: list[Problem],
+    at: tuple[int, int],
+    dialect: Dialect | None = None,
 ) -> Node:
     """The same by PyYAML's own scanner."""
     loader = yaml.SafeLoader("")
@@ -222,7 +234,9 @@ def _alike(loader: Any) -> Iterator[yaml.Event]:
 class _Builder:
     """Builds the tree from events, without recursion."""
 
-    def __init__(self, file: str, problems: list[Problem], at: tuple[int, int], dialect: Dialect) -> None:
+    def __init__(
+        self, file: str, problems: list[Problem], at: tuple[int, int], dialect: Dialect
+    ) -> None:
         self.file = file
         self.dialect = dialect
         self.problems = problems
@@ -247,11 +261,17 @@ class _Builder:
             elif isinstance(event, yaml.ScalarEvent):
                 self._check_tag(event.tag, line, col)
                 value = self.dialect.scalar(event)
-                node = Node(self.file, line, col, legible(value) if isinstance(value, str) else value)
+                node = Node(
+                    self.file, line, col, legible(value) if isinstance(value, str) else value
+                )
                 node.text = legible(event.value)
                 node.quote = {"'": 1, '"': 1, "|": None, ">": None}.get(event.style or "", 0)
-                if isinstance(node.value, str) and any("\ud800" <= c <= "\udfff" for c in node.value):
-                    _refuse(self.file, "BINARY", "text", "half a character (a surrogate)", line, col)
+                if isinstance(node.value, str) and any(
+                    "\ud800" <= c <= "\udfff" for c in node.value
+                ):
+                    _refuse(
+                        self.file, "BINARY", "text", "half a character (a surrogate)", line, col
+                    )
                 if event.anchor:
                     self.anchors[event.anchor] = node
                 self._add(node, line, col, raw=event.value)
@@ -306,8 +326,15 @@ class _Builder:
             self._collect_merge(parent, node, line, col)
         elif name in parent.node.value:
             first = parent.node.value[name].line
-            self._problem("DUPLICATE_KEY", "every key once", f"{show(name)} again", line, col,
-                          help=f"first given in line {first}", path=self._path(name))  # fmt: skip
+            self._problem(
+                "DUPLICATE_KEY",
+                "every key once",
+                f"{show(name)} again",
+                line,
+                col,
+                help=f"first given in line {first}",
+                path=self._path(name),
+            )
         else:
             parent.node.value[name] = Entry(line, col, node)
             self._grow(parent.node, node.size, line, col)
@@ -318,12 +345,19 @@ class _Builder:
             if isinstance(source.value, dict):
                 parent.merges.append(source)
             else:
-                self._problem("WRONG_TYPE", "a mapping to merge", show(source.plain()), line, col,
-                              path=self._path("<<"))  # fmt: skip
+                self._problem(
+                    "WRONG_TYPE",
+                    "a mapping to merge",
+                    show(source.plain()),
+                    line,
+                    col,
+                    path=self._path("<<"),
+                )
 
     def _merge(self, closed: _Open) -> None:
         for source in closed.merges:
-            assert isinstance(source.value, dict) and isinstance(closed.node.value, dict)
+            assert isinstance(source.value, dict)
+            assert isinstance(closed.node.value, dict)
             for name, entry in source.value.items():
                 if name not in closed.node.value:
                     closed.node.value[name] = entry
@@ -346,9 +380,16 @@ class _Builder:
         if node is None:
             if any(o.anchor == anchor for o in self.open):
                 _refuse(
-                    self.file, "ALIAS_CYCLE", "an alias outside its anchor", f"*{anchor} in itself", line, col
+                    self.file,
+                    "ALIAS_CYCLE",
+                    "an alias outside its anchor",
+                    f"*{anchor} in itself",
+                    line,
+                    col,
                 )
-            _refuse(self.file, "UNKNOWN_ALIAS", "an anchor given before", f"*{show(anchor)}", line, col)
+            _refuse(
+                self.file, "UNKNOWN_ALIAS", "an anchor given before", f"*{show(anchor)}", line, col
+            )
         return node
 
     def _check_tag(self, tag: str | None, line: int, col: int) -> None:
@@ -417,5 +458,7 @@ def _line_col(text: str, index: int) -> tuple[int, int]:
     return text.count("\n", 0, index) + 1, index - (text.rfind("\n", 0, index) + 1) + 1
 
 
-def _refuse(file: str, code: str, expected: str, found: str, line: int = 0, col: int = 0) -> NoReturn:
+def _refuse(
+    file: str, code: str, expected: str, found: str, line: int = 0, col: int = 0
+) -> NoReturn:
     raise ScenarioError([Problem(file, line, col, code, "", expected, found)])

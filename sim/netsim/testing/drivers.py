@@ -30,9 +30,18 @@ __all__ = ["DriverContract", "installed"]
 
 NIC_MTUS = (1280, 1500, 9000)
 #: What paths have at their ends and at cards, whatever the driver: no driver says these.
-ENDS = {stage for stage in STAGES if stage.partition(".")[0] in ("tcp", "udp", "dns", "tls", "nic", "irq")} | {
-    "ip.recv", "ip.fragment", "ip.reassemble", "rps", "rps.backlog", *BESIDE,
-}  # fmt: skip
+ENDS = {
+    stage
+    for stage in STAGES
+    if stage.partition(".")[0] in ("tcp", "udp", "dns", "tls", "nic", "irq")
+} | {
+    "ip.recv",
+    "ip.fragment",
+    "ip.reassemble",
+    "rps",
+    "rps.backlog",
+    *BESIDE,
+}
 #: ESP pads to four bytes, so an underlay packet may be a little larger than the bytes of the stages say.
 MAX_PADDING = 3
 
@@ -81,11 +90,14 @@ class DriverContract:
     def test_it_says_who_it_is(self) -> None:
         """It has the parts of a driver, and a name that a scenario can write."""
         assert isinstance(self.driver, Driver)
-        assert self.driver.name and self.driver.name == self.driver.name.strip()
+        assert self.driver.name
+        assert self.driver.name == self.driver.name.strip()
         assert self.driver.scope in ("swarm", "node")
         assert self.driver.words <= set(Network.model_fields), "words are those of a network"
         own = registry.BUILT_IN.get(self.driver.name)
-        assert own is None or isinstance(self.driver, type(own)), "a built-in driver cannot be replaced"
+        assert own is None or isinstance(self.driver, type(own)), (
+            "a built-in driver cannot be replaced"
+        )
 
     def test_it_accepts_what_it_is_for(self) -> None:
         """The networks to try are accepted, and what they say is understood."""
@@ -112,8 +124,12 @@ class DriverContract:
         assert not d.balanced or (d.named and not d.per_node)
         for network in self.specs():
             across = d.barrier(network, False) is None
-            assert not (across and d.per_node and d.addressed), "nodes would give out the same addresses"
-            assert not across or d.underlay_mtu(network, 1500) > 0, "what it sends between nodes has a size"
+            assert not (across and d.per_node and d.addressed), (
+                "nodes would give out the same addresses"
+            )
+            assert not across or d.underlay_mtu(network, 1500) > 0, (
+                "what it sends between nodes has a size"
+            )
             number = d.vlan(network)
             assert number is None or (0 < number < 4095 and "vlan.tag" in d.leave(network))
 
@@ -137,12 +153,16 @@ class DriverContract:
         """The underlay's packet is the endpoint's with what the stages add (VLAN tags are not part of an MTU)."""
         for network in self.specs():
             for nic_mtu in NIC_MTUS:
-                inner, outer = (f(network, nic_mtu) for f in (self.driver.mtu, self.driver.underlay_mtu))
+                inner, outer = (
+                    f(network, nic_mtu) for f in (self.driver.mtu, self.driver.underlay_mtu)
+                )
                 assert inner > 0
                 if outer:
                     added = self.driver.stage_bytes
                     put_on = sum(
-                        added.get(s, 0) for s in self.driver.leave(network) if not s.startswith("vlan.")
+                        added.get(s, 0)
+                        for s in self.driver.leave(network)
+                        if not s.startswith("vlan.")
                     )
                     assert 0 <= outer - inner - put_on <= MAX_PADDING
 
@@ -166,7 +186,8 @@ class DriverContract:
             for there, back in ways:
                 assert _translations(there) == _translations(back)
             if d.publishes:
-                assert d.publish(network, False) and d.publish_reply(network)
+                assert d.publish(network, False)
+                assert d.publish_reply(network)
 
     def test_only_state_tells_new_from_known_connections(self) -> None:
         """The first packet of a connection takes the same way; only lookups become entries."""
@@ -235,7 +256,8 @@ class DriverContract:
             assert (model.tasks["one"].egress is not None) == routed
             if routed:
                 there, back = _both(model, "one", "outside")
-                assert there.stages[0].stage == "tcp.send" and back.stages[-1].stage == "tcp.recv"
+                assert there.stages[0].stage == "tcp.send"
+                assert back.stages[-1].stage == "tcp.recv"
             else:
                 _refused(model, "one", "outside", "no way to outside")
 
@@ -254,8 +276,16 @@ def _as_it_is() -> Iterator[None]:
 def _scenario(driver: Driver, words: Mapping[str, Any]) -> str:
     import json
 
-    said = {"driver": driver.name, **({"attachable": True} if "attachable" in driver.words else {}), **words}
-    own = driver.name in ("host", "none", "bridge", "docker_gwbridge") and not words and not driver.addressed
+    said = {
+        "driver": driver.name,
+        **({"attachable": True} if "attachable" in driver.words else {}),
+        **words,
+    }
+    own = (
+        driver.name in ("host", "none", "bridge", "docker_gwbridge")
+        and not words
+        and not driver.addressed
+    )
     name = driver.name if own else "net"
     networks = {} if own else {"net": said}
     containers = {
@@ -269,7 +299,9 @@ def _scenario(driver: Driver, words: Mapping[str, Any]) -> str:
 def _both(model: Model, src: str, target: str) -> tuple[Path, Path]:
     reached = reach(model, src, target)
     dst = reached.candidates[0]
-    return request_path(model, reached, src, dst, None, True), reply_path(model, reached, src, dst, None)
+    return request_path(model, reached, src, dst, None, True), reply_path(
+        model, reached, src, dst, None
+    )
 
 
 def _translations(stages: Stages) -> list[str]:
@@ -278,7 +310,8 @@ def _translations(stages: Stages) -> list[str]:
 
 def _whole(path: Path) -> None:
     """From one socket to another, with room for payload, and nothing left around it."""
-    assert path.stages[0].stage == "tcp.send" and path.stages[-1].stage == "tcp.recv"
+    assert path.stages[0].stage == "tcp.send"
+    assert path.stages[-1].stage == "tcp.recv"
     assert path.mss_bytes > 0
     around = [stage.bytes_added for stage in path.stages]
     assert sum(around) == around[0], "only the segment's own headers are left at the receiver"

@@ -49,7 +49,9 @@ class Replayed:
 
 def service_of(trace: Trace) -> Service:
     """The service of a trace with its first destinations."""
-    numbers = {number for number, _ in trace["dests"]} | {op[1] for op in trace["ops"] if op[0] == "add"}
+    numbers = {number for number, _ in trace["dests"]} | {
+        op[1] for op in trace["ops"] if op[0] == "add"
+    }
     made = Service(trace["scheduler"], len(numbers), _flags(trace))
     for number, weight in trace["dests"]:
         _add(made, trace, number, weight, int(trace.get("u") or 0))
@@ -120,7 +122,9 @@ def replay(trace: Trace) -> Replayed:
             first = f"operation {step} {op}: the kernel chose {seen}, netsim {chosen[0] or NOBODY}"
         for world in worlds:
             if isinstance(seen, int) and world.made.knows(seen):  # go on with what the kernel did
-                world.made.bind(seen, not trace.get("udp"))  # UDP always counts as inactive (ip_vs_bind_dest)
+                world.made.bind(
+                    seen, not trace.get("udp")
+                )  # UDP always counts as inactive (ip_vs_bind_dest)
                 world.open[op[1]] = seen
     final = {int(number): tuple(row) for number, row in trace["final"].items()}
     ends = [world.made.counters() for world in _possible(worlds)]
@@ -193,7 +197,9 @@ def read(path: Path) -> list[Trace]:
         raise TraceError(f"{path}: expected a list of traces")
     for i, trace in enumerate(data):
         missing = [
-            key for key in ("scheduler", "dests", "ops", "results", "final", "vip") if key not in trace
+            key
+            for key in ("scheduler", "dests", "ops", "results", "final", "vip")
+            if key not in trace
         ]
         if missing:
             raise TraceError(f"{path}: trace {i} lacks {', '.join(missing)}")

@@ -23,12 +23,21 @@ STEP_PS = PS_PER_S // 100
 TIMED = ("hang_up", "wait", "templates", "entries")
 ENOUGH = 1 << 30
 #: The kernel's own settings; Docker's are others.
-DEFAULTS = {"conn_reuse_mode": 1, "expire_nodest_conn": 0, "expire_quiescent_template": 0, "drop_entry": 0}
+DEFAULTS = {
+    "conn_reuse_mode": 1,
+    "expire_nodest_conn": 0,
+    "expire_quiescent_template": 0,
+    "drop_entry": 0,
+}
 
 
 def is_timed(trace: Mapping[str, Any]) -> bool:
     """Whether a trace is one of these."""
-    return bool(trace.get("persistent") or trace.get("sysctls") or any(op[0] in TIMED for op in trace["ops"]))
+    return bool(
+        trace.get("persistent")
+        or trace.get("sysctls")
+        or any(op[0] in TIMED for op in trace["ops"])
+    )
 
 
 def address_of(pattern: str, **number: int) -> int:
@@ -61,13 +70,21 @@ class Node:
                 bool(sysctls["expire_quiescent_template"]),
             )
         dests = [
-            (address_of(trace["dest_ip"], dest=number), weights.get(number, -1)) for number in self.numbers
+            (address_of(trace["dest_ip"], dest=number), weights.get(number, -1))
+            for number in self.numbers
         ]
         self.balancer = table.balancer(
-            1, trace["scheduler"], flags, address_of(trace["vip"].rpartition(":")[0]), dests,
-            reuse_mode=sysctls["conn_reuse_mode"], drops=False, expire_nodest=bool(sysctls["expire_nodest_conn"]),
-            persistence=persistence, random_drop=sysctls["drop_entry"] == DROP_ALWAYS,
-        )  # fmt: skip
+            1,
+            trace["scheduler"],
+            flags,
+            address_of(trace["vip"].rpartition(":")[0]),
+            dests,
+            reuse_mode=sysctls["conn_reuse_mode"],
+            drops=False,
+            expire_nodest=bool(sysctls["expire_nodest_conn"]),
+            persistence=persistence,
+            random_drop=sysctls["drop_entry"] == DROP_ALWAYS,
+        )
         self.open: dict[Any, int] = {}
 
     def run(self) -> Iterator[Any]:
@@ -93,13 +110,20 @@ class Node:
             return self.entries()
         elif verb != "wait":
             what = {"add": y.ADD, "weight": y.WEIGHT, "del": y.REMOVE}[verb]
-            table.later(self.balancer, self.places[op[1]], what, op[2] if len(op) > 2 else 0, self.now)
+            table.later(
+                self.balancer, self.places[op[1]], what, op[2] if len(op) > 2 else 0, self.now
+            )
         return None
 
     def _open(self, conn: Any, source: int, port: int) -> int | None:
         table = self.table
         row = table.begin(
-            source, 1, address_of(self.trace["src_ip"], src=source), self.balancer, (port, 1), self.now
+            source,
+            1,
+            address_of(self.trace["src_ip"], src=source),
+            self.balancer,
+            (port, 1),
+            self.now,
         )
         place = table.choose(row, self.now) if row >= 0 else y.NOBODY
         if place < 0:
@@ -133,7 +157,10 @@ class Node:
         self.table.expire(self.now, self.balancer)
         memory = self.table.memory
         first = y.balancer_at(memory, self.balancer).dests
-        dests = {n: dest_at(memory, first + place * Destination.WIDTH) for n, place in self.places.items()}
+        dests = {
+            n: dest_at(memory, first + place * Destination.WIDTH)
+            for n, place in self.places.items()
+        }
         return {n: (dest.weight, dest.activeconns, dest.inactconns) for n, dest in dests.items()}
 
 

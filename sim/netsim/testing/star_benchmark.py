@@ -45,9 +45,13 @@ class Setup:
     """A star that is ready to run: build it first, then measure `run` alone."""
 
     def __init__(
-        self, hosts: int = 32, duration_ns: int = 20_000_000, payload_bytes: int = 1448, gap_ps: int = 11_584_000,
+        self,
+        hosts: int = 32,
+        duration_ns: int = 20_000_000,
+        payload_bytes: int = 1448,
+        gap_ps: int = 11_584_000,
         buffer: int = 1_000_000,
-    ) -> None:  # fmt: skip
+    ) -> None:
         scenario = loads(SCENARIO.format(hosts=hosts, duration_ns=duration_ns, buffer=buffer))
         self.world = World(scenario, build_model(scenario), 1, 0)
         self.until_ps = duration_ns * 1000
@@ -57,9 +61,17 @@ class Setup:
             target = nodes[(i + 1) % hosts]
             wire = PathStage("wire", target.name, Context.DELAY, None, LATENCY_PS)
             stages = (
-                PathStage("nic.tx", source.name, Context.LINK, source.tx_station, bytes_added=HEADERS_BYTES), wire,
-                PathStage("switch", target.name, Context.LINK, target.switch_station), wire,
-            )  # fmt: skip
+                PathStage(
+                    "nic.tx",
+                    source.name,
+                    Context.LINK,
+                    source.tx_station,
+                    bytes_added=HEADERS_BYTES,
+                ),
+                wire,
+                PathStage("switch", target.name, Context.LINK, target.switch_station),
+                wire,
+            )
             route = Route(Path(stages, payload_bytes))
             self.streams.append(Datagrams(f"star.{i}", route, payload_bytes, gap_ps, self.until_ps))
 

@@ -45,7 +45,9 @@ def by_laws(name: str, code: str, where: str, swarm: Swarm) -> LimitCase:
     two that are close."""
     first, second = swarm.limits()[:2]
     if (first.code, first.where) != (code, where) or second.used > DISTANCE * first.used:
-        raise ValueError(f"{name}: {first.used:.3f} {first.sentence}; {second.used:.3f} {second.sentence}")
+        raise ValueError(
+            f"{name}: {first.used:.3f} {first.sentence}; {second.used:.3f} {second.sentence}"
+        )
     return LimitCase(name, swarm.to_yaml(name), code, where, 1 / first.used, first.sentence)
 
 
@@ -63,6 +65,8 @@ def stated(
 
 def at_load(text: str, factor: float, duration_s: int) -> str:
     """A scenario with so many times the load, for so long."""
-    text = re.sub(r"poisson: ([\d.]+)/s", lambda found: f"poisson: {float(found[1]) * factor:.6g}/s", text)
+    text = re.sub(
+        r"poisson: ([\d.]+)/s", lambda found: f"poisson: {float(found[1]) * factor:.6g}/s", text
+    )
     text = re.sub(r"users: (\d+)", lambda found: f"users: {round(int(found[1]) * factor)}", text)
     return re.sub(r"(?m)^duration: \S+", f"duration: {duration_s}s", text)

@@ -105,8 +105,12 @@ class Swarm:
     def held_ms(self, name: str) -> float:
         """How long a request holds a worker where nothing waits for anything."""
         service = self.services[name]
-        behind = sum(count * (self.held_ms(callee) + INNER_MS) for callee, count in service.calls.items())
-        return service.cpu_ms + service.wait_ms + (behind if service.work.get("blocking", True) else 0)
+        behind = sum(
+            count * (self.held_ms(callee) + INNER_MS) for callee, count in service.calls.items()
+        )
+        return (
+            service.cpu_ms + service.wait_ms + (behind if service.work.get("blocking", True) else 0)
+        )
 
     def limits(self) -> list[Limit]:
         """Everything that the load could fill, the fullest first."""
@@ -116,9 +120,13 @@ class Swarm:
     def _cores(self) -> list[Limit]:
         rates, found = self.per_s(), []
         for group, nodes in self.nodes.items():
-            works = {n: s.cpu_ms * rates[n] / 1e3 for n, s in self.services.items() if s.on == group}
+            works = {
+                n: s.cpu_ms * rates[n] / 1e3 for n, s in self.services.items() if s.on == group
+            }
             have = nodes.count * nodes.cores
-            terms = " + ".join(f"{rates[n]:g}/s x {self.services[n].cpu_ms:g} ms of {n}" for n in works)
+            terms = " + ".join(
+                f"{rates[n]:g}/s x {self.services[n].cpu_ms:g} ms of {n}" for n in works
+            )
             text = f"{terms} = {sum(works.values()):.3g} cores of {have} of {group}"
             found.append(Limit("cpu", group, sum(works.values()) / have, text))
         return found
@@ -180,13 +188,19 @@ class Swarm:
             "load": loads,
         }
         return yaml.dump(
-            {**head, **body, **self.more}, Dumper=DUMPER, sort_keys=False, default_flow_style=None, width=140
+            {**head, **body, **self.more},
+            Dumper=DUMPER,
+            sort_keys=False,
+            default_flow_style=None,
+            width=140,
         )
 
     def _service(self, name: str, published: bool) -> dict[str, Any]:
         service = self.services[name]
         written: dict[str, Any] = {"networks": ["shop"]}
-        written |= {"mode": "global"} if service.replicas is None else {"replicas": service.replicas}
+        written |= (
+            {"mode": "global"} if service.replicas is None else {"replicas": service.replicas}
+        )
         if published:
             written["ports"] = [f"{self.port(name)}:80"]
         alone = f"node.role == {self.nodes[service.on].role}"
@@ -203,9 +217,12 @@ class Swarm:
             written["work"] = {**work, **service.work}
         if service.calls:
             counts = {
-                callee: {"count": count} if count > 1 else {} for callee, count in service.calls.items()
+                callee: {"count": count} if count > 1 else {}
+                for callee, count in service.calls.items()
             }
-            written["calls"] = [{"to": callee, **count, **service.call} for callee, count in counts.items()]
+            written["calls"] = [
+                {"to": callee, **count, **service.call} for callee, count in counts.items()
+            ]
         return {**written, **service.more}
 
     def port(self, name: str) -> int:
@@ -215,7 +232,9 @@ class Swarm:
     def _nodes(self, name: str) -> dict[str, Any]:
         nodes = self.nodes[name]
         written: dict[str, Any] = {"role": nodes.role, "count": nodes.count, "cores": nodes.cores}
-        written["nic"] = {"rate": f"{nodes.gbit:g}Gbit" if nodes.gbit >= 1 else f"{nodes.gbit * 1e3:g}Mbit"}
+        written["nic"] = {
+            "rate": f"{nodes.gbit:g}Gbit" if nodes.gbit >= 1 else f"{nodes.gbit * 1e3:g}Mbit"
+        }
         if len(self.nodes) > 1:
             written["labels"] = {"tier": name}
         return {**written, **nodes.more}

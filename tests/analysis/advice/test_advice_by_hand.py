@@ -43,7 +43,8 @@ def against_a_load(file: Path, one: dict[str, Any], workload: str) -> None:
     data = netsim.run(scenario, advice="quick").data
     factor = data["answer"]["capacity"]["factor"]
     if after["factor"] is None:
-        assert factor["value"] is None and factor["low"] == pytest.approx(after["factor_low"], rel=0.1)
+        assert factor["value"] is None
+        assert factor["low"] == pytest.approx(after["factor_low"], rel=0.1)
     else:
         assert after["factor_low"] <= factor["value"] <= after["factor_high"], one["text"]
     (usual,) = (row for row in data["answer"]["curve"] if row["factor"] == 1)

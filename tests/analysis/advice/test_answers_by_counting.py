@@ -21,7 +21,9 @@ SHOP = (Path(__file__).parent / "shop.yaml").read_text()
 
 
 def answer(text: str, **overrides: Any) -> dict[str, Any]:
-    found: dict[str, Any] = netsim.run(loads(text, overrides=overrides), advice="quick").data["answer"]
+    found: dict[str, Any] = netsim.run(loads(text, overrides=overrides), advice="quick").data[
+        "answer"
+    ]
     return found
 
 
@@ -61,12 +63,11 @@ def test_capacity_is_where_the_cores_are_full(usual: dict[str, Any]) -> None:
     has one task of each of the four, is full at 32.5 times this load (by runs of 20 s)."""
     factor = usual["capacity"]["factor"]
     assert usual["verdict"] == "fits"
-    assert (
-        factor["value"] == pytest.approx(32.5, rel=0.10)
-        and factor["low"] <= factor["value"] <= factor["high"]
-    )
+    assert factor["value"] == pytest.approx(32.5, rel=0.10)
+    assert factor["low"] <= factor["value"] <= factor["high"]
     assert usual["capacity"]["cause"]["code"] == "cpu"
-    assert not usual["causes"] and not usual["advice"]
+    assert not usual["causes"]
+    assert not usual["advice"]
 
 
 def test_a_crash_says_nothing_of_normal_times() -> None:
@@ -81,7 +82,8 @@ def test_what_a_crash_costs_stands_apart() -> None:
     found = answer(crash("worker-2"))
     assert [cause["code"] for cause in found["causes"]] == ["undetected_node"]
     (advice,) = found["advice"]
-    assert "retries" in advice["text"] and advice["after"]["lost"] < advice["before"]["lost"] / 2
+    assert "retries" in advice["text"]
+    assert advice["after"]["lost"] < advice["before"]["lost"] / 2
 
 
 @pytest.mark.usefixtures("known")
@@ -91,7 +93,8 @@ def test_two_managers_are_no_majority_without_one_and_three_are() -> None:
     (cause,) = found["causes"]
     assert cause["code"] == "no_majority"
     (advice,) = found["advice"]
-    assert advice["set"]["nodes.manager.count"] == "3" and advice["text"].startswith("3 managers (now 2)")
+    assert advice["set"]["nodes.manager.count"] == "3"
+    assert advice["text"].startswith("3 managers (now 2)")
     assert (advice["before"]["outcome"], advice["after"]["outcome"]) == ("never", "recovered")
 
 
@@ -115,7 +118,10 @@ def test_a_pool_of_the_client_that_is_too_small_is_named_and_not_the_swarm(tmp_p
         **{"load.users.arrivals": "{poisson: 2100/s}", "replications": "1", "duration": "5s"},
     )
     assert found["causes"][0]["code"] == "client_pool"
-    assert "does not fit, since the connection pool of users is full. The swarm carries" in found["text"]
+    assert (
+        "does not fit, since the connection pool of users is full. The swarm carries"
+        in found["text"]
+    )
     assert "then bottleneck.utilisation < 80% fails, since the cores of worker-" in found["text"]
     assert any("load.users.connection" in advice["set"] for advice in found["advice"])
 
@@ -133,7 +139,8 @@ def test_nobody_is_told_to_replicate_a_global_service() -> None:
             "duration": "10s",
         },
     )
-    assert found["verdict"] == "tight" and found["capacity"]["cause"]["where"] == "manager"
+    assert found["verdict"] == "tight"
+    assert found["capacity"]["cause"]["where"] == "manager"
     assert found["advice"]
     for advice in found["advice"]:
         assert "services.traefik.replicas" not in advice["set"]
@@ -183,7 +190,9 @@ def test_who_always_computes_is_named_and_limited() -> None:
     )
     found = answer(text, **{"load.users.arrivals": "{poisson: 400/s}"})
     assert "(mostly threads of batch that always compute)" in found["text"]
-    (limited,) = [one for one in found["advice"] if "services.batch.resources.limits.cpus" in one["set"]]
+    (limited,) = [
+        one for one in found["advice"] if "services.batch.resources.limits.cpus" in one["set"]
+    ]
     assert limited["before"]["factor"] < 1 <= limited["after"]["factor"]
 
 
@@ -195,7 +204,9 @@ def test_what_is_advised_against_far_too_much_load_is_enough() -> None:
     assert found["advice"][0]["after"]["factor"] >= 1
 
 
-def test_a_backlog_that_grows_for_the_whole_run_makes_no_trial_longer_and_no_node_too_many() -> None:
+def test_a_backlog_that_grows_for_the_whole_run_makes_no_trial_longer_and_no_node_too_many() -> (
+    None
+):
     """600 requests of 5 ms are 3 cores a second, and the only task has one. Latencies are as long as the run then, and say nothing of how
     long a trial has to be."""
     text = """
@@ -218,13 +229,17 @@ def test_tasks_that_run_again_on_too_few_nodes_do_not_serve_everybody() -> None:
     crowd = {"load.users.arrivals": "{poisson: 700/s}"}
     asked = answer(SMALL, **crowd)["node_loss"]
     happens = netsim.run(
-        loads(SMALL, overrides={**crowd, "duration": "40s", "faults": "[{at: 1s, crash: worker-1}]"})
+        loads(
+            SMALL, overrides={**crowd, "duration": "40s", "faults": "[{at: 1s, crash: worker-1}]"}
+        )
     )
     (row,) = happens.data["failovers"]
     for found in (asked, row):
         assert (found["outcome"], found["cause"]["code"]) == ("degraded", "unserved")
         assert found["whole_s"]["value"] > 10
-        share = float(re.findall(r"only ([0-9.]+) % of the requests are answered", found["cause"]["text"])[0])
+        share = float(
+            re.findall(r"only ([0-9.]+) % of the requests are answered", found["cause"]["text"])[0]
+        )
         assert share < 60
     assert "all is whole again" not in asked["text"]
     told = [text for _, text in answer_lines(happens)]
@@ -283,7 +298,9 @@ def test_without_a_task_all_requests_fail() -> None:
 @pytest.mark.parametrize(
     ("users", "words"), [(4, "more clients would get more"), (200, "so they get all there is")]
 )
-def test_users_without_a_pause_get_all_there_is_only_if_something_is_full(users: int, words: str) -> None:
+def test_users_without_a_pause_get_all_there_is_only_if_something_is_full(
+    users: int, words: str
+) -> None:
     """4 users at 45 ms are 90 requests a second, and 4 cores serve 800."""
     load = f"{{from: outside, to: 'web:8080', users: {users}}}"
     assert words in answer(SMALL, **{"load.users": load})["text"]
@@ -294,16 +311,23 @@ def test_a_time_out_is_advised_that_is_long_enough() -> None:
     found = answer(SMALL, **{"load.users.timeout": "2ms"})
     assert found["text"] == "It fails at any load: the time-out of users is too short."
     (advice,) = found["advice"]
-    assert advice["set"] == {"load.users.timeout": "0.128s"} and advice["after"]["errors"] == 0
+    assert advice["set"] == {"load.users.timeout": "0.128s"}
+    assert advice["after"]["errors"] == 0
     assert found["node_loss"] is None
 
 
 #: Each request opens a connection from web to db, whose port rests for a minute after it: 28,232 ports are 470/s.
 NEW_TO_DB = (
     SMALL.replace("replicas: 2", "replicas: 1")
-    .replace("{cpu: 5ms, workers: 8}", "{cpu: 10us, workers: 64}\n    calls: [{to: db, connection: new}]\n    networks: [shop]")
-    .replace("services:", "networks: {shop: {}}\nservices:\n  db: {networks: [shop], work: {cpu: 10us, workers: 64}}")
-)  # fmt: skip
+    .replace(
+        "{cpu: 5ms, workers: 8}",
+        "{cpu: 10us, workers: 64}\n    calls: [{to: db, connection: new}]\n    networks: [shop]",
+    )
+    .replace(
+        "services:",
+        "networks: {shop: {}}\nservices:\n  db: {networks: [shop], work: {cpu: 10us, workers: 64}}",
+    )
+)
 
 
 def test_no_trial_goes_far_beyond_what_a_table_of_connections_ends() -> None:
@@ -313,7 +337,9 @@ def test_no_trial_goes_far_beyond_what_a_table_of_connections_ends() -> None:
     assert max(point["factor"] for point in found["curve"]) <= 2 * 470 / 300 * 1.05
 
 
-def test_no_point_of_the_curve_is_at_a_load_that_no_trial_can_take(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_point_of_the_curve_is_at_a_load_that_no_trial_can_take(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """A table is counted, not tried: half of what it allows may be hundreds of thousands of requests a second."""
     monkeypatch.setattr(normal_times, "LONGEST_VISITS", 1.0)  # twice the load is tried all the same
     found = answer(NEW_TO_DB, **{"load.users.arrivals": "{poisson: 20/s}"})
@@ -339,4 +365,7 @@ services:
 load: {users: {from: outside, to: "web:80", arrivals: {poisson: 400/s}, timeout: 2s}}
 """)
     assert found["capacity"]["factor"]["value"] == pytest.approx(700 / 400, rel=0.1)
-    assert (found["capacity"]["cause"]["code"], found["capacity"]["cause"]["where"]) == ("client_pool", "web")
+    assert (found["capacity"]["cause"]["code"], found["capacity"]["cause"]["where"]) == (
+        "client_pool",
+        "web",
+    )

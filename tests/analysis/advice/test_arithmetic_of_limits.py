@@ -26,7 +26,9 @@ def carried(result: Result) -> bool:
     kept_up = all(w["throughput_per_s"]["value"] > ALL * w["offered_per_s"]["value"] for w in loads)
     failed = any(w["error_share"]["value"] >= 0.01 for w in loads)
     # Of one run whose parts hang together for too long there is no interval: its value decides.
-    kept = all(e["value"] < e["limit"] for e in result.data["expectations"] if e["status"] != "pass")
+    kept = all(
+        e["value"] < e["limit"] for e in result.data["expectations"] if e["status"] != "pass"
+    )
     return kept_up and not failed and kept
 
 
@@ -46,7 +48,9 @@ def at(case: LimitCase, factor: float, folder: Path) -> Result:
 def test_the_limit_is_where_arithmetic_says(case: LimitCase, tmp_path: Path) -> None:
     """Every fourth of them; NETSIM_EVERY=1 takes all."""
     if case.factor == 0:
-        assert not carried(at(case, 1, tmp_path)) and not carried(at(case, 0.2, tmp_path)), case.arithmetic
+        assert not carried(at(case, 1, tmp_path)) and not carried(at(case, 0.2, tmp_path)), (
+            case.arithmetic
+        )
         return
     assert carried(at(case, 0.9 * case.factor, tmp_path)), case.arithmetic
     assert not carried(at(case, 1.12 * case.factor, tmp_path)), case.arithmetic

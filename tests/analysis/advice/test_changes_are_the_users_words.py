@@ -19,9 +19,20 @@ from netsim.simulation.runner.run import simulator
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 #: With pools, new connections, burst credit, racks, sites, hypervisors, processor limits, several groups and calls.
 NAMES = (
-    "quickstart", "node-crash", "time-wait-ceiling", "conntrack-full", "cloud-burst", "leaf-spine", "two-sites", "hypervisor",
-    "batch-beside-web", "east-west", "encrypted-overlay", "long-connections", "session-affinity",
-)  # fmt: skip
+    "quickstart",
+    "node-crash",
+    "time-wait-ceiling",
+    "conntrack-full",
+    "cloud-burst",
+    "leaf-spine",
+    "two-sites",
+    "hypervisor",
+    "batch-beside-web",
+    "east-west",
+    "encrypted-overlay",
+    "long-connections",
+    "session-affinity",
+)
 
 
 @pytest.mark.parametrize("name", NAMES)
@@ -57,6 +68,8 @@ def test_remedies_against_faults(code: str) -> None:
                     by_hand = load(file, change.words)
                 except ScenarioError:  # refused with all its reasons, as a trial of it is
                     continue
-                assert by_hand.model_dump() == replaced(scenario, change.values).model_dump(), change.text
+                assert by_hand.model_dump() == replaced(scenario, change.values).model_dump(), (
+                    change.text
+                )
                 tried += 1
     assert tried

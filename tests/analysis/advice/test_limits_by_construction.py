@@ -15,9 +15,15 @@ from tests.analysis.advice.limits_by_construction import calm, troubled
 WITHIN, RIGHT = 0.10, 0.95
 #: One case of each kind that is quick to run.
 SAMPLE = (
-    "web-alone", "limit-of-api", "gunicorn-waits-for-a-partner", "jmeter-with-ten-connections",
-    "proxy-without-workers", "three-tasks-on-two-nodes", "workers-overloaded", "web-nearly-idle-crash",
-)  # fmt: skip
+    "web-alone",
+    "limit-of-api",
+    "gunicorn-waits-for-a-partner",
+    "jmeter-with-ten-connections",
+    "proxy-without-workers",
+    "three-tasks-on-two-nodes",
+    "workers-overloaded",
+    "web-nearly-idle-crash",
+)
 
 
 def wrong(case: LimitCase, folder: Path) -> str | None:
@@ -25,7 +31,11 @@ def wrong(case: LimitCase, folder: Path) -> str | None:
     capacity = netsim.run(case.load(folder), advice="quick").data["answer"]["capacity"]
     factor, cause = capacity["factor"]["value"], capacity["cause"] or {}
     close = abs(factor - case.factor) <= WITHIN * case.factor
-    if close and cause.get("code") == case.code and case.where in f"{cause['where']} {cause['text']}":
+    if (
+        close
+        and cause.get("code") == case.code
+        and case.where in f"{cause['where']} {cause['text']}"
+    ):
         return None
     got = f"{factor:.3g} by {cause.get('code')} of {cause.get('where')}"
     return f"{case.name}: expected {case.factor:.3g} by {case.code} of {case.where} ({case.arithmetic}), got {got}"
@@ -40,7 +50,9 @@ def test_capacity_and_cause_of_a_few(name: str, tmp_path: Path) -> None:
 @pytest.mark.slow
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("cases", [calm, troubled])
-def test_capacity_and_cause_of_nearly_all(cases: Callable[[], tuple[LimitCase, ...]], tmp_path: Path) -> None:
+def test_capacity_and_cause_of_nearly_all(
+    cases: Callable[[], tuple[LimitCase, ...]], tmp_path: Path
+) -> None:
     """A fault in the middle of a run changes nothing of what fits in normal times."""
     found = [wrong(case, tmp_path) for case in cases()]
     failures = [text for text in found if text is not None]

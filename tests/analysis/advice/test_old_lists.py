@@ -25,7 +25,8 @@ FILE = Path(__file__).parent / "traefik.yaml"
 def test_the_cure_is_named_with_what_it_did(changes: dict[str, object], cure: str) -> None:
     answer = netsim.run(netsim.load(FILE, changes), advice="quick").data["answer"]
     (cause,) = [one for one in answer["causes"] if one["code"] == "old_list"]
-    assert cause["where"] == "app" and "every 15 s" in cause["text"]
+    assert cause["where"] == "app"
+    assert "every 15 s" in cause["text"]
     tried = answer["advice"][0]
     assert cure in tried["text"]
     assert tried["after"]["lost"] < 0.5 * tried["before"]["lost"]

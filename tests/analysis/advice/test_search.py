@@ -28,9 +28,14 @@ def exact(edge: float, rising: bool = True):
 def test_an_edge_without_noise_is_bracketed_within_the_tolerance(edge: float) -> None:
     found = find_edge(exact(edge), LOAD, start=1.0)
     low, high = found.ends
-    assert low is not None and high is not None and found.value is not None
-    assert found.ending == "found" and low <= edge <= high and high / low <= 1.02 * (1 + 1e-9)
-    assert found.value == pytest.approx(edge, rel=1e-6) and not found.contradictions
+    assert low is not None
+    assert high is not None
+    assert found.value is not None
+    assert found.ending == "found"
+    assert low <= edge <= high
+    assert high / low <= 1.02 * (1 + 1e-9)
+    assert found.value == pytest.approx(edge, rel=1e-6)
+    assert not found.contradictions
 
 
 @pytest.mark.parametrize("edge", [1, 2, 3, 7, 8, 9, 31, 500, 999])
@@ -54,13 +59,15 @@ def test_what_is_not_monotone_is_found_by_the_checks() -> None:
         return Look("bad" if bad else "good", 1.0 if bad else -1.0)
 
     found = find_edge(look, LOAD, 7.0)
-    assert found.contradictions and all(good > bad for good, bad in found.contradictions)
+    assert found.contradictions
+    assert all(good > bad for good, bad in found.contradictions)
     assert not find_edge(look, LOAD, 7.0, check=False).contradictions
 
 
 #: Half an interval in standard deviations, by the replications of a look.
 WIDTHS = {
-    n: t_quantile((1 + LEVEL_OF_A_LOOK) / 2, n - 1) / math.sqrt(n) for n in (5 * 2**k for k in range(LOOKS))
+    n: t_quantile((1 + LEVEL_OF_A_LOOK) / 2, n - 1) / math.sqrt(n)
+    for n in (5 * 2**k for k in range(LOOKS))
 }
 
 
@@ -92,11 +99,14 @@ def test_the_bracket_holds_the_edge_in_95_of_100_searches(noise: float, common: 
         edge = 100 * math.exp(np.random.default_rng([seed, 1]).uniform(-1, 1))
         found = find_edge(Noisy(edge, noise, common, seed), LOAD, 100.0, check=False)
         low, high = found.ends
-        assert low is not None and high is not None
+        assert low is not None
+        assert high is not None
         held += low <= edge <= high
         narrow += found.ending == "found"
     assert held / 400 >= 0.93
-    assert (narrow / 400 > 0.9) == (noise == 0.02)  # 2 % are known from 40 replications of 2 %, not of 20 %
+    assert (narrow / 400 > 0.9) == (
+        noise == 0.02
+    )  # 2 % are known from 40 replications of 2 %, not of 20 %
 
 
 def test_a_search_asks_for_each_point_once_and_ends_when_told() -> None:
@@ -111,4 +121,5 @@ def test_a_search_asks_for_each_point_once_and_ends_when_told() -> None:
     first = len(asked)
     asked.clear()
     found = find_edge(look, LOAD, 1.0, stop=lambda: len(asked) >= 5)
-    assert found.ending == "stopped" and len(asked) == 5 < first
+    assert found.ending == "stopped"
+    assert len(asked) == 5 < first

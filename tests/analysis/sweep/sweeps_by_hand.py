@@ -22,17 +22,29 @@ def sweep(expect: bool = True, price: bool = True) -> Sweep:
             mean = 1 / (able - rate) if use < 1 else 9.0
             p99 = 4.6 * mean
             metrics = {
-                "users.latency.mean": mean, "users.latency.p50": 0.69 * mean, "users.latency.p99": p99,
-                "users.latency.p99.low": 0.9 * p99, "users.latency.p99.high": 1.1 * p99,
-                "users.throughput": min(rate, able), "users.errors": 0.0, "bottleneck.utilisation": min(1.0, use),
+                "users.latency.mean": mean,
+                "users.latency.p50": 0.69 * mean,
+                "users.latency.p99": p99,
+                "users.latency.p99.low": 0.9 * p99,
+                "users.latency.p99.high": 1.1 * p99,
+                "users.throughput": min(rate, able),
+                "users.errors": 0.0,
+                "bottleneck.utilisation": min(1.0, use),
                 "bottleneck.station": "node-1/cpu",
-            } | ({"price_per_h": 0.1 * int(nodes)} if price else {})  # fmt: skip
+            } | ({"price_per_h": 0.1 * int(nodes)} if price else {})
             told = {"users.latency.p99 < 25ms": "pass" if p99 < 0.025 else "fail"} if expect else {}
             values = {"nodes.node.count": nodes, "load.users.arrivals": load}
             points.append(Point(len(points), values, "ok", "", metrics, told))
     points.append(
-        Point(len(points), {"nodes.node.count": "0", "load.users.arrivals": "100/s"}, "invalid", "nodes: expected 1, got 0", {}, {})
-    )  # fmt: skip
+        Point(
+            len(points),
+            {"nodes.node.count": "0", "load.users.arrivals": "100/s"},
+            "invalid",
+            "nodes: expected 1, got 0",
+            {},
+            {},
+        )
+    )
     return Sweep("shop.yaml", ["nodes.node.count", "load.users.arrivals"], "grid", points)
 
 
@@ -40,7 +52,12 @@ def plan() -> Plan:
     """The most load of one queue whose p99 crosses 50 ms at 208/s."""
     text = "users.latency.p99 < 50ms"
     points = []
-    for rate, side, status in ((100.0, "good", "pass"), (200.0, "good", "pass"), (208.0, "open", "inconclusive"), (220.0, "bad", "fail")):  # fmt: skip
+    for rate, side, status in (
+        (100.0, "good", "pass"),
+        (200.0, "good", "pass"),
+        (208.0, "open", "inconclusive"),
+        (220.0, "bad", "fail"),
+    ):
         p99 = 4.6 / (300 - rate)
         told = {
             "text": text,
@@ -57,8 +74,18 @@ def plan() -> Plan:
         }
         points.append(Looked(rate, Outcome(side, 5, [told], 0, 0.0, station)))  # type: ignore[arg-type]
     return Plan(
-        "shop", "0" * 64, {"max_load": "users", "min_nodes": None, "n_plus": 0}, Kept((parse_expectation(text, ["users"], []),), 0), "found",
-        "/s", 208.0, 200.0, 220.0, 104.0, points=points, limit=points[-1],
+        "shop",
+        "0" * 64,
+        {"max_load": "users", "min_nodes": None, "n_plus": 0},
+        Kept((parse_expectation(text, ["users"], []),), 0),
+        "found",
+        "/s",
+        208.0,
+        200.0,
+        220.0,
+        104.0,
+        points=points,
+        limit=points[-1],
         growth={"share": 0.03, "per": "month", "value": 23.4, "low": 22.1, "high": 25.3},
         manifest={"seed": 1, "engine": "fast", "replications": 20, "events": 1000, "wall_s": 1.0},
-    )  # fmt: skip
+    )

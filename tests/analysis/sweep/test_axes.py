@@ -16,14 +16,24 @@ def test_a_grid_has_every_combination_in_order() -> None:
 
 def test_ranges() -> None:
     assert axis({"from": 1, "to": 4, "steps": 9}).grid() == ("1", "2", "3", "4")
-    assert axis({"from": "1ms", "to": "100ms", "steps": 3, "log": True}).grid() == ("1ms", "10ms", "100ms")
+    assert axis({"from": "1ms", "to": "100ms", "steps": 3, "log": True}).grid() == (
+        "1ms",
+        "10ms",
+        "100ms",
+    )
     assert axis({"from": 0.5, "to": 1, "steps": 2}).grid() == ("0.5", "1")
-    assert axis([{"poisson": "5/s"}, "200/s", True]) == Listed(('{"poisson": "5/s"}', "200/s", "true"))
+    assert axis([{"poisson": "5/s"}, "200/s", True]) == Listed(
+        ('{"poisson": "5/s"}', "200/s", "true")
+    )
 
 
 @pytest.mark.parametrize("design", ["lhs", "sobol"])
 def test_samples_fill_the_space_and_repeat(design: str) -> None:
-    axes = {"n": axis({"from": 1, "to": 8}), "t": axis({"from": "0ms", "to": "64ms"}), "x": axis(["a", "b"])}
+    axes = {
+        "n": axis({"from": 1, "to": 8}),
+        "t": axis({"from": "0ms", "to": "64ms"}),
+        "x": axis(["a", "b"]),
+    }
     found = points(axes, design, 64, 7)
     assert found == points(axes, design, 64, 7) != points(axes, design, 64, 8)
     assert len(found) == 64
@@ -44,7 +54,10 @@ def test_samples_fill_the_space_and_repeat(design: str) -> None:
         ({"from": 0, "to": 3, "log": True}, "expected from above 0 with log, got 0"),
         ({"from": 5, "to": 3}, "expected from below to, got 5"),
         ({"from": 1, "to": 3, "step": 2}, "expected from, to, steps or log, got step"),
-        ({"from": 1, "to": 3, "steps": 0}, "expected a whole number from 1 to 100000 for steps, got 0"),
+        (
+            {"from": 1, "to": 3, "steps": 0},
+            "expected a whole number from 1 to 100000 for steps, got 0",
+        ),
     ],
 )
 def test_what_cannot_be_varied(value: object, message: str) -> None:
@@ -74,20 +87,39 @@ PATHS = ("services.web.replicas", "services.web-2.replicas", "load.users.arrival
     ],
 )
 def test_constraints(text: str, holds: bool) -> None:
-    point = {"services.web.replicas": "4", "services.web-2.replicas": "8", "load.users.arrivals": "400/s"}
+    point = {
+        "services.web.replicas": "4",
+        "services.web-2.replicas": "8",
+        "load.users.arrivals": "400/s",
+    }
     assert Constraint(text, PATHS).holds(point) is holds
 
 
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("services.web.replicas > __import__('os')", "column 25: expected numbers, varied paths, + - * / and comparisons, got __import__('os')"),
-        ("services.api.replicas > 3", "column 1: expected numbers, varied paths, + - * / and comparisons, got services.api.replicas"),
-        ("services.web.replicas >", "column 24: expected a comparison of numbers and varied paths, got the end"),
-        ("load.users.arrivals > 3parsecs", "column 23: expected a number with a known unit, got 3parsecs"),
-        ("services.web.replicas + 1", "column 1: expected a comparison, got services.web.replicas + 1"),
+        (
+            "services.web.replicas > __import__('os')",
+            "column 25: expected numbers, varied paths, + - * / and comparisons, got __import__('os')",
+        ),
+        (
+            "services.api.replicas > 3",
+            "column 1: expected numbers, varied paths, + - * / and comparisons, got services.api.replicas",
+        ),
+        (
+            "services.web.replicas >",
+            "column 24: expected a comparison of numbers and varied paths, got the end",
+        ),
+        (
+            "load.users.arrivals > 3parsecs",
+            "column 23: expected a number with a known unit, got 3parsecs",
+        ),
+        (
+            "services.web.replicas + 1",
+            "column 1: expected a comparison, got services.web.replicas + 1",
+        ),
     ],
-)  # fmt: skip
+)
 def test_what_is_no_constraint(text: str, message: str) -> None:
     with pytest.raises(ConstraintError) as error:
         Constraint(text, PATHS)

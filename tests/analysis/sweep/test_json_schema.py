@@ -30,14 +30,20 @@ def valid(text: str) -> bool:
 
 def test_it_is_printed_and_has_every_key() -> None:
     done = CliRunner().invoke(cli.app, ["schema", "--sweep"])
-    assert done.exit_code == 0 and json.loads(done.stdout) == build()
+    assert done.exit_code == 0
+    assert json.loads(done.stdout) == build()
     jsonschema.Draft7Validator.check_schema(build())
     assert tuple(build()["properties"]["sweep"]["properties"]) == spec.KEYS
     both = CliRunner().invoke(cli.app, ["schema", "--sweep", "--result"])
-    assert (both.exit_code, both.stderr) == (2, "netsim: expected one schema, got --result and --sweep\n")
+    assert (both.exit_code, both.stderr) == (
+        2,
+        "netsim: expected one schema, got --result and --sweep\n",
+    )
 
 
-@pytest.mark.parametrize("path", sorted((ROOT / "scenarios" / "sweeps").glob("*.yaml")), ids=lambda p: p.stem)
+@pytest.mark.parametrize(
+    "path", sorted((ROOT / "scenarios" / "sweeps").glob("*.yaml")), ids=lambda p: p.stem
+)
 def test_shipped_sweeps_are_valid(path: Path) -> None:
     assert valid(path.read_text())
 

@@ -48,18 +48,19 @@ def test_most_load_of_a_single_queue_by_its_p99(tmp_path: Path) -> None:
     file = write(tmp_path, text)
     found = plan(file, max_load="jobs", keep=["p99 < 150ms"], tolerance=0.03, max_replications=60)
     truth = 100 - math.log(100) / 0.150
-    assert found.low is not None and found.high is not None and found.value is not None
+    assert found.low is not None
+    assert found.high is not None
+    assert found.value is not None
     assert found.low <= truth <= found.high
     assert (
         found.value == found.low == pytest.approx(truth, rel=0.03)
     )  # what was carried, as near as was asked
     limited = found.limited_by()
-    assert (
-        limited
-        and limited["station"] == "host-2/cpu"
-        and limited["expectation"]["text"] == "jobs.latency.p99 < 150ms"
-    )
-    assert not found.contradictions and found.status == "found"
+    assert limited
+    assert limited["station"] == "host-2/cpu"
+    assert limited["expectation"]["text"] == "jobs.latency.p99 < 150ms"
+    assert not found.contradictions
+    assert found.status == "found"
 
 
 def test_most_load_of_several_stations(tmp_path: Path) -> None:
@@ -70,14 +71,19 @@ def test_most_load_of_several_stations(tmp_path: Path) -> None:
     text += f"  a: {{{ON.format(2)}, work: {{cpu: {{exponential: {{mean: 10ms}}}}, workers: 100}}, "
     text += "calls: [{to: b, count: 2, connection: {pool: 400}}]}\n"
     text += f"  b: {{{ON.format(3)}, work: {{cpu: 6ms, workers: 100}}}}\n"
-    text += "load:\n  jobs: {from: src, to: a, arrivals: {constant: 40/s}, connection: {pool: 400}}\n"
+    text += (
+        "load:\n  jobs: {from: src, to: a, arrivals: {constant: 40/s}, connection: {pool: 400}}\n"
+    )
     keep = ["bottleneck.utilisation < 80%"]
     found = plan(write(tmp_path, text), max_load="jobs", keep=keep, max_replications=2)
-    assert found.status == "found" and found.low is not None and found.high is not None
+    assert found.status == "found"
+    assert found.low is not None
+    assert found.high is not None
     assert found.low <= 0.8 / 0.012 <= found.high
     assert found.value == pytest.approx(0.8 / 0.012, rel=0.02)
     limited = found.limited_by()
-    assert limited and limited["station"] == "host-3/cpu"
+    assert limited
+    assert limited["station"] == "host-3/cpu"
 
 
 def mva(users: int, think_s: float, service_s: float) -> float:
@@ -95,8 +101,11 @@ def test_most_users_that_wait_for_their_answers(tmp_path: Path) -> None:
     text += "load:\n  crowd: {from: src, to: a, users: 14, think: {exponential: {mean: 500ms}}, connection: {pool: 100}}\n"
     found = plan(write(tmp_path, text), max_load="crowd", keep=["mean < 50ms"], tolerance=0.05)
     truth = max(n for n in range(1, 100) if mva(n, 0.5, 0.02) < 0.050)
-    assert found.unit == "users" and found.low is not None and found.high is not None
-    assert found.low <= truth < found.high and found.high - found.low <= 2
+    assert found.unit == "users"
+    assert found.low is not None
+    assert found.high is not None
+    assert found.low <= truth < found.high
+    assert found.high - found.low <= 2
 
 
 #: 200/s of 10 ms each on single cores: 2 cores busy; at most 75 % each takes 3 workers. Each is busy for 67 % then, with a standard deviation
@@ -129,7 +138,9 @@ def test_fewest_nodes_alone_and_with_any_node_gone(tmp_path: Path) -> None:
     assert found.price == {"per_h": pytest.approx(1.05), "present_per_h": pytest.approx(1.80)}
     spare = plan(file, min_nodes="worker", n_plus=1, keep=BUSY)
     assert (spare.status, spare.value) == ("found", 4)
-    assert spare.limit is not None and spare.limit.at == 3 and spare.limit.outcome.gone == "worker-3"
+    assert spare.limit is not None
+    assert spare.limit.at == 3
+    assert spare.limit.outcome.gone == "worker-3"
 
 
 @pytest.mark.parametrize(("workers", "status"), [(4, "holds"), (3, "fails")])
@@ -137,16 +148,22 @@ def test_whether_it_holds_with_any_node_gone(tmp_path: Path, workers: int, statu
     file = write(tmp_path, SPREAD.replace("MANAGERS", "3"))
     found = plan(file, n_plus=1, keep=BUSY, overrides={"nodes.worker.count": str(workers)})
     assert found.status == status
-    assert found.limit is not None and found.limit.outcome.gone == f"worker-{workers}"
+    assert found.limit is not None
+    assert found.limit.outcome.gone == f"worker-{workers}"
 
 
 def test_what_falls_behind_is_not_carried_although_nothing_fails(tmp_path: Path) -> None:
     """Twice what one core can do, from clients that wait for ever."""
     file = write(tmp_path, SPREAD.replace("MANAGERS", "3"))
     found = plan(
-        file, max_load="users", keep=["errors < 1%"], overrides={"nodes.worker.count": "1"}, tolerance=0.2
+        file,
+        max_load="users",
+        keep=["errors < 1%"],
+        overrides={"nodes.worker.count": "1"},
+        tolerance=0.2,
     )
-    assert found.high is not None and 90 < found.high < 140
+    assert found.high is not None
+    assert 90 < found.high < 140
     assert found.points[-1].outcome.reason is not None
     assert found.points[-1].outcome.reason.startswith("users falls behind: ")
 
@@ -162,25 +179,35 @@ def test_a_run_carries_what_a_plan_of_short_runs_says() -> None:
         "load.jobs.arrivals": "{poisson: 5/s}",
     }
     found = plan(shop, max_load="shoppers", overrides=base, jobs=2)
-    assert found.status == "found" and found.value == pytest.approx(1380, rel=0.1)
+    assert found.status == "found"
+    assert found.value == pytest.approx(1380, rel=0.1)
     longer = base | {"duration": "20s", "load.shoppers.arrivals": f"{{poisson: {found.value}/s}}"}
     answer = netsim.run(loads(shop.read_text(), overrides=longer), advice="quick").data["answer"]
-    assert answer["verdict"] == "tight" and answer["capacity"]["factor"]["value"] >= 1
+    assert answer["verdict"] == "tight"
+    assert answer["capacity"]["factor"]["value"] >= 1
 
 
 def test_what_no_node_cures_is_named_and_not_what_too_many_would_run_into(tmp_path: Path) -> None:
     """Three tasks of one core each carry 300/s and not 400/s, however many nodes there are; 384 have no room in the mesh's network."""
-    text = SPREAD.replace("MANAGERS", "3").replace("5s", "1s").replace("constant: 200/s", "constant: 400/s")
+    text = (
+        SPREAD.replace("MANAGERS", "3")
+        .replace("5s", "1s")
+        .replace("constant: 200/s", "constant: 400/s")
+    )
     text = text.replace("mode: global", "replicas: 3").replace("workers: 100", "workers: 1")
-    found = plan(write(tmp_path, text), min_nodes="worker", keep=["p99 < 100ms"], max_replications=2)
-    assert found.status == "impossible" and found.limit is not None
+    found = plan(
+        write(tmp_path, text), min_nodes="worker", keep=["p99 < 100ms"], max_replications=2
+    )
+    assert found.status == "impossible"
+    assert found.limit is not None
     assert "addresses" not in str(found.limit.outcome.reason)
     assert any("addresses" in str(point.outcome.reason) for point in found.points)
 
 
 def test_a_lone_manager_is_no_majority(tmp_path: Path) -> None:
     found = plan(write(tmp_path, SPREAD.replace("MANAGERS", "1")), n_plus=1, keep=BUSY)
-    assert found.status == "fails" and found.limit is not None
+    assert found.status == "fails"
+    assert found.limit is not None
     assert found.limit.outcome.reason == "0 of 1 managers are no majority: nothing starts elsewhere"
 
 
@@ -197,9 +224,14 @@ def test_the_answer_does_not_depend_on_the_processes(tmp_path: Path) -> None:
 
 def test_what_is_kept_in_full_and_in_short() -> None:
     one = loads(SPREAD.replace("MANAGERS", "3").replace("zero.yaml", "stock"))
-    assert kept(one, ["p99 < 50ms"], None).texts == ["users.latency.p99 < 50ms", "users.errors < 1%"]
+    assert kept(one, ["p99 < 50ms"], None).texts == [
+        "users.latency.p99 < 50ms",
+        "users.errors < 1%",
+    ]
     assert kept(one, ["errors < 0.1%", "throughput > 10/s"], "users").texts == [
-        "users.errors < 0.1%", "users.throughput > 10/s"]  # fmt: skip
+        "users.errors < 0.1%",
+        "users.throughput > 10/s",
+    ]
     for text, message in {
         "p99 << 50ms": "--keep 'p99 << 50ms': column 6: expected a duration with a unit, like 250us, 5s or 2m, got < 50ms",
         "p99 < 50": "--keep 'p99 < 50': column 7: expected a duration with a unit, like 250us, 5s or 2m, got 50 "
@@ -233,20 +265,31 @@ def test_nodes_that_are_alike_stand_for_each_other() -> None:
     found = losses(loads(NAMED), 1)
     assert sorted(str(gone) for gone in found) == ["m-3", "w-2", "w-3", "w-4", "w-5"]
     pairs = {str(gone) for gone in losses(loads(NAMED), 2)}
-    assert "m-3 and m-2" in pairs and "w-3 and w-1" in pairs and len(pairs) == 12
+    assert "m-3 and m-2" in pairs
+    assert "w-3 and w-1" in pairs
+    assert len(pairs) == 12
 
 
 def test_what_calls_nodes_by_name_goes_on_meaning_the_same_machine() -> None:
     scenario = loads(NAMED)
     left, reason = without(scenario, Gone(("w-3",)))
-    assert reason is None and left.nodes["w"].count == 4
+    assert reason is None
+    assert left.nodes["w"].count == 4
     assert [left.nodes["w"].label("zone", i) for i in range(4)] == ["a", "b", "b", "a"]
     assert left.services["web"].placement.constraints == ("node.hostname == w-3",)
-    assert left.containers["probe"].node == "w-4" and left.outside.entry.nodes == ("w-2", "w-3")
+    assert left.containers["probe"].node == "w-4"
+    assert left.outside.entry.nodes == ("w-2", "w-3")
     gone, reason = without(scenario, Gone(("w-4",)))
-    assert reason is None and gone.services["web"].placement.constraints == ("node.hostname == -",)
-    assert without(scenario, Gone(("w-5",)))[1] == "the container probe is on w-5 and starts nowhere else"
-    assert without(scenario, Gone(("w-2", "w-4")))[1] == "no node is left that traffic from outside enters by"
+    assert reason is None
+    assert gone.services["web"].placement.constraints == ("node.hostname == -",)
+    assert (
+        without(scenario, Gone(("w-5",)))[1]
+        == "the container probe is on w-5 and starts nowhere else"
+    )
+    assert (
+        without(scenario, Gone(("w-2", "w-4")))[1]
+        == "no node is left that traffic from outside enters by"
+    )
     assert (
         without(scenario, Gone(("m-1", "m-2")))[1]
         == "1 of 3 managers are no majority: nothing starts elsewhere"
@@ -259,7 +302,9 @@ def test_what_calls_nodes_by_name_goes_on_meaning_the_same_machine() -> None:
 
 def test_time_left_with_growth() -> None:
     """ln(1.5) / ln(1.03) = 13.7 months until 100/s are 150/s; none where it is too much already."""
-    empty = kept(loads(SPREAD.replace("MANAGERS", "3").replace("zero.yaml", "stock")), ["p99 < 1s"], None)
+    empty = kept(
+        loads(SPREAD.replace("MANAGERS", "3").replace("zero.yaml", "stock")), ["p99 < 1s"], None
+    )
     found = Plan("x", "", {}, empty, "found", "/s", 150.0, 148.0, 152.0, 100.0)
     left = remaining(found, 0.03, "month")
     assert [round(left[key], 2) for key in ("low", "value", "high")] == [13.26, 13.72, 14.17]
@@ -269,4 +314,5 @@ def test_time_left_with_growth() -> None:
 
 def test_looks_grow_by_ratio() -> None:
     assert schedule(5, 40) == [5, 10, 20, 40]
-    assert schedule(5, 5) == [5] and schedule(5, 3) == [3]
+    assert schedule(5, 5) == [5]
+    assert schedule(5, 3) == [3]

@@ -36,7 +36,8 @@ def test_sobol_indices_of_ishigami_s_function() -> None:
     assert [one.path for one in found] == ["x1", "x2", "x3"]
     for one in found:
         all_of_it = alone[one.path] + (0 if one.path == "x2" else together)
-        assert one.main == pytest.approx(all_of_it / total, abs=0.03) and 0 < one.half < 0.15
+        assert one.main == pytest.approx(all_of_it / total, abs=0.03)
+        assert 0 < one.half < 0.15
         assert one.other == pytest.approx(alone[one.path] / total, abs=0.03)
 
 
@@ -48,19 +49,28 @@ def test_morris_on_a_line_finds_its_coefficients_and_no_spread() -> None:
     assert [one.main for one in found] == pytest.approx([5.0, 2.0, 0.0], abs=1e-9)
     assert all(abs(one.other) < 1e-9 for one in found)
     product = influences(NAMES, "morris", points, points[:, 0] * points[:, 1], 3)
-    assert min(product[0].other, product[1].other) > 0.1 > product[2].other  # x1 and x2 depend on each other
+    assert (
+        min(product[0].other, product[1].other) > 0.1 > product[2].other
+    )  # x1 and x2 depend on each other
 
 
 def test_what_never_changes_is_explained_by_nothing() -> None:
     points = shares(NAMES, "sobol", 4, 1)
-    assert [one.main for one in influences(NAMES, "sobol", points, np.ones(len(points)), 1)] == [0, 0, 0]
+    assert [one.main for one in influences(NAMES, "sobol", points, np.ones(len(points)), 1)] == [
+        0,
+        0,
+        0,
+    ]
 
 
 @pytest.mark.parametrize(
     ("method", "size", "message"),
-    [("fast", 8, "expected morris or sobol, got --sensitivity fast"), ("sobol", 12, "expected a power of two for sobol, got --size 12"),
-     ("morris", 1, "expected at least 2 for morris, got --size 1")],
-)  # fmt: skip
+    [
+        ("fast", 8, "expected morris or sobol, got --sensitivity fast"),
+        ("sobol", 12, "expected a power of two for sobol, got --size 12"),
+        ("morris", 1, "expected at least 2 for morris, got --size 1"),
+    ],
+)
 def test_wrong_words(method: str, size: int, message: str) -> None:
     with pytest.raises(EngineError) as caught:
         shares(NAMES, method, size, 1)
@@ -76,7 +86,9 @@ def test_without_salib_it_is_said_how_to_get_it(monkeypatch: pytest.MonkeyPatch)
         return real(name, *rest)
 
     monkeypatch.setattr(builtins, "__import__", without)
-    with pytest.raises(EngineError, match=r"needs SALib: pip install 'swarm-netsim\[sensitivity\]'"):
+    with pytest.raises(
+        EngineError, match=r"needs SALib: pip install 'swarm-netsim\[sensitivity\]'"
+    ):
         shares(NAMES, "morris", 4, 1)
 
 
@@ -114,7 +126,16 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     ("method", "size"), [("morris", 4), pytest.param("sobol", 32, marks=pytest.mark.slow)]
 )
 def test_the_field_that_rules_the_p99_is_found(folder: Path, method: str, size: int) -> None:
-    words = ["sweep", str(folder / "sweep.yaml"), "--sensitivity", method, "--size", str(size), "--jobs", "2"]
+    words = [
+        "sweep",
+        str(folder / "sweep.yaml"),
+        "--sensitivity",
+        method,
+        "--size",
+        str(size),
+        "--jobs",
+        "2",
+    ]
     done = CliRunner().invoke(cli.app, [*words, "--out", str(folder / "out")])
     assert done.exit_code == 0, done.output
     told = json.loads((folder / "out/sweep.json").read_text())["sensitivity"]
@@ -125,18 +146,25 @@ def test_the_field_that_rules_the_p99_is_found(folder: Path, method: str, size: 
         assert first["mu_star"] == pytest.approx(9e-3 * np.log(100), rel=0.25)
         assert first["mu_star"] - first["mu_star_half"] > 10 * second["mu_star"]
     else:
-        assert first["total"] > 0.9 and second["total"] < 0.05
-    assert "w.latency.p99: " in done.stdout and "services.s.work.cpu.exponential.mean" in done.stdout
+        assert first["total"] > 0.9
+        assert second["total"] < 0.05
+    assert "w.latency.p99: " in done.stdout
+    assert "services.s.work.cpu.exponential.mean" in done.stdout
     again = CliRunner().invoke(cli.app, words)
-    assert again.exit_code == 0 and " known from before)" in again.stdout  # nothing ran twice
+    assert again.exit_code == 0
+    assert " known from before)" in again.stdout
 
 
 def test_what_cannot_be_explained(folder: Path) -> None:
     words = ["sweep", str(folder / "sweep.yaml"), "--jobs", "1"]
     done = CliRunner().invoke(cli.app, [*words, "--of", "w.throughput"])
     assert (done.exit_code, done.stderr) == (
-        2, "netsim: --of and --size go with --sensitivity morris or --sensitivity sobol\n")  # fmt: skip
+        2,
+        "netsim: --of and --size go with --sensitivity morris or --sensitivity sobol\n",
+    )
     (folder / "sweep.yaml").write_text(SWEEP + "  where: [outside.clients < 300]\n")
     done = CliRunner().invoke(cli.app, [*words, "--sensitivity", "morris"])
     assert (done.exit_code, done.stderr) == (
-        2, "netsim: --sensitivity needs every combination of the ranges: leave out where\n")  # fmt: skip
+        2,
+        "netsim: --sensitivity needs every combination of the ranges: leave out where\n",
+    )

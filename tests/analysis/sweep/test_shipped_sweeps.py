@@ -11,7 +11,9 @@ from netsim.scenario.loader import load
 from tests.helpers import ROOT
 
 
-@pytest.mark.parametrize("path", sorted((ROOT / "scenarios" / "sweeps").glob("*.yaml")), ids=lambda p: p.stem)
+@pytest.mark.parametrize(
+    "path", sorted((ROOT / "scenarios" / "sweeps").glob("*.yaml")), ids=lambda p: p.stem
+)
 def test_every_point_is_valid(path: Path) -> None:
     spec = read(path)
     points = spec.points()

@@ -41,9 +41,7 @@ nodes: {m: {role: manager, cores: 8}}
 services: {s: {ports: ["80:80"], work: {wait: 10ms, workers: 3}}}
 load: {users: {from: outside, to: "s:80", arrivals: 150/s}}
 """
-GRID = (
-    "sweep: {scenario: s.yaml, vary: {services.s.replicas: [1, 2], load.w.arrivals: [100/s, 200/s, 300/s]}}"
-)
+GRID = "sweep: {scenario: s.yaml, vary: {services.s.replicas: [1, 2], load.w.arrivals: [100/s, 200/s, 300/s]}}"
 
 
 class Here(Executor):
@@ -93,7 +91,9 @@ def test_the_table(folder: Path) -> None:
         "services.s.replicas",
         "load.w.arrivals",
     ]
-    assert {"w.latency.p99", "w.latency.p99.low", "w.errors", "bottleneck.utilisation"} <= set(header)
+    assert {"w.latency.p99", "w.latency.p99.low", "w.errors", "bottleneck.utilisation"} <= set(
+        header
+    )
 
 
 def test_points_share_their_random_numbers(folder: Path) -> None:
@@ -106,17 +106,23 @@ def test_points_share_their_random_numbers(folder: Path) -> None:
 def test_what_is_known_is_not_run_again(folder: Path) -> None:
     first = netsim.sweep(folder / "sweep.yaml", engine="fast")
     again = netsim.sweep(folder / "sweep.yaml", engine="fast")
-    assert again.counts() == {"ok": 6, "cached": 6} and again.csv() == first.csv()
+    assert again.counts() == {"ok": 6, "cached": 6}
+    assert again.csv() == first.csv()
     assert netsim.sweep(folder / "sweep.yaml", engine="fast", seed=9).counts()["cached"] == 0
     (folder / "s.yaml").write_text(SCENARIO.replace("1ms", "2ms"))
     assert netsim.sweep(folder / "sweep.yaml", engine="fast").counts()["cached"] == 0
 
 
 def test_points_that_cannot_run_are_rows_with_a_reason(folder: Path) -> None:
-    (folder / "sweep.yaml").write_text("sweep: {scenario: s.yaml, vary: {services.s.replicas: [1, -1, 300]}}")
+    (folder / "sweep.yaml").write_text(
+        "sweep: {scenario: s.yaml, vary: {services.s.replicas: [1, -1, 300]}}"
+    )
     found = netsim.sweep(folder / "sweep.yaml", engine="fast")
     assert [point.status for point in found.points] == ["ok", "invalid", "limit"]
-    assert found.points[1].reason == "services.s.replicas: expected a whole number from 0 to 100000, got -1"
+    assert (
+        found.points[1].reason
+        == "services.s.replicas: expected a whole number from 0 to 100000, got -1"
+    )
     assert found.points[2].reason.startswith("addresses of ")
 
 
@@ -128,7 +134,10 @@ def test_what_is_offered_and_not_carried_is_a_failure(folder: Path) -> None:
     )
     found = netsim.sweep(folder / "sweep.yaml", engine="fast")
     assert [verdict(point) for point in found.points] == ["pass", "pass", "fail", "pass"]
-    assert [one.point and one.point.values["services.s.work.workers"] for one in sizes(found)] == ["3", "9"]
+    assert [one.point and one.point.values["services.s.work.workers"] for one in sizes(found)] == [
+        "3",
+        "9",
+    ]
 
 
 def test_all_problems_of_a_file_at_once(folder: Path) -> None:
@@ -170,7 +179,11 @@ def environment(folder: Path) -> dict[str, str]:
     link.parent.mkdir(parents=True, exist_ok=True)
     if not link.exists():
         link.symlink_to(FOLDER)
-    return {**os.environ, "XDG_CACHE_HOME": str(folder / "cache"), "NETSIM_CACHE_DIR": str(folder / "cache")}
+    return {
+        **os.environ,
+        "XDG_CACHE_HOME": str(folder / "cache"),
+        "NETSIM_CACHE_DIR": str(folder / "cache"),
+    }
 
 
 @pytest.mark.slow
@@ -179,7 +192,9 @@ def test_the_same_bytes_by_any_number_of_workers(folder: Path) -> None:
     for jobs in ("1", "2", "3"):
         out = folder / jobs
         words = command(folder, "--jobs", jobs, "--no-cache", "--out", str(out), "--quiet")
-        done = subprocess.run(words, env=environment(folder), capture_output=True, text=True, check=True)
+        done = subprocess.run(
+            words, env=environment(folder), capture_output=True, text=True, check=True
+        )
         assert done.stdout == ""
         tables.append((out / "points.csv").read_bytes())
     assert tables[0] == tables[1] == tables[2]
@@ -203,18 +218,31 @@ def test_a_dask_cluster_that_loses_a_worker_gives_the_same_bytes(folder: Path) -
                 os.kill(victim.process.pid, signal.SIGKILL)
 
         there = netsim.sweep(
-            folder / "sweep.yaml", engine="fast", cache=False,
-            dask_address=cluster.scheduler_address, on_progress=progress,
-        )  # fmt: skip
-    assert killed and there.csv() == here.csv() and there.counts()["ok"] == 12
+            folder / "sweep.yaml",
+            engine="fast",
+            cache=False,
+            dask_address=cluster.scheduler_address,
+            on_progress=progress,
+        )
+    assert killed
+    assert there.csv() == here.csv()
+    assert there.counts()["ok"] == 12
 
 
 def test_no_dask_scheduler_there(folder: Path) -> None:
     """The command, less patient than users have it."""
     start = "import sys; from netsim.results import executor; executor.ANSWERS_WITHIN_S = 0.2; from netsim.cli.main import main; sys.exit(main())"
-    words = [sys.executable, "-c", start, *command(folder, "--dask", "tcp://127.0.0.1:1", "--jobs", "1")[3:]]
-    done = subprocess.run(words, env=environment(folder), capture_output=True, text=True, check=False)
-    assert done.returncode == 2 and "Traceback" not in done.stderr
+    words = [
+        sys.executable,
+        "-c",
+        start,
+        *command(folder, "--dask", "tcp://127.0.0.1:1", "--jobs", "1")[3:],
+    ]
+    done = subprocess.run(
+        words, env=environment(folder), capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 2
+    assert "Traceback" not in done.stderr
     assert done.stderr.startswith("netsim: no Dask scheduler at tcp://127.0.0.1:1")
 
 
@@ -222,7 +250,12 @@ def test_the_failover_clock_is_a_column_with_the_share_that_got_so_far() -> None
     row = {
         "fault": "cut a",
         "at_s": 1.0,
-        "node_down_s": {"value": 12.0, "low": 11.0, "high": 13.0, "samples": [12.0, None, None, 12.0]},
+        "node_down_s": {
+            "value": 12.0,
+            "low": 11.0,
+            "high": 13.0,
+            "samples": [12.0, None, None, 12.0],
+        },
     }
     assert failover_metrics("failover.1", row) == {
         "failover.1.node_down": 12.0,
@@ -243,7 +276,8 @@ def test_a_sweep_over_faults_has_the_clock_of_real_results(folder: Path) -> None
     found = netsim.sweep(folder / "sweep.yaml")
     assert found.counts()["ok"] == 2
     head = found.csv().splitlines()[0]
-    assert "failover.1.node_down" in head and "failover.1.gossip_removed.reached" in head
+    assert "failover.1.node_down" in head
+    assert "failover.1.gossip_removed.reached" in head
 
 
 def test_a_spreadsheet_takes_no_cell_for_a_formula() -> None:
@@ -252,5 +286,6 @@ def test_a_spreadsheet_takes_no_cell_for_a_formula() -> None:
     rows = csv.DictReader(io.StringIO(Sweep("s", ["name"], "grid", points).csv()))
     found = [(row["reason"], row["name"]) for row in rows]
     assert found == [
-        (f"'={k}", text) for k, text in enumerate(["'=1+1", "'@SUM(A1)", "'-2+3+A1", "-5ms", "+3 %", "a=b"])
+        (f"'={k}", text)
+        for k, text in enumerate(["'=1+1", "'@SUM(A1)", "'-2+3+A1", "-5ms", "+3 %", "a=b"])
     ]

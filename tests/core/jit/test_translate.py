@@ -105,7 +105,8 @@ def test_loops_arrays_and_named_tuples() -> None:
     for run in (loops, lambda *args: _plainly(loops, *args)):
         grid, net = np.zeros((3, 4), np.int64), Net(np.zeros(5, np.int64), np.zeros(40))
         found.append((run(grid, net, 1, 27), grid.tolist(), net.sizes.tolist(), net.rates.tolist()))
-    assert found[0] == found[1] and found[0][0] > 100
+    assert found[0] == found[1]
+    assert found[0][0] > 100
 
 
 @entry
@@ -114,7 +115,8 @@ def no_quotient(a, b):  # type: ignore[no-untyped-def]
 
 
 def test_what_a_processor_cannot_divide_is_0() -> None:
-    assert no_quotient(5, 0) == 0 and no_quotient(-(1 << 63), -1) == 0
+    assert no_quotient(5, 0) == 0
+    assert no_quotient(-(1 << 63), -1) == 0
 
 
 @entry
@@ -157,7 +159,8 @@ def test_what_cannot_be_compiled_is_told_with_its_place(function: Any) -> None:
     with pytest.raises(Mistake) as told:
         function(3)
     [place] = told.value.__notes__
-    assert place.startswith(f"{__file__}, line ") and place.endswith(f"in {function.__name__}")
+    assert place.startswith(f"{__file__}, line ")
+    assert place.endswith(f"in {function.__name__}")
 
 
 def test_nobody_knows_where_a_pointer_ends() -> None:
@@ -183,7 +186,8 @@ def test_each_call_is_made_for_what_it_is_given() -> None:
     for _ in range(2):
         for one, count in product(numbers, (3, 2.5, np.int64(3), np.float64(0.5), True)):
             found = first_and_count(one, count)
-            assert found == 7 * count and isinstance(found, float) == isinstance(one[0] * count, float)
+            assert found == 7 * count
+            assert isinstance(found, float) == isinstance(one[0] * count, float)
     with pytest.raises(TypeError, match="gaps"):
         first_and_count(np.arange(8)[::2], 3)
     with pytest.raises(Mistake, match="takes 2 values, and is given 1"):
@@ -226,9 +230,8 @@ def test_named_tuples_hold_rows_arrays_of_rows_and_other_tuples(function: Any) -
     outer.inner.cells["count"] = [[1, 2, 3], [4, 5, 6]]
     assert function(outer) == 600
     assert outer.inner.cells["span"]["last"].tolist() == [[1, 20, 300], [4, 50, 600]]
-    assert (outer.inner.total.first, outer.inner.total.last) == (0, 980) and not outer.inner.cells["span"][
-        "first"
-    ].any()
+    assert (outer.inner.total.first, outer.inner.total.last) == (0, 980)
+    assert not outer.inner.cells["span"]["first"].any()
 
 
 class Counter(Row):

@@ -36,8 +36,10 @@ def test_independent_ones_against_scipy() -> None:
 def test_a_factor_in_every_pair_is_certain() -> None:
     a = [9.0, 10.0, 12.0, 13.0]
     found = change(a, [1.05 * x for x in a], paired=True)
-    assert found.relative.low == pytest.approx(0.05) and found.relative.high == pytest.approx(0.05)
-    assert found.p is not None and found.p < 0.01
+    assert found.relative.low == pytest.approx(0.05)
+    assert found.relative.high == pytest.approx(0.05)
+    assert found.p is not None
+    assert found.p < 0.01
 
 
 def test_equal_and_unknown() -> None:
@@ -47,7 +49,9 @@ def test_equal_and_unknown() -> None:
     assert change([1.0], [2.0], paired=False).p is None
     assert change([1.0, None, 3.0], [2.0, 5.0, 4.0], paired=True).difference.value == 1.0
     zero = change([0.0, 0.0, 0.0], [0.1, 0.2, 0.3], paired=True)
-    assert zero.relative.value is None and zero.relative.reason == NO_BASE and zero.difference.value
+    assert zero.relative.value is None
+    assert zero.relative.reason == NO_BASE
+    assert zero.difference.value
     assert change([0.0, 0.0], [0.0, 0.0], paired=False).relative.value == 0.0
 
 
@@ -65,5 +69,6 @@ def test_coverage_of_the_relative_change(paired: bool) -> None:
 
 def test_holm_by_hand() -> None:
     assert holm([0.01, 0.04, 0.03, 0.005]) == pytest.approx([0.03, 0.06, 0.06, 0.02])
-    assert holm([]) == [] and holm([0.9, 0.9]) == [1.0, 1.0]
+    assert holm([]) == []
+    assert holm([0.9, 0.9]) == [1.0, 1.0]
     assert all(math.isclose(x, y) for x, y in zip(holm([0.2]), [0.2], strict=True))

@@ -59,6 +59,8 @@ def test_batches_that_rise_together_are_joined_or_told() -> None:
         chance.normal(size=(20, 300)) + 0.4 * np.repeat(chance.normal(size=(10, 300)), 2, axis=0),
     )
     found = columns.batch_means(mixed.mean(axis=0), mixed)
-    each = [intervals.batch_means(float(mixed[:, k].mean()), mixed[:, k].tolist()) for k in range(300)]
+    each = [
+        intervals.batch_means(float(mixed[:, k].mean()), mixed[:, k].tolist()) for k in range(300)
+    ]
     assert {one.reason for one in each} == {None, intervals.DEPENDENT}
     assert all(same(found[k], each[k]) for k in range(300))

@@ -31,7 +31,9 @@ def mm1(runs: int, length: int, load: float, seed: int) -> Runs:
     found = np.empty((length, runs))
     for k in range(length):
         found[k] = wait
-        wait = np.maximum(0.0, wait + random.exponential(1.0, runs) - random.exponential(1 / load, runs))
+        wait = np.maximum(
+            0.0, wait + random.exponential(1.0, runs) - random.exponential(1 / load, runs)
+        )
     return np.ascontiguousarray(found.T)
 
 
@@ -65,7 +67,10 @@ def test_within_one_run(process: str) -> None:
     """Batch means, and quantiles by order statistics."""
     make, mean, quantile = PROCESSES[process]
     runs = make(RUNS, 20_000, 1)
-    check((batch_means(row.mean(), row.reshape(BATCHES, -1).mean(axis=1).tolist()) for row in runs), mean)
+    check(
+        (batch_means(row.mean(), row.reshape(BATCHES, -1).mean(axis=1).tolist()) for row in runs),
+        mean,
+    )
     for p in (0.6, 0.9, 0.99):
         check((of_one_run(row, p) for row in runs), quantile(p))
 
@@ -75,7 +80,9 @@ def of_one_run(row: Runs, p: float) -> Estimate:
     values = np.sort(row)
     edges = np.unique(values[:: max(1, len(row) // 2000)])
     bins = np.searchsorted(edges, row).reshape(BATCHES, -1)
-    levels = quantile_levels(np.stack([np.bincount(part, minlength=len(edges) + 1) for part in bins]), p)
+    levels = quantile_levels(
+        np.stack([np.bincount(part, minlength=len(edges) + 1) for part in bins]), p
+    )
     value = float(values[rank(p, len(row))])
     if isinstance(levels, str):
         return Estimate(value)

@@ -29,9 +29,26 @@ LOADS, NODES = ["users", "backup"], ["worker-1", "manager-1"]
         ("users.outage.max < 1m30s", "workload", "users", "outage", "max", "<", 90.0, "s"),
         ("users.throughput > 900/s", "workload", "users", "throughput", "", ">", 900.0, "/s"),
         ("backup.goodput >= 5Gbit", "workload", "backup", "goodput", "", ">=", 5e9, "bit/s"),
-        ('stations."worker-1/eth0.tx".utilisation < 80%', "station", "worker-1/eth0.tx", "utilisation", "",
-         "<", 0.8, "share"),
-        ("stations.web.1/workers.wait < 1ms", "station", "web.1/workers", "wait", "", "<", 0.001, "s"),
+        (
+            'stations."worker-1/eth0.tx".utilisation < 80%',
+            "station",
+            "worker-1/eth0.tx",
+            "utilisation",
+            "",
+            "<",
+            0.8,
+            "share",
+        ),
+        (
+            "stations.web.1/workers.wait < 1ms",
+            "station",
+            "web.1/workers",
+            "wait",
+            "",
+            "<",
+            0.001,
+            "s",
+        ),
         ("nodes.worker-1.cpu < 70%", "node", "worker-1", "cpu", "", "<", 0.7, "share"),
         ('nodes."worker-1".cpu < 70%', "node", "worker-1", "cpu", "", "<", 0.7, "share"),
         ("bottleneck.utilisation < 0.8", "bottleneck", "", "utilisation", "", "<", 0.8, "share"),
@@ -39,14 +56,32 @@ LOADS, NODES = ["users", "backup"], ["worker-1", "manager-1"]
         ("failover.whole_s < 20s", "failover", "", "whole", "", "<", 20.0, "s"),
         ("nodes.worker-*.cpu < 80%", "node", "worker-*", "cpu", "", "<", 0.8, "share"),
         ("*.errors < 0.1%", "workload", "*", "errors", "", "<", 0.001, "share"),
-        ("users.latency.p99 < baseline + 5%", "workload", "users", "latency", "p99", "<", 0.05, "share"),
-        ("users.throughput > baseline-2.5%", "workload", "users", "throughput", "", ">", -0.025, "share"),
+        (
+            "users.latency.p99 < baseline + 5%",
+            "workload",
+            "users",
+            "latency",
+            "p99",
+            "<",
+            0.05,
+            "share",
+        ),
+        (
+            "users.throughput > baseline-2.5%",
+            "workload",
+            "users",
+            "throughput",
+            "",
+            ">",
+            -0.025,
+            "share",
+        ),
         ("nodes.*.cpu <= baseline", "node", "*", "cpu", "", "<=", 0.0, "share"),
         ("baseline: +5%", "baseline", "", "", "", "<=", 0.05, "share"),
         ("baseline: 5%", "baseline", "", "", "", "<=", 0.05, "share"),
         ("failover.replaced.p50 < 20s", "failover", "", "replaced", "p50", "<", 20.0, "s"),
     ],
-)  # fmt: skip
+)
 def test_grammar(
     text: str, kind: str, name: str, metric: str, detail: str, op: str, limit: float, unit: str
 ) -> None:
@@ -105,7 +140,9 @@ def test_errors_say_what_was_expected_and_where(text: str, column: int, words: s
         (1.0, None, "<", "inconclusive"),
     ],
 )
-def test_the_whole_interval_decides(low: float | None, high: float | None, op: str, status: str) -> None:
+def test_the_whole_interval_decides(
+    low: float | None, high: float | None, op: str, status: str
+) -> None:
     assert judge(Estimate(2.0, low, high), op, 3.0) == status
 
 
@@ -153,11 +190,15 @@ def test_the_worst_of_several_stands_for_all() -> None:
     assert together(line, [good, bad, unsure]).status == "fail"
     assert together(line, [good, bad, unsure]).where == "worker-2"
     found = together(line, [good, unsure])
-    assert (found.status, found.where) == ("inconclusive", "manager-1") and found.more and found.more > 5
+    assert (found.status, found.where) == ("inconclusive", "manager-1")
+    assert found.more
+    assert found.more > 5
     higher = judged(line, Estimate(0.7, 0.65, 0.75), 5, "manager-1")
     assert together(line, [good, higher]).where == "manager-1"
     other_way = parse("nodes.*.cpu > 10%", LOADS, NODES)
     assert (
-        together(other_way, [judged(other_way, e.estimate, 5, e.where) for e in (good, higher)]).where
+        together(
+            other_way, [judged(other_way, e.estimate, 5, e.where) for e in (good, higher)]
+        ).where
         == "worker-1"
     )

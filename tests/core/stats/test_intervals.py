@@ -21,7 +21,15 @@ from netsim.core.stats.intervals import (
 
 @pytest.mark.parametrize(
     ("degrees", "expected"),
-    [(1, 12.7062), (2, 4.3027), (4, 2.7764), (9, 2.2622), (19, 2.0930), (30, 2.0423), (120, 1.9799)],
+    [
+        (1, 12.7062),
+        (2, 4.3027),
+        (4, 2.7764),
+        (9, 2.2622),
+        (19, 2.0930),
+        (30, 2.0423),
+        (120, 1.9799),
+    ],
 )
 def test_t_quantiles_of_the_tables(degrees: int, expected: float) -> None:
     assert t_quantile(0.975, degrees) == pytest.approx(expected, abs=5e-5)
@@ -45,7 +53,9 @@ def test_one_none_and_equal_samples() -> None:
 def test_coverage_of_the_t_interval() -> None:
     random = np.random.default_rng(1)
     samples = random.normal(5.0, 2.0, (4000, 5))
-    hits = sum(e.low <= 5.0 <= e.high for row in samples if (e := across(row)).low is not None and e.high)
+    hits = sum(
+        e.low <= 5.0 <= e.high for row in samples if (e := across(row)).low is not None and e.high
+    )
     assert hits / 4000 == pytest.approx(0.95, abs=0.012)
 
 
@@ -84,13 +94,17 @@ def test_ends_stay_possible_and_change_places() -> None:
 
 
 def test_written_numbers() -> None:
-    assert Estimate(1 / 3, None, math.inf).to_dict() == {"value": 0.333333333333, "low": None, "high": None}
+    assert Estimate(1 / 3, None, math.inf).to_dict() == {
+        "value": 0.333333333333,
+        "low": None,
+        "high": None,
+    }
     assert rounded(math.nan) is None
 
 
 def test_no_heavy_statistics_are_imported() -> None:
     code = (
-        "import sys; from netsim.core.stats import across, quantile_over; across([1, 2]); quantile_over([1, 2], .95);"
+        "import sys; from netsim.core.stats.intervals import across, quantile_over; across([1, 2]); quantile_over([1, 2], .95);"
         "sys.exit('scipy.stats' in sys.modules or 'pandas' in sys.modules)"
     )
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0

@@ -13,11 +13,14 @@ from netsim.core.stats.quantiles import min_for_interval, min_for_value, quantil
 def batches(count: int, size: int, seed: int = 1) -> np.ndarray:
     """Independent numbers in 1,000 equally likely bins."""
     random = np.random.default_rng(seed)
-    return np.stack([np.bincount(random.integers(0, 1000, size), minlength=1000) for _ in range(count)])
+    return np.stack(
+        [np.bincount(random.integers(0, 1000, size), minlength=1000) for _ in range(count)]
+    )
 
 
 @pytest.mark.parametrize(
-    ("p", "value", "interval"), [(0.5, 2, 20), (0.9, 10, 100), (0.99, 100, 1000), (0.999, 1000, 10_000)]
+    ("p", "value", "interval"),
+    [(0.5, 2, 20), (0.9, 10, 100), (0.99, 100, 1000), (0.999, 1000, 10_000)],
 )
 def test_how_many_requests_are_needed(p: float, value: int, interval: int) -> None:
     assert min_for_value(p) == value
@@ -37,19 +40,23 @@ def test_copies_of_requests_do_not_narrow_it() -> None:
     """Every request four times: four times the number, the same knowledge."""
     once = batches(20, 250)
     alone, copied = quantile_levels(once, 0.9), quantile_levels(4 * once, 0.9)
-    assert not isinstance(alone, str) and not isinstance(copied, str)
+    assert not isinstance(alone, str)
+    assert not isinstance(copied, str)
     assert copied[1] - copied[0] >= 0.97 * (alone[1] - alone[0])
 
 
 def test_a_tail_is_told_without_a_quantile_in_any_batch() -> None:
     levels = quantile_levels(batches(20, 60), 0.95)
-    assert not isinstance(levels, str) and levels[0] < 0.95 < levels[1] < 1
+    assert not isinstance(levels, str)
+    assert levels[0] < 0.95 < levels[1] < 1
 
 
 def test_reasons() -> None:
     assert quantile_levels(batches(19, 100), 0.5) == FEW_BATCHES
     few = quantile_levels(batches(20, 40), 0.99)
-    assert isinstance(few, str) and "800 requests" in few and "needs 1,000" in few
+    assert isinstance(few, str)
+    assert "800 requests" in few
+    assert "needs 1,000" in few
     rising = np.zeros((20, 40), np.int64)
     for k in range(20):
         rising[k, k : k + 20] = 10

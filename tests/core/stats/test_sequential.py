@@ -11,15 +11,19 @@ from netsim.core.stats.sequential import FIRST, half_width, next_total, widest
 
 def test_half_width_by_hand() -> None:
     assert half_width([9.0, 10.0, 11.0, 10.0, 10.0]) == pytest.approx(2.776445 * 0.1**0.5 / 10)
-    assert half_width([5.0]) is None and half_width([0.0, 0.0]) is None and half_width([None, None]) is None
+    assert half_width([5.0]) is None
+    assert half_width([0.0, 0.0]) is None
+    assert half_width([None, None]) is None
     assert half_width([-9.0, -11.0]) == half_width([9.0, 11.0])
 
 
 def test_the_least_known_number_counts() -> None:
     samples = {"a": [1.0, 1.0, 1.0], "b": [9.0, 10.0, 11.0], "c": [0.0, 0.0, 0.0]}
     found = widest(samples)
-    assert found is not None and found[0] == "b"
-    assert widest({"c": [0.0, 0.0]}) is None and widest({}) is None
+    assert found is not None
+    assert found[0] == "b"
+    assert widest({"c": [0.0, 0.0]}) is None
+    assert widest({}) is None
 
 
 def test_rounds_follow_the_spread() -> None:
@@ -43,7 +47,8 @@ def test_coverage_of_stopped_runs(law: str) -> None:
         while (half := half_width(numbers[:total].tolist())) is not None and half > 0.05:
             total = next_total(total, half, 0.05)
         found = across(numbers[:total])
-        assert found.low is not None and found.high is not None
+        assert found.low is not None
+        assert found.high is not None
         hits += found.low <= 1.0 <= found.high
         counts.append(total)
     assert 0.93 <= hits / 1000 <= 0.97, hits

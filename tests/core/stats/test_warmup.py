@@ -30,7 +30,9 @@ def times(groups: int, replications: int, load: float, start: float) -> np.ndarr
     """Mean times in an M/M/1 queue of unit service: 50 slices of 100 customers; ``start`` is work in front of the first."""
     random = np.random.default_rng(5)
     runs = groups * replications
-    wait = np.where(random.random(runs) < load, random.exponential(1 / (1 - load), runs), 0.0) + start
+    wait = (
+        np.where(random.random(runs) < load, random.exponential(1 / (1 - load), runs), 0.0) + start
+    )
     found = np.empty((5000, runs))
     for k in range(5000):
         service = random.exponential(1.0, runs)

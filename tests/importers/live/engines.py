@@ -64,7 +64,9 @@ class _Answer(BaseHTTPRequestHandler):
 
 def recording(version: str) -> dict[str, Any]:
     """What an engine's three nodes answered, and what their containers really did."""
-    data: dict[str, Any] = json.loads((ROOT / "tests" / "data" / "api" / f"{version}.json").read_text())
+    data: dict[str, Any] = json.loads(
+        (ROOT / "tests" / "data" / "api" / f"{version}.json").read_text()
+    )
     return data
 
 

@@ -39,7 +39,12 @@ class Served(socketserver.ThreadingTCPServer):
 
     def __init__(self, answers: dict[str, list[object]], folder: Path) -> None:
         super().__init__(("127.0.0.1", 0), _Answer)
-        self.answers, self.until, self.asked, self.times = answers, 10**9, list[str](), dict[str, int]()
+        self.answers, self.until, self.asked, self.times = (
+            answers,
+            10**9,
+            list[str](),
+            dict[str, int](),
+        )
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(folder / "cert.pem", folder / "key.pem")
         context.load_verify_locations(folder / "ca.pem")
@@ -50,7 +55,8 @@ class Served(socketserver.ThreadingTCPServer):
 def names(host: str) -> list[str]:
     """Of the services that an engine tells of."""
     swarm = ask([host], 0.01, patience=10)
-    assert swarm.missing == [] and any(len(box.looks) > 1 for box in swarm.containers)
+    assert swarm.missing == []
+    assert any(len(box.looks) > 1 for box in swarm.containers)
     return sorted(swarm.services)
 
 
@@ -82,7 +88,9 @@ def test_ssh(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str])
     pytest.importorskip("paramiko")
     with engines(tmp_path, recording("29.7.2")) as servers:
         program = tmp_path / "ssh"
-        program.write_text(SSH.format(python=sys.executable, socket=manager(servers).removeprefix("unix://")))
+        program.write_text(
+            SSH.format(python=sys.executable, socket=manager(servers).removeprefix("unix://"))
+        )
         program.chmod(0o755)
         monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
         assert names("ssh://ops@manager-1") == wanted

@@ -13,7 +13,11 @@ RECORDED = ROOT / "tests" / "data" / "lab" / "forecasts"
 #: Forecasts that are further off than they should be; docs/validation.md says why.
 KNOWN: dict[str, set[str]] = {
     "shop": set(),
-    "forum": {"p50 at 2 times the load, s", "p50 at 3 times the load, s", "p50 at 5 times the load, s"},
+    "forum": {
+        "p50 at 2 times the load, s",
+        "p50 at 3 times the load, s",
+        "p50 at 5 times the load, s",
+    },
 }
 
 

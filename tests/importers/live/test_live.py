@@ -25,7 +25,16 @@ def imported(folder: Path, data: dict[str, Any], *more: str) -> dict[str, Any]:
     with engines(folder, data) as servers:
         assert (
             main(
-                ["import", "--live", *hosts(servers), "--for", "10ms", "-o", str(folder / "shop.yaml"), *more]
+                [
+                    "import",
+                    "--live",
+                    *hosts(servers),
+                    "--for",
+                    "10ms",
+                    "-o",
+                    str(folder / "shop.yaml"),
+                    *more,
+                ]
             )
             == 0
         )
@@ -42,9 +51,12 @@ def test_all_engines_give_the_same_scenario(tmp_path: Path) -> None:
         scenario = imported(folder, recording(version))
         assert scenario.pop("swarm")["engine"] == version.rpartition(".")[0]
         costs = [
-            scenario["services"][name].pop("work")["cpu"]["exponential"]["mean"] for name in ("api", "web")
+            scenario["services"][name].pop("work")["cpu"]["exponential"]["mean"]
+            for name in ("api", "web")
         ]
-        assert [float(one.removesuffix("us")) for one in costs] == pytest.approx([8000, 1200], rel=0.02)
+        assert [float(one.removesuffix("us")) for one in costs] == pytest.approx(
+            [8000, 1200], rel=0.02
+        )
         found.append(scenario)
     assert found[0] == found[1] == found[2]
     first = netsim.load(tmp_path / VERSIONS[0] / "shop.yaml")
@@ -65,7 +77,10 @@ def test_use_is_what_the_containers_really_did(
         assert use["containers"] == len(true)
         for key in ("cores", "sent_per_s", "received_per_s"):
             wanted = sum(one[key] for one in true)
-            assert use[key] == pytest.approx(wanted, rel=0.02, abs=5 if key != "cores" else 0), (name, key)
+            assert use[key] == pytest.approx(wanted, rel=0.02, abs=5 if key != "cores" else 0), (
+                name,
+                key,
+            )
 
 
 def test_kernels_of_engines_that_were_asked_are_the_nodes(tmp_path: Path) -> None:
@@ -90,8 +105,14 @@ def planted(data: dict[str, Any]) -> None:
                 f"DB_PASSWORD={SECRET}",
                 f"DATABASE_URL=postgres://shop:{SECRET}@db:5432/{SECRET}?password={SECRET}",
             ]
-            container["Args"] += [f"--token={SECRET}", f"http://{SECRET}:{SECRET}@api:7000/{SECRET}"]
-            container["Healthcheck"] = {"Test": ["CMD-SHELL", f"curl -u a:{SECRET} api"], "Interval": 10**10}
+            container["Args"] += [
+                f"--token={SECRET}",
+                f"http://{SECRET}:{SECRET}@api:7000/{SECRET}",
+            ]
+            container["Healthcheck"] = {
+                "Test": ["CMD-SHELL", f"curl -u a:{SECRET} api"],
+                "Interval": 10**10,
+            }
             labels = service["Spec"]["Labels"]
             labels["traefik.http.middlewares.auth.basicauth.users"] = f"admin:{SECRET}"
             labels["traefik.http.routers.web.middlewares"] = labels["note"] = SECRET
@@ -117,24 +138,41 @@ def test_an_engine_that_stops_in_the_middle_is_told_and_the_rest_is_used(
     data, out = recording("28.5.2"), tmp_path / "shop.yaml"
     with engines(tmp_path, data, {"worker-2": 5}) as servers:
         assert (
-            main(["import", "--live", *hosts(servers), "--for", "10ms", "-o", str(out), "--format", "json"])
+            main(
+                [
+                    "import",
+                    "--live",
+                    *hosts(servers),
+                    "--for",
+                    "10ms",
+                    "-o",
+                    str(out),
+                    "--format",
+                    "json",
+                ]
+            )
             == 0
         )
     told = capsys.readouterr()
     assert "netsim: no answer from worker-2 (unix://" in told.err
     assert "before its use was known: the connection was closed" in told.err
     use = json.loads(told.out)["measured"]["services"]["api"]
-    assert use["containers"] == 1 and use["cores"] == pytest.approx(
-        0.4, rel=0.02
-    )  # two tasks run, one was seen
+    assert use["containers"] == 1
+    assert use["cores"] == pytest.approx(0.4, rel=0.02)
     assert "No answer from worker-2 (unix://" in out.read_text()
 
 
-def test_without_a_manager_nothing_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_without_a_manager_nothing_is_written(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     with engines(tmp_path, recording("28.5.2")) as servers:
         out = tmp_path / "shop.yaml"
-        assert main(["import", "--live", "--host", servers[1].url, "--for", "10ms", "-o", str(out)]) == 2
-    assert "worker-1 (unix://" in (told := capsys.readouterr().err) and "is no manager of a swarm" in told
+        assert (
+            main(["import", "--live", "--host", servers[1].url, "--for", "10ms", "-o", str(out)])
+            == 2
+        )
+    assert "worker-1 (unix://" in (told := capsys.readouterr().err)
+    assert "is no manager of a swarm" in told
     assert not out.exists()
 
 
@@ -146,7 +184,9 @@ def test_beside_a_stack_file_only_machines_and_costs_are_new(tmp_path: Path) -> 
         "  api: {image: shop/app}\n"
     )
     found = imported(tmp_path, recording("29.7.2"), str(stack), "--load", "20/s")
-    assert found["stack"] == "docker-stack.yml" and set(found["services"]["api"]) == {"work"}
+    assert found["stack"] == "docker-stack.yml"
+    assert set(found["services"]["api"]) == {"work"}
     text = (tmp_path / "shop.yaml").read_text()
-    assert "cores used over 62 s at 20 requests/s" in text and "guess" not in text.partition("nodes:")[2]
+    assert "cores used over 62 s at 20 requests/s" in text
+    assert "guess" not in text.partition("nodes:")[2]
     assert netsim.load(tmp_path / "shop.yaml").nodes["worker"].cores == 2

@@ -20,7 +20,9 @@ from tests.helpers import ROOT
 from tests.importers.live.engines import engines, recording
 
 pytest.importorskip("requests")
-ANSWERS = json.loads((ROOT / "tests" / "data" / "prometheus" / "cadvisor.json").read_text())["answers"]
+ANSWERS = json.loads((ROOT / "tests" / "data" / "prometheus" / "cadvisor.json").read_text())[
+    "answers"
+]
 
 
 COUNTED = json.loads((ROOT / "tests" / "data" / "prometheus" / "requests.json").read_text())
@@ -36,7 +38,9 @@ class _Prometheus(BaseHTTPRequestHandler):
             self.end_headers()
             self.wfile.write(json.dumps(COUNTED["answer" if good else "refused"]).encode())
             return
-        assert query.endswith(('{container_label_com_docker_swarm_service_name!=""}[10s]', '""}[1s]'))
+        assert query.endswith(
+            ('{container_label_com_docker_swarm_service_name!=""}[10s]', '""}[1s]')
+        )
         self.send_response(200)
         self.end_headers()
         self.wfile.write(json.dumps(ANSWERS[query.partition("{")[0]]).encode())
@@ -75,9 +79,12 @@ def test_a_counter_tells_requests(url: str) -> None:
     """40 a second, then 60, and each twentieth is answered with 502."""
     found = requests_counted(url, COUNTER, 40)
     rates = [count / found.step for count in found.counts]
-    assert found.step == 2 and rates[0] == pytest.approx(40, abs=1) and rates[-1] == pytest.approx(60, abs=1)
+    assert found.step == 2
+    assert rates[0] == pytest.approx(40, abs=1)
+    assert rates[-1] == pytest.approx(60, abs=1)
     assert found.errors == pytest.approx(found.requests / 20, abs=2)
-    assert found.covers(found.start, found.start + 38) and "neither sizes" in found.hints[0]
+    assert found.covers(found.start, found.start + 38)
+    assert "neither sizes" in found.hints[0]
 
 
 def test_a_counter_that_is_none_is_told(url: str) -> None:
@@ -88,7 +95,9 @@ def test_a_counter_that_is_none_is_told(url: str) -> None:
         requests_counted(url, "traefik_entrypoint_requests_total{entrypoint=", 40)
 
 
-def test_a_counter_is_named_like_a_file(url: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_counter_is_named_like_a_file(
+    url: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     pytest.importorskip("docker")
     out = tmp_path / "shop.yaml"
     with engines(tmp_path, recording("29.7.2")) as servers:

@@ -49,14 +49,20 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return place / "out"
 
 
-def test_a_recording_has_no_secrets_and_gives_the_same_scenario(folder: Path, tmp_path: Path) -> None:
+def test_a_recording_has_no_secrets_and_gives_the_same_scenario(
+    folder: Path, tmp_path: Path
+) -> None:
     files = {path.name: path.read_text() for path in folder.iterdir()}
-    assert set(files) == {"swarm.json", "requests.json"} and SECRET not in "".join(files.values())
+    assert set(files) == {"swarm.json", "requests.json"}
+    assert SECRET not in "".join(files.values())
     assert main(["import", str(folder), "-o", str(tmp_path / "swarm.yaml"), "--quiet"]) == 0
     text = (tmp_path / "swarm.yaml").read_text()
     found = yaml.safe_load(text)
-    assert SECRET not in text and found["load"]["users"]["response"] == "5000B"
-    assert float(found["load"]["users"]["arrivals"].removesuffix("/s")) == pytest.approx(RATE, rel=0.01)
+    assert SECRET not in text
+    assert found["load"]["users"]["response"] == "5000B"
+    assert float(found["load"]["users"]["arrivals"].removesuffix("/s")) == pytest.approx(
+        RATE, rel=0.01
+    )
     cost = found["services"]["api"]["work"]["cpu"]["exponential"]["mean"]
     assert float(cost.removesuffix("us")) == pytest.approx(0.4 / RATE * 1e6, rel=0.05)
     assert read_recording(folder).traffic.broken == 1  # type: ignore[union-attr]
@@ -67,22 +73,31 @@ def test_a_model_is_judged_by_what_was_measured(
 ) -> None:
     scenario = str(tmp_path / "swarm.yaml")
     assert main(["import", str(folder), "-o", scenario, "--quiet"]) == 0
-    asked = ["verify", scenario, "--against", str(folder), "--replications", "2", "--format", "json"]
+    asked = [
+        "verify",
+        scenario,
+        "--against",
+        str(folder),
+        "--replications",
+        "2",
+        "--format",
+        "json",
+    ]
     capsys.readouterr()
     main(asked)
     rows = {row["what"]: row for row in json.loads(capsys.readouterr().out)["rows"]}
-    assert (
-        abs(rows["api"]["error"]) < 0.1
-        and abs(rows["web"]["error"]) < 0.1
-        and abs(rows["requests"]["error"]) < 0.1
-    )
+    assert abs(rows["api"]["error"]) < 0.1
+    assert abs(rows["web"]["error"]) < 0.1
+    assert abs(rows["requests"]["error"]) < 0.1
     assert rows["requests"]["measured"] == pytest.approx(RATE, rel=0.1)
     assert main([*asked, "--set", "services.api.work.cpu.exponential.mean=20ms"]) == 99
     wrong = {row["what"]: row for row in json.loads(capsys.readouterr().out)["rows"]}
     assert wrong["api"]["error"] > 0.8
 
 
-def test_a_folder_that_is_no_recording_is_told(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_folder_that_is_no_recording_is_told(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert main(["import", str(tmp_path)]) == 2
     assert "is no recorded swarm: no such file or directory (swarm.json)" in capsys.readouterr().err
     (tmp_path / "swarm.json").write_text('{"netsim-recording": 7}')
@@ -97,7 +112,11 @@ def watched(seed: int, counts: list[int]) -> tuple[list[Container], Traffic]:
     boxes = []
     for task in range(2):
         times = 1003 + 0.4 * task + np.arange(21) * 5.5
-        steps = 0.025 * np.diff(times) + 0.004 * np.diff(traffic.before(times)) + rng.normal(0, 0.01, 20)
+        steps = (
+            0.025 * np.diff(times)
+            + 0.004 * np.diff(traffic.before(times))
+            + rng.normal(0, 0.01, 20)
+        )
         cpu = np.concatenate([[7.0], 7.0 + np.cumsum(steps)])
         looks = [Look(float(at), float(used), 0, 0, 0) for at, used in zip(times, cpu, strict=True)]
         boxes.append(Container(str(task), f"api.{task}", "api", "worker", looks))
@@ -109,8 +128,11 @@ def test_the_cost_of_a_request_is_told_from_idle_use() -> None:
     costs = [regression(*watched(seed, counts)) for seed in range(200)]
     inside = sum(cost is not None and cost.low < 0.008 < cost.high for cost in costs)
     assert 180 <= inside <= 198  # of 95 % intervals
-    assert costs[0] is not None and costs[0].idle == pytest.approx(0.05, abs=0.03)
-    assert regression(*watched(0, [50] * 120)) is None  # a load that never changes tells nothing of idle use
+    assert costs[0] is not None
+    assert costs[0].idle == pytest.approx(0.05, abs=0.03)
+    assert (
+        regression(*watched(0, [50] * 120)) is None
+    )  # a load that never changes tells nothing of idle use
 
 
 def test_names_can_be_hidden(tmp_path: Path) -> None:
@@ -118,9 +140,23 @@ def test_names_can_be_hidden(tmp_path: Path) -> None:
     pytest.importorskip("docker")
     data, out = recording("29.7.2"), tmp_path / "out"
     with engines(tmp_path, data) as servers:
-        assert main(["record", str(out), *hosts(servers), "--for", "10ms", "--hide-names", "--quiet"]) == 0
         assert (
-            main(["import", "--live", *hosts(servers), "--for", "10ms", "-o", str(tmp_path / "a.yaml")]) == 0
+            main(["record", str(out), *hosts(servers), "--for", "10ms", "--hide-names", "--quiet"])
+            == 0
+        )
+        assert (
+            main(
+                [
+                    "import",
+                    "--live",
+                    *hosts(servers),
+                    "--for",
+                    "10ms",
+                    "-o",
+                    str(tmp_path / "a.yaml"),
+                ]
+            )
+            == 0
         )
     text = (out / "swarm.json").read_text()
     named = (
@@ -138,7 +174,9 @@ def test_names_can_be_hidden(tmp_path: Path) -> None:
         "gpu",
         "API_URL",
     )
-    assert [name for name in named if f'"{name}' in text or f"_{name}" in text or f".{name}" in text] == []
+    assert [
+        name for name in named if f'"{name}' in text or f"_{name}" in text or f".{name}" in text
+    ] == []
     assert main(["import", str(out), "-o", str(tmp_path / "b.yaml"), "--quiet"]) == 0
     plain, hidden = (netsim.load(tmp_path / name) for name in ("a.yaml", "b.yaml"))
     for scenario in (plain, hidden):
@@ -161,6 +199,7 @@ def test_a_measured_cost_stands_in_the_scenario_with_its_interval(folder: Path) 
     found = import_swarm(swarm, traffic=traffic)
     guess = next(one for one in found.guesses if one.path.startswith("services.api.work"))
     low, high = (parse_duration(one) / 1e9 for one in (guess.low, guess.high))
-    assert low < 8 < high < 1.2 * low and "how use followed requests" in guess.why
+    assert low < 8 < high < 1.2 * low
+    assert "how use followed requests" in guess.why
     scenario = loads(found.text()[0])
     assert [one.low for one in scenario.guesses if one.path[1] == "api"] == [guess.low]

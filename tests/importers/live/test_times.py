@@ -25,10 +25,15 @@ def lognormal(rng: np.random.Generator, mean: float, cv: float, count: int) -> n
 def test_spread_and_waits_are_found_again() -> None:
     """Of times that are made of known parts."""
     costs, rng = [0.002, 0.006, 0.003], np.random.default_rng(5)
-    total = sum(lognormal(rng, cost, 0.5, 50_000) for cost in costs) + lognormal(rng, 0.004, 1.5, 50_000)
-    times = dict(zip(("p50", "p90", "p99"), np.quantile(total, (0.5, 0.9, 0.99)).tolist(), strict=True))
+    total = sum(lognormal(rng, cost, 0.5, 50_000) for cost in costs) + lognormal(
+        rng, 0.004, 1.5, 50_000
+    )
+    times = dict(
+        zip(("p50", "p90", "p99"), np.quantile(total, (0.5, 0.9, 0.99)).tolist(), strict=True)
+    )
     differ, waits_s, waits_differ = fit(costs, times, [1.0] * 3)
-    assert differ == pytest.approx(0.5, abs=0.15) and waits_s == pytest.approx(0.004, rel=0.25)
+    assert differ == pytest.approx(0.5, abs=0.15)
+    assert waits_s == pytest.approx(0.004, rel=0.25)
     assert waits_differ == pytest.approx(1.5, rel=0.3)
 
 
@@ -47,8 +52,12 @@ services:
 load: {{users: {{from: outside, to: "web:80", arrivals: 0.02/s, connection: new}}}}
 """)
     found = run(scenario, replications=3, advice="none").data["workloads"]["users"]["latency_s"]
-    alone = limited(np.full(100_000, work_s), PERIOD_S * np.random.default_rng(1).random(100_000), cores)
-    assert found["mean"]["value"] - way_s(scenario, "users") == pytest.approx(alone.mean(), rel=0.05)
+    alone = limited(
+        np.full(100_000, work_s), PERIOD_S * np.random.default_rng(1).random(100_000), cores
+    )
+    assert found["mean"]["value"] - way_s(scenario, "users") == pytest.approx(
+        alone.mean(), rel=0.05
+    )
     assert found["p90"]["value"] - way_s(scenario, "users") == pytest.approx(
         np.quantile(alone, 0.9), rel=0.05
     )
@@ -63,7 +72,10 @@ def test_a_log_tells_how_many_connections_there_were(tmp_path: Path) -> None:
     (tmp_path / "access.log").write_text("".join(line.replace(" 0.01 ", " ") for line in lines))
     assert (
         traffic_of(
-            read_log(tmp_path / "access.log", form.replace(" $request_time $connection_requests", " $foo"))
+            read_log(
+                tmp_path / "access.log",
+                form.replace(" $request_time $connection_requests", " $foo"),
+            )
         ).connections
         is None
     )
@@ -76,7 +88,9 @@ def shop(**images: str) -> Swarm:
         name: {"image": image, "networks": {"net": None}, "environment": asked.get(name, {})}
         for name, image in images.items()
     }
-    services["proxy"]["ports"] = [{"target": 80, "published": 80, "protocol": "tcp", "mode": "ingress"}]
+    services["proxy"]["ports"] = [
+        {"target": 80, "published": 80, "protocol": "tcp", "mode": "ingress"}
+    ]
     boxes = [
         Container(name, name, name, "n1", [Look(1000.0, 5.0, 0, 0, 0), Look(1100.0, 15.0, 0, 0, 0)])
         for name in images
@@ -89,7 +103,8 @@ def test_behind_a_proxy_costs_go_by_its_routes() -> None:
     """Each service gets half of the requests, so one costs it twice as much as the proxy."""
     found = import_swarm(shop(proxy="nginx:1", one="own/one", two="own/two"), load=50)
     scenario = loads(found.text("")[0])
-    assert set(scenario.services["proxy"].routes) == {"/one", "/two"} and set(scenario.load) == {"users"}
+    assert set(scenario.services["proxy"].routes) == {"/one", "/two"}
+    assert set(scenario.load) == {"users"}
     means = {name: one.work.cpu.mean / 1e9 for name, one in scenario.services.items()}  # ms
     assert means == pytest.approx({"proxy": 2, "one": 4, "two": 4}, rel=0.01)
 
@@ -100,7 +115,11 @@ def test_quiet_moments_count(tmp_path: Path) -> None:
     busy = [f'{1070 + k / 100:.3f} 0.{100 + k:03} "GET / HTTP/1.1" 200 5\n' for k in range(90)]
     (tmp_path / "access.log").write_text("".join(quiet + busy))
     traffic: Traffic = traffic_of(
-        read_log(tmp_path / "access.log", 'nginx=$msec $request_time "$request" $status $body_bytes_sent')
+        read_log(
+            tmp_path / "access.log", 'nginx=$msec $request_time "$request" $status $body_bytes_sent'
+        )
     )
-    assert traffic.quiet is not None and traffic.quiet["p99"] < 0.015
-    assert traffic.latency is not None and traffic.latency["p90"] > 0.1
+    assert traffic.quiet is not None
+    assert traffic.quiet["p99"] < 0.015
+    assert traffic.latency is not None
+    assert traffic.latency["p90"] > 0.1

@@ -46,15 +46,19 @@ def test_an_import_is_true_at_the_load_that_was_recorded(imported: Path, tmp_pat
     assert code == 0
     for name in ("people", "posts", "web"):
         assert abs(rows[name]["error"]) < 0.1, name
-    assert abs(rows["latency p50"]["error"]) < 0.15 and abs(rows["latency p90"]["error"]) < 0.2
+    assert abs(rows["latency p50"]["error"]) < 0.15
+    assert abs(rows["latency p90"]["error"]) < 0.2
     page = (tmp_path / "report.html").read_text()
-    assert "All 9 numbers are within 50 %." in page and "against the recording forum" in page
+    assert "All 9 numbers are within 50 %." in page
+    assert "against the recording forum" in page
 
 
 def test_a_wrong_guess_is_found_behind_what_it_does(imported: Path, tmp_path: Path) -> None:
     """Posts are said to cost three times as much as they do, with the truth inside the range."""
     text, changed = re.subn(
-        r"6190us(.*?# guess )6190us \(\S+ to \S+\)", r"18ms\g<1>18ms (6ms to 20ms)", imported.read_text()
+        r"6190us(.*?# guess )6190us \(\S+ to \S+\)",
+        r"18ms\g<1>18ms (6ms to 20ms)",
+        imported.read_text(),
     )
     assert changed == 1
     (tmp_path / "wrong.yaml").write_text(text)
@@ -63,7 +67,8 @@ def test_a_wrong_guess_is_found_behind_what_it_does(imported: Path, tmp_path: Pa
     cost = float(re.search(r"is guessed as 18ms; ([\d.]+)ms would fit", rows["posts"]["guess"])[1])  # type: ignore[index]
     assert cost == pytest.approx(6.2, rel=0.1)
     for name in ("latency p90", "node worker-1"):
-        assert "services.posts.work.cpu.lognormal.mean is guessed as 18ms; with 6ms" in rows[name]["guess"], (
-            name
-        )
+        assert (
+            "services.posts.work.cpu.lognormal.mean is guessed as 18ms; with 6ms"
+            in rows[name]["guess"]
+        ), name
     assert rows["people"]["guess"] is None

@@ -32,10 +32,14 @@ SEES_WHOLE_HEADS = ("apache", "caddy", "squid", "traefik", "gunicorn", "morgan",
 def form_of(name: str) -> str | None:
     """What to tell of a format beside its lines."""
     program, _, form = name.partition(": ")
-    form = form.rpartition("worker: ")[2].rpartition("threads: ")[2].removeprefix("varnishncsa -b: ")
+    form = (
+        form.rpartition("worker: ")[2].rpartition("threads: ")[2].removeprefix("varnishncsa -b: ")
+    )
     if form.startswith(("httplog", "option httplog", "json")):
         return None
-    plain = form.startswith(("default", "combined", "common", "squid (", "varnishncsa (", "tiny", "dev"))
+    plain = form.startswith(
+        ("default", "combined", "common", "squid (", "varnishncsa (", "tiny", "dev")
+    )
     return program if plain else f"{program}={form}"
 
 
@@ -43,7 +47,8 @@ def log_of(name: str, folder: Path) -> tuple[Log, list[dict[str, Any]]]:
     (folder / "access.log").write_text("".join(f"{one['line']}\n" for one in RECORDED[name]))
     log = read_log(folder / "access.log", form_of(name))
     lines = [one for one in RECORDED[name] if one["situation"] not in NO_REQUEST]
-    assert log.broken == 0 and len(log.columns.status) == len(lines)
+    assert log.broken == 0
+    assert len(log.columns.status) == len(lines)
     return log, lines
 
 
@@ -101,16 +106,28 @@ def test_clients_that_gave_up_are_counted_or_the_switch_is_named(name: str, tmp_
     wrong = [
         line["situation"]
         for line, left in zip(lines, log.columns.left, strict=True)
-        if left != (line["status"] == 0) and line["situation"] != "g5"  # it left in the middle of an answer
+        if left != (line["status"] == 0)
+        and line["situation"] != "g5"  # it left in the middle of an answer
     ]
     assert not wrong or name.startswith(TELL) is False
-    assert not wrong or any("whether the client gave up: switch on" in hint for hint in traffic_of(log).hints)
-    good = [left for line, left in zip(lines, log.columns.left, strict=True) if line["situation"] == "k2"]
+    assert not wrong or any(
+        "whether the client gave up: switch on" in hint for hint in traffic_of(log).hints
+    )
+    good = [
+        left
+        for line, left in zip(lines, log.columns.left, strict=True)
+        if line["situation"] == "k2"
+    ]
     assert not any(good), "a WebSocket that went well"
 
 
 def test_usual_lines_are_recognised_and_broken_ones_counted(tmp_path: Path) -> None:
-    for name in ("haproxy: option httplog", "envoy: default", "traefik: common (default)", "traefik: json"):
+    for name in (
+        "haproxy: option httplog",
+        "envoy: default",
+        "traefik: common (default)",
+        "traefik: json",
+    ):
         lines = [one["line"] for one in RECORDED[name]]
         (tmp_path / "x.log").write_text(
             "\n".join([*lines, "no access log", '{"half": ', lines[0][:50]]) + "\n"
@@ -134,7 +151,9 @@ def test_what_is_no_log_is_told(tmp_path: Path) -> None:
 def test_several_processes_read_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Small blocks, each with routes of its own, and before each line what `docker service logs` writes there."""
     lines = [one["line"] for name in ("traefik: common (default)",) for one in RECORDED[name]]
-    (tmp_path / "a.log").write_text("".join(f"shop_proxy.1.x7k2@worker-1    | {line}\n" for line in lines))
+    (tmp_path / "a.log").write_text(
+        "".join(f"shop_proxy.1.x7k2@worker-1    | {line}\n" for line in lines)
+    )
     alone = read_log(tmp_path / "a.log")
     monkeypatch.setattr("netsim.importers.logs.reader.BLOCK", 1000)
     monkeypatch.setattr("netsim.importers.logs.reader.LARGE", 0)
@@ -153,7 +172,9 @@ def test_columns_are_what_the_pattern_finds(
     form = form_of(name)
     lines = [f"{one['line']}\n" for one in RECORDED[name]]
     quick = 0
-    for k, text in enumerate(("".join(lines), "".join([*lines, lines[0][: len(lines[0]) // 2], "\n"]))):
+    for k, text in enumerate(
+        ("".join(lines), "".join([*lines, lines[0][: len(lines[0]) // 2], "\n"]))
+    ):
         (tmp_path / f"{k}.log").write_text(text)
         with monkeypatch.context() as patch:
             found = read_log(tmp_path / f"{k}.log", form)
@@ -163,7 +184,10 @@ def test_columns_are_what_the_pattern_finds(
         for column in wanted.columns.__slots__:
             if column != "route":
                 np.testing.assert_allclose(
-                    getattr(found.columns, column), getattr(wanted.columns, column), rtol=0, atol=1e-6
+                    getattr(found.columns, column),
+                    getattr(wanted.columns, column),
+                    rtol=0,
+                    atol=1e-6,
                 )
         assert [found.routes[k] for k in found.columns.route] == [
             wanted.routes[k] for k in wanted.columns.route

@@ -27,12 +27,15 @@ def truth_of(name: str) -> dict[str, Any]:
     return dict(TRUTH[re.split("[-_.]", name)[0]])
 
 
-@pytest.mark.parametrize("name", [*K6, "locust_stats.csv", "locust_stats_history.csv", "browser.har"])
+@pytest.mark.parametrize(
+    "name", [*K6, "locust_stats.csv", "locust_stats_history.csv", "browser.har"]
+)
 def test_what_it_tells_is_true(name: str) -> None:
     """An answer cannot take a client less than its server; these ran on a busy machine, which took some hundredths of a second more."""
     found, true = read_traffic(FILES / name), truth_of(name)
     assert found.requests == pytest.approx(true["requests"], rel=0.02 if "history" in name else 0)
-    assert found.errors == true["errors"] and found.clients
+    assert found.errors == true["errors"]
+    assert found.clients
     assert found.latency is not None
     assert true["p50_s"] <= found.latency["p50"] < true["p50_s"] + 0.06
     if found.size is not None:
@@ -57,11 +60,16 @@ def test_each_form_of_a_summary_says_the_same() -> None:
     assert all("does not tell when requests came" in " ".join(one.hints) for one in found)
 
 
-def imported(folder: Path, name: str, capsys: pytest.CaptureFixture[str]) -> tuple[dict[str, Any], str, str]:
+def imported(
+    folder: Path, name: str, capsys: pytest.CaptureFixture[str]
+) -> tuple[dict[str, Any], str, str]:
     """The scenario of a stack with the requests of a file, its text, and what was told."""
     (folder / "stack.yml").write_text("services: {web: {image: 'nginx:1.27', ports: ['80:80']}}\n")
     out = folder / "shop.yaml"
-    assert main(["import", str(folder / "stack.yml"), "-o", str(out), "--requests", str(FILES / name)]) == 0
+    assert (
+        main(["import", str(folder / "stack.yml"), "-o", str(out), "--requests", str(FILES / name)])
+        == 0
+    )
     return yaml.safe_load(out.read_text()), out.read_text(), capsys.readouterr().err
 
 
@@ -70,19 +78,27 @@ def test_a_test_is_imported_like_a_log(tmp_path: Path, capsys: pytest.CaptureFix
         true = truth_of(name)
         found, text, told = imported(tmp_path, name, capsys)
         rate = float(found["load"]["users"]["arrivals"].removesuffix("/s"))
-        assert rate == pytest.approx(true["requests"] / (true["last_s"] - true["first_s"]), rel=0.15)
-        assert "requests of a test" in text and "arrivals over a day" in told
+        assert rate == pytest.approx(
+            true["requests"] / (true["last_s"] - true["first_s"]), rel=0.15
+        )
+        assert "requests of a test" in text
+        assert "arrivals over a day" in told
         (tmp_path / "shop.yaml").unlink()
 
 
-def test_a_visit_tells_sizes_but_no_load(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_visit_tells_sizes_but_no_load(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     found, text, told = imported(tmp_path, "browser.har", capsys)
     assert found["load"]["users"]["response"] == f"{round(truth_of('browser')['size'])}B"
-    assert "arrivals: 50/s" in text and "guess 50/s" in text
+    assert "arrivals: 50/s" in text
+    assert "guess 50/s" in text
     assert "how many users come" in told
 
 
-@pytest.mark.parametrize("name", sorted(path.name for path in FILES.iterdir() if path.name != "truth.json"))
+@pytest.mark.parametrize(
+    "name", sorted(path.name for path in FILES.iterdir() if path.name != "truth.json")
+)
 def test_no_cookie_and_no_token_is_written(
     name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -95,7 +111,8 @@ def test_no_cookie_and_no_token_is_written(
 def test_the_planted_secrets_are_there() -> None:
     """In headers, cookies, bodies, queries and paths of the browser's file, and in queries of the test's points."""
     assert all(
-        SECRET in (FILES / name).read_text() for name in ("browser.har", "k6-points.json", "k6-points.csv")
+        SECRET in (FILES / name).read_text()
+        for name in ("browser.har", "k6-points.json", "k6-points.csv")
     )
 
 
@@ -107,9 +124,8 @@ def test_others_and_the_browsers_memory_are_left_out(tmp_path: Path) -> None:
     entries += [elsewhere, {**entries[1], "_fromCache": "memory"}]
     (tmp_path / "x.har").write_text("\ufeff" + json.dumps(data, indent=2))
     found, plain = read_traffic(tmp_path / "x.har"), read_traffic(FILES / "browser.har")
-    assert (
-        found.requests == plain.requests and "2 requests are left out, which others answered" in found.hints
-    )
+    assert found.requests == plain.requests
+    assert "2 requests are left out, which others answered" in found.hints
 
 
 def test_half_a_file_is_told(tmp_path: Path) -> None:
@@ -132,4 +148,5 @@ def test_one_table_alone_is_enough(tmp_path: Path) -> None:
         folder.mkdir()
         shutil.copy(FILES / name, folder)
         found = read_traffic(folder / name)
-        assert any(missing in hint for hint in found.hints) and found.busiest()[0] > 0
+        assert any(missing in hint for hint in found.hints)
+        assert found.busiest()[0] > 0

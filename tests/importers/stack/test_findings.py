@@ -45,21 +45,31 @@ def test_replicas_are_advised_for_what_has_no_data_of_its_own() -> None:
 @pytest.mark.parametrize(
     ("service", "told"),
     [
-        ("image: postgres, volumes: ['disk:/var/lib/postgresql/data']", "each with data of its own"),
+        (
+            "image: postgres, volumes: ['disk:/var/lib/postgresql/data']",
+            "each with data of its own",
+        ),
         ("image: redis", "each with data of its own"),
         ("image: example/data-node, volumes: ['disk:/data']", "disk is another disk on each node"),
-        ("image: example/shop, volumes: ['/etc/localtime:/etc/localtime:ro', './app.conf:/srv/app.conf']", None),
+        (
+            "image: example/shop, volumes: ['/etc/localtime:/etc/localtime:ro', './app.conf:/srv/app.conf']",
+            None,
+        ),
         ("image: example/shop, volumes: ['shared:/data']", None),
         ("image: elasticsearch, environment: {HOSTS: '[\"one\"]'}", None),
-        ("image: cassandra, environment: {CASSANDRA_SEEDS: tasks.one}, volumes: ['disk:/var/lib/cassandra']", None),
+        (
+            "image: cassandra, environment: {CASSANDRA_SEEDS: tasks.one}, volumes: ['disk:/var/lib/cassandra']",
+            None,
+        ),
     ],
-)  # fmt: skip
+)
 def test_two_replicas_with_data_of_their_own_are_warned_of(service: str, told: str | None) -> None:
     volumes = "volumes: {disk: {}, shared: {driver_opts: {type: nfs, device: ':/x'}}}"
-    notes = found(f"services:\n  one: {{{service}, deploy: {{replicas: 2}}}}\n{volumes}\n", "COPIED_DATA")
-    assert [told in note.text for note in notes if told] == ([True] if told else []) and len(notes) == bool(
-        told
+    notes = found(
+        f"services:\n  one: {{{service}, deploy: {{replicas: 2}}}}\n{volumes}\n", "COPIED_DATA"
     )
+    assert [told in note.text for note in notes if told] == ([True] if told else [])
+    assert len(notes) == bool(told)
 
 
 def test_two_database_servers_on_one_directory_are_warned_of() -> None:
@@ -100,21 +110,28 @@ def test_what_docker_will_refuse_comes_first_with_what_to_do(
     for name in ("TAG", "ID", "KEY"):
         monkeypatch.setenv(name, "1")
     code, first = check(tmp_path, REFUSED, capsys)
-    assert code == 0 and first.startswith("valid: ")
+    assert code == 0
+    assert first.startswith("valid: ")
 
 
 def test_empty_secrets_and_networks_of_others_are_told_with_the_command() -> None:
     text = "services: {web: {image: a, environment: {S: $OTP_SECRET, T: $TITLE}, networks: [out]}}\nnetworks: {out: {external: true, name: traefik-net}}\n"
     (secret,), (network,) = found(text, "EMPTY_SECRET"), found(text, "NEEDED_BEFORE")
-    assert secret.whole == "1 secret is empty, so web may not start. Run `export OTP_SECRET=...` first"
+    assert (
+        secret.whole == "1 secret is empty, so web may not start. Run `export OTP_SECRET=...` first"
+    )
     assert network.text == "needed before: the network traefik-net"
     assert "`docker network create -d overlay --attachable traefik-net`" in network.help
 
 
-def test_what_is_assumed_is_said_in_one_sentence_with_the_command_that_replaces_it(tmp_path: Path) -> None:
+def test_what_is_assumed_is_said_in_one_sentence_with_the_command_that_replaces_it(
+    tmp_path: Path,
+) -> None:
     stack = "services: {web: {image: example/shop, ports: ['80:80']}}\n"
     (tmp_path / "docker-stack.yml").write_text(stack)
-    (note,) = [one for one in load(str(tmp_path / "docker-stack.yml")).notes if one.code == "ASSUMED"]
+    (note,) = [
+        one for one in load(str(tmp_path / "docker-stack.yml")).notes if one.code == "ASSUMED"
+    ]
     assert note.text == (
         "the file does not say, so this is assumed: 3 nodes with 4 cores, 50 requests/s, "
         "10 ms of processor time a request at web"
@@ -137,7 +154,8 @@ def test_what_is_set_is_assumed_no_more(tmp_path: Path) -> None:
     assert {"nodes", "load"} <= {one.path[0] for one in first.guesses}
     found = load(file, {"load.users.arrivals": "{poisson: 77/s}", "nodes.node.count": 9})
     (note,) = [one for one in found.notes if one.code == "ASSUMED"]
-    assert "9 nodes with 4 cores" in note.text and "requests/s" not in note.text
+    assert "9 nodes with 4 cores" in note.text
+    assert "requests/s" not in note.text
     assert "load" not in {one.path[0] for one in found.guesses}
 
 
@@ -160,14 +178,23 @@ networks: {inside: {}, out: {external: true, name: traefik-net}}
 @pytest.mark.parametrize(
     ("code", "told"),
     [
-        ("LOCAL_DATA", "db has its data on one node's disk (volume data): started on another node, it comes back EMPTY"),
-        ("SHARED_VOLUME", "web and worker share the volume system, but on two nodes it is two disks"),
+        (
+            "LOCAL_DATA",
+            "db has its data on one node's disk (volume data): started on another node, it comes back EMPTY",
+        ),
+        (
+            "SHARED_VOLUME",
+            "web and worker share the volume system, but on two nodes it is two disks",
+        ),
         ("UPDATE_DOWNTIME", "each update of web and db means downtime"),
         ("NOT_READY", "after an update worker may get requests before being ready"),
-        ("SLOW_START", "web is killed if it is not healthy soon after its start, and it begins with db:migrate"),
+        (
+            "SLOW_START",
+            "web is killed if it is not healthy soon after its start, and it begins with db:migrate",
+        ),
         ("TRAEFIK_NETWORK", "Traefik may ask web over the wrong one of its 2 networks"),
     ],
-)  # fmt: skip
+)
 def test_what_goes_wrong_later_is_told(code: str, told: str) -> None:
     assert found(LATER, code)[0].text.startswith(told)
 
@@ -184,5 +211,8 @@ def test_python_and_the_command_agree_on_what_is_refused(tmp_path: Path) -> None
     file = tmp_path / "docker-stack.yml"
     file.write_text(REFUSED, encoding="utf-8")
     found = netsim.check(file)
-    assert not found.valid and found.refused and not found.to_dict()["valid"]
-    assert not found.problems and found.to_dict()["limits"]  # what it was meant to be is counted all the same
+    assert not found.valid
+    assert found.refused
+    assert not found.to_dict()["valid"]
+    assert not found.problems
+    assert found.to_dict()["limits"]

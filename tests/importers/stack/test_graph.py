@@ -24,7 +24,8 @@ def test_calls_are_right_and_most_are_found() -> None:
         right += sum(sure.get(call, "guess") != "guess" for call in found)
         real += sum(how in ("written", "judged") for how in sure.values())
         seen += sum(how in ("written", "judged") and call in found for call, how in sure.items())
-    assert right / told > 0.95 and seen / real > 0.85
+    assert right / told > 0.95
+    assert seen / real > 0.85
 
 
 def test_settings_that_the_stack_mounts_are_read(tmp_path: Path) -> None:
@@ -45,6 +46,8 @@ def test_settings_that_the_stack_mounts_are_read(tmp_path: Path) -> None:
     (tmp_path / "stack.yml").write_text(text)
     found = {(c.source, c.to): c for c in call_graph(read_stack([str(tmp_path / "stack.yml")], {}))}
     assert set(found) == {("front", "shop"), ("shop", "mq"), ("old", "data"), ("old", "shop")}
-    assert found["front", "shop"].file.endswith("site.conf") and found["front", "shop"].line == 2
-    assert found["front", "shop"].port == 8080 and found["shop", "mq"].kind == "queue"
+    assert found["front", "shop"].file.endswith("site.conf")
+    assert found["front", "shop"].line == 2
+    assert found["front", "shop"].port == 8080
+    assert found["shop", "mq"].kind == "queue"
     assert "secret" not in found["shop", "mq"].why

@@ -38,9 +38,12 @@ NAMES = sorted(path.name for path in FILES.glob("*.yml"))
 
 
 @pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=[pytest.mark.slow] if k % 6 else []) for k, name in enumerate(NAMES)]
+    "name",
+    [pytest.param(name, marks=[pytest.mark.slow] if k % 6 else []) for k, name in enumerate(NAMES)],
 )
-def test_every_stack_can_be_imported_and_checked(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_every_stack_can_be_imported_and_checked(
+    name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("os.environ", {})
     found = netsim.check(FILES / name)
     assert not found.problems and not found.exceeded, found.problems
@@ -48,17 +51,26 @@ def test_every_stack_can_be_imported_and_checked(name: str, monkeypatch: pytest.
 
 def test_what_is_written_says_where_each_call_and_guess_is_from(shop: Path) -> None:
     out = shop.parent / "shop.yaml"
-    assert main(["import", str(shop), "-o", str(out), "--nodes", "5x8", "--load", "100/s", "--quiet"]) == 0
+    assert (
+        main(["import", str(shop), "-o", str(out), "--nodes", "5x8", "--load", "100/s", "--quiet"])
+        == 0
+    )
     scenario = netsim.load(out)
     assert [len(scenario.node_names()), scenario.nodes["node"].cores] == [5, 8]
     assert [call.to for call in scenario.services["front"].calls] == ["shop"]
     assert [call.to for call in scenario.services["shop"].calls] == ["db"]
     assert scenario.load["users"].to == "front:80"
     text = out.read_text()
-    assert "- {to: db}" in text and "# written, docker-stack.yml:5: DB_HOST: db" in text
-    assert {guess.path[1] for guess in scenario.guesses if guess.low != guess.high} == {"front", "shop", "db"}
+    assert "- {to: db}" in text
+    assert "# written, docker-stack.yml:5: DB_HOST: db" in text
+    assert {guess.path[1] for guess in scenario.guesses if guess.low != guess.high} == {
+        "front",
+        "shop",
+        "db",
+    }
     codes = {note.code: note.line for note in scenario.notes}
-    assert codes["HEALTH_OWN_NAME"] == 10 and codes["LOCAL_DATA"] == 9
+    assert codes["HEALTH_OWN_NAME"] == 10
+    assert codes["LOCAL_DATA"] == 9
 
 
 def test_importing_again_keeps_what_somebody_changed(shop: Path) -> None:
@@ -75,14 +87,17 @@ def test_importing_again_keeps_what_somebody_changed(shop: Path) -> None:
     for _ in range(2):  # also the second time
         assert main(command) == 0
         scenario = netsim.load(out)
-        assert scenario.services["db"].work.cpu.mean == 3 * 10**9 and "# mine" in out.read_text()
+        assert scenario.services["db"].work.cpu.mean == 3 * 10**9
+        assert "# mine" in out.read_text()
         assert [call.to for call in scenario.services["shop"].calls] == ["db", "cache"]
         assert scenario.expect == ("users.latency.p99 < 1s",)
     (shop.parent / "own.yaml").write_text("netsim: 1\n")
     assert main(["import", str(shop), "-o", str(shop.parent / "own.yaml")]) == 2
 
 
-def test_json_has_services_findings_and_guesses(shop: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_has_services_findings_and_guesses(
+    shop: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert main(["import", str(shop), "--format", "json"]) == 0
     found = json.loads(capsys.readouterr().out)
     assert found["services"]["shop"] == {
@@ -101,9 +116,8 @@ def test_the_first_answer_is_a_range_and_what_decides_it(shop: Path) -> None:
     # Two tasks of one processor each, and 10 ms a request: a fifth with 50 ms.
     first = answer["guesses"][0]
     assert first["path"] == "services.shop.work.cpu.exponential.mean"
-    assert 4 < first["at_low_per_s"] / first["at_high_per_s"] < 60 and first[
-        "at_high_per_s"
-    ] == pytest.approx(40, rel=0.3)
+    assert 4 < first["at_low_per_s"] / first["at_high_per_s"] < 60
+    assert first["at_high_per_s"] == pytest.approx(40, rel=0.3)
     assert result.to_dict()["findings"][0]["code"] == "HEALTH_OWN_NAME"
 
 
@@ -121,7 +135,8 @@ def test_something_else_is_told_by_what_it_looks_like(text: str, what: str, tmp_
     with pytest.raises(ScenarioError) as told:
         netsim.load(tmp_path / "file")
     (problem,) = told.value.problems
-    assert problem.found == what and problem.help
+    assert problem.found == what
+    assert problem.help
 
 
 def test_users_of_a_proxy_wait_for_what_is_behind_it(tmp_path: Path) -> None:
@@ -130,7 +145,11 @@ def test_users_of_a_proxy_wait_for_what_is_behind_it(tmp_path: Path) -> None:
         text + "  one: {image: example/one}\n  two: {image: example/two}\n"
     )
     scenario = netsim.load(tmp_path / "docker-stack.yml", {"duration": "5s"})
-    assert list(scenario.load) == ["users"] and list(scenario.services["front"].routes) == ["/one", "/two"]
+    assert list(scenario.load) == ["users"]
+    assert list(scenario.services["front"].routes) == [
+        "/one",
+        "/two",
+    ]
     users = netsim.run(scenario, replications=1, advice="none").to_dict()["workloads"]["users"]
     assert set(users["routes"]) == {"/one", "/two"}
     assert (

@@ -47,19 +47,27 @@ def write(folder: Path, scenario: str = SCENARIO, stack: str = STACK) -> Path:
 def test_services_and_networks_of_the_stack_are_those_of_the_scenario(tmp_path: Path) -> None:
     scenario = netsim.load(write(tmp_path))
     web, db = scenario.services["web"], scenario.services["db-main"]
-    assert (web.replicas, web.image.name, web.resources.limits.memory) == (2, "nginx:1.27", 512 * 2**20)
-    assert web.work.cpu.mean == 2 * 10**9 and web.networks == ("default",)
-    assert (
-        web.healthcheck is not None
-        and web.healthcheck.interval == 30 * 10**12
-        and web.healthcheck.retries == 5
+    assert (web.replicas, web.image.name, web.resources.limits.memory) == (
+        2,
+        "nginx:1.27",
+        512 * 2**20,
     )
-    assert db.restart_policy.condition == "on-failure" and db.restart_policy.max_attempts == 3
-    assert scenario.networks["front"].encrypted and scenario.networks["front"].driver == "overlay"
+    assert web.work.cpu.mean == 2 * 10**9
+    assert web.networks == ("default",)
+    assert web.healthcheck is not None
+    assert web.healthcheck.interval == 30 * 10**12
+    assert web.healthcheck.retries == 5
+    assert db.restart_policy.condition == "on-failure"
+    assert db.restart_policy.max_attempts == 3
+    assert scenario.networks["front"].encrypted
+    assert scenario.networks["front"].driver == "overlay"
     told = {(note.code, note.line): note.text for note in scenario.notes}
     assert "NEEDS_LABEL" not in {code for code, _ in told}  # nodes are known, and one has it
-    assert told["OVERRIDDEN", 7] == "services.web.replicas: 2 here counts, not 3 of stack.yml, line 7"
-    assert "db.main" in told["REFUSED", 10] and "publishes port 80 already" in told["REFUSED", 12]
+    assert (
+        told["OVERRIDDEN", 7] == "services.web.replicas: 2 here counts, not 3 of stack.yml, line 7"
+    )
+    assert "db.main" in told["REFUSED", 10]
+    assert "publishes port 80 already" in told["REFUSED", 12]
     assert "driver bridge" in told["REFUSED", 15]
 
 
@@ -67,18 +75,27 @@ def test_a_change_of_the_stack_is_a_change_of_the_scenario(tmp_path: Path) -> No
     before = netsim.load(write(tmp_path))
     after = netsim.load(write(tmp_path, stack=STACK.replace("replicas: 3", "replicas: 4")))
     assert before.sha256 != after.sha256
-    assert netsim.load(tmp_path / "s.yaml", {"services.web.replicas": 7}).services["web"].replicas == 7
+    assert (
+        netsim.load(tmp_path / "s.yaml", {"services.web.replicas": 7}).services["web"].replicas == 7
+    )
     (tmp_path / "other.yml").write_text(STACK.replace("replicas: 3", "replicas: 5"))
     other = netsim.load(tmp_path / "s.yaml", {"stack": "other.yml"})
-    assert other.stack == ("other.yml",) and "not 5 of other.yml" in str(other._notes)
+    assert other.stack == ("other.yml",)
+    assert "not 5 of other.yml" in str(other._notes)
 
 
 def test_problems_are_told_at_their_lines_in_the_stack(tmp_path: Path) -> None:
-    path = write(tmp_path, stack=STACK.replace("replicas: 3", "replicas: 3\n      mode: everywhere"))
+    path = write(
+        tmp_path, stack=STACK.replace("replicas: 3", "replicas: 3\n      mode: everywhere")
+    )
     with pytest.raises(ScenarioError) as told:
         netsim.load(path)
     (problem,) = told.value.problems
-    assert (problem.file, problem.line, problem.path) == (str(tmp_path / "stack.yml"), 8, "services.web.mode")
+    assert (problem.file, problem.line, problem.path) == (
+        str(tmp_path / "stack.yml"),
+        8,
+        "services.web.mode",
+    )
     with pytest.raises(ScenarioError, match="none.yml: NO_FILE"):
         netsim.load(write(tmp_path, SCENARIO.replace("stack.yml", "none.yml")))
 

@@ -35,9 +35,15 @@ def read(name: str, folder: Path) -> Stack:
 
 def said(values: dict[str, Any]) -> dict[str, Any]:
     """Without what is not there, and lists of mappings in one order."""
-    found = {key: value for key, value in values.items() if value not in (None, [], {}) and key != "aliases"}
+    found = {
+        key: value
+        for key, value in values.items()
+        if value not in (None, [], {}) and key != "aliases"
+    }
     if "ports" in found:
-        found["ports"] = sorted(found["ports"], key=lambda port: sorted(port.items(), key=str).__repr__())
+        found["ports"] = sorted(
+            found["ports"], key=lambda port: sorted(port.items(), key=str).__repr__()
+        )
     return found
 
 
@@ -52,16 +58,21 @@ def test_what_docker_takes_is_read_alike(name: str, tmp_path: Path) -> None:
         mine = said(found["services"][service])
         if name == "098.yml":  # the client's printed output loses the first line break
             environment = mine.get("environment", {})
-            mine["environment"] = {key: value.removeprefix("\n") for key, value in environment.items()}
+            mine["environment"] = {
+                key: value.removeprefix("\n") for key, value in environment.items()
+            }
         assert said(mine) == said(words), service
 
 
 @pytest.mark.parametrize("name", REFUSED)
-def test_what_docker_refuses_is_told_with_its_line_and_read_all_the_same(name: str, tmp_path: Path) -> None:
+def test_what_docker_refuses_is_told_with_its_line_and_read_all_the_same(
+    name: str, tmp_path: Path
+) -> None:
     stack = read(name, tmp_path)
     first = stack.refused[0]
     reason = READINGS[name]["refused"].partition(" ")[2]
-    assert first.text.endswith(reason) and first.line == LINES[name]
+    assert first.text.endswith(reason)
+    assert first.line == LINES[name]
     wanted = READINGS[name].get("services")
     assert wanted is None or set(stack.services) == set(wanted)
     for service, words in (wanted or {}).items():
@@ -152,7 +163,9 @@ def test_two_files_are_one_stack(case: str, tmp_path: Path) -> None:
     stack = read_stack([str(path) for path in paths], {})
     web = stack.services["web"].reading()
     assert web["replicas"] == {"much": 0, "little": 5}[case]
-    assert [port.get("published") for port in web["ports"]].count(53) == 1  # of 53/tcp and 53/udp one is lost
+    assert [port.get("published") for port in web["ports"]].count(
+        53
+    ) == 1  # of 53/tcp and 53/udp one is lost
     if shutil.which("docker") is None:
         pytest.skip("no docker client to compare with")
     command = ["docker", "stack", "config", "-c", str(paths[0]), "-c", str(paths[1])]

@@ -19,23 +19,34 @@ from netsim.testing import DriverContract
 class TestOverlay(DriverContract):
     driver = BUILT_IN["overlay"]
     networks = (
-        {}, {"internal": True}, {"encrypted": True}, {"mtu": 1300, "encrypted": True}, {"mtu": 8950}, {"options": {"dsr": True}},
-        {"options": {"encapsulation": "geneve"}}, {"options": {"com.docker.network.driver.mtu": 1430, "encrypted": True}},
+        {},
+        {"internal": True},
+        {"encrypted": True},
+        {"mtu": 1300, "encrypted": True},
+        {"mtu": 8950},
+        {"options": {"dsr": True}},
+        {"options": {"encapsulation": "geneve"}},
+        {"options": {"com.docker.network.driver.mtu": 1430, "encrypted": True}},
         {"options": {"encrypted": ""}},
-    )  # fmt: skip
+    )
     refused = (
-        {"ingress": True, "internal": True}, {"ingress": True, "attachable": True}, {"options": {"encapsulation": "gre"}},
-    )  # fmt: skip
+        {"ingress": True, "internal": True},
+        {"ingress": True, "attachable": True},
+        {"options": {"encapsulation": "gre"}},
+    )
 
 
 class TestBridge(DriverContract):
     driver = BUILT_IN["bridge"]
     networks = (
-        {}, {"icc": False}, {"internal": True}, {"mtu": 9000},
+        {},
+        {"icc": False},
+        {"internal": True},
+        {"mtu": 9000},
         {"options": {"com.docker.network.bridge.enable_ip_masquerade": False}},
         {"options": {"com.docker.network.bridge.gateway_mode_ipv4": "routed"}},
         {"internal": True, "options": {"com.docker.network.bridge.gateway_mode_ipv4": "isolated"}},
-    )  # fmt: skip
+    )
     refused = (
         {"options": {"com.docker.network.bridge.gateway_mode_ipv4": "isolated"}},
         {"options": {"com.docker.network.bridge.gateway_mode_ipv4": "open"}},
@@ -45,18 +56,25 @@ class TestBridge(DriverContract):
 class TestMacvlan(DriverContract):
     driver = BUILT_IN["macvlan"]
     networks = (
-        {"parent": "eth0"}, {"parent": "eth0.50"}, {"internal": True}, {"parent": "eth0", "mtu": 1400},
+        {"parent": "eth0"},
+        {"parent": "eth0.50"},
+        {"internal": True},
+        {"parent": "eth0", "mtu": 1400},
         *({"parent": "eth0", "mode": mode} for mode in ("bridge", "private", "vepa", "passthru")),
-    )  # fmt: skip
+    )
     refused = ({}, {"parent": "eth0.5000"}, {"parent": "eth 0"})
 
 
 class TestIpvlan(DriverContract):
     driver = BUILT_IN["ipvlan"]
     networks = (
-        {"parent": "eth0"}, {"internal": True},
-        *({"parent": "eth0.50", "mode": mode} for mode in ("l2", "l3", "l3s", "l2-private", "l3-vepa")),
-    )  # fmt: skip
+        {"parent": "eth0"},
+        {"internal": True},
+        *(
+            {"parent": "eth0.50", "mode": mode}
+            for mode in ("l2", "l3", "l3s", "l2-private", "l3-vepa")
+        ),
+    )
 
 
 class TestHost(DriverContract):
@@ -122,11 +140,17 @@ class Careless(Driver):
 
 
 BROKEN = [
-    "test_its_stages_have_a_cost", "test_what_is_put_on_is_taken_off", "test_a_full_packet_is_as_large_as_its_stages_make_it",
-    "test_only_state_tells_new_from_known_connections", "test_answers_make_no_entries", "test_one_balancer_chooses",
-    "test_a_default_route_is_given_or_asked_for", "test_it_answers_the_same_twice", "test_reasons_can_be_read",
+    "test_its_stages_have_a_cost",
+    "test_what_is_put_on_is_taken_off",
+    "test_a_full_packet_is_as_large_as_its_stages_make_it",
+    "test_only_state_tells_new_from_known_connections",
+    "test_answers_make_no_entries",
+    "test_one_balancer_chooses",
+    "test_a_default_route_is_given_or_asked_for",
+    "test_it_answers_the_same_twice",
+    "test_reasons_can_be_read",
     "test_it_says_what_fits_together",
-]  # fmt: skip
+]
 
 
 @pytest.mark.parametrize("rule", BROKEN)
@@ -206,11 +230,15 @@ def broken(driver: Driver, networks: tuple[dict[str, Any], ...]) -> set[str]:
 
 def test_drivers_that_look_right_are_caught_by_the_rules_that_they_break() -> None:
     assert broken(Forgetful(), ({"attachable": True},)) == {
-        "test_the_mtu_that_is_asked_for_is_given", "test_what_is_rewritten_is_rewritten_back",
-    }  # fmt: skip
+        "test_the_mtu_that_is_asked_for_is_given",
+        "test_what_is_rewritten_is_rewritten_back",
+    }
     assert broken(Selfish(), ({},)) >= {
-        "test_it_says_what_fits_together", "test_its_stages_have_a_cost", "test_what_is_rewritten_is_rewritten_back",
-    }  # fmt: skip
+        "test_it_says_what_fits_together",
+        "test_its_stages_have_a_cost",
+        "test_what_is_rewritten_is_rewritten_back",
+    }
     assert broken(Vague(), ({"parent": "eth0.50"},)) == {
-        "test_it_refuses_with_a_place_and_a_reason", "test_it_says_what_fits_together",
-    }  # fmt: skip
+        "test_it_refuses_with_a_place_and_a_reason",
+        "test_it_says_what_fits_together",
+    }

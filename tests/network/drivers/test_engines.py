@@ -45,7 +45,10 @@ def test_a_process_of_a_driver_wakes_up_without_using_a_core() -> None:
         log = simulate(scenario, model, 3, 1, keep_requests=True).workloads["x"].log
     wakes = [stage for stage in path.stages if stage.stage == "core.wake"]
     assert [(stage.node, stage.context, stage.station) for stage in wakes] == [
-        ("m-1", Context.DELAY, None), ("m-2", Context.DELAY, None), ("m-2", Context.DELAY, None)
-    ]  # fmt: skip
-    assert len(log.fate) > 100 and not log.fate.any()
+        ("m-1", Context.DELAY, None),
+        ("m-2", Context.DELAY, None),
+        ("m-2", Context.DELAY, None),
+    ]
+    assert len(log.fate) > 100
+    assert not log.fate.any()
     assert {split["core.wake"] for split in log.split}.isdisjoint({0})

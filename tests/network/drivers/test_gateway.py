@@ -30,13 +30,19 @@ def described(names: str) -> list[tuple[str, Network, int]]:
 
 
 @pytest.mark.parametrize(("on", "name", "route"), SEEN)
-def test_names_and_the_default_route_are_where_docker_has_them(on: str, name: str, route: str) -> None:
+def test_names_and_the_default_route_are_where_docker_has_them(
+    on: str, name: str, route: str
+) -> None:
     assert name_order(described(on), True)[0] == name
     assert gateway_network(described(on)) == route
 
 
 def test_priority_comes_before_the_name_and_internal_networks_last() -> None:
-    found = [("aa", BRIDGE, 0), ("bb", BRIDGE, 1), ("cc", Network(driver="bridge", internal=True), 0)]
+    found = [
+        ("aa", BRIDGE, 0),
+        ("bb", BRIDGE, 1),
+        ("cc", Network(driver="bridge", internal=True), 0),
+    ]
     assert name_order(found, True) == ["bb", "aa", "cc"]
 
 

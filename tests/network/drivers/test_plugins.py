@@ -83,4 +83,5 @@ def test_one_that_cannot_be_loaded_says_which(package: Path) -> None:
 def test_without_the_package_the_name_is_unknown(package: Path) -> None:
     (package / "weave_driver-1.0.dist-info" / "entry_points.txt").unlink()
     done = netsim(package, "check", str(package / "s.yaml"))
-    assert done.returncode == 3 and "UNKNOWN_DRIVER" in done.stderr
+    assert done.returncode == 3
+    assert "UNKNOWN_DRIVER" in done.stderr

@@ -48,7 +48,9 @@ def test_addresses_of_an_overlay() -> None:
     assert find(model(SHOP % 1), "addresses", "ingress").used == 1 + 1 + 8 + 6
 
 
-@pytest.mark.parametrize(("parallelism", "used", "status"), [(1, 22, "ok"), (4, 25, "near"), (0, 27, "near")])
+@pytest.mark.parametrize(
+    ("parallelism", "used", "status"), [(1, 22, "ok"), (4, 25, "near"), (0, 27, "near")]
+)
 def test_addresses_while_new_tasks_start_first(parallelism: int, used: int, status: str) -> None:
     found = find(model(SHOP % parallelism), "addresses.update", "shop")
     assert (found.used, found.status) == (used, status)
@@ -86,7 +88,11 @@ load: {users: {from: outside, to: "web:80", arrivals: {poisson: 10/s}}}
         ("{at: 1s, scale: {web: 9}}", 8 + 7, "exceeded"),
         ("{at: 1s, scale: {web: 8}}", 8 + 6, "near"),
         # One after the other there is room for both, at the same time there is not.
-        ("{at: 1s, scale: {web: 8}}, {at: 2s, scale: {web: 2}}, {at: 3s, scale: {db: 7}}", 8 + 6, "near"),
+        (
+            "{at: 1s, scale: {web: 8}}, {at: 2s, scale: {web: 2}}, {at: 3s, scale: {db: 7}}",
+            8 + 6,
+            "near",
+        ),
         ("{at: 1s, scale: {web: 8}}, {at: 3s, update: {db: {replicas: 2}}}", 8 + 7, "exceeded"),
     ],
 )
@@ -131,9 +137,11 @@ def test_the_last_address_of_a_24(replicas: int, fits: bool) -> None:
     text = f"nodes: {{m: {{role: manager, count: 126}}}}\nnetworks: {{shop: {{}}}}\nservices: {{web: {{replicas: {replicas}, networks: [shop]}}}}\n"
     found = model(text)
     limit = find(found, "addresses", "shop")
-    assert limit.used == 128 + replicas and limit.most == 254
+    assert limit.used == 128 + replicas
+    assert limit.most == 254
     assert limit.status == ("near" if fits else "exceeded")
-    assert len(found.starved) == (0 if fits else 1) and len(found.tasks) == 126
+    assert len(found.starved) == (0 if fits else 1)
+    assert len(found.tasks) == 126
     if not fits:
         assert limit.help == "a /23 is large enough"
         with pytest.raises(ModelError, match="SUBNET_FULL"):
@@ -148,7 +156,10 @@ def test_the_last_address_of_a_24(replicas: int, fits: bool) -> None:
 )
 def test_ports_of_a_bridge(count: int, status: str) -> None:
     containers = "".join(f"  c{i}: {{node: m-1, networks: [local]}}\n" for i in range(count))
-    text = "nodes: {m: {role: manager}}\nnetworks: {local: {driver: bridge}}\ncontainers:\n" + containers
+    text = (
+        "nodes: {m: {role: manager}}\nnetworks: {local: {driver: bridge}}\ncontainers:\n"
+        + containers
+    )
     found = find(model(text), "bridge-ports", "local on m-1")
     assert (found.used, found.most, found.status) == (count, 1023, status)
 
@@ -156,7 +167,9 @@ def test_ports_of_a_bridge(count: int, status: str) -> None:
 def test_ports_of_docker_gwbridge_count_the_ingress_sandbox() -> None:
     text = "nodes: {m: {role: manager}}\nnetworks: {shop: {subnet: 10.9.0.0/16}}\nservices: {web: {replicas: %d, networks: [shop]%s}}\n"
     assert find(model(text % (1023, "")), "bridge-ports", "docker_gwbridge").status == "near"
-    published = model("swarm: {default_addr_pool_mask_length: 20}\n" + text % (1023, ", ports: ['80:80']"))
+    published = model(
+        "swarm: {default_addr_pool_mask_length: 20}\n" + text % (1023, ", ports: ['80:80']")
+    )
     found = find(published, "bridge-ports", "docker_gwbridge")
     assert (found.used, found.status) == (1024, "exceeded")
 
@@ -168,7 +181,8 @@ def test_tunnel_tables() -> None:
     assert here >= 1
     total = 10 + 8
     least = min(
-        sum(t.node.name == n for t in found.tasks.values() if "shop" in t.addresses) + 1 for n in found.nodes
+        sum(t.node.name == n for t in found.tasks.values() if "shop" in t.addresses) + 1
+        for n in found.nodes
     )
     assert find(found, "neighbours", "shop").used == total - least
 
@@ -176,10 +190,15 @@ def test_tunnel_tables() -> None:
 @pytest.mark.parametrize(
     ("network", "nic", "used", "status"),
     [
-        ("", 1500, 1500, "ok"), ("", 1499, 1499, "ok"), ("encrypted: true", 1500, 1500, "ok"), ("mtu: 1425, encrypted: true", 1500, 1500, "ok"),
-        ("mtu: 8950", 9000, 9000, "ok"), ("mtu: 8950", 1500, 1500, "ok"), ("options: {com.docker.network.driver.mtu: 1400}", 1400, 1400, "ok"),
+        ("", 1500, 1500, "ok"),
+        ("", 1499, 1499, "ok"),
+        ("encrypted: true", 1500, 1500, "ok"),
+        ("mtu: 1425, encrypted: true", 1500, 1500, "ok"),
+        ("mtu: 8950", 9000, 9000, "ok"),
+        ("mtu: 8950", 1500, 1500, "ok"),
+        ("options: {com.docker.network.driver.mtu: 1400}", 1400, 1400, "ok"),
     ],
-)  # fmt: skip
+)
 def test_packet_sizes(network: str, nic: int, used: int, status: str) -> None:
     text = f"nodes: {{m: {{role: manager, count: 3, nic: {{mtu: {nic}}}}}}}\nnetworks: {{shop: {{{network}}}}}\nservices: {{web: {{mode: global, networks: [shop]}}}}\n"
     found = find(model(text), "mtu", "shop on ")
@@ -187,10 +206,13 @@ def test_packet_sizes(network: str, nic: int, used: int, status: str) -> None:
     if status == "exceeded":
         assert found.help is not None
         mtu = found.help.rpartition(" ")[2]
-        again = build_model(loads("netsim: 1\n" + text, overrides={"networks.shop.mtu": mtu}), audit=True)
+        again = build_model(
+            loads("netsim: 1\n" + text, overrides={"networks.shop.mtu": mtu}), audit=True
+        )
         assert find(again, "mtu", "shop on ").status == "ok"
         larger = build_model(
-            loads("netsim: 1\n" + text, overrides={"networks.shop.mtu": str(int(mtu) + 4)}), audit=True
+            loads("netsim: 1\n" + text, overrides={"networks.shop.mtu": str(int(mtu) + 4)}),
+            audit=True,
         )
         assert find(larger, "mtu", "shop on ").status == "exceeded"
 
@@ -198,10 +220,14 @@ def test_packet_sizes(network: str, nic: int, used: int, status: str) -> None:
 @pytest.mark.parametrize(
     ("network", "cards", "used", "most", "status"),
     [
-        ("", (1400, 1400), 1400, 1400, "ok"), ("", (1500, 1400), 1500, 1400, "exceeded"), ("", (1400, 9000), 1500, 1400, "exceeded"),
-        ("mtu: 1350", (1500, 1400), 1400, 1400, "ok"), ("encrypted: true", (1400, 1400), 1400, 1400, "ok"), ("encrypted: true", (1500, 1400), 1500, 1400, "exceeded"),
+        ("", (1400, 1400), 1400, 1400, "ok"),
+        ("", (1500, 1400), 1500, 1400, "exceeded"),
+        ("", (1400, 9000), 1500, 1400, "exceeded"),
+        ("mtu: 1350", (1500, 1400), 1400, 1400, "ok"),
+        ("encrypted: true", (1400, 1400), 1400, 1400, "ok"),
+        ("encrypted: true", (1500, 1400), 1500, 1400, "exceeded"),
     ],
-)  # fmt: skip
+)
 def test_what_a_sender_does_not_learn_of(
     network: str, cards: tuple[int, int], used: int, most: int, status: str
 ) -> None:
@@ -214,9 +240,12 @@ def test_what_a_sender_does_not_learn_of(
 @pytest.mark.parametrize(
     ("network", "nic", "used"),
     [
-        ("encrypted: true", 1400, 1426), ("mtu: 1425, encrypted: true", 1500, 1504), ("", 1400, None), ("encrypted: true", 1500, None),
+        ("encrypted: true", 1400, 1426),
+        ("mtu: 1425, encrypted: true", 1500, 1504),
+        ("", 1400, None),
+        ("encrypted: true", 1500, None),
     ],
-)  # fmt: skip
+)
 def test_what_is_cut_into_fragments(network: str, nic: int, used: int | None) -> None:
     """The full packets that are larger than the sender's card, and an MTU with which none is."""
     text = f"nodes: {{m: {{role: manager, count: 3, nic: {{mtu: {nic}}}}}}}\nnetworks: {{shop: {{{network}}}}}\nservices: {{web: {{mode: global, networks: [shop]}}}}\n"
@@ -226,7 +255,9 @@ def test_what_is_cut_into_fragments(network: str, nic: int, used: int | None) ->
     )
     if found:
         mtu = str(found[0].help).rpartition(" ")[2]
-        again = build_model(loads("netsim: 1\n" + text, overrides={"networks.shop.mtu": mtu}), audit=True)
+        again = build_model(
+            loads("netsim: 1\n" + text, overrides={"networks.shop.mtu": mtu}), audit=True
+        )
         assert not [limit for limit in audit(again) if limit.id == "fragments"]
 
 
@@ -243,7 +274,8 @@ containers:
     clash = find(found, "published-port", "m-2:8080/tcp")
     assert (clash.status, clash.detail) == ("exceeded", "owners: web and box")
     own = find(found, "reserved-port", "7946/tcp")
-    assert own.status == "exceeded" and "gossip" in own.detail
+    assert own.status == "exceeded"
+    assert "gossip" in own.detail
     assert find(found, "dynamic-ports", "the swarm").used == 1
     assert to_dict(own, found)["line"] == 6
 
@@ -251,12 +283,17 @@ containers:
 def test_passthru_takes_one() -> None:
     text = "nodes: {m: {role: manager}}\nnetworks: {lan: {driver: macvlan, parent: eth0, mode: passthru}}\ncontainers: {a: {node: m-1, networks: [lan]}%s}\n"
     assert find(model(text % ""), "passthru", "lan").status == "ok"
-    assert find(model(text % ", b: {node: m-1, networks: [lan]}"), "passthru", "lan").status == "exceeded"
+    assert (
+        find(model(text % ", b: {node: m-1, networks: [lan]}"), "passthru", "lan").status
+        == "exceeded"
+    )
 
 
 @pytest.mark.parametrize(("managers", "risk"), [(1, True), (2, True), (3, False), (5, False)])
 def test_quorum(managers: int, risk: bool) -> None:
-    found = [limit.id for limit in audit(model(f"nodes: {{m: {{role: manager, count: {managers}}}}}\n"))]
+    found = [
+        limit.id for limit in audit(model(f"nodes: {{m: {{role: manager, count: {managers}}}}}\n"))
+    ]
     assert ("single-point.managers" in found) == risk
 
 
@@ -290,7 +327,9 @@ def test_a_new_limit_is_one_function() -> None:
 def counting(tasks: int) -> float:
     """Processor time (s) that the audit of so many containers in a hundred services on twenty networks takes."""
     networks = "".join(f"  n{i}: {{subnet: 10.{100 + i}.0.0/16}}\n" for i in range(20))
-    services = "".join(f"  s{i}: {{replicas: {tasks // 100}, networks: [n{i % 20}]}}\n" for i in range(100))
+    services = "".join(
+        f"  s{i}: {{replicas: {tasks // 100}, networks: [n{i % 20}]}}\n" for i in range(100)
+    )
     nodes = f"nodes: {{m: {{role: manager, count: 3}}, w: {{count: {tasks // 50 - 3}}}}}\n"
     gc.disable()  # what tests before this one left behind is not counted
     began = time.process_time()
@@ -298,7 +337,8 @@ def counting(tasks: int) -> float:
     limits = audit(found)
     spent = time.process_time() - began
     gc.enable()
-    assert len(found.tasks) == tasks and not [limit for limit in limits if limit.status == "exceeded"]
+    assert len(found.tasks) == tasks
+    assert not [limit for limit in limits if limit.status == "exceeded"]
     return spent
 
 

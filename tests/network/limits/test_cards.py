@@ -15,7 +15,8 @@ HEAD = "netsim: 1\nduration: 5s\nwarmup: 1s\n"
 
 def limits(text: str) -> dict[str, Limit]:
     return {
-        f"{limit.id} {limit.where}": limit for limit in audit(build_model(loads(HEAD + text), audit=True))
+        f"{limit.id} {limit.where}": limit
+        for limit in audit(build_model(loads(HEAD + text), audit=True))
     }
 
 
@@ -23,10 +24,14 @@ def test_the_need_of_a_card_is_what_a_run_sends() -> None:
     """Three entry nodes and tasks, answers of 256 KiB: the need that `check` counts against what the card sent."""
     path = ROOT / "scenarios" / "cloud-burst.yaml"
     scenario = netsim.load(path, {"duration": "20s", "replications": "1"})
-    counted = next(limit for limit in audit(build_model(scenario, audit=True)) if limit.id == "card.baseline")
+    counted = next(
+        limit for limit in audit(build_model(scenario, audit=True)) if limit.id == "card.baseline"
+    )
     result = netsim.run(scenario)
     sent = max(row["sustained"]["value"] for row in result.data["credit"]) * 256
-    assert counted.used == pytest.approx(sent, rel=0.04)  # 9,000 Poisson arrivals: 1 % of standard deviation
+    assert counted.used == pytest.approx(
+        sent, rel=0.04
+    )  # 9,000 Poisson arrivals: 1 % of standard deviation
     assert counted.status == "risk"
 
 
@@ -43,8 +48,12 @@ services:
 load: {u: {from: outside, to: "web:80", arrivals: 1000/s, request: 100B, response: 1000B}}
 """)
     limit = found["card.packets w-1"]
-    assert limit.used == 1000 + 2 * 3 * 1000 and limit.most == 5000 and limit.status == "risk"
-    assert found["card.packets e-1"].used == 2000  # in: requests from outside and answers of the task
+    assert limit.used == 1000 + 2 * 3 * 1000
+    assert limit.most == 5000
+    assert limit.status == "risk"
+    assert (
+        found["card.packets e-1"].used == 2000
+    )  # in: requests from outside and answers of the task
 
 
 def test_a_hypervisors_card_is_shared() -> None:
@@ -67,11 +76,17 @@ def test_all_replicas_in_one_rack_are_a_risk() -> None:
     found = limits(RACKS % "node.labels.rack == a, node.role == worker")
     limit = found["single-point.rack-replicas web in rack a"]
     assert (limit.used, limit.most, limit.status) == (2, 1, "risk")
-    spread = [one for name, one in limits(RACKS % "node.role == manager").items() if "rack-replicas" in name]
+    spread = [
+        one
+        for name, one in limits(RACKS % "node.role == manager").items()
+        if "rack-replicas" in name
+    ]
     assert [one.status for one in spread] == ["ok"]
 
 
 @pytest.mark.parametrize(("nodes", "told"), [(1, True), (2, True), (3, False)])
 def test_a_store_that_can_lose_none(nodes: int, told: bool) -> None:
-    found = limits(f"nodes: {{h: {{}}, s: {{count: {nodes}}}}}\ncluster_store: {{kind: etcd, nodes: [s-*]}}")
+    found = limits(
+        f"nodes: {{h: {{}}, s: {{count: {nodes}}}}}\ncluster_store: {{kind: etcd, nodes: [s-*]}}"
+    )
     assert ("single-point.store the store" in found) is told

@@ -31,24 +31,37 @@ def found(web: int, pool: str, db: str) -> list[Limit]:
         (5, "{pool: 15}", "image: postgres:16", (105, 100, "risk")),
         (5, "{pool: 15}", "image: mysql:8", (105, 151, "ok")),
         (5, "{pool: 15}", "work: {connections: 300}, image: postgres:16", (105, 300, "ok")),
-        (9, "", "image: bitnami/postgresql", (110, 100, "risk")),  # drivers keep 10 if nobody says it
+        (
+            9,
+            "",
+            "image: bitnami/postgresql",
+            (110, 100, "risk"),
+        ),  # drivers keep 10 if nobody says it
     ],
 )
-def test_kept_connections_are_counted(web: int, pool: str, db: str, wanted: tuple[int, int, str]) -> None:
+def test_kept_connections_are_counted(
+    web: int, pool: str, db: str, wanted: tuple[int, int, str]
+) -> None:
     (limit,) = found(web, pool, db)
     assert (limit.used, limit.most, limit.status) == wanted
-    assert not limit.refused and ("nobody says it" in limit.detail) == (not pool)
+    assert not limit.refused
+    assert ("nobody says it" in limit.detail) == (not pool)
     if not pool:
         assert "beyond 9 for each" in (limit.help or "")
 
 
 def test_programs_without_such_a_limit_have_none() -> None:
-    assert not found(99, "", "image: myapp:1") and not found(99, "", "image: postgres:16, software: unknown")
+    assert not found(99, "", "image: myapp:1")
+    assert not found(99, "", "image: postgres:16, software: unknown")
 
 
 def test_requests_that_are_refused_for_it_say_so() -> None:
-    text = TEXT.format(web=5, pool=", connection: {pool: 30}", db="image: postgres:16, work: {wait: 5ms}")
-    load = "duration: 2s\nload: {users: {from: outside, to: 'web:80', arrivals: {constant: 1000/s}}}\n"
+    text = TEXT.format(
+        web=5, pool=", connection: {pool: 30}", db="image: postgres:16, work: {wait: 5ms}"
+    )
+    load = (
+        "duration: 2s\nload: {users: {from: outside, to: 'web:80', arrivals: {constant: 1000/s}}}\n"
+    )
     text = text.replace("replicas: 5,", "replicas: 5, ports: ['80:80'],", 1) + load
     answer = netsim.run(loads(text), replications=1).data["answer"]["text"]
     assert "refused; a task of db: 210 of 100 connections that its callers keep open" in answer

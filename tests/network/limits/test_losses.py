@@ -27,8 +27,12 @@ services: {{web: {{replicas: 6, networks: [app], resources: {{reservations: {{me
     )
     assert [limit.used for limit in found] == ([left] if left else [])
     if found:
-        assert found[0].where == "node-1 (and 2 like it)" and found[0].status == "risk"
-        assert "insufficient resources on 2 nodes; 1 node not available for new tasks" in found[0].detail
+        assert found[0].where == "node-1 (and 2 like it)"
+        assert found[0].status == "risk"
+        assert (
+            "insufficient resources on 2 nodes; 1 node not available for new tasks"
+            in found[0].detail
+        )
 
 
 def test_constraints_ports_and_most_replicas() -> None:
@@ -42,7 +46,8 @@ services:
         "single-point.place",
     )
     told = {(limit.path[1], limit.where) for limit in found}
-    assert ("db", "w-1") in told and {name for name, _ in told} == {"db", "log"}
+    assert ("db", "w-1") in told
+    assert {name for name, _ in told} == {"db", "log"}
 
 
 def test_addresses() -> None:
@@ -50,7 +55,12 @@ def test_addresses() -> None:
     text = "nodes: {{m: {{count: 4, role: manager}}}}\nservices: {{web: {{replicas: {}, networks: [app]}}}}\n"
     assert not limits(text.format(16), "single-point.addresses")
     (found,) = limits(text.format(21), "single-point.addresses")
-    assert (found.used, found.most, found.status, found.help) == (33, 30, "risk", "a /26 is large enough")
+    assert (found.used, found.most, found.status, found.help) == (
+        33,
+        30,
+        "risk",
+        "a /26 is large enough",
+    )
 
 
 def test_memory_of_limits_and_nodes() -> None:
@@ -69,5 +79,10 @@ def test_reserved_memory_of_nodes_that_do_not_say_what_they_have() -> None:
 services: {web: {replicas: 6, networks: [app], resources: {reservations: {memory: 3G}}}}
 """
     (found,) = limits(text, "memory.unknown")
-    assert (found.used, found.most, found.status, found.help) == (6144, None, "risk", "nodes.node.memory")
+    assert (found.used, found.most, found.status, found.help) == (
+        6144,
+        None,
+        "risk",
+        "nodes.node.memory",
+    )
     assert not limits(text.replace("manager}", "manager, memory: 9G}"), "memory.unknown")

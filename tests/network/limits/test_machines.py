@@ -21,7 +21,8 @@ services:
 def limits(text: str) -> dict[tuple[str, str], tuple[float, float | None, str, int]]:
     model = build_model(loads(text), audit=True)
     return {
-        (x.id, x.where): (x.used, x.most, x.status, model.scenario.line_of(x.path)[0]) for x in audit(model)
+        (x.id, x.where): (x.used, x.most, x.status, model.scenario.line_of(x.path)[0])
+        for x in audit(model)
     }
 
 
@@ -36,9 +37,16 @@ def test_cores_are_promised_once(more: str, cores: int, status: str) -> None:
 
 @pytest.mark.parametrize(
     ("managers", "more", "used", "most", "status"),
-    [(3, "", 1, 1, "ok"), (3, "m-2,", 2, 1, "risk"), (5, "m-2,", 2, 2, "ok"), (5, "m-2, m-3,", 3, 2, "risk")],
+    [
+        (3, "", 1, 1, "ok"),
+        (3, "m-2,", 2, 1, "risk"),
+        (5, "m-2,", 2, 2, "ok"),
+        (5, "m-2, m-3,", 3, 2, "risk"),
+    ],
 )
-def test_a_machine_that_holds_the_quorum(managers: int, more: str, used: int, most: int, status: str) -> None:
+def test_a_machine_that_holds_the_quorum(
+    managers: int, more: str, used: int, most: int, status: str
+) -> None:
     found = limits(TEXT % (managers, more, 2))
     assert found["single-point.hypervisor-quorum", "a"] == (used, most, status, 3)
 
@@ -46,8 +54,11 @@ def test_a_machine_that_holds_the_quorum(managers: int, more: str, used: int, mo
 def test_two_replicas_on_one_machine() -> None:
     found = limits(TEXT % (3, "", 3))
     shared = {
-        where: value[:3] for (id, where), value in found.items() if id == "single-point.hypervisor-replicas"
+        where: value[:3]
+        for (id, where), value in found.items()
+        if id == "single-point.hypervisor-replicas"
     }
-    assert list(shared.values()) == [(2, 1, "risk")] and set(shared) <= {"web on a", "web on b"}
+    assert list(shared.values()) == [(2, 1, "risk")]
+    assert set(shared) <= {"web on a", "web on b"}
     apart = limits(TEXT % (3, "", 2))
     assert not [key for key in apart if key[0] == "single-point.hypervisor-replicas"]

@@ -52,7 +52,8 @@ def test_an_entry_node_tracks_what_closed_in_the_last_two_minutes() -> None:
 
 
 @pytest.mark.parametrize(
-    ("entries", "tasks", "used", "status"), [("[m-1, m-2]", 4, 6_000, "ok"), ("[m-1]", 1, 48_000, "ok")]
+    ("entries", "tasks", "used", "status"),
+    [("[m-1, m-2]", 4, 6_000, "ok"), ("[m-1]", 1, 48_000, "ok")],
 )
 def test_ports_of_translated_connections(entries: str, tasks: int, used: int, status: str) -> None:
     text = TEXT.replace("[m-1, m-2]", entries).replace("replicas: 4", f"replicas: {tasks}") % ""
@@ -78,8 +79,14 @@ def test_ports_of_clients() -> None:
 
 def test_connections_that_rest_too_long() -> None:
     limits = found(TEXT % "", "ipvs-idle")
-    assert set(limits) == {"outside to web"}  # db's port goes round IPVS, and api is not asked from a pool
-    every = [limit for limit in audit(build_model(loads(TEXT % ""), audit=True)) if limit.id == "ipvs-idle"]
+    assert set(limits) == {
+        "outside to web"
+    }  # db's port goes round IPVS, and api is not asked from a pool
+    every = [
+        limit
+        for limit in audit(build_model(loads(TEXT % ""), audit=True))
+        if limit.id == "ipvs-idle"
+    ]
     assert sorted((limit.used, limit.status) for limit in every) == [(30, "ok"), (960, "risk")]
     closed = audit(build_model(loads(TEXT % ", idle: 10m"), audit=True))
     assert max(limit.used for limit in closed if limit.id == "ipvs-idle") == 600
@@ -97,7 +104,9 @@ load: {{kept: {{from: outside, to: "web:8080", arrivals: 100/s, connection: {{po
 
 
 @pytest.mark.parametrize(("pool", "met"), [(2, 1), (6, 3), (7, None), (16, None)])
-def test_few_kept_connections_meet_the_first_tasks_of_every_entry(pool: int, met: int | None) -> None:
+def test_few_kept_connections_meet_the_first_tasks_of_every_entry(
+    pool: int, met: int | None
+) -> None:
     """Two entries and four tasks: of 6 connections each entry has three, for the first three tasks of its list; of 7 one has
     four. It is what happens in a run: the tasks beyond get nothing."""
     text = FEW.format(pool=pool)

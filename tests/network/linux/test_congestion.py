@@ -18,7 +18,9 @@ S = 10**12
 def test_the_language_names_all_controls_and_no_others() -> None:
     assert sorted(CONGESTION_CONTROLS) == sorted(registry.NAMES)
     assert CONGESTION_CONTROLS[0] == dispatch.NAMES[0] == "cubic"
-    assert [module.__name__.rpartition(".")[2] for module in dispatch.MODULES] == list(dispatch.NAMES)
+    assert [module.__name__.rpartition(".")[2] for module in dispatch.MODULES] == list(
+        dispatch.NAMES
+    )
     with pytest.raises(ValueError):
         number("vegas")
 
@@ -159,7 +161,8 @@ def test_hystart_leaves_slow_start_when_a_train_lasts_half_a_round_trip() -> Non
         window.acked(now, 1, window.packets, at, 40 * MS)
         if left_at is None and window.row.threshold < INFINITE:
             left_at = now - 40 * MS
-    assert left_at is not None and 20 * MS < left_at < 21 * MS
+    assert left_at is not None
+    assert 20 * MS < left_at < 21 * MS
 
 
 def test_hystart_counts_what_answers_an_acknowledgement_to_the_next_round() -> None:
@@ -172,4 +175,5 @@ def test_hystart_counts_what_answers_an_acknowledgement_to_the_next_round() -> N
         now = sent + rtt
         window.acked(now, packets, packets, sent, rtt)
         rtt += 15_000_000
-        assert window.row.threshold == INFINITE and window.packets == 2 * packets
+        assert window.row.threshold == INFINITE
+        assert window.packets == 2 * packets

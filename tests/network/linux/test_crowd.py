@@ -43,7 +43,11 @@ def test_look_ups_take_longer_in_a_table_of_few_buckets(tmp_path: Path) -> None:
             f"name: few\nbase: stock\nkernel: {{nf_conntrack_buckets: {buckets}}}\n"
         )
         scenario = scenario_from(TEXT.format(), tmp_path)
-        log = simulate(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads["users"].log
+        log = (
+            simulate(scenario, build_model(scenario), 1, 0, keep_requests=True)
+            .workloads["users"]
+            .log
+        )
         assert all("conntrack.new" in split for split in log.split[:40])
         times.append([split["conntrack.hit"] for split in log.split[-100:]])
     cost = load_profile("stock").cost("conntrack.hit")

@@ -18,13 +18,22 @@ class Tables:
     """One node with a host, a sandbox and a task's namespace, and one balancer."""
 
     def __init__(
-        self, tasks: int = 2, most: int = 1 << 20, reuse_mode: int = 0, drops: bool = False, evicts: bool = False,
-        persistence: Persistence | None = None, random_drop: bool = False,
-    ) -> None:  # fmt: skip
+        self,
+        tasks: int = 2,
+        most: int = 1 << 20,
+        reuse_mode: int = 0,
+        drops: bool = False,
+        evicts: bool = False,
+        persistence: Persistence | None = None,
+        random_drop: bool = False,
+    ) -> None:
         self.table = FlowTable(100)
         self.node = self.table.node()
         self.namespaces = self.table.namespaces(
-            [self.table.namespace(self.node, most, sandbox, evicts) for sandbox in (False, True, False)]
+            [
+                self.table.namespace(self.node, most, sandbox, evicts)
+                for sandbox in (False, True, False)
+            ]
         )
         self.balancer = self.table.balancer(
             1,
@@ -62,7 +71,9 @@ class Tables:
     def counted(self, name: str) -> list[int]:
         """A counter of every task."""
         first = y.balancer_at(self.table.memory, self.balancer).dests
-        dests = [dest_at(self.table.memory, first + place * Destination.WIDTH) for place in range(2)]
+        dests = [
+            dest_at(self.table.memory, first + place * Destination.WIDTH) for place in range(2)
+        ]
         return [getattr(dest, name) for dest in dests]
 
 
@@ -72,7 +83,8 @@ def test_an_entry_that_is_idle_for_900_s_is_gone_and_one_that_is_used_is_not() -
     assert tables.table.use(used, 899 * S)
     assert tables.table.use(used, 1700 * S)
     assert not tables.table.use(idle, 1701 * S)
-    assert tables.table.tables.idled == 1 and tables.table.tables.broken == 1
+    assert tables.table.tables.idled == 1
+    assert tables.table.tables.broken == 1
 
 
 def test_entries_stay_120_s_after_the_close() -> None:
@@ -96,7 +108,9 @@ def test_a_client_has_28232_ports_and_gets_one_back_60_s_after_the_close() -> No
 
 
 @pytest.mark.slow
-def test_one_task_takes_at_most_64512_translated_connections_and_the_search_gives_up_before() -> None:
+def test_one_task_takes_at_most_64512_translated_connections_and_the_search_gives_up_before() -> (
+    None
+):
     """Clients use 28,232 ports each, so those of the second one are looked for in 1024-65535."""
     tables = Tables(tasks=1)
     opened, failed = 0, 0
@@ -106,7 +120,8 @@ def test_one_task_takes_at_most_64512_translated_connections_and_the_search_give
             opened += 1
         else:
             failed += 1
-    assert opened <= 64_512 and opened > 63_500
+    assert opened <= 64_512
+    assert opened > 63_500
     assert failed == tables.table.tables.insert_failed == 67_000 - opened
 
 
@@ -115,11 +130,13 @@ def test_a_full_table_drops_and_makes_room_of_what_was_never_answered() -> None:
     for client in range(8):
         tables.open(client, 0)
     row = tables.begin(9, 0)
-    assert tables.syn(row, 0) == y.FULL and tables.table.tables.drop == 1
+    assert tables.syn(row, 0) == y.FULL
+    assert tables.table.tables.drop == 1
     tables = Tables(most=8)
     for client in range(8):
         assert tables.syn(tables.begin(client, 0), 0) >= 0
-    assert tables.syn(tables.begin(9, 0), 0) >= 0 and tables.table.tables.early_drop == 1
+    assert tables.syn(tables.begin(9, 0), 0) >= 0
+    assert tables.table.tables.early_drop == 1
 
 
 def test_a_port_that_is_used_again_goes_to_the_same_task_with_conn_reuse_mode_0() -> None:
@@ -143,7 +160,8 @@ def test_a_task_of_weight_0_gets_nothing_new_and_one_that_is_removed_loses_what_
     assert [tables.syn(tables.begin(client, 6 * S), 6 * S) for client in (3, 4, 5)] == [1, 1, 1]
     assert tables.table.use(first, 7 * S)
     tables.table.later(tables.balancer, 0, y.REMOVE, 0, 8 * S)
-    assert not tables.table.use(first, 9 * S) and tables.table.use(second, 9 * S)
+    assert not tables.table.use(first, 9 * S)
+    assert tables.table.use(second, 9 * S)
     waiting = tables.begin(6, 9 * S)
     assert tables.syn(waiting, 9 * S) == 1
     tables.table.later(tables.balancer, 0, y.ADD, 1, 9 * S)
@@ -186,7 +204,8 @@ def test_a_refused_syn_leaves_no_tracked_entry_and_ipvs_waits_10_s() -> None:
     assert tables.syn(row, 0) == 0
     tables.table.refused(row, 0)
     tables.table.end(row, 0)
-    assert tables.count() == 0 and tables.counted("inactconns") == [1, 0]
+    assert tables.count() == 0
+    assert tables.counted("inactconns") == [1, 0]
     tables.table.expire(10 * S)
     assert tables.counted("inactconns") == [0, 0]
 
@@ -197,9 +216,11 @@ def test_a_connection_that_was_reset_stays_10_s() -> None:
     tables.table.reset(row, 5 * S)
     tables.table.end(row, 5 * S)
     tables.table.expire(15 * S - 1)
-    assert tables.count() == 3 and tables.counted("inactconns") == [1, 0]
+    assert tables.count() == 3
+    assert tables.counted("inactconns") == [1, 0]
     tables.table.expire(15 * S)
-    assert tables.count() == 0 and tables.counted("inactconns") == [0, 0]
+    assert tables.count() == 0
+    assert tables.counted("inactconns") == [0, 0]
 
 
 def test_a_client_has_its_port_at_once_if_the_server_closed_first() -> None:
@@ -213,21 +234,27 @@ def test_a_client_has_its_port_at_once_if_the_server_closed_first() -> None:
         assert (tables.begin(1, 2 * S, one_port) >= 0) is expected
 
 
-def test_after_a_drop_the_next_scan_takes_what_is_closing_from_a_table_that_is_almost_full() -> None:
+def test_after_a_drop_the_next_scan_takes_what_is_closing_from_a_table_that_is_almost_full() -> (
+    None
+):
     tables = Tables(most=100)
     rows = [tables.open(client, 0) for client in range(100)]
     for row in rows[:60]:
         tables.table.end(row, S)
     tables.table.expire(60 * S)
-    assert tables.count() == 300  # nobody waited for room: the scan takes nothing that has not timed out
+    assert (
+        tables.count() == 300
+    )  # nobody waited for room: the scan takes nothing that has not timed out
     assert tables.syn(tables.begin(200, 61 * S), 61 * S) == y.FULL
     tables.table.expire(120 * S)
     # Each of the three tables loses closed entries until it is below 95 of 100; IPVS still counts the connections.
-    assert tables.count() == 3 * 94 and tables.table.tables.early_drop == 18
+    assert tables.count() == 3 * 94
+    assert tables.table.tables.early_drop == 18
     assert sum(tables.counted("inactconns")) == 60
     assert tables.syn(tables.begin(201, 120 * S), 120 * S) >= 0
     tables.table.expire(121 * S)
-    assert tables.count() == 3 * 41 and sum(tables.counted("inactconns")) == 0
+    assert tables.count() == 3 * 41
+    assert sum(tables.counted("inactconns")) == 0
 
 
 @pytest.mark.slow
@@ -314,7 +341,11 @@ def test_a_node_that_boots_has_forgotten_its_connections() -> None:
     tables.table.end(closed, S)
     waiting = tables.begin(4, S)
     assert tables.table.choose(waiting, S) >= 0  # and its packet was dropped behind the balancer
-    assert (tables.count(), sum(tables.counted("activeconns")), sum(tables.counted("persistconns"))) == (
+    assert (
+        tables.count(),
+        sum(tables.counted("activeconns")),
+        sum(tables.counted("persistconns")),
+    ) == (
         9,
         3,
         4,
@@ -331,7 +362,8 @@ def test_a_node_that_boots_has_forgotten_its_connections() -> None:
         tables.table.end(row, 5 * S)
     tables.table.end(opened, 5 * S)
     tables.table.expire(1000 * S, tables.balancer)
-    assert tables.count() == 0 and tables.table.tables.left == tables.table.rows
+    assert tables.count() == 0
+    assert tables.table.tables.left == tables.table.rows
 
 
 def test_other_nodes_remember_when_one_boots() -> None:
@@ -343,10 +375,12 @@ def test_other_nodes_remember_when_one_boots() -> None:
     tables.namespaces = tables.table.namespaces([near, far])
     rows = [tables.open(client, 0) for client in range(3)]
     tables.table.boot(other, [], S)
-    assert tables.count() == 3 and y.node_at(tables.table.memory, other).count == 0
+    assert tables.count() == 3
+    assert y.node_at(tables.table.memory, other).count == 0
     assert all(tables.table.use(row, S) for row in rows)
     tables.table.boot(tables.node, [tables.balancer], 2 * S)
-    assert tables.count() == 0 and not any(tables.table.use(row, 2 * S) for row in rows)
+    assert tables.count() == 0
+    assert not any(tables.table.use(row, 2 * S) for row in rows)
 
 
 def test_a_syn_that_comes_again_after_its_back_end_is_removed_is_balanced_anew_and_touches_nothing_else() -> (
@@ -372,4 +406,5 @@ def test_a_syn_that_comes_again_after_its_back_end_is_removed_is_balanced_anew_a
     tables.table.answered(row, 2 * S)
     tables.table.end(row, 3 * S)
     tables.table.expire(1000 * S)
-    assert tables.count() == 0 and tables.counted("activeconns") == tables.counted("inactconns") == [0, 0]
+    assert tables.count() == 0
+    assert tables.counted("activeconns") == tables.counted("inactconns") == [0, 0]

@@ -79,7 +79,8 @@ def test_what_is_told_and_what_is_cut(
     card: int, encrypted: bool, version: str, mss: int, cut: tuple[int, int | None], folder: Path
 ) -> None:
     path = way(folder, card, encrypted, version)
-    assert path.mss_bytes == mss and wires(path) == {cut}
+    assert path.mss_bytes == mss
+    assert wires(path) == {cut}
     names = [stage.stage for stage in path.stages]
     assert ("ip.fragment" in names) == ("ip.reassemble" in names) == (cut[0] > 1)
 
@@ -100,8 +101,10 @@ def test_what_leaves_a_tunnel_is_merged_again(folder: Path) -> None:
     tunnel = names.index("vxlan.decap")
     before, after = path.stages[names.index("nic.rx") + 1 : tunnel + 1], path.stages[tunnel + 1 :]
     assert path.pieces == 0
-    assert {s.fixed_ps for s in before} == {0} and all(s.per_packet_ps for s in before)
-    assert {s.per_packet_ps for s in after if s.stage != "tcp.recv"} == {0} and all(s.fixed_ps for s in after)
+    assert {s.fixed_ps for s in before} == {0}
+    assert all(s.per_packet_ps for s in before)
+    assert {s.per_packet_ps for s in after if s.stage != "tcp.recv"} == {0}
+    assert all(s.fixed_ps for s in after)
 
 
 LAB = """netsim: 1
@@ -120,17 +123,27 @@ def test_an_overlay_of_fragments_carries_what_was_measured(tmp_path: Path) -> No
     (tmp_path / "before.yaml").write_text("name: before\nbase: lab\nkernel: {version: 5.4}\n")
     scenario = scenario_from(LAB, tmp_path)
     record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 0)))
-    assert record.workloads["bulk"].goodput_bytes_in_period * 8 / 0.06 / 1e9 == pytest.approx(2.26, rel=0.15)
+    assert record.workloads["bulk"].goodput_bytes_in_period * 8 / 0.06 / 1e9 == pytest.approx(
+        2.26, rel=0.15
+    )
 
 
 def test_a_card_that_takes_less_than_the_senders_still_drops_fragments(folder: Path) -> None:
     """The first fragment is as large as the sender's card allows."""
     scenario = scenario_from(
-        text(1450).replace("count: 2", "count: 1").replace(
-            "networks: {shop", "  w: {count: 1, cores: 4, profile: kernel5.4.yaml, nic: {mtu: 1400}}\nnetworks: {shop"
-        ).replace("nodes: {m: {role: manager, count: 1, cores: 4, profile: kernel5.4.yaml, nic: {mtu: 1450}}}",
-                  "nodes:\n  m: {role: manager, count: 1, cores: 4, profile: kernel5.4.yaml, nic: {mtu: 1450}}"
-        ).replace("node: m-2", "node: w-1"), folder)  # fmt: skip
+        text(1450)
+        .replace("count: 2", "count: 1")
+        .replace(
+            "networks: {shop",
+            "  w: {count: 1, cores: 4, profile: kernel5.4.yaml, nic: {mtu: 1400}}\nnetworks: {shop",
+        )
+        .replace(
+            "nodes: {m: {role: manager, count: 1, cores: 4, profile: kernel5.4.yaml, nic: {mtu: 1450}}}",
+            "nodes:\n  m: {role: manager, count: 1, cores: 4, profile: kernel5.4.yaml, nic: {mtu: 1450}}",
+        )
+        .replace("node: m-2", "node: w-1"),
+        folder,
+    )
     scenario.tolerate()
     model = build_model(scenario)
     found = reach(model, "a", "b")
@@ -149,7 +162,8 @@ def run(card: int, folder: Path, encrypted: bool) -> RunRecord:
 def test_the_wire_carries_the_headers_of_fragments(encrypted: bool, folder: Path) -> None:
     whole, cut = (run(card, folder, encrypted) for card in (1500, 1400))
     for workload in cut.workloads.values():
-        assert len(workload.log.fate) and not workload.log.fate.any()
+        assert len(workload.log.fate)
+        assert not workload.log.fate.any()
     sent, more = (found.stations["m-1/eth0.tx"].bytes_sent for found in (whole, cut))
     packets = -(-5_000_000 // (1372 if encrypted else 1398))
     # Beside bulk a sends nothing that is cut; the last packet of each unit may count as cut though it is not.
@@ -170,4 +184,6 @@ def test_a_packet_is_lost_with_any_of_its_fragments(folder: Path) -> None:
     found = run_out(plane).workloads
     for name, share in (("whole", p), ("cut", 1 - (1 - p) ** 2)):
         fates = found[name].log.fate
-        assert np.mean(fates != 0) == pytest.approx(share, abs=4 * (share * (1 - share) / len(fates)) ** 0.5)
+        assert np.mean(fates != 0) == pytest.approx(
+            share, abs=4 * (share * (1 - share) / len(fates)) ** 0.5
+        )

@@ -17,7 +17,8 @@ Numbers = dict[str, tuple[float, float]]
 
 def script() -> ModuleType:
     spec = importlib.util.spec_from_file_location("lab_fit", ROOT / "benchmarks" / "lab" / "fit.py")
-    assert spec is not None and spec.loader is not None
+    assert spec is not None
+    assert spec.loader is not None
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
@@ -40,7 +41,8 @@ def apart(found: dict[str, list[float]]) -> list[tuple[str, str]]:
 @pytest.mark.parametrize("path", FIT.FITTED)
 def test_what_it_is_fitted_on(path: str, model: Numbers) -> None:
     bps, rtt = FIT.measured()[path]
-    assert model[path][0] == pytest.approx(bps, rel=0.1) and model[path][1] == pytest.approx(rtt, rel=0.01)
+    assert model[path][0] == pytest.approx(bps, rel=0.1)
+    assert model[path][1] == pytest.approx(rtt, rel=0.01)
 
 
 @pytest.mark.parametrize("path", list(FIT.ENDS))
@@ -68,7 +70,9 @@ def test_order_of_round_trips_that_the_measurement_tells_apart(model: Numbers) -
 )
 def test_order_of_all_median_round_trips(model: Numbers) -> None:
     truth = FIT.measured()
-    assert sorted(truth, key=lambda name: truth[name][1]) == sorted(model, key=lambda name: model[name][1])
+    assert sorted(truth, key=lambda name: truth[name][1]) == sorted(
+        model, key=lambda name: model[name][1]
+    )
 
 
 def test_order_of_throughput_that_the_measurement_tells_apart(model: Numbers) -> None:

@@ -11,7 +11,9 @@ from netsim.network.linux.conntrack.table import FlowTable
 STEPS = st.lists(
     st.one_of(
         st.tuples(st.just("choose"), st.integers(1, 6), st.just(0)),
-        st.tuples(st.sampled_from([y.ADD, y.REMOVE, y.WEIGHT]), st.integers(0, 1000), st.integers(0, 1)),
+        st.tuples(
+            st.sampled_from([y.ADD, y.REMOVE, y.WEIGHT]), st.integers(0, 1000), st.integers(0, 1)
+        ),
     ),
     max_size=30,
 )
@@ -32,7 +34,12 @@ def chosen(count: int, by_need: bool, steps: list[tuple[str | int, int, int]]) -
             table.later(balancer, number % count, what, weight, now)
     if by_need:  # rows that changes might have taken are given back
         table.expire(len(steps) + 1, balancer)
-        taken, row, numbers, after = 0, table.tables.free, memoryview(table.memory), y.Timed.PLACES["next"]
+        taken, row, numbers, after = (
+            0,
+            table.tables.free,
+            memoryview(table.memory),
+            y.Timed.PLACES["next"],
+        )
         while row >= 0:
             taken, row = taken + 1, numbers[row + after]
         assert table.tables.left == taken <= before + table.rows

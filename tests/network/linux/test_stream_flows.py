@@ -22,15 +22,25 @@ PORTS = (32_768, 28_232)
 class Lab:
     """One node that balances over three destinations."""
 
-    def __init__(self, expire_nodest: bool = True, version: float = 6.1, most: int = 1 << 18) -> None:
+    def __init__(
+        self, expire_nodest: bool = True, version: float = 6.1, most: int = 1 << 18
+    ) -> None:
         self.table = FlowTable(4)
         self.node = self.table.node()
         space = self.table.namespace(self.node, most, True, False)
         self.set = self.table.namespaces([space])
         self.balancer = self.table.balancer(
-            7, "rr", 0, 0, [(1, 1), (2, 1), (3, 1)], reuse_mode=0, drops=False, expire_nodest=expire_nodest, node=self.node,
+            7,
+            "rr",
+            0,
+            0,
+            [(1, 1), (2, 1), (3, 1)],
+            reuse_mode=0,
+            drops=False,
+            expire_nodest=expire_nodest,
+            node=self.node,
             lingers=keeps_without_destination(version),
-        )  # fmt: skip
+        )
 
     def socket(self, client: int, now: int = 0, balanced: bool = True) -> int:
         return self.table.begin(client, 1, client, self.balancer if balanced else -1, PORTS, now)
@@ -66,7 +76,8 @@ def test_a_flow_stays_with_a_destination_of_weight_0() -> None:
     lab.change(y.WEIGHT, first, 0, S)
     assert [lab.put(row, at * S) for at in range(2, 100)] == [first] * 98
     others = [lab.put(lab.socket(1 + k % 3, 100 * S), 100 * S) for k in range(30)]
-    assert first not in others and len(set(others)) == 2
+    assert first not in others
+    assert len(set(others)) == 2
 
 
 def test_without_its_destination_an_entry_drops_one_datagram_before_5_9_and_none_since() -> None:
@@ -128,17 +139,20 @@ def test_a_node_that_boots_balances_anew() -> None:
     lab.table.boot(lab.node, [lab.balancer], S)
     assert lab.tracked == 0
     after = [lab.put(row, 2 * S) for row in rows]
-    assert None not in after and lab.tracked == 4
+    assert None not in after
+    assert lab.tracked == 4
     assert [lab.put(row, 3 * S) for row in rows] == after
 
 
 def test_a_flow_without_balancer_has_entries_again_after_a_boot() -> None:
     lab = Lab()
     row = lab.socket(0, balanced=False)
-    assert lab.put(row, 0, balanced=False) == 0 and lab.tracked == 1
+    assert lab.put(row, 0, balanced=False) == 0
+    assert lab.tracked == 1
     lab.table.boot(lab.node, [], S)
     assert lab.tracked == 0
-    assert lab.put(row, 2 * S, balanced=False) == 0 and lab.tracked == 1
+    assert lab.put(row, 2 * S, balanced=False) == 0
+    assert lab.tracked == 1
     lab.table.expire(33 * S)
     assert lab.tracked == 0
 
@@ -149,7 +163,8 @@ def test_a_full_table_drops_unanswered_flows_first_and_ipvs_keeps_them() -> None
     rows = [lab.socket(k % 4) for k in range(10)]
     places = [lab.put(row, 0) for row in rows]
     more = [lab.put(lab.socket(k % 4), S) for k in range(10)]
-    assert None not in more and lab.tracked == 10
+    assert None not in more
+    assert lab.tracked == 10
     assert [lab.put(row, 2 * S) for row in rows] == places
 
 
@@ -196,7 +211,8 @@ def test_random_histories_go_as_the_rules_say(version: float, expire_nodest: boo
             if to >= 0:
                 assert went == to
             elif any(weights.values()):
-                assert went is not None and weights.get(went)
+                assert went is not None
+                assert weights.get(went)
             else:
                 assert went is None
             if went is not None:

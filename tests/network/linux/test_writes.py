@@ -43,14 +43,18 @@ def test_units_that_a_kernel_sent(mss: int, write: int, units: list[int]) -> Non
 
 
 @given(write=st.integers(1, 3_000_000), mss=st.integers(500, 9000), at=st.integers(0, 10**12))
-def test_of_a_write_only_the_last_unit_has_a_part_of_a_segment(write: int, mss: int, at: int) -> None:
+def test_of_a_write_only_the_last_unit_has_a_part_of_a_segment(
+    write: int, mss: int, at: int
+) -> None:
     units = cut(write, mss, at)
     assert all(size > 0 and size % mss == 0 for size in units[:-1])
     assert sum(units) == write - at % write
     assert len(units) <= write // (65160 // mss * mss) + 2
 
 
-ROWS = json.loads((ROOT / "tests" / "data" / "lab" / "writes.json").read_text(encoding="utf-8"))["rows"]
+ROWS = json.loads((ROOT / "tests" / "data" / "lab" / "writes.json").read_text(encoding="utf-8"))[
+    "rows"
+]
 
 
 @pytest.mark.parametrize(

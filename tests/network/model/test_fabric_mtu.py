@@ -36,7 +36,8 @@ def test_full_packets_of_an_overlay_do_not_get_through_and_nobody_is_told() -> N
     scenario = loads(TEXT.format(mtu=1450, network="", door=", mtu: 1400"))
     scenario.tolerate()
     users = netsim.run(scenario).data["workloads"]["users"]
-    assert users["completed"] == 0 and users["failed"] > 0
+    assert users["completed"] == 0
+    assert users["failed"] > 0
 
 
 @pytest.mark.parametrize("mtu", [1450, 1500, 9000])
@@ -48,5 +49,6 @@ def test_the_network_that_the_help_names_fits(mtu: int) -> None:
         for limit in audit(build_model(scenario, audit=True))
         if limit.id == "mtu"
     }
-    assert limits["shop"].used == min(mtu, 1500) and limits["shop"].status == "ok"
+    assert limits["shop"].used == min(mtu, 1500)
+    assert limits["shop"].status == "ok"
     assert netsim.run(scenario).data["workloads"]["users"]["failed"] == 0

@@ -54,7 +54,9 @@ class Replay:
         return {node: dotted(found) for node, found in self.balancers.items()}
 
 
-def test_a_real_swarm_gives_its_addresses_out_serially_and_again_after_the_end_of_the_subnet() -> None:
+def test_a_real_swarm_gives_its_addresses_out_serially_and_again_after_the_end_of_the_subnet() -> (
+    None
+):
     """31 addresses of tasks and all of balancers, over four wraps, a subnet that is used up and a node that is down."""
     swarm, said = Replay(), {row["what"]: row for row in ROWS}
     assert swarm.take() == said["a deployed"]["vip"]["a"]
@@ -88,7 +90,9 @@ def test_a_real_swarm_gives_its_addresses_out_serially_and_again_after_the_end_o
     for row in gone:
         swarm.ended(row[1], row[4])
     # node2 is down: its task is replaced, and has its address as long as nobody knows that it has ended.
-    replaced = next(row for row in said["node2 is down"]["tasks"] if row[0] == "b.2" and row[3] == "running")
+    replaced = next(
+        row for row in said["node2 is down"]["tasks"] if row[0] == "b.2" and row[3] == "running"
+    )
     assert swarm.take() == replaced[4]
     swarm.placed(replaced[1])
     for row in steps[9:16]:
@@ -131,15 +135,25 @@ def test_nobody_gets_what_another_has(acts: list[int], serial: bool) -> None:
             pool.release(held.pop(act % len(held)))
 
 
-@given(st.booleans(), st.sets(st.integers(1, 14)), st.lists(st.tuples(st.integers(0, 9), st.integers(0, 9))))
+@given(
+    st.booleans(),
+    st.sets(st.integers(1, 14)),
+    st.lists(st.tuples(st.integers(0, 9), st.integers(0, 9))),
+)
 def test_many_at_once_are_those_that_come_one_by_one(
     serial: bool, fixed: set[int], steps: list[tuple[int, int]]
 ) -> None:
-    at_once, single = (Pool("10.50.0.0/28", [number("10.50.0.0") + k for k in fixed], serial) for _ in "ab")
+    at_once, single = (
+        Pool("10.50.0.0/28", [number("10.50.0.0") + k for k in fixed], serial) for _ in "ab"
+    )
     for count, back in steps:
         taken = [single.take() for _ in range(count)]
         assert at_once.take_many(count) == [one for one in taken if one is not None]
         for one in sorted(single.taken)[::2][:back]:
             at_once.release(one)
             single.release(one)
-        assert (at_once.left, at_once.taken, at_once.next) == (single.left, single.taken, single.next)
+        assert (at_once.left, at_once.taken, at_once.next) == (
+            single.left,
+            single.taken,
+            single.next,
+        )

@@ -33,7 +33,9 @@ def test_spread_by_service_then_by_total() -> None:
 @given(st.integers(0, 40), st.integers(0, 40))
 @settings(max_examples=40, deadline=None)
 def test_no_node_has_two_more_tasks_of_a_service_than_another(a: int, b: int) -> None:
-    found = model(f"  a: {{replicas: {a}, networks: [shop]}}\n  b: {{replicas: {b}, networks: [shop]}}\n")
+    found = model(
+        f"  a: {{replicas: {a}, networks: [shop]}}\n  b: {{replicas: {b}, networks: [shop]}}\n"
+    )
     for service in ("a", "b"):
         counts = Counter(where(found, service))
         per_node = [counts[node] for node in found.nodes]
@@ -53,7 +55,9 @@ def test_no_node_has_two_more_tasks_of_a_service_than_another(a: int, b: int) ->
     ],
 )
 def test_constraints(constraint: str, nodes: set[str]) -> None:
-    found = model(f"  a: {{mode: global, networks: [shop], placement: {{constraints: [{constraint}]}}}}\n")
+    found = model(
+        f"  a: {{mode: global, networks: [shop], placement: {{constraints: [{constraint}]}}}}\n"
+    )
     assert set(where(found, "a")) == nodes
 
 
@@ -66,7 +70,9 @@ def test_preferences_spread_over_label_values() -> None:
 def test_a_task_that_fits_nowhere_is_told_in_swarms_words() -> None:
     with pytest.raises(ModelError) as caught:
         model("  a: {replicas: 9, networks: [shop], placement: {max_replicas_per_node: 1}}\n")
-    assert "NO_SUITABLE_NODE services.a: expected a node for a.6, got no suitable node" in str(caught.value)
+    assert "NO_SUITABLE_NODE services.a: expected a node for a.6, got no suitable node" in str(
+        caught.value
+    )
     with pytest.raises(ModelError, match="scheduling constraints not satisfied on 5 nodes"):
         model("  a: {networks: [shop], placement: {constraints: [node.labels.zone == c]}}\n")
     with pytest.raises(ModelError, match="no suitable node"):
@@ -74,16 +80,23 @@ def test_a_task_that_fits_nowhere_is_told_in_swarms_words() -> None:
 
 
 def test_subnets_vips_and_balancers() -> None:
-    found = model("  a: {replicas: 2, networks: [shop], ports: ['80:80']}\n  b: {networks: [shop, back]}\n")
+    found = model(
+        "  a: {replicas: 2, networks: [shop], ports: ['80:80']}\n  b: {networks: [shop, back]}\n"
+    )
     plans = found.addresses
     assert plans["ingress"].subnet == "10.0.0.0/24"
     assert [plans[n].subnet for n in ("shop", "back")] == ["10.0.1.0/24", "10.0.2.0/24"]
     assert plans["shop"].gateway == "10.0.1.1"
-    assert set(plans["shop"].vips) == {"a", "b"} and set(plans["back"].vips) == {"b"}
+    assert set(plans["shop"].vips) == {"a", "b"}
+    assert set(plans["back"].vips) == {"b"}
     assert set(plans["shop"].balancers) == {"m-1", "w-1", "w-2"}  # only where tasks are
     assert set(plans["ingress"].balancers) == set(found.nodes)  # the mesh is everywhere
     for plan in plans.values():
-        tasks = [task.addresses[plan.name] for task in found.tasks.values() if plan.name in task.addresses]
+        tasks = [
+            task.addresses[plan.name]
+            for task in found.tasks.values()
+            if plan.name in task.addresses
+        ]
         given = [plan.gateway, *plan.vips.values(), *plan.balancers.values(), *tasks]
         assert plan.driver.per_node or len(given) == len(set(given))
     assert found.tasks["a.1"].addresses.keys() == {"shop", "ingress", "docker_gwbridge"}
@@ -91,7 +104,9 @@ def test_subnets_vips_and_balancers() -> None:
 
 
 def test_internal_networks_have_no_way_out() -> None:
-    text = HEAD.replace("shop: {}", "shop: {internal: true}") + "services: {a: {networks: [shop]}}\n"
+    text = (
+        HEAD.replace("shop: {}", "shop: {internal: true}") + "services: {a: {networks: [shop]}}\n"
+    )
     assert build_model(loads(text)).tasks["a.1"].egress is None
 
 

@@ -26,7 +26,9 @@ from netsim.network.model.station_labels import named_place, place_text
         ("client_pool", "shoppers/pool", "", "the connection pool of shoppers"),
     ],
 )
-def test_a_station_is_called_as_people_call_it(kind: str, station: str, node: str, words: str) -> None:
+def test_a_station_is_called_as_people_call_it(
+    kind: str, station: str, node: str, words: str
+) -> None:
     assert place_text(kind, station, node) == named_place(station) == words
     if kind not in ("cpu", "switch"):
         assert place_text(kind, station) == words  # the name alone tells it, too

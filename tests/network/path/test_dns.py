@@ -35,7 +35,9 @@ def model() -> Model:
     return build_model(loads(TEXT))
 
 
-@pytest.mark.parametrize(("name", "records"), [("db", 30), ("tasks.web", 30), ("x" * 15, 29), ("a" * 60, 27)])
+@pytest.mark.parametrize(
+    ("name", "records"), [("db", 30), ("tasks.web", 30), ("x" * 15, 29), ("a" * 60, 27)]
+)
 def test_how_many_addresses_a_datagram_holds(name: str, records: int) -> None:
     """512 bytes less header 12 and question (name + 2 length bytes, type 2, class 2); 16 for each address."""
     assert 12 + len(name) + 6 + 16 * records <= 512 < 12 + len(name) + 6 + 16 * (records + 1)
@@ -62,7 +64,9 @@ def test_the_time_to_live_is_dockers() -> None:
         ("m-1", "outside", False, 30, False),
     ],
 )
-def test_who_is_asked(model: Model, src: str, target: str, engine: bool, upstream: int, picks: bool) -> None:
+def test_who_is_asked(
+    model: Model, src: str, target: str, engine: bool, upstream: int, picks: bool
+) -> None:
     asked = asking(model, reach(model, src, target), src, target)
     assert asked is not None
     cost = lookup_cost(model, asked)
@@ -88,7 +92,8 @@ def test_tasks_have_no_virtual_address(model: Model) -> None:
 
 def test_a_cut_answer_is_asked_for_again_over_tcp(model: Model) -> None:
     asked = asking(model, reach(model, "box", "rr"), "box", "rr")
-    assert asked is not None and asked.over_udp == 30
+    assert asked is not None
+    assert asked.over_udp == 30
     cost = model.nodes["m-1"].profile.cost
     whole, cut = (lookup_cost(model, replace(asked, records=n)) for n in (30, 31))
     assert (whole.query_ps, whole.tcp_ps) == (cost("dns.query").fixed_ps, 0)
@@ -101,6 +106,11 @@ def test_a_cut_answer_is_asked_for_again_over_tcp(model: Model) -> None:
 
 def test_a_trace_shows_the_lookup_beside_the_request(model: Model) -> None:
     found = trace(model, "box", "rr")
-    assert [line["stage"] for line in found["lookup"]] == ["dns.query", "dns.tcp", "dns.answer", "core.wake"]
+    assert [line["stage"] for line in found["lookup"]] == [
+        "dns.query",
+        "dns.tcp",
+        "dns.answer",
+        "core.wake",
+    ]
     assert trace(model, "outside", "web:8080")["lookup"] == []
     assert found["total_ns"] == round(sum(s["ns"] for s in found["request"] + found["reply"]), 3)

@@ -53,7 +53,11 @@ TEXT += "".join(
         (
             "a",
             "m-1",
-            ", ports: ['7000:80']" if n == "br" else ", ports: ['7001:80']" if n == "routed" else "",
+            ", ports: ['7000:80']"
+            if n == "br"
+            else ", ports: ['7001:80']"
+            if n == "routed"
+            else "",
         ),
         ("b", "m-1", ""),
         ("c", "m-2", ""),
@@ -79,11 +83,31 @@ WAYS = [
     # An internal bridge has its node's end, too.
     ("inbr-a", "m-1", "veth bridge conntrack.hit", "conntrack.hit bridge veth"),
     ("inbr-a", "host-a", "veth bridge conntrack.hit", "conntrack.hit bridge veth"),
-    ("outside", "br-a:7000", "| conntrack.hit nat.dnat ip.forward bridge veth", "veth bridge conntrack.hit nat.dnat ip.forward |"),
-    ("m-1", "localhost:7000", "ip.recv proxy conntrack.hit bridge veth", "veth bridge conntrack.hit ip.recv proxy"),
+    (
+        "outside",
+        "br-a:7000",
+        "| conntrack.hit nat.dnat ip.forward bridge veth",
+        "veth bridge conntrack.hit nat.dnat ip.forward |",
+    ),
+    (
+        "m-1",
+        "localhost:7000",
+        "ip.recv proxy conntrack.hit bridge veth",
+        "veth bridge conntrack.hit ip.recv proxy",
+    ),
     # The same port asked on the node itself: DNAT in OUTPUT, and no forwarding; from another node as from outside.
-    ("m-1", "br-a:7000", "conntrack.hit nat.dnat bridge veth", "veth bridge conntrack.hit nat.dnat"),
-    ("m-2", "br-a:7000", "| conntrack.hit nat.dnat ip.forward bridge veth", "veth bridge conntrack.hit nat.dnat ip.forward |"),
+    (
+        "m-1",
+        "br-a:7000",
+        "conntrack.hit nat.dnat bridge veth",
+        "veth bridge conntrack.hit nat.dnat",
+    ),
+    (
+        "m-2",
+        "br-a:7000",
+        "| conntrack.hit nat.dnat ip.forward bridge veth",
+        "veth bridge conntrack.hit nat.dnat ip.forward |",
+    ),
     ("m-1", "routed-a:7001", "conntrack.hit bridge veth", "veth bridge conntrack.hit"),
     # A process of another node, or of its own, at that node's address.
     ("br-a", "host-c", f"{OUT} |", f"| {BACK}"),
@@ -91,52 +115,117 @@ WAYS = [
     ("br-a", "host-a", "veth bridge conntrack.hit", "conntrack.hit bridge veth"),
     ("mac-a", "host-c", "macvlan |", "| macvlan"),
     ("m-1", "plain-a", "conntrack.hit bridge veth", "veth bridge conntrack.hit"),
-    ("routed-a", "outside", "veth bridge conntrack.hit ip.forward |", "| conntrack.hit ip.forward bridge veth"),
-    ("outside", "routed-a:7001", "| conntrack.hit ip.forward bridge veth", "veth bridge conntrack.hit ip.forward |"),
+    (
+        "routed-a",
+        "outside",
+        "veth bridge conntrack.hit ip.forward |",
+        "| conntrack.hit ip.forward bridge veth",
+    ),
+    (
+        "outside",
+        "routed-a:7001",
+        "| conntrack.hit ip.forward bridge veth",
+        "veth bridge conntrack.hit ip.forward |",
+    ),
     # Overlay: never encapsulated on one node; out by docker_gwbridge.
     ("plain-a", "plain-b", VETH, VETH),
-    ("plain-a", "plain-c", "veth bridge vxlan.encap | vxlan.decap bridge veth", "veth bridge vxlan.encap | vxlan.decap bridge veth"),
-    ("gnv-a", "gnv-c", "veth bridge geneve.encap | geneve.decap bridge veth", "veth bridge geneve.encap | geneve.decap bridge veth"),
-    ("shut-a", "shut-c", "veth bridge vxlan.encap | vxlan.decap bridge veth", "veth bridge vxlan.encap | vxlan.decap bridge veth"),
+    (
+        "plain-a",
+        "plain-c",
+        "veth bridge vxlan.encap | vxlan.decap bridge veth",
+        "veth bridge vxlan.encap | vxlan.decap bridge veth",
+    ),
+    (
+        "gnv-a",
+        "gnv-c",
+        "veth bridge geneve.encap | geneve.decap bridge veth",
+        "veth bridge geneve.encap | geneve.decap bridge veth",
+    ),
+    (
+        "shut-a",
+        "shut-c",
+        "veth bridge vxlan.encap | vxlan.decap bridge veth",
+        "veth bridge vxlan.encap | vxlan.decap bridge veth",
+    ),
     ("plain-a", "outside", f"{OUT} |", f"| {BACK}"),
     # Encrypted: ESP around VXLAN between nodes only, and no unit larger than a packet.
     ("enc-a", "enc-b", VETH, VETH),
-    ("enc-a", "enc-c", f"veth bridge vxlan.encap {ESP} | esp.decrypt vxlan.decap bridge veth",
-     f"veth bridge vxlan.encap {ESP} | esp.decrypt vxlan.decap bridge veth"),
+    (
+        "enc-a",
+        "enc-c",
+        f"veth bridge vxlan.encap {ESP} | esp.decrypt vxlan.decap bridge veth",
+        f"veth bridge vxlan.encap {ESP} | esp.decrypt vxlan.decap bridge veth",
+    ),
     # VIP: balanced in the sandbox of the client's node, and the answer comes back through it; not with DSR.
-    ("plain-a", "vip", f"{LB} veth bridge vxlan.encap | vxlan.decap bridge veth",
-     f"veth bridge vxlan.encap | vxlan.decap bridge veth conntrack.hit ipvs.hit nat.snat {VETH}"),
-    ("enc-a", "evip", f"{LB} veth bridge vxlan.encap {ESP} | esp.decrypt vxlan.decap bridge veth",
-     f"veth bridge vxlan.encap {ESP} | esp.decrypt vxlan.decap bridge veth conntrack.hit ipvs.hit nat.snat {VETH}"),
-    ("dsr-a", "dvip", f"{VETH} conntrack.hit ipvs.hit veth bridge vxlan.encap | vxlan.decap bridge veth",
-     "veth bridge vxlan.encap | vxlan.decap bridge veth"),
+    (
+        "plain-a",
+        "vip",
+        f"{LB} veth bridge vxlan.encap | vxlan.decap bridge veth",
+        f"veth bridge vxlan.encap | vxlan.decap bridge veth conntrack.hit ipvs.hit nat.snat {VETH}",
+    ),
+    (
+        "enc-a",
+        "evip",
+        f"{LB} veth bridge vxlan.encap {ESP} | esp.decrypt vxlan.decap bridge veth",
+        f"veth bridge vxlan.encap {ESP} | esp.decrypt vxlan.decap bridge veth conntrack.hit ipvs.hit nat.snat {VETH}",
+    ),
+    (
+        "dsr-a",
+        "dvip",
+        f"{VETH} conntrack.hit ipvs.hit veth bridge vxlan.encap | vxlan.decap bridge veth",
+        "veth bridge vxlan.encap | vxlan.decap bridge veth",
+    ),
     ("plain-a", "rr.1", VETH, VETH),
     # The mesh, entering at m-1; host mode.
-    ("outside", "vip:8080", "| conntrack.hit nat.dnat ip.forward bridge veth conntrack.hit ipvs.hit nat.snat veth bridge vxlan.encap"
-     " | vxlan.decap bridge veth conntrack.hit nat.redirect",
-     "conntrack.hit nat.redirect veth bridge vxlan.encap | vxlan.decap bridge veth conntrack.hit ipvs.hit nat.snat veth bridge"
-     " conntrack.hit nat.dnat ip.forward |"),
-    # A process on a node asks its own node's port of the mesh: nothing comes in at the card.
-    *((
-        "m-1", name, "conntrack.hit nat.dnat bridge veth conntrack.hit ipvs.hit nat.snat veth bridge vxlan.encap"
+    (
+        "outside",
+        "vip:8080",
+        "| conntrack.hit nat.dnat ip.forward bridge veth conntrack.hit ipvs.hit nat.snat veth bridge vxlan.encap"
         " | vxlan.decap bridge veth conntrack.hit nat.redirect",
         "conntrack.hit nat.redirect veth bridge vxlan.encap | vxlan.decap bridge veth conntrack.hit ipvs.hit nat.snat veth bridge"
-        " conntrack.hit nat.dnat",
-    ) for name in ("vip:8080", "localhost:8080")),
-    ("outside", "vip:9090", "| conntrack.hit nat.dnat ip.forward bridge veth", "veth bridge conntrack.hit nat.dnat ip.forward |"),
+        " conntrack.hit nat.dnat ip.forward |",
+    ),
+    # A process on a node asks its own node's port of the mesh: nothing comes in at the card.
+    *(
+        (
+            "m-1",
+            name,
+            "conntrack.hit nat.dnat bridge veth conntrack.hit ipvs.hit nat.snat veth bridge vxlan.encap"
+            " | vxlan.decap bridge veth conntrack.hit nat.redirect",
+            "conntrack.hit nat.redirect veth bridge vxlan.encap | vxlan.decap bridge veth conntrack.hit ipvs.hit nat.snat veth bridge"
+            " conntrack.hit nat.dnat",
+        )
+        for name in ("vip:8080", "localhost:8080")
+    ),
+    (
+        "outside",
+        "vip:9090",
+        "| conntrack.hit nat.dnat ip.forward bridge veth",
+        "veth bridge conntrack.hit nat.dnat ip.forward |",
+    ),
     # macvlan and ipvlan: past the host's stack, with addresses of the underlay.
     ("mac-a", "mac-b", "macvlan", "macvlan"),
     ("mac-a", "mac-c", "macvlan | macvlan", "macvlan | macvlan"),
     ("priv-a", "priv-c", "macvlan | macvlan", "macvlan | macvlan"),
     ("vepa-a", "vepa-b", "macvlan | macvlan", "macvlan | macvlan"),
     ("dummy-a", "dummy-b", "macvlan", "macvlan"),
-    ("mac50-a", "mac50-c", "macvlan vlan.tag | vlan.untag macvlan", "macvlan vlan.tag | vlan.untag macvlan"),
+    (
+        "mac50-a",
+        "mac50-c",
+        "macvlan vlan.tag | vlan.untag macvlan",
+        "macvlan vlan.tag | vlan.untag macvlan",
+    ),
     ("mac-a", "outside", "macvlan |", "| macvlan"),
     ("mac-a", "m-2", "macvlan |", "| macvlan"),
     ("m-2", "mac-a", "| macvlan", "macvlan |"),
     ("outside", "mac-a", "| macvlan", "macvlan |"),
     ("ip2-a", "ip2-b", "ipvlan", "ipvlan"),
-    ("ip2-a", "ip2-c", "ipvlan vlan.tag | vlan.untag ipvlan", "ipvlan vlan.tag | vlan.untag ipvlan"),
+    (
+        "ip2-a",
+        "ip2-c",
+        "ipvlan vlan.tag | vlan.untag ipvlan",
+        "ipvlan vlan.tag | vlan.untag ipvlan",
+    ),
     ("ip3-a", "ip3-b", "ipvlan ipvlan.route", "ipvlan ipvlan.route"),
     ("ip3s-a", "ip3s-b", "ipvlan ipvlan.route conntrack.hit", "ipvlan ipvlan.route conntrack.hit"),
     # The host's own stack, and loopback.
@@ -147,7 +236,7 @@ WAYS = [
     ("outside", "onhost", "|", "|"),
     ("none-a", "none-a", "", ""),
     ("m-1", "m-2", "|", "|"),
-]  # fmt: skip
+]
 REFUSED = [
     ("br-a", "br-c", "different nodes, and br is a bridge of one node"),
     ("br-a", "noicc-a", "share no network"),
@@ -198,14 +287,19 @@ def between(path: Path) -> str:
 def ways(src: str, target: str) -> tuple[Path, Path]:
     found = reach(MODEL, src, target)
     via = found.vias[0] if found.vias else None
-    dst = next((c for c in found.candidates if via and MODEL.tasks[c].node.name != via), found.candidates[0])
+    dst = next(
+        (c for c in found.candidates if via and MODEL.tasks[c].node.name != via),
+        found.candidates[0],
+    )
     if found.kind == "vip":
         here = MODEL.nodes.get(src) or MODEL.tasks[src].node
         dst = next(c for c in found.candidates if MODEL.tasks[c].node is not here)
     return request_path(MODEL, found, src, dst, via, False), reply_path(MODEL, found, src, dst, via)
 
 
-@pytest.mark.parametrize(("src", "target", "there", "back"), WAYS, ids=lambda value: value[:24] or "-")
+@pytest.mark.parametrize(
+    ("src", "target", "there", "back"), WAYS, ids=lambda value: value[:24] or "-"
+)
 def test_way(src: str, target: str, there: str, back: str) -> None:
     request, reply = ways(src, target)
     assert between(request) == there
@@ -225,13 +319,17 @@ def test_every_driver_has_its_rows() -> None:
     assert {"noicc", "mac60"} <= refused
 
 
-@pytest.mark.parametrize(("src", "target", "there", "back"), WAYS, ids=lambda value: value[:24] or "-")
+@pytest.mark.parametrize(
+    ("src", "target", "there", "back"), WAYS, ids=lambda value: value[:24] or "-"
+)
 def test_the_new_connections_way_differs_by_its_entries_only(
     src: str, target: str, there: str, back: str
 ) -> None:
     found = reach(MODEL, src, target)
     via = found.vias[0] if found.vias else None
-    new, known = (request_path(MODEL, found, src, found.candidates[0], via, n) for n in (True, False))
+    new, known = (
+        request_path(MODEL, found, src, found.candidates[0], via, n) for n in (True, False)
+    )
     stages = [s for s in new.stages if s.stage != "tcp.socket"]
     assert (new.stages[1].stage == "tcp.socket") == (src != "outside")
     assert [s.stage.replace(".new", ".hit") for s in stages] == [s.stage for s in known.stages]
@@ -263,14 +361,21 @@ def test_bytes_of_a_full_packet(src: str, target: str, wire: int, payload: int) 
     ("words", "mtu"),
     [
         # The numbers of moby's maxMTU: what is configured, less 50, less 26 and down to a multiple of 4.
-        ("", 1450), ("encrypted: true", 1424), ("options: {com.docker.network.driver.mtu: 1430, encrypted: true}", 1352),
-        ("options: {com.docker.network.driver.mtu: 9000}", 8950), ("mtu: 1300", 1300), ("options: {encrypted: true}", 1424),
+        ("", 1450),
+        ("encrypted: true", 1424),
+        ("options: {com.docker.network.driver.mtu: 1430, encrypted: true}", 1352),
+        ("options: {com.docker.network.driver.mtu: 9000}", 8950),
+        ("mtu: 1300", 1300),
+        ("options: {encrypted: true}", 1424),
     ],
-)  # fmt: skip
+)
 def test_mtu_of_an_overlay_does_not_look_at_the_card(words: str, mtu: int) -> None:
     text = f"netsim: 1\nnodes: {{m: {{role: manager, nic: {{mtu: 9000}}}}}}\nnetworks: {{net: {{attachable: true, {words}}}}}\n"
     model = build_model(
-        loads(text + "containers: {a: {node: m-1, networks: [net]}, b: {node: m-1, networks: [net]}}\n")
+        loads(
+            text
+            + "containers: {a: {node: m-1, networks: [net]}, b: {node: m-1, networks: [net]}}\n"
+        )
     )
     assert request_path(model, reach(model, "a", "b"), "a", "b", None, True).mss_bytes == mtu - 52
 

@@ -64,7 +64,9 @@ def test_to_a_machine_of_its_own_there_is_no_second_port(tmp_path: Path) -> None
 def test_vhost_is_paid_once_on_each_side_of_a_guest(tmp_path: Path) -> None:
     made, cost = model(tmp_path), load_profile("stock").cost("vhost")
     for node, times in (("m-2", 2), ("m-3", 2), ("m-4", 1), ("m-1", 0)):
-        path = request_path(made, reach(made, "box", "web"), "box", task_on(made, node), None, False)
+        path = request_path(
+            made, reach(made, "box", "web"), "box", task_on(made, node), None, False
+        )
         stages = [stage for stage in path.stages if stage.stage == "vhost"]
         assert len(stages) == times, node
         # Once for each packet where the guest's card has none of them cut: what a tunnel sends.
@@ -80,5 +82,8 @@ def test_guests_share_the_bytes_of_their_card(tmp_path: Path) -> None:
     inside = result.stations_all["switch/a"]["utilisation"]["value"]
     assert 0.9 < inside / (100 * 65_536 * 1538 / 1398 * 8 / 2 / 1e9) < 1.15
     rows = {row["name"]: row for row in result.data["places"]}
-    assert rows["a"]["nodes"] == ["m-1", "m-2"] and rows["a"]["tasks"] == 3 and rows["b"]["tasks"] == 1
-    assert rows["a"]["link"]["station"] == "a/eth0.tx" and rows["a"]["link"]["value"] == use
+    assert rows["a"]["nodes"] == ["m-1", "m-2"]
+    assert rows["a"]["tasks"] == 3
+    assert rows["b"]["tasks"] == 1
+    assert rows["a"]["link"]["station"] == "a/eth0.tx"
+    assert rows["a"]["link"]["value"] == use

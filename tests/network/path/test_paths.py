@@ -50,7 +50,9 @@ def wire_bytes(path: Path) -> list[tuple[str, int]]:
     return found
 
 
-def both(src: str, target: str, dst: str, via: str | None = None, new: bool = False) -> tuple[Path, Path]:
+def both(
+    src: str, target: str, dst: str, via: str | None = None, new: bool = False
+) -> tuple[Path, Path]:
     found = reach(MODEL, src, target)
     return request_path(MODEL, found, src, dst, via, new), reply_path(MODEL, found, src, dst, via)
 
@@ -92,22 +94,54 @@ containers: {a: {node: m-1, networks: [host]}, b: {node: m-2, networks: [%s]}}
         model = build_model(loads(text % network))
         path = request_path(model, reach(model, "m-1", "m-2"), "m-1", "m-2", None, False)
         rx[network] = softirq_ns(path.stages, 45 * path.mss_bytes, 45)["nic.rx"]
-    assert rx["host"] < 5_000 and rx["bridge"] > 4 * rx["host"]
+    assert rx["host"] < 5_000
+    assert rx["bridge"] > 4 * rx["host"]
 
 
 def test_same_node_bridge() -> None:
     there, _ = both("one", "two", "two")
-    assert names(there) == ["tcp.send", "veth", "bridge", "veth", "ip.recv", "core.wake", "tcp.recv"]
-    assert there.mss_bytes == 1448 and wire_bytes(there) == []
+    assert names(there) == [
+        "tcp.send",
+        "veth",
+        "bridge",
+        "veth",
+        "ip.recv",
+        "core.wake",
+        "tcp.recv",
+    ]
+    assert there.mss_bytes == 1448
+    assert wire_bytes(there) == []
 
 
 def test_across_nodes_by_overlay() -> None:
     there, back = both("web.1", "web.2", "web.2")
     assert names(there) == [
-        "tcp.send", "veth", "bridge", "vxlan.encap", "nic.xmit", "nic.tx", "switch", "wire", "irq.moderation",
-        "nic.rx", "vxlan.decap", "bridge", "veth", "ip.recv", "tcp.ack", "core.wake", "tcp.recv",
-    ]  # fmt: skip
-    assert names(there, Context.SOFTIRQ) == ["nic.rx", "vxlan.decap", "bridge", "veth", "ip.recv", "tcp.ack"]
+        "tcp.send",
+        "veth",
+        "bridge",
+        "vxlan.encap",
+        "nic.xmit",
+        "nic.tx",
+        "switch",
+        "wire",
+        "irq.moderation",
+        "nic.rx",
+        "vxlan.decap",
+        "bridge",
+        "veth",
+        "ip.recv",
+        "tcp.ack",
+        "core.wake",
+        "tcp.recv",
+    ]
+    assert names(there, Context.SOFTIRQ) == [
+        "nic.rx",
+        "vxlan.decap",
+        "bridge",
+        "veth",
+        "ip.recv",
+        "tcp.ack",
+    ]
     assert wire_bytes(there) == [("m-1/eth0.tx", 1538), ("switch/m-2", 1538)]
     assert there.mss_bytes == 1398
     assert wire_bytes(back) == [("m-2/eth0.tx", 1538), ("switch/m-1", 1538)]
@@ -116,8 +150,16 @@ def test_across_nodes_by_overlay() -> None:
 def test_container_to_outside_is_masqueraded() -> None:
     there, back = both("web.1", "outside", "outside", new=True)
     assert names(there)[:9] == [
-        "tcp.send", "tcp.socket", "veth", "bridge", "conntrack.new", "nat.snat", "ip.forward", "nic.xmit", "nic.tx",
-    ]  # fmt: skip
+        "tcp.send",
+        "tcp.socket",
+        "veth",
+        "bridge",
+        "conntrack.new",
+        "nat.snat",
+        "ip.forward",
+        "nic.xmit",
+        "nic.tx",
+    ]
     assert there.mss_bytes == 1448
     assert wire_bytes(there) == [("m-1/eth0.tx", 1538), ("switch/outside", 1538)]
     assert wire_bytes(back) == [("switch/m-1", 1538)]
@@ -126,16 +168,27 @@ def test_container_to_outside_is_masqueraded() -> None:
 
 def test_ingress_to_a_task_elsewhere_and_back_through_the_same_node() -> None:
     there, back = both("outside", "web:8080", "web.2", via="m-1", new=True)
-    assert [(s.node, s.stage) for s in there.stages if s.stage in ("ipvs.new", "nat.snat", "nat.dnat", "nat.redirect")] == [
-        ("m-1", "nat.dnat"), ("m-1", "ipvs.new"), ("m-1", "nat.snat"), ("m-2", "nat.redirect"),
-    ]  # fmt: skip
+    assert [
+        (s.node, s.stage)
+        for s in there.stages
+        if s.stage in ("ipvs.new", "nat.snat", "nat.dnat", "nat.redirect")
+    ] == [
+        ("m-1", "nat.dnat"),
+        ("m-1", "ipvs.new"),
+        ("m-1", "nat.snat"),
+        ("m-2", "nat.redirect"),
+    ]
     assert [s.stage for s in there.stages if s.chooses] == ["ipvs.new"]
     assert there.mss_bytes == 1398
     assert wire_bytes(there) == [("switch/m-1", 1488), ("m-1/eth0.tx", 1538), ("switch/m-2", 1538)]
     assert wire_bytes(back) == [
-        ("m-2/eth0.tx", 1538), ("switch/m-1", 1538), ("m-1/eth0.tx", 1488), ("switch/outside", 1488),
-    ]  # fmt: skip
-    assert "conntrack.new" not in names(back) and "ipvs.new" not in names(back)
+        ("m-2/eth0.tx", 1538),
+        ("switch/m-1", 1538),
+        ("m-1/eth0.tx", 1488),
+        ("switch/outside", 1488),
+    ]
+    assert "conntrack.new" not in names(back)
+    assert "ipvs.new" not in names(back)
 
 
 def test_the_way_to_the_choice_does_not_depend_on_what_is_chosen() -> None:
@@ -160,14 +213,18 @@ def test_vip_is_balanced_where_the_client_is() -> None:
     assert next(s for s in there.stages if s.chooses).node == MODEL.tasks["web.1"].node.name
     assert next(s for s in there.stages if s.chooses).context == Context.THREAD
     assert names(back).count("ipvs.hit") == 1
-    assert next(s for s in back.stages if s.stage == "ipvs.hit").node == MODEL.tasks["web.1"].node.name
+    assert (
+        next(s for s in back.stages if s.stage == "ipvs.hit").node == MODEL.tasks["web.1"].node.name
+    )
 
 
 def test_host_mode() -> None:
     found = reach(MODEL, "outside", "web:9090")
-    assert found.kind == "host" and len(found.candidates) == 3
+    assert found.kind == "host"
+    assert len(found.candidates) == 3
     there, back = both("outside", "web:9090", "web.3")
-    assert {"nat.dnat", "bridge"} <= set(names(there)) and "ipvs.hit" not in names(there)
+    assert {"nat.dnat", "bridge"} <= set(names(there))
+    assert "ipvs.hit" not in names(there)
     assert {s.node for s in there.stages} == {"outside", "m-3"}
     assert wire_bytes(back) == [("m-3/eth0.tx", 1538), ("switch/outside", 1538)]
 
@@ -213,7 +270,9 @@ def test_every_link_of_every_path_has_a_rate() -> None:
 
 def test_trace_adds_up() -> None:
     found = trace(MODEL, "outside", "web:8080")
-    assert found["total_ns"] == pytest.approx(sum(line["ns"] for line in found["request"] + found["reply"]))
+    assert found["total_ns"] == pytest.approx(
+        sum(line["ns"] for line in found["request"] + found["reply"])
+    )
     assert found["total_ns"] > 10e6
     assert set(found["request"][0]) == {"stage", "node", "station", "ns", "bytes_added"}
 
@@ -240,9 +299,11 @@ def test_what_holds_a_flow_back_in_its_own_host() -> None:
     assert there.queue_bytes == back.queue_bytes == 1 << 20
     assert both("one", "two", "two")[0].queue_bytes == 0
     routed, _ = both("one", "outside", "outside")
-    assert "ip.forward" in names(routed) and routed.queue_bytes == 0
+    assert "ip.forward" in names(routed)
+    assert routed.queue_bytes == 0
     there, back = both("outside", "web:8080", "web.2", via="m-1")
-    assert there.queue_bytes == 0 and back.queue_bytes == 1 << 20
+    assert there.queue_bytes == 0
+    assert back.queue_bytes == 1 << 20
     assert both("outside", "web:8080", "web.1", via="m-1")[1].queue_bytes == 0
 
 

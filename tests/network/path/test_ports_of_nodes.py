@@ -76,7 +76,9 @@ def test_nothing_answers_where_nothing_is_published(src: str, tmp_path: Path) ->
         reach(build_model(scenario_from(TEXT, tmp_path)), src, "vm-3:81")
     with pytest.raises(ScenarioError, match=r"load\.x\.to: expected .*vm-3:81"):
         build_model(
-            scenario_from(f"{TEXT}load: {{x: {{from: {src}, to: 'vm-3:81', arrivals: 50/s}}}}\n", tmp_path)
+            scenario_from(
+                f"{TEXT}load: {{x: {{from: {src}, to: 'vm-3:81', arrivals: 50/s}}}}\n", tmp_path
+            )
         )
 
 
@@ -102,5 +104,7 @@ def test_a_moving_task_is_followed_at_its_port_by_the_outside_alone(
     if taken:
         assert scenario_from(text, tmp_path).load["x"].to == "web:8080@vm-2"
         return
-    with pytest.raises(ScenarioError, match=r"UNSUPPORTED load\.x\.to: .*vm-2:8080 in mode host, asked by a"):
+    with pytest.raises(
+        ScenarioError, match=r"UNSUPPORTED load\.x\.to: .*vm-2:8080 in mode host, asked by a"
+    ):
         scenario_from(text, tmp_path)

@@ -32,10 +32,18 @@ HYPERVISOR = "hypervisors: {host: {cores: 8, nodes: [vm-*]}}\n"
 @pytest.mark.parametrize(
     ("written", "read"),
     [
-        ("5.10", (5, 10, 0)), ("5.1", (5, 1, 0)), ('"5.10"', (5, 10, 0)), ("6", (6, 0, 0)), ("6.18", (6, 18, 0)),
-        ("5.10.191", (5, 10, 191)), ("5.10.", None), ("6.1-rc3", None), ("yes", None), ("2.6", None),
+        ("5.10", (5, 10, 0)),
+        ("5.1", (5, 1, 0)),
+        ('"5.10"', (5, 10, 0)),
+        ("6", (6, 0, 0)),
+        ("6.18", (6, 18, 0)),
+        ("5.10.191", (5, 10, 191)),
+        ("5.10.", None),
+        ("6.1-rc3", None),
+        ("yes", None),
+        ("2.6", None),
     ],
-)  # fmt: skip
+)
 def test_a_version_is_read_as_it_is_written(
     written: str, read: tuple[int, int, int] | None, tmp_path: Path
 ) -> None:
@@ -58,9 +66,19 @@ def test_a_version_is_read_as_it_is_written(
 
 def test_a_groups_kernel_has_the_settings_of_its_time(tmp_path: Path) -> None:
     """d532bcd0b269 (5.15) made conntrack's table larger, c73e5807e4f6 (4.20) what TCP may have in its host's queues."""
-    (tmp_path / "k.yaml").write_text("name: k\nbase: stock\nkernel: {nf_conntrack_buckets: 131072}\n")
-    written = {"a": "4.19", "b": "5.10", "c": "5.15", "d": "6.1.0-18-amd64", "e": "5.10, profile: k.yaml"}
-    groups = ", ".join(f"{name}: {{role: manager, kernel: {kernel}}}" for name, kernel in written.items())
+    (tmp_path / "k.yaml").write_text(
+        "name: k\nbase: stock\nkernel: {nf_conntrack_buckets: 131072}\n"
+    )
+    written = {
+        "a": "4.19",
+        "b": "5.10",
+        "c": "5.15",
+        "d": "6.1.0-18-amd64",
+        "e": "5.10, profile: k.yaml",
+    }
+    groups = ", ".join(
+        f"{name}: {{role: manager, kernel: {kernel}}}" for name, kernel in written.items()
+    )
     nodes = build_model(scenario_from(f"netsim: 1\nnodes: {{{groups}}}\n", tmp_path)).nodes
     found = {
         node.group: (
@@ -91,7 +109,11 @@ nodes: {{n: {{role: manager, count: 2, kernel: {kernel}}}}}
 networks: {{safe: {{encrypted: true}}, open: {{}}}}
 services: {{web: {{networks: [safe, open], mode: global}}}}
 """
-    limits = [one for one in audit(build_model(scenario_from(text, tmp_path))) if one.id == "encrypted-gso"]
+    limits = [
+        one
+        for one in audit(build_model(scenario_from(text, tmp_path)))
+        if one.id == "encrypted-gso"
+    ]
     assert [one.where for one in limits] == (["safe from n-1"] if told else [])
 
 
@@ -100,7 +122,11 @@ services: {{web: {{networks: [safe, open], mode: global}}}}
     [
         ("", "", False),
         (HYPERVISOR, "", True),
-        (HYPERVISOR, ", nic: {offloads: [tso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}", False),
+        (
+            HYPERVISOR,
+            ", nic: {offloads: [tso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}",
+            False,
+        ),
     ],
 )
 def test_a_virtual_card_cuts_nothing_in_a_tunnel_unless_it_is_said_to(
@@ -109,7 +135,8 @@ def test_a_virtual_card_cuts_nothing_in_a_tunnel_unless_it_is_said_to(
     """moby#37214: 19.3 Gbit/s between two virtual machines, 3.25 over the overlay."""
     model = build_model(scenario_from(NODES.format(machines=machines, card=card), tmp_path))
     stages = {
-        stage.stage for stage in request_path(model, reach(model, "a", "b"), "a", "b", None, False).stages
+        stage.stage
+        for stage in request_path(model, reach(model, "a", "b"), "a", "b", None, False).stages
     }
     assert ("gso.segment" in stages) == cut
 
@@ -125,19 +152,23 @@ def test_a_virtual_card_cuts_nothing_in_a_tunnel_unless_it_is_said_to(
         ("vxlan", "veth", ("vxlan.encap", "vxlan.decap")),
     ],
 )
-def test_a_packet_alone_takes_what_this_kernel_takes(path: str, beside: str, stages: tuple[str, ...]) -> None:
+def test_a_packet_alone_takes_what_this_kernel_takes(
+    path: str, beside: str, stages: tuple[str, ...]
+) -> None:
     """Differences between paths through network namespaces (benchmarks/lab/stages.py), half of them for one way."""
     measured = json.loads((ROOT / "tests/data/lab/stages.json").read_text())["ns"]
     wanted = (measured[path]["datagram"] - measured[beside]["datagram"]) / 2
     costs = [load_profile("stock").cost(stage) for stage in stages]
-    assert sum(cost.fixed_ps + cost.per_packet_ps + cost.poll_ps for cost in costs) / 1000 == pytest.approx(
-        wanted, rel=0.05
-    )
+    assert sum(
+        cost.fixed_ps + cost.per_packet_ps + cost.poll_ps for cost in costs
+    ) / 1000 == pytest.approx(wanted, rel=0.05)
 
 
 def test_an_ingress_network_cannot_answer_by_another_way(tmp_path: Path) -> None:
     text = NODES.format(machines="", card="").replace(
         "{lan: {", "{door: {ingress: true, options: {dsr: 'true'}}, lan: {"
     )
-    with pytest.raises(ScenarioError, match="expected an ingress network whose answers pass the node"):
+    with pytest.raises(
+        ScenarioError, match="expected an ingress network whose answers pass the node"
+    ):
         build_model(scenario_from(text, tmp_path))

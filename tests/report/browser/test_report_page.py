@@ -30,7 +30,17 @@ pytestmark = pytest.mark.skipif(
 
 #: To show a page and draw its plots takes a browser seconds.
 SLOW = pytest.mark.slow
-ROOMS = ("answer", "users", "faults", "latency", "busiest", "network", "limits", "assumptions", "run")
+ROOMS = (
+    "answer",
+    "users",
+    "faults",
+    "latency",
+    "busiest",
+    "network",
+    "limits",
+    "assumptions",
+    "run",
+)
 OPEN = """
 (async () => {
   document.querySelectorAll("details.room, details.way").forEach(box => { box.open = true; });
@@ -99,7 +109,8 @@ class Pages:
     def written(self, text: str) -> Path:
         """A page's text there, with empty lines before the script."""
         before, script, after = text.partition(f"<script>{plotly_js()}")
-        assert script and before.count("\n") < self.LINE
+        assert script
+        assert before.count("\n") < self.LINE
         blank = "\n" * (self.LINE - before.count("\n"))
         self.path.write_text(before + blank + script + after, encoding="utf-8")
         return self.path
@@ -112,8 +123,13 @@ def pages(tmp_path_factory: pytest.TempPathFactory) -> Pages:
 
 @pytest.mark.parametrize(
     ("workers", "width", "dark"),
-    [(5, 390, True), (1000, 1280, False), pytest.param(5, 1280, False, marks=SLOW), pytest.param(1000, 390, True, marks=SLOW)],
-)  # fmt: skip
+    [
+        (5, 390, True),
+        (1000, 1280, False),
+        pytest.param(5, 1280, False, marks=SLOW),
+        pytest.param(1000, 390, True, marks=SLOW),
+    ],
+)
 def test_it_is_whole_at_every_width(
     chromium: Browser, pages: Pages, workers: int, width: int, dark: bool
 ) -> None:
@@ -122,10 +138,14 @@ def test_it_is_whole_at_every_width(
     rooms = "[...document.querySelectorAll('main > section, main > details')].map(s => s.id)"
     assert chromium.value(rooms) == list(ROOMS)
     assert chromium.value("document.querySelectorAll('.chart').length") == 11
-    assert chromium.value("[...document.querySelectorAll('.main-svg')].every(p => p.closest('#answer'))")
+    assert chromium.value(
+        "[...document.querySelectorAll('.main-svg')].every(p => p.closest('#answer'))"
+    )
     assert chromium.value(OVERLAPS) == []
     chromium.value(OPEN)
-    assert chromium.value("[...document.querySelectorAll('.chart')].every(p => p.querySelector('.main-svg'))")
+    assert chromium.value(
+        "[...document.querySelectorAll('.chart')].every(p => p.querySelector('.main-svg'))"
+    )
     assert chromium.value(OVERLAPS) == []
     assert chromium.value(CUT) == []
     assert chromium.complaints() == []
@@ -162,7 +182,9 @@ def verified() -> Verification:
         ),
         Row("node worker-1", "cores", 0.42, 0.4, (0.38, 0.46)),
         Row("log", "cores", 0.001, 0.004, judged=False),
-        Row("latency p99", "s", 0.9, 0.05, (0.2, 1.9), guess="no guess in the scenario explains it"),
+        Row(
+            "latency p99", "s", 0.9, 0.05, (0.2, 1.9), guess="no guess in the scenario explains it"
+        ),
     ]
     scenario = netsim.load(ROOT / "scenarios" / "quickstart.yaml")
     return Verification(scenario, "friday", 0.2, None, rows, result().data["manifest"])
@@ -171,11 +193,21 @@ def verified() -> Verification:
 @pytest.mark.parametrize(("width", "dark"), [(1280, True), pytest.param(390, False, marks=SLOW)])
 @pytest.mark.parametrize(
     ("name", "sections", "plots"),
-    [("sweep", ["answer", "load", "trade", "responses", "points"], 12), ("plan", ["answer", "kept", "points", "run"], 1),
-     ("compare", ["answer", "inputs", "both", "changes", "latency", "run"], 3), ("verify", ["answer", "both", "errors", "run"], 1)],
-)  # fmt: skip
+    [
+        ("sweep", ["answer", "load", "trade", "responses", "points"], 12),
+        ("plan", ["answer", "kept", "points", "run"], 1),
+        ("compare", ["answer", "inputs", "both", "changes", "latency", "run"], 3),
+        ("verify", ["answer", "both", "errors", "run"], 1),
+    ],
+)
 def test_the_other_pages_too(
-    chromium: Browser, pages: Pages, name: str, sections: list[str], plots: int, width: int, dark: bool
+    chromium: Browser,
+    pages: Pages,
+    name: str,
+    sections: list[str],
+    plots: int,
+    width: int,
+    dark: bool,
 ) -> None:
     made = {
         "sweep": lambda: sweeps.render(sweep()),
@@ -185,7 +217,10 @@ def test_the_other_pages_too(
     }
     chromium.show(pages.written(made[name]()), width, dark)
     assert chromium.complaints() == []
-    assert chromium.value("[...document.querySelectorAll('main > section')].map(s => s.id)") == sections
+    assert (
+        chromium.value("[...document.querySelectorAll('main > section')].map(s => s.id)")
+        == sections
+    )
     assert chromium.value("document.querySelectorAll('.chart .main-svg').length > 0")
     assert chromium.value("document.querySelectorAll('.chart').length") == plots
     assert chromium.value(OVERLAPS) == []
@@ -212,10 +247,13 @@ def test_dark_and_light_are_told_apart(chromium: Browser, pages: Pages) -> None:
         script = "[getComputedStyle(document.body).backgroundColor, document.querySelector('.main-svg [class$=tick] text').style.fill]"
         shades.append([sum(map(int, shade[4:-1].split(","))) for shade in chromium.value(script)])
     (light_ground, light_ink), (dark_ground, dark_ink) = shades
-    assert light_ground - light_ink > 400 and dark_ink - dark_ground > 400
+    assert light_ground - light_ink > 400
+    assert dark_ink - dark_ground > 400
 
 
-def test_a_table_opens_by_keyboard_and_all_numbers_are_a_link_away(chromium: Browser, pages: Pages) -> None:
+def test_a_table_opens_by_keyboard_and_all_numbers_are_a_link_away(
+    chromium: Browser, pages: Pages
+) -> None:
     chromium.show(pages[5], 1280)
     chromium.value("document.querySelector('figure details summary').focus()")
     for kind in ("keyDown", "keyUp"):
@@ -249,7 +287,9 @@ def test_another_way_is_drawn_when_it_is_chosen(chromium: Browser, pages: Pages)
     assert chromium.value(OVERLAPS) == []
 
 
-def test_who_looks_closer_at_a_time_sees_it_in_all_drawings(chromium: Browser, pages: Pages) -> None:
+def test_who_looks_closer_at_a_time_sees_it_in_all_drawings(
+    chromium: Browser, pages: Pages
+) -> None:
     chromium.show(pages[5], 1280)
     chromium.value(OPEN)
     chromium.value("document.querySelector('#figure-throughput').scrollIntoView({block: 'center'})")
@@ -275,13 +315,15 @@ def test_who_looks_closer_at_a_time_sees_it_in_all_drawings(chromium: Browser, p
         )
     chromium.value("new Promise(done => setTimeout(done, 500))")
     found = chromium.value(ranges)
-    assert found == [found[0]] * 4 and found[0] == pytest.approx([2, 5], abs=0.1)
+    assert found == [found[0]] * 4
+    assert found[0] == pytest.approx([2, 5], abs=0.1)
 
 
 def test_it_prints(chromium: Browser, pages: Pages) -> None:
     chromium.show(pages[5], 1280, dark=True)
     printed = base64.b64decode(chromium.call("Page.printToPDF", printBackground=True)["data"])
-    assert printed.startswith(b"%PDF") and 3 <= printed.count(b"/Type /Page\n") <= 20
+    assert printed.startswith(b"%PDF")
+    assert 3 <= printed.count(b"/Type /Page\n") <= 20
     assert chromium.complaints() == []
 
 
@@ -295,7 +337,9 @@ def test_a_thousand_nodes_open_fast_and_are_small(chromium: Browser, pages: Page
         chromium.call("Performance.disable")
         chromium.call("Performance.enable", timeDomain="threadTicks")
         chromium.show(pages[nodes], 1280)
-        metrics = {m["name"]: m["value"] for m in chromium.call("Performance.getMetrics")["metrics"]}
+        metrics = {
+            m["name"]: m["value"] for m in chromium.call("Performance.getMetrics")["metrics"]
+        }
         spent[nodes] = metrics.get("TaskDuration", 0.0)
     assert 0 < spent[1000] < 3 * spent[5]
 

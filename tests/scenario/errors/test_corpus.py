@@ -31,12 +31,17 @@ def test_exact_message(path: Path) -> None:
 
 
 def test_missing_file(tmp_path: Path) -> None:
-    assert messages(tmp_path / "a.yaml") == "a.yaml: NO_FILE: expected a scenario file, got no such file\n"
+    assert (
+        messages(tmp_path / "a.yaml")
+        == "a.yaml: NO_FILE: expected a scenario file, got no such file\n"
+    )
 
 
 def test_directory(tmp_path: Path) -> None:
     (tmp_path / "d").mkdir()
-    assert messages(tmp_path / "d") == "d: IS_DIRECTORY: expected a scenario file, got a directory\n"
+    assert (
+        messages(tmp_path / "d") == "d: IS_DIRECTORY: expected a scenario file, got a directory\n"
+    )
 
 
 @pytest.mark.skipif(os.geteuid() == 0, reason="root may read everything")
@@ -45,7 +50,8 @@ def test_no_permission(tmp_path: Path) -> None:
     path.write_text("netsim: 1\n")
     path.chmod(stat.S_IWUSR)
     assert (
-        messages(path) == "a.yaml: NO_PERMISSION: expected a file that can be read, got permission denied\n"
+        messages(path)
+        == "a.yaml: NO_PERMISSION: expected a file that can be read, got permission denied\n"
     )
 
 
@@ -53,7 +59,10 @@ def test_hundred_megabytes(tmp_path: Path) -> None:
     path = tmp_path / "big.yaml"
     with path.open("wb") as stream:
         stream.truncate(100 * 2**20)
-    assert messages(path) == "big.yaml: TOO_LARGE: expected a file of at most 4 MiB, got a larger one\n"
+    assert (
+        messages(path)
+        == "big.yaml: TOO_LARGE: expected a file of at most 4 MiB, got a larger one\n"
+    )
 
 
 def test_all_problems_of_a_bad_override() -> None:

@@ -57,7 +57,11 @@ def test_who_waits_for_ever_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
         (("workloads", "users", "sent"), 1, "more requests ended"),
         (("workloads", "users", "failed"), 3, "causes of errors"),
         (("workloads", "users", "latency_s", "p50", "value"), 1e9, "quantiles are out of order"),
-        (("workloads", "users", "latency_s", "mean", "value"), float("nan"), "a number that is none"),
+        (
+            ("workloads", "users", "latency_s", "mean", "value"),
+            float("nan"),
+            "a number that is none",
+        ),
         (("workloads", "users", "error_share", "value"), 1.5, "a share of errors"),
     ],
 )
@@ -79,7 +83,11 @@ def test_what_a_fault_does_not_need_is_taken_away() -> None:
 @pytest.mark.slow
 def test_the_first_150_find_nothing() -> None:
     stacks = sorted((ROOT / "tests/data/stack/files").glob("*.yml"))
-    files = [*sorted((ROOT / "scenarios").glob("*.yaml")), *stacks, ROOT / "reports/quickstart/result.json"]
+    files = [
+        *sorted((ROOT / "scenarios").glob("*.yaml")),
+        *stacks,
+        ROOT / "reports/quickstart/result.json",
+    ]
     command = [
         sys.executable,
         "-m",

@@ -63,9 +63,9 @@ def survive(count: int, seed: int) -> None:
         except ScenarioError as error:
             assert error.problems
             for problem in error.problems:
-                assert (
-                    problem.code and problem.expected and "\n" not in problem.text().replace("\n  help: ", "")
-                )
+                assert problem.code
+                assert problem.expected
+                assert "\n" not in problem.text().replace("\n  help: ", "")
     assert 0 < read < count
 
 

@@ -25,8 +25,16 @@ load: {{users: {{from: outside, to: "web:8080", arrivals: {{poisson: {rate:.3f}/
 
 
 def wait_s(
-    folder: Path, cores: int, rate: float, work: str, *, quantum_ms: int = 3, then_ns: int = 0, computing: int = 0, count: int = 12_000
-) -> float:  # fmt: skip
+    folder: Path,
+    cores: int,
+    rate: float,
+    work: str,
+    *,
+    quantum_ms: int = 3,
+    then_ns: int = 0,
+    computing: int = 0,
+    count: int = 12_000,
+) -> float:
     """What a request waits for a core in the mean, where so many come per second at random. ``work``: what a task does for each, and at
     once ``then_ns`` more; ``computing``: threads that always compute there."""
     then = f"stages: {{tcp.send: {{fixed: {then_ns}}}}}\n" if then_ns else ""
@@ -36,7 +44,12 @@ def wait_s(
     path = folder / "works-scenario.yaml"
     path.write_text(
         WORKS.format(
-            seconds=count / rate, warmup=300 / rate, cores=cores, work=work, computing=computing, rate=rate
+            seconds=count / rate,
+            warmup=300 / rate,
+            cores=cores,
+            work=work,
+            computing=computing,
+            rate=rate,
         )
     )
     scenario = load(path)

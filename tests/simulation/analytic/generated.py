@@ -21,8 +21,14 @@ def generated(number: int) -> Scenario:
     parallel = rng.random() < 0.15
     services, visits, seconds = "", 1, 0.0
     for k, name in enumerate(names):
-        kind = rng.choice(["{m}ms", "{{exponential: {{mean: {m}ms}}}}", "{{lognormal: {{mean: {m}ms, cv: 1.5}}}}",
-                           "{{uniform: {{low: 0ms, high: {d}ms}}}}"])  # fmt: skip
+        kind = rng.choice(
+            [
+                "{m}ms",
+                "{{exponential: {{mean: {m}ms}}}}",
+                "{{lognormal: {{mean: {m}ms, cv: 1.5}}}}",
+                "{{uniform: {{low: 0ms, high: {d}ms}}}}",
+            ]
+        )
         cpu = kind.format(m=means[name], d=2 * means[name])
         wait = rng.choice(["0ms", "0ms", "5ms", "{exponential: {mean: 3ms}}"])
         visits *= counts[name]

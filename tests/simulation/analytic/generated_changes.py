@@ -28,9 +28,12 @@ def generated(number: int) -> Scenario:
     rng = random.Random(1000 + number)
     rate = rng.choice([1, 1, 10])
     fault = FAULTS[number % len(FAULTS)].format(
-        at=round(rng.uniform(1, 2.5), 2), node=f"b-{rng.randint(1, 2)}", k=rng.randint(1, 2), span=round(rng.uniform(0.3, 2.5), 2),
+        at=round(rng.uniform(1, 2.5), 2),
+        node=f"b-{rng.randint(1, 2)}",
+        k=rng.randint(1, 2),
+        span=round(rng.uniform(0.3, 2.5), 2),
         less=rng.choice([300, 500]) * rate,
-    )  # fmt: skip
+    )
     source = rng.choice(["from", "from", "outside"]) if "from." not in fault else "from"
     size, flows = rng.choice(["1TiB", "1TiB", "300MB"]), rng.choice([2, 4, 8])
     target = "to:8080" if source == "outside" else "to"

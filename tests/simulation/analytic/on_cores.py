@@ -24,12 +24,24 @@ PROFILE = "name: alone\nbase: zero\nquantum: {{value: {quantum_ms}, unit: ms}}\n
 
 
 def waits_s(
-    cores: int, rate: float, cpu: str, *, busy: int = 0, quantum_ms: int = 3, write_ns: int = 0, count: int = 12_000
-) -> np.ndarray:  # fmt: skip
+    cores: int,
+    rate: float,
+    cpu: str,
+    *,
+    busy: int = 0,
+    quantum_ms: int = 3,
+    write_ns: int = 0,
+    count: int = 12_000,
+) -> np.ndarray:
     """Of about ``count`` requests that come at random: each works as ``cpu`` says, then for ``write_ns`` to send its answer,
     beside ``busy`` threads that always compute."""
     text = TEXT.format(
-        cores=cores, rate=rate, cpu=cpu, busy=busy, batch=int(busy > 0), duration_ms=round(count / rate * 1e3)
+        cores=cores,
+        rate=rate,
+        cpu=cpu,
+        busy=busy,
+        batch=int(busy > 0),
+        duration_ms=round(count / rate * 1e3),
     )
     with TemporaryDirectory() as folder:
         profile = PROFILE.format(quantum_ms=quantum_ms, write_ns=write_ns)

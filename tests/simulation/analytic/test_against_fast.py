@@ -28,9 +28,13 @@ def compare(number: int) -> tuple[float, dict[str, float], list[str]]:
     fast, flow = (netsim.run(scenario, engine=engine).data for engine in ("fast", "flow"))
     assert flow["workloads"].keys() == fast["workloads"].keys()
     assert flow["workloads"]["users"].keys() == fast["workloads"]["users"].keys()
-    assert [row["fault"] for row in flow["failovers"]] == [row["fault"] for row in fast["failovers"]]
+    assert [row["fault"] for row in flow["failovers"]] == [
+        row["fault"] for row in fast["failovers"]
+    ]
     old, new = fast["workloads"]["users"], flow["workloads"]["users"]
-    found = {"throughput_per_s": new["throughput_per_s"]["value"] / old["throughput_per_s"]["value"] - 1}
+    found = {
+        "throughput_per_s": new["throughput_per_s"]["value"] / old["throughput_per_s"]["value"] - 1
+    }
     if old["latency_s"]["p99"]["value"] is None:
         return math.inf, dict.fromkeys(RANGES, math.inf), flow["manifest"]["warnings"]
     for q in ("p50", "p99"):

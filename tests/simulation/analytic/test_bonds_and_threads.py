@@ -47,12 +47,16 @@ SLOW = pytest.mark.slow
 RPS = ", rx_queues: 1, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, rps]"
 
 
-def near(more: str = "", p50: float = 0.1, p99: float = 0.3, middle: str = "p50", **words: Any) -> list[Any]:
+def near(
+    more: str = "", p50: float = 0.1, p99: float = 0.3, middle: str = "p50", **words: Any
+) -> list[Any]:
     """Both engines' results, whose throughput is within 5 %, p50 (or what else is in the ``middle``) and p99 within these."""
     scenario = loads(WEB.format(**{**USUAL, **words}) + more)
     found = [netsim.run(scenario, engine=engine) for engine in ("fast", "flow")]
     old, new = (each.data["workloads"]["users"] for each in found)
-    assert new["throughput_per_s"]["value"] == pytest.approx(old["throughput_per_s"]["value"], rel=0.05)
+    assert new["throughput_per_s"]["value"] == pytest.approx(
+        old["throughput_per_s"]["value"], rel=0.05
+    )
     for quantile, limit in ((middle, p50), ("p99", p99)):
         assert new["latency_s"][quantile]["value"] == pytest.approx(
             old["latency_s"][quantile]["value"], rel=limit
@@ -112,7 +116,9 @@ def test_what_hardware_threads_cost_is_what_the_load_asks_for() -> None:
 def test_threads_that_always_compute(busy: int, rate: int, cpu: str) -> None:
     """On all cores, on half of them, and two on each. About half of the requests do not wait at all, so a median would be that of those who just do or just
     do not."""
-    fast, flow = near(nodes=2, batch=2, busy=busy, rate=rate, cpu=cpu, pool=300, duration=3, middle="mean")
+    fast, flow = near(
+        nodes=2, batch=2, busy=busy, rate=rate, cpu=cpu, pool=300, duration=3, middle="mean"
+    )
     assert used(flow, "w-1/cpu") == pytest.approx(used(fast, "w-1/cpu"), rel=0.06)
 
 
@@ -147,10 +153,14 @@ def test_works_wait_for_each_thread_as_long_as_they_last(
         "exponential" if exponential else "constant", 10**9, 1.0 if exponential else 0.0, 0, 0
     )
     cpu = "{exponential: {mean: 1ms}}" if exponential else "1ms"
-    found = wait_s(tmp_path, cores, rate, cpu, computing=threads, count=20_000 if exponential else 6_000)
+    found = wait_s(
+        tmp_path, cores, rate, cpu, computing=threads, count=20_000 if exponential else 6_000
+    )
     turns = spread_of_turns(work, 3e-3)
     whole_s = float(turns.numbers @ turns.chances) * 3e-3
-    wait = beside(rate, 1e-3, slices_square(work, 3e-3), cores, threads, 0.0, 3e-3, whole_s=whole_s).wait
+    wait = beside(
+        rate, 1e-3, slices_square(work, 3e-3), cores, threads, 0.0, 3e-3, whole_s=whole_s
+    ).wait
     more = float(later_turns(wait, turns.numbers, 3e-3) @ turns.chances)
     assert wait.mean_s + more == pytest.approx(found, rel=0.22)
 
@@ -211,7 +221,9 @@ def test_requests_behind_transfers_in_a_buffer_that_ports_share(alpha: float) ->
     """p50; of p99 the fast engine has losses, which no request has here. That is flagged, since the ports are full."""
     scenario = loads(SHARED.format(alpha=alpha))
     fast, flow = (netsim.run(scenario, engine=engine) for engine in ("fast", "flow"))
-    old, new = (each.data["workloads"]["users"]["latency_s"]["p50"]["value"] for each in (fast, flow))
+    old, new = (
+        each.data["workloads"]["users"]["latency_s"]["p50"]["value"] for each in (fast, flow)
+    )
     assert new == pytest.approx(old, rel=0.1)
     assert any("formulas are held against" in told for told in flow.warnings)
 
@@ -226,6 +238,8 @@ def test_requests_behind_transfers_in_a_buffer_that_ports_share(alpha: float) ->
 )
 def test_ports_in_mode_host_beside_changes(change: str) -> None:
     """The entry's list of such ports is its own, and its checks find what nobody tells it."""
-    fast, flow = near(change, mode=", mode: host", rate=1500, cpu="{exponential: {mean: 1ms}}", duration=6)
+    fast, flow = near(
+        change, mode=", mode: host", rate=1500, cpu="{exponential: {mean: 1ms}}", duration=6
+    )
     old, new = (each.data["workloads"]["users"]["errors"] for each in (fast, flow))
     assert sum(new.values()) == pytest.approx(sum(old.values()), rel=0.1, abs=5)

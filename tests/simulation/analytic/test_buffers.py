@@ -18,11 +18,16 @@ def exponential(ms: int) -> Distribution:
     return Distribution("exponential", ms * MS, 1.0)
 
 
-@pytest.mark.parametrize(("busy", "workers", "room"), [(0.7, 1, 4), (1.3, 1, 4), (0.8, 3, 5), (2.0, 2, 30)])
+@pytest.mark.parametrize(
+    ("busy", "workers", "room"), [(0.7, 1, 4), (1.3, 1, 4), (0.8, 3, 5), (2.0, 2, 30)]
+)
 def test_exponential_works(busy: float, workers: int, room: int) -> None:
     """M/M/m/K: states weigh as in birth and death."""
     load = busy * workers
-    weights = [math.prod(load / min(k, workers) for k in range(1, n + 1)) for n in range(workers + room + 1)]
+    weights = [
+        math.prod(load / min(k, workers) for k in range(1, n + 1))
+        for n in range(workers + room + 1)
+    ]
     states = [weight / sum(weights) for weight in weights]
     found = buffered(load * 1000.0, 1.0, exponential(1), NONE, 0.0, workers, room)
     assert found.lost == pytest.approx(states[-1], rel=0.06)
@@ -67,4 +72,6 @@ def test_who_comes_soon_after_meets_about_the_same() -> None:
         found = buffered(800.0, 1.0, work, NONE, 0.0, 1, 1000, sockets)
         steps.append(float(np.abs(found.steps_s).mean()))
     assert steps[0] < steps[1] < steps[2]
-    assert steps[2] == pytest.approx(5e-3, rel=0.15)  # |X - Y| of two exponential times of 5 ms: their mean
+    assert steps[2] == pytest.approx(
+        5e-3, rel=0.15
+    )  # |X - Y| of two exponential times of 5 ms: their mean

@@ -91,7 +91,9 @@ load:
   two: {from: from, to: to, bulk: 20MB, start: 1s}
 """
     )
-    fast, flow = (netsim.run(scenario, engine=engine).data["workloads"] for engine in ("fast", "flow"))
+    fast, flow = (
+        netsim.run(scenario, engine=engine).data["workloads"] for engine in ("fast", "flow")
+    )
     for name in ("one", "two"):
         assert flow[name]["completed"] == fast[name]["completed"] == 1
         there, here = (data[name]["latency_s"]["mean"]["value"] for data in (fast, flow))

@@ -21,7 +21,9 @@ def compare(number: int) -> tuple[float, int, bool]:
     scenario = generated(number)
     fast, flow = (netsim.run(scenario, engine=engine).data for engine in ("fast", "flow"))
     old, new = fast["workloads"]["copy"], flow["workloads"]["copy"]
-    assert [row["fault"] for row in flow["failovers"]] == [row["fault"] for row in fast["failovers"]]
+    assert [row["fault"] for row in flow["failovers"]] == [
+        row["fault"] for row in fast["failovers"]
+    ]
     ends = abs(sum(new["errors"].values()) - sum(old["errors"].values()))
     off = new["goodput_bps"]["value"] / old["goodput_bps"]["value"] - 1
     return off, ends, any(TIMERS in told for told in flow["manifest"]["warnings"])

@@ -23,7 +23,11 @@ def plain_filling(capacities: list[float], flows: list[Flow]) -> list[float]:
         for s, capacity in enumerate(capacities):
             total = sum(flows[f][0].get(s, 0.0) * flows[f][1] for f in growing)
             if total > 0:
-                fixed = sum(flows[f][0].get(s, 0.0) * rates[f] for f in range(len(flows)) if f not in growing)
+                fixed = sum(
+                    flows[f][0].get(s, 0.0) * rates[f]
+                    for f in range(len(flows))
+                    if f not in growing
+                )
                 at = max(0.0, capacity - fixed) / total
                 if at < level * (1 - 1e-13):
                     level, full = at, [s]
@@ -48,7 +52,9 @@ def problem(chance: Random) -> tuple[list[float], list[Flow]]:
     for _ in range(chance.randint(1, 12)):
         path = chance.sample(range(len(found)), chance.randint(1, min(4, len(found))))
         use = {s: chance.choice([1.0, 1.0, 0.5, 2.25]) for s in sorted(path)}
-        flows.append((use, chance.choice([1.0, 1.0, 2.0, 0.3]), chance.choice([INF, INF, 0.7, 2.0])))
+        flows.append(
+            (use, chance.choice([1.0, 1.0, 2.0, 0.3]), chance.choice([INF, INF, 0.7, 2.0]))
+        )
     return found, flows
 
 
@@ -65,18 +71,23 @@ def test_rates_are_those_of_plain_filling() -> None:
     for number in range(1000):
         found, flows = problem(chance)
         expected = plain_filling(found, flows)
-        np.testing.assert_allclose(solved(found, flows), expected, rtol=1e-9, atol=1e-12, err_msg=str(number))
+        np.testing.assert_allclose(
+            solved(found, flows), expected, rtol=1e-9, atol=1e-12, err_msg=str(number)
+        )
 
 
 def transfers(flows: list[tuple[float, float, Flow]]) -> fluid.Transfers:
     flows = sorted(flows, key=lambda row: row[0])
     offsets = np.cumsum([0] + [len(use) for _, _, (use, _, _) in flows])
     return fluid.Transfers(
-        np.array([start for start, _, _ in flows]), np.array([size for _, size, _ in flows]), offsets,
+        np.array([start for start, _, _ in flows]),
+        np.array([size for _, size, _ in flows]),
+        offsets,
         np.array([s for _, _, (use, _, _) in flows for s in use], np.int64),
         np.array([u for _, _, (use, _, _) in flows for u in use.values()]),
-        np.array([w for _, _, (_, w, _) in flows]), np.array([c for _, _, (_, _, c) in flows]),
-    )  # fmt: skip
+        np.array([w for _, _, (_, w, _) in flows]),
+        np.array([c for _, _, (_, _, c) in flows]),
+    )
 
 
 def plain_fluid(found: list[float], flows: list[tuple[float, float, Flow]]) -> list[float]:
@@ -123,7 +134,11 @@ def test_fluid_over_time_is_that_of_solving_everything_anew() -> None:
             use = {int(s): float(rng.choice([1.0, 0.5])) for s in path}
             cap = INF if rng.random() < 0.7 else float(rng.uniform(0.05, 1))
             flows.append(
-                (float(rng.exponential(8)), float(rng.exponential(1)), (use, float(rng.choice([1, 3])), cap))
+                (
+                    float(rng.exponential(8)),
+                    float(rng.exponential(1)),
+                    (use, float(rng.choice([1, 3])), cap),
+                )
             )
         played = fluid.run(np.array(found), transfers(flows))
         np.testing.assert_allclose(played.ends_s, plain_fluid(found, flows), rtol=1e-9)
@@ -146,7 +161,10 @@ def test_more_transfers_than_slots() -> None:
 
 def test_a_change_is_solved_where_it_reaches() -> None:
     """A thousand pairs of hosts that share nothing: each event solves one or two flows, not a thousand."""
-    flows = [(i * 1e-3, 5.0, ({2 * (i % 1000): 1.0, 2 * (i % 1000) + 1: 1.0}, 1.0, INF)) for i in range(4000)]
+    flows = [
+        (i * 1e-3, 5.0, ({2 * (i % 1000): 1.0, 2 * (i % 1000) + 1: 1.0}, 1.0, INF))
+        for i in range(4000)
+    ]
     played = fluid.run(np.full(2000, 10.0), transfers(flows))
     assert played.solved < 3 * played.solutions
 
@@ -186,9 +204,14 @@ def test_rates_after_many_changes_are_those_of_filling_everything() -> None:
     source = rng.integers(0, hosts, count)
     paths = np.stack([2 * source, 2 * ((source + rng.integers(1, hosts, count)) % hosts) + 1], 1)
     what = fluid.Transfers(
-        np.cumsum(rng.exponential(1 / count, count)), rng.exponential(0.85 * hosts / count, count), np.arange(0, 2 * count + 1, 2),
-        paths.ravel(), np.ones(2 * count), np.ones(count), np.full(count, INF),
-    )  # fmt: skip
+        np.cumsum(rng.exponential(1 / count, count)),
+        rng.exponential(0.85 * hosts / count, count),
+        np.arange(0, 2 * count + 1, 2),
+        paths.ravel(),
+        np.ones(2 * count),
+        np.ones(count),
+        np.full(count, INF),
+    )
     for until in (0.3, 0.6, 0.9):
         played = fluid.run(np.ones(2 * hosts), what, until)
         there = (what.starts_s <= until) & np.isnan(played.ends_s)

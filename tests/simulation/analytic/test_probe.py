@@ -51,9 +51,12 @@ def test_tasks_that_no_request_meets_change_nothing(monkeypatch: pytest.MonkeyPa
     narrow = asked()
     monkeypatch.setattr(probing, "narrowed", lambda model, scenario, name: build_model(scenario))
     whole = asked()
-    assert np.array_equal(narrow.parts, whole.parts) and len(narrow.parts) >= 80
-    assert narrow.demands == whole.demands and narrow.wire_bytes == whole.wire_bytes
-    assert "shop.1/workers" in whole.stations and "shop.1/workers" not in narrow.stations
+    assert np.array_equal(narrow.parts, whole.parts)
+    assert len(narrow.parts) >= 80
+    assert narrow.demands == whole.demands
+    assert narrow.wire_bytes == whole.wire_bytes
+    assert "shop.1/workers" in whole.stations
+    assert "shop.1/workers" not in narrow.stations
 
 
 def test_every_station_is_in_the_result() -> None:

@@ -12,7 +12,14 @@ import pytest
 
 from netsim.scenario.schema.work import Distribution
 from netsim.simulation.analytic.durations import cv2, slices_square, spread_of_turns
-from netsim.simulation.analytic.queues import erlang_c, later_turns, periodic, shortest_queue, sliced, wait
+from netsim.simulation.analytic.queues import (
+    erlang_c,
+    later_turns,
+    periodic,
+    shortest_queue,
+    sliced,
+    wait,
+)
 from tests.simulation.analytic.cores_played import wait_s
 
 UP_TO_4MS = "{uniform: {low: 0ms, high: 4ms}}"
@@ -21,9 +28,8 @@ UP_TO_4MS = "{uniform: {low: 0ms, high: 4ms}}"
 @pytest.mark.parametrize("busy", [0.1, 0.5, 0.9])
 def test_one_server(busy: float) -> None:
     exponential = wait(busy, 1.0, 2.0)
-    assert exponential.mean_s == pytest.approx(busy / (1 - busy)) and exponential.chance == pytest.approx(
-        busy
-    )
+    assert exponential.mean_s == pytest.approx(busy / (1 - busy))
+    assert exponential.chance == pytest.approx(busy)
     assert wait(busy, 1.0, 1.0).mean_s == pytest.approx(busy / (1 - busy) / 2)  # M/D/1
 
 
@@ -66,7 +72,9 @@ def shortest_queues(servers: int, busy: float, cv: float, count: int) -> tuple[f
 
 
 @pytest.mark.parametrize("cv", [0.0, 1.0])
-@pytest.mark.parametrize(("servers", "busy"), [(1, 0.7), (2, 0.4), (2, 0.75), (4, 0.6), (4, 0.8), (8, 0.8)])
+@pytest.mark.parametrize(
+    ("servers", "busy"), [(1, 0.7), (2, 0.4), (2, 0.75), (4, 0.6), (4, 0.8), (8, 0.8)]
+)
 def test_cores_are_queues_that_nobody_leaves(servers: int, busy: float, cv: float) -> None:
     """Within 12 % of a simulation of 100,000 works (three seeds of a million are 3 % apart at most); one common queue
     would be up to 40 % less."""
@@ -85,7 +93,9 @@ def test_short_works_among_long_ones(tmp_path: Path, cores: int, busy: float) ->
 
 
 @pytest.mark.parametrize(("cores", "busy"), [(1, 0.3), (1, 0.6), (2, 0.7), (4, 0.75)])
-def test_a_short_rest_after_a_slice_waits_a_whole_round(tmp_path: Path, cores: int, busy: float) -> None:
+def test_a_short_rest_after_a_slice_waits_a_whole_round(
+    tmp_path: Path, cores: int, busy: float
+) -> None:
     """Works between 0 and 4 ms in slices of 3 ms on the engine's own cores: within 12 %. What is left after a slice is half a
     millisecond, and as processor sharing would have it the wait would be 20 to 30 % less."""
     work, rate = Distribution("uniform", 2 * 10**9, 0.0, 0, 4 * 10**9), busy * cores / 2e-3
@@ -146,4 +156,6 @@ def test_a_core_of_many_is_free_for_nearly_everybody() -> None:
     """With 96 cores and little work the chance to wait is smaller than any number that a computer has."""
     found = sliced(50.0, 2e-4, 4e-8, 96, 0.0)
     assert found.chance == found.mean_s == 0.0
-    assert found.settles_s == pytest.approx(sliced(50.0, 2e-4, 4e-8, 48, 0.0).settles_s / 2, rel=0.02)
+    assert found.settles_s == pytest.approx(
+        sliced(50.0, 2e-4, 4e-8, 48, 0.0).settles_s / 2, rel=0.02
+    )

@@ -16,7 +16,8 @@ def test_work_larger_than_a_budget_waits_for_the_rest_of_its_period() -> None:
     period or two more, so the mean is up to 3 ms above."""
     found = waits(0.2, 0.01, Distribution("constant", 30 * 10**9), 0.0)
     assert 0.0315 < found.mean() < 0.035
-    assert (found > 0.080).mean() < 0.03 and (found == 0).mean() == pytest.approx(0.2, abs=0.02)
+    assert (found > 0.080).mean() < 0.03
+    assert (found == 0).mean() == pytest.approx(0.2, abs=0.02)
 
 
 def test_work_that_a_budget_holds_never_waits_alone() -> None:
@@ -31,7 +32,9 @@ def test_nobody_waits_less_with_a_smaller_limit() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("work_ms", "cpus", "per_s"), [(5, 0.5, 100), (5, 0.5, 150), (20, 1.5, 90)])
+@pytest.mark.parametrize(
+    ("work_ms", "cpus", "per_s"), [(5, 0.5, 100), (5, 0.5, 150), (20, 1.5, 90)]
+)
 def test_the_fast_engine_agrees(work_ms: int, cpus: float, per_s: int) -> None:
     """Within what flow is held to: p50 10 %, p99 30 %. Who finds a budget used up waits behind others for periods, so a p99 needs long runs:
     of 30 s it lies anywhere within half of itself, of these within 5 %."""

@@ -28,4 +28,5 @@ def test_two_processes_tell_the_same() -> None:
         ).stdout
         for seed in ("1", "2")
     ]
-    assert told[0] == told[1] and "cores are full" in told[0]
+    assert told[0] == told[1]
+    assert "cores are full" in told[0]

@@ -49,7 +49,9 @@ def test_as_many_requests_are_replayed_as_there_is_time_for(busy: float, calm: f
     assert found.arrivals is not None
 
     def count(line: Arrivals, parts: list[Span]) -> float:
-        return sum(mean_rate(line, s.start_ps, s.end_ps) * (s.end_ps - s.start_ps) for s in parts) / S
+        return (
+            sum(mean_rate(line, s.start_ps, s.end_ps) * (s.end_ps - s.start_ps) for s in parts) / S
+        )
 
     real = count(arrivals, spans)
     assert count(found.arrivals, spans) == pytest.approx(min(real, busy), rel=0.01)
@@ -64,5 +66,13 @@ def test_requests_meet_what_the_nearest_in_time_met() -> None:
     rows[:, E_START] = [10, 20, 40, 80]
     met = Met(1.0, rows, np.zeros(4, np.bool_))
     rng = np.random.default_rng(1)
-    assert met.like(np.array([0.0, 14, 16, 31, 59, 61, 1000]), rng).tolist() == [0, 0, 1, 2, 2, 3, 3]
+    assert met.like(np.array([0.0, 14, 16, 31, 59, 61, 1000]), rng).tolist() == [
+        0,
+        0,
+        1,
+        2,
+        2,
+        3,
+        3,
+    ]
     assert inside(np.array([9, 10, 19, 20]), [Span(10, 20)]).tolist() == [False, True, True, False]

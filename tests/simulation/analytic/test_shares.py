@@ -18,7 +18,9 @@ S = 10**12
 
 def party(renewed_per_s: float) -> Party:
     names = ["a.1", "a.2", "a.3"]
-    return Party(names, np.array([1.0, 1.0, 0.0]), np.ones(3), np.array([1.0, 0.0, 0.0]), renewed_per_s)
+    return Party(
+        names, np.array([1.0, 1.0, 0.0]), np.ones(3), np.array([1.0, 0.0, 0.0]), renewed_per_s
+    )
 
 
 @pytest.mark.parametrize("renewed", [0.0, 0.2, 3.0, math.inf])
@@ -26,7 +28,8 @@ def test_kept_connections_are_renewed_at_their_rate(renewed: float) -> None:
     """What is left of the old share falls as exp(-rt); its mean over t is the integral, found here in small steps."""
     found, seconds = party(renewed), 2.0
     mean = found.mean(seconds)
-    assert mean.sum() == pytest.approx(1) and mean[2] == 0
+    assert mean.sum() == pytest.approx(1)
+    assert mean[2] == 0
     steps = (np.arange(200_000) + 0.5) / 200_000 * seconds
     left = np.zeros(1) if math.isinf(renewed) else np.exp(-renewed * steps)
     assert mean[0] == pytest.approx(0.5 + 0.5 * left.mean(), abs=1e-6)
@@ -51,7 +54,9 @@ def test_requests_to_a_task_that_does_not_serve_are_nowhere() -> None:
 def test_a_list_changes_when_half_of_those_who_hear_have_heard() -> None:
     heard = np.array([5, NEVER_PS, 1, 9, 3, NEVER_PS], np.int64)
     assert effective_ps(Change(What.BACKEND_REMOVE, "a.1", times_ps=heard)) == 5
-    assert effective_ps(Change(What.BACKEND_REMOVE, "a.1", times_ps=np.full(3, NEVER_PS))) == NEVER_PS
+    assert (
+        effective_ps(Change(What.BACKEND_REMOVE, "a.1", times_ps=np.full(3, NEVER_PS))) == NEVER_PS
+    )
     assert effective_ps(Change(What.TASK_GONE, "a.1", at_ps=7)) == 7
 
 
@@ -84,4 +89,5 @@ load: {users: {from: outside, to: "web:8080", arrivals: 50/s, connection: new}}
     for cell, share in zip(cells, (1 / 3, 1 / 6, 0.0), strict=True):
         assert cell.visits["web"].sum() == pytest.approx(1, rel=each)
         assert cell.visits["web"][1] == pytest.approx(share, rel=each)
-    assert cells[0].same(first) and not cells[1].same(cells[0])
+    assert cells[0].same(first)
+    assert not cells[1].same(cells[0])

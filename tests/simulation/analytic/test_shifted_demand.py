@@ -46,7 +46,11 @@ def test_what_one_task_loses_the_others_get(asked: tuple[Probe, Sharing]) -> Non
     found, sharing = asked
     first = sharing.first()
     now = moved(
-        found, found.stations, sharing, first, replace(first, visits={"web": np.array([1, 0, 1, 1]) / 3})
+        found,
+        found.stations,
+        sharing,
+        first,
+        replace(first, visits={"web": np.array([1, 0, 1, 1]) / 3}),
     )
 
     def total(probe: Probe, end: str) -> float:
@@ -64,7 +68,9 @@ def test_what_one_task_loses_the_others_get(asked: tuple[Probe, Sharing]) -> Non
 def test_a_second_on_a_slower_core_is_longer(asked: tuple[Probe, Sharing]) -> None:
     found, sharing = asked
     first = sharing.first()
-    now = moved(found, found.stations, sharing, first, replace(first, slower={"worker-1/cpu": 1.25}))
+    now = moved(
+        found, found.stations, sharing, first, replace(first, slower={"worker-1/cpu": 1.25})
+    )
     old, new = found.demands["worker-1/cpu"], now.demands["worker-1/cpu"]
     assert (new.visits, new.seconds) == pytest.approx((old.visits, 1.25 * old.seconds))
     assert new.squares == pytest.approx(1.25**2 * old.squares)

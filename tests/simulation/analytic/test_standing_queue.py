@@ -14,7 +14,9 @@ from netsim.simulation.analytic.standing_queue import Held, Queue
 RATE = 125e6  # bytes/s: 1 Gbit/s
 
 
-def flow(congestion: str, moved: float, limit: float = 3e6, share: float = 0.5, rtt_s: float = 1e-3) -> Held:
+def flow(
+    congestion: str, moved: float, limit: float = 3e6, share: float = 0.5, rtt_s: float = 1e-3
+) -> Held:
     return Held(congestion, limit, moved, share * RATE, rtt_s, 1500.0)
 
 
@@ -43,7 +45,8 @@ def test_a_buffer_that_overflows_is_never_emptier_than_what_a_loss_leaves(
     flows, queue, product = [flow(congestion, 1e12, limit=1e9)] * 2, Queue(1e6), RATE * 1e-3
     seen = [queue.bytes_at(0.01 * k, flows) for k in range(1, 4000)]
     assert seen[0] == pytest.approx(keeps * (1e6 + product) - product, rel=0.02)
-    assert max(seen) <= 1e6 and max(seen) > 0.97e6
+    assert max(seen) <= 1e6
+    assert max(seen) > 0.97e6
     assert min(seen) >= keeps * (1e6 + product) - product - 1
 
 
@@ -112,7 +115,13 @@ def test_requests_of_several_ways_behind_cards_and_ports(
 ) -> None:
     """A quarter of the requests pass full cards three times, the others once; to ports that have the cards' rate transfers come evenly, and
     requests wait there as beside periodic streams: p50 and p99 within 15 %."""
-    words = {"per_s": per_s, "response": response, "way": "web, to: db", "flows": flows, "seconds": seconds}
+    words = {
+        "per_s": per_s,
+        "response": response,
+        "way": "web, to: db",
+        "flows": flows,
+        "seconds": seconds,
+    }
     old, new = quantiles(**words, receivers="1Gbit", entry="all")
     assert old["p50"]["value"] > 0.005
     for quantile in ("p50", "p99"):
@@ -134,7 +143,9 @@ def test_behind_bbr(way: str, flows: int) -> None:
         "receivers": "10Gbit",
         "entry": "[b-1]",
     }
-    fast, flow = (netsim.run(loads(text.format(**words)), engine=engine) for engine in ("fast", "flow"))
+    fast, flow = (
+        netsim.run(loads(text.format(**words)), engine=engine) for engine in ("fast", "flow")
+    )
     old, new = (found.data["workloads"]["users"]["latency_s"] for found in (fast, flow))
     for quantile in ("p50", "p99"):
         assert new[quantile]["value"] == pytest.approx(old[quantile]["value"], rel=0.2)

@@ -41,7 +41,9 @@ USUAL = {
 
 def both(**words: Any) -> list[dict[str, Any]]:
     scenario = loads(STREAM.format(**{**USUAL, **words}))
-    found = [netsim.run(scenario, engine=engine).data["workloads"]["logs"] for engine in ("fast", "flow")]
+    found = [
+        netsim.run(scenario, engine=engine).data["workloads"]["logs"] for engine in ("fast", "flow")
+    ]
     for each in found:
         each["lost"] = {cause: count / each["sent"] for cause, count in each["errors"].items()}
     return found
@@ -54,7 +56,9 @@ def test_a_receive_buffer_that_overflows() -> None:
     )
     assert old["lost"]["buffer_full"] > 0.05
     assert new["lost"]["buffer_full"] == pytest.approx(old["lost"]["buffer_full"], rel=0.1)
-    assert new["throughput_per_s"]["value"] == pytest.approx(old["throughput_per_s"]["value"], rel=0.03)
+    assert new["throughput_per_s"]["value"] == pytest.approx(
+        old["throughput_per_s"]["value"], rel=0.03
+    )
     for quantile, limit in (("p50", 0.1), ("p99", 0.15)):
         assert new["latency_s"][quantile]["value"] == pytest.approx(
             old["latency_s"][quantile]["value"], rel=limit
@@ -67,7 +71,9 @@ def test_more_than_two_workers_can_do() -> None:
         cpu="300us", arrivals="constant: 9000/s", workers=2, way='outside, to: "sink:514"', flows=20
     )
     assert new["lost"]["buffer_full"] == pytest.approx(old["lost"]["buffer_full"], rel=0.05)
-    assert new["latency_s"]["p50"]["value"] == pytest.approx(old["latency_s"]["p50"]["value"], rel=0.05)
+    assert new["latency_s"]["p50"]["value"] == pytest.approx(
+        old["latency_s"]["p50"]["value"], rel=0.05
+    )
 
 
 def test_a_port_that_is_slower_than_its_stream_fills_first_and_then_loses() -> None:
@@ -80,7 +86,9 @@ def test_a_port_that_is_slower_than_its_stream_fills_first_and_then_loses() -> N
         assert new["latency_s"][quantile]["value"] == pytest.approx(
             old["latency_s"][quantile]["value"], rel=0.05
         )
-    assert new["throughput_per_s"]["value"] == pytest.approx(old["throughput_per_s"]["value"], rel=0.03)
+    assert new["throughput_per_s"]["value"] == pytest.approx(
+        old["throughput_per_s"]["value"], rel=0.03
+    )
 
 
 def test_voice_has_hardly_any_jitter() -> None:
@@ -93,6 +101,9 @@ def test_voice_has_hardly_any_jitter() -> None:
         size="172B",
         flows=50,
     )
-    assert not old["errors"] and not new["errors"]
+    assert not old["errors"]
+    assert not new["errors"]
     assert max(old["jitter_s"]["value"], new["jitter_s"]["value"]) < 20e-6
-    assert new["latency_s"]["p99"]["value"] == pytest.approx(old["latency_s"]["p99"]["value"], rel=0.05)
+    assert new["latency_s"]["p99"]["value"] == pytest.approx(
+        old["latency_s"]["p99"]["value"], rel=0.05
+    )

@@ -8,7 +8,11 @@ import pytest
 
 import netsim
 from netsim.scenario.loader import loads
-from netsim.simulation.analytic.tcp_loss_formulas import cubic_law_packets, cubic_packets, window_packets
+from netsim.simulation.analytic.tcp_loss_formulas import (
+    cubic_law_packets,
+    cubic_packets,
+    window_packets,
+)
 
 
 @pytest.mark.parametrize("lost", [1e-5, 1e-4, 1e-3])
@@ -26,7 +30,9 @@ def test_cubic_follows_its_own_law_where_round_trips_are_long(lost: float, packe
 
 def test_cubic_is_reno_where_they_are_short_and_losses_many() -> None:
     """RFC 9438, 4.3: an AIMD of 0.53 and 0.7 has Reno's mean window. Within 10 %: its losses are at random."""
-    assert cubic_packets(0.003, 0.001) == pytest.approx(window_packets("reno", 0.003, 0.001), rel=0.10)
+    assert cubic_packets(0.003, 0.001) == pytest.approx(
+        window_packets("reno", 0.003, 0.001), rel=0.10
+    )
 
 
 def test_bbr_and_no_losses_leave_it_alone() -> None:
@@ -37,8 +43,14 @@ def test_bbr_and_no_losses_leave_it_alone() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("congestion", "lost", "within"),
-    [("reno", "0.1%", 0.05), ("reno", "1%", 0.10), ("cubic", "0.1%", 0.12), ("cubic", "1%", 0.20), ("bbr", "1%", 0.06)],
-)  # fmt: skip
+    [
+        ("reno", "0.1%", 0.05),
+        ("reno", "1%", 0.10),
+        ("cubic", "0.1%", 0.12),
+        ("cubic", "1%", 0.20),
+        ("bbr", "1%", 0.06),
+    ],
+)
 @pytest.mark.parametrize("rtt_ms", [10, 40])
 def test_the_fast_engine_is_near(congestion: str, lost: str, within: float, rtt_ms: int) -> None:
     """Four flows for a minute. At 1 % windows are about a dozen packets: CUBIC of the kernel then counts in whole packets, and looks at

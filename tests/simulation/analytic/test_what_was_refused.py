@@ -48,7 +48,9 @@ load: {users: {from: SOURCE, to: web, ARRIVALS, timeout: 1s, connection: {pool: 
 
 
 def both(scenario: Scenario) -> tuple[Result, Result]:
-    fast, flow = (netsim.run(scenario, engine=engine, replications=1) for engine in ("fast", "flow"))
+    fast, flow = (
+        netsim.run(scenario, engine=engine, replications=1) for engine in ("fast", "flow")
+    )
     return fast, flow
 
 
@@ -71,13 +73,17 @@ def test_rules_decide_the_same() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "p50"), [("two-sites", 0.1), ("hypervisor", 0.1), ("leaf-spine", 0.2)])
+@pytest.mark.parametrize(
+    ("name", "p50"), [("two-sites", 0.1), ("hypervisor", 0.1), ("leaf-spine", 0.2)]
+)
 def test_shipped_scenarios_are_near(name: str, p50: float) -> None:
     """A leaf's uplink that a transfer fills keeps a queue that has grown less on the fast engine; it is flagged."""
     fast, flow = both(load(SHIPPED / f"{name}.yaml"))
     assert set(flow.stations_all) == set(fast.stations_all)
     assert throughput(flow) == pytest.approx(throughput(fast), rel=0.05)
-    old, new = (found.data["workloads"]["users"]["latency_s"]["p50"]["value"] for found in (fast, flow))
+    old, new = (
+        found.data["workloads"]["users"]["latency_s"]["p50"]["value"] for found in (fast, flow)
+    )
     assert new == pytest.approx(old, rel=p50)
     assert p50 <= 0.1 or any("formulas are held against" in told for told in flow.warnings)
 
@@ -93,7 +99,10 @@ def test_shipped_scenarios_are_near(name: str, p50: float) -> None:
     ],
 )
 def test_senders_that_are_gone_send_nothing(source: str, arrivals: str, fault: str) -> None:
-    text = SENT.replace("SOURCE", source).replace("ARRIVALS", arrivals) + f"faults: [{{at: 4s, {fault}}}]\n"
+    text = (
+        SENT.replace("SOURCE", source).replace("ARRIVALS", arrivals)
+        + f"faults: [{{at: 4s, {fault}}}]\n"
+    )
     fast, flow = both(loads(text))
     assert throughput(flow) == pytest.approx(throughput(fast), rel=0.03)
     old, new = (sum(found.data["workloads"]["users"]["errors"].values()) for found in (fast, flow))

@@ -32,14 +32,19 @@ CASES = [(10, 2000, "12KiB", "web", "db", "500MB", 2), (1, 1000, "30KiB", "web",
          (1, 1500, "30KiB", "db", "web", "1TiB", 4), (10, 1000, "4KiB", "db", "web", "300MB", 2)]  # fmt: skip
 
 
-@pytest.mark.parametrize("case", [CASES[0], *(pytest.param(c, marks=pytest.mark.slow) for c in CASES[1:])])
+@pytest.mark.parametrize(
+    "case", [CASES[0], *(pytest.param(c, marks=pytest.mark.slow) for c in CASES[1:])]
+)
 def test_both_share_what_there_is(case: tuple[int, int, str, str, str, str, int]) -> None:
     keys = ("rate", "per_s", "response", "source", "target", "bulk", "flows")
     scenario = loads(TEXT.format(**dict(zip(keys, case, strict=True))))
     fast, flow = (netsim.run(scenario, engine=engine) for engine in ("fast", "flow"))
     old, new = fast.data["workloads"], flow.data["workloads"]
-    assert new.keys() == old.keys() and set(flow.stations_all) == set(fast.stations_all)
-    assert new["copy"]["goodput_bps"]["value"] == pytest.approx(old["copy"]["goodput_bps"]["value"], rel=0.05)
+    assert new.keys() == old.keys()
+    assert set(flow.stations_all) == set(fast.stations_all)
+    assert new["copy"]["goodput_bps"]["value"] == pytest.approx(
+        old["copy"]["goodput_bps"]["value"], rel=0.05
+    )
     assert new["users"]["throughput_per_s"]["value"] == pytest.approx(
         old["users"]["throughput_per_s"]["value"], rel=0.05
     )

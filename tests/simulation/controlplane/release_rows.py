@@ -60,7 +60,11 @@ def names_back(engine: str, fault: str, dark_s: int, count: int) -> np.ndarray:
     for number in range(count):
         world = swarm(scenario, replication=number)
         world.env.run(until=world.scenario.duration)
-        first = [c for c in world.journal.changes if c.what == What.BACKEND_ADD and c.subject.count(".") == 1]
+        first = [
+            c
+            for c in world.journal.changes
+            if c.what == What.BACKEND_ADD and c.subject.count(".") == 1
+        ]
         known = np.zeros(len(world.scenario.node_names()))  # of who lost none
         times = np.array([known, *(np.where(c.times_ps == NEVER_PS, 0, c.times_ps) for c in first)])
         found.append(np.maximum(0, times.max(axis=0) / S - 1 - dark_s))
@@ -78,7 +82,9 @@ def stops(engine: str, count: int) -> tuple[list[float], list[float]]:
         (gone,) = (c for c in world.journal.changes if c.what == What.TASK_GONE)
         (weight,) = (c for c in world.journal.changes if c.what == What.BACKEND_WEIGHT)
         early += [(gone.at_ps - at) / S for at in weight.times_ps]
-        world = swarm(on(engine, "faults: [{at: 1s, kill_task: web.3}]\n", "5s"), replication=number)
+        world = swarm(
+            on(engine, "faults: [{at: 1s, kill_task: web.3}]\n", "5s"), replication=number
+        )
         world.env.run(until=5 * S)
         (removed,) = (c for c in world.journal.changes if c.what == What.BACKEND_REMOVE)
         late += [at / S - 1 for at in removed.times_ps]
@@ -157,7 +163,9 @@ def last_name(
     case: str, fault: str, dark_s: int
 ) -> tuple[Callable[[str], list[float]], Callable[[str], float]]:
     return (
-        lambda engine: [max(times) for times in names_back_of_all(case, engine) if None not in times],
+        lambda engine: [
+            max(times) for times in names_back_of_all(case, engine) if None not in times
+        ],
         lambda engine: float(np.median(names_back(engine, fault, dark_s, 24).max(axis=1))),
     )
 
@@ -181,33 +189,71 @@ def numbers(case: str, name: str) -> Callable[[str], list[float]]:
 
 
 ROWS = {
-    "blip": Row("a cable is out for 8 s: the last node has all names again (s)", *last_name("blip8", "cut: worker-2", 8)),
-    "switch40": Row("the switch is dark for 40 s: the same", *last_name("switch40", "switch_down: true", 40)),
-    "switch10": Row("the switch is dark for 10 s: the same", *last_name("switch10", "switch_down: true", 10)),
+    "blip": Row(
+        "a cable is out for 8 s: the last node has all names again (s)",
+        *last_name("blip8", "cut: worker-2", 8),
+    ),
+    "switch40": Row(
+        "the switch is dark for 40 s: the same", *last_name("switch40", "switch_down: true", 40)
+    ),
+    "switch10": Row(
+        "the switch is dark for 10 s: the same", *last_name("switch10", "switch_down: true", 10)
+    ),
     "start": Row(
         "a start takes (core s; simulated with 20.10: what was measured)",
         numbers("start", "core_s"),
-        lambda engine: float(np.median(real("start", "20.10", "core_s")))
-        * float(fact("start_work_s", engine) / fact("start_work_s", "20.10")),
+        lambda engine: (
+            float(np.median(real("start", "20.10", "core_s")))
+            * float(fact("start_work_s", engine) / fact("start_work_s", "20.10"))
+        ),
     ),
-    "scale": Row("20 more replicas run", numbers("scale", "replaced_s"), partial(as_busy, "scale", MORE)),
-    "kill": Row("a killed task is replaced", numbers("kill_task", "replaced_s"), partial(took, KILL, "replaced_s", "20s", 60)),
-    "check": Row("a task with a health check every 20 s runs", partial(running, 0), partial(checked, 0)),
+    "scale": Row(
+        "20 more replicas run", numbers("scale", "replaced_s"), partial(as_busy, "scale", MORE)
+    ),
+    "kill": Row(
+        "a killed task is replaced",
+        numbers("kill_task", "replaced_s"),
+        partial(took, KILL, "replaced_s", "20s", 60),
+    ),
+    "check": Row(
+        "a task with a health check every 20 s runs", partial(running, 0), partial(checked, 0)
+    ),
     "start period": Row("the same with a start period", partial(running, 60), partial(checked, 60)),
-    "down": Row("a cut node is down", numbers("cut", "down_s"), partial(took, CUT, "node_down_s", "40s", 20)),
-    "cut": Row("its tasks run elsewhere, after that", numbers("cut", "replaced_s"), partial(as_busy, "cut", CUT)),
-    "rows": Row("its names are gone", numbers("cut", "rows_gone_s"), partial(took, CUT, "gossip_removed_s", "40s", 20)),
+    "down": Row(
+        "a cut node is down", numbers("cut", "down_s"), partial(took, CUT, "node_down_s", "40s", 20)
+    ),
+    "cut": Row(
+        "its tasks run elsewhere, after that",
+        numbers("cut", "replaced_s"),
+        partial(as_busy, "cut", CUT),
+    ),
+    "rows": Row(
+        "its names are gone",
+        numbers("cut", "rows_gone_s"),
+        partial(took, CUT, "gossip_removed_s", "40s", 20),
+    ),
     "leader": Row("a cut leader has a successor", numbers("leader", "elected_s"), elected),
-    "drain": Row("a node is drained", numbers("drain", "replaced_s"), partial(took, DRAIN, "replaced_s", "40s", 20)),
+    "drain": Row(
+        "a node is drained",
+        numbers("drain", "replaced_s"),
+        partial(took, DRAIN, "replaced_s", "40s", 20),
+    ),
     "update": Row(
         "six replicas are updated, two at a time",
         numbers("update", "replaced_s"),
         lambda engine: took(UPDATE, "replaced_s", "70s", 20, engine, UPDATED),
     ),
-    "stop": Row("a name goes before the end of a process that takes 2 s", numbers("stop", "row_gone_before_end_s"),
-                lambda engine: float(np.median(stops(engine, 4)[0]))),
-    "killed": Row("a name goes after SIGKILL", numbers("killed", "row_gone_s"), lambda engine: float(np.median(stops(engine, 4)[1]))),
-}  # fmt: skip
+    "stop": Row(
+        "a name goes before the end of a process that takes 2 s",
+        numbers("stop", "row_gone_before_end_s"),
+        lambda engine: float(np.median(stops(engine, 4)[0])),
+    ),
+    "killed": Row(
+        "a name goes after SIGKILL",
+        numbers("killed", "row_gone_s"),
+        lambda engine: float(np.median(stops(engine, 4)[1])),
+    ),
+}
 
 
 def line(row: Row) -> str:
@@ -217,7 +263,9 @@ def line(row: Row) -> str:
         found = row.measured(engine)
         if found:
             digits = 2 if max(found) < 2 else 1
-            median, least, most = (f"{x:.{digits}f}" for x in (np.median(found), min(found), max(found)))
+            median, least, most = (
+                f"{x:.{digits}f}" for x in (np.median(found), min(found), max(found))
+            )
             off = "" if row.holds(engine) else " (off)"
             cells.append(
                 f"{median} ({least} to {most}, {len(found)}): {row.simulated(engine):.{digits}f}{off}"

@@ -40,7 +40,9 @@ services:
 """
 
 
-def text(rest: str, managers: int = 3, workers: int = 2, duration: str = "40s", warmup: str = "20s") -> str:
+def text(
+    rest: str, managers: int = 3, workers: int = 2, duration: str = "40s", warmup: str = "20s"
+) -> str:
     """A scenario without load."""
     return HEAD.format(managers=managers, workers=workers, duration=duration, warmup=warmup) + rest
 

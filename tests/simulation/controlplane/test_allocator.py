@@ -43,7 +43,9 @@ def held_once(world: Swarm) -> None:
         if plan.driver.scope == "swarm":
             all_of_them = [*fixed, *of_tasks, *of_nodes]
             assert len(set(all_of_them)) == len(all_of_them), name
-            assert set(all_of_them) == {dotted(number) for number in allocator._pool((name, "")).taken}
+            assert set(all_of_them) == {
+                dotted(number) for number in allocator._pool((name, "")).taken
+            }
         for (network, node), count in allocator._tasks.items():
             mine = [
                 t
@@ -86,7 +88,8 @@ def test_every_address_is_held_once_at_each_time(
         held_once(world)
     assert not world.allocator.waiting
     running = Counter(t.service for s in world.services.values() for t in s.tasks if t.runnable)
-    assert running == {"web": 3, "db": 2, "agent": 5} and world.views_agree()
+    assert running == {"web": 3, "db": 2, "agent": 5}
+    assert world.views_agree()
 
 
 def test_an_address_comes_again_when_the_subnet_is_at_its_end() -> None:
@@ -110,7 +113,9 @@ def test_the_tasks_of_a_node_that_is_down_keep_their_addresses_until_it_is_back(
     """As on a real swarm (tests/data/swarm/addresses.jsonl): a wrap later nobody has them; then they are given again."""
     kills = ", ".join(f"{{at: {30 + 3 * k}s, kill_task: db.1}}" for k in range(25))
     base = services(28).replace("networks: [shop, back]", "networks: [shop]")
-    world = swarm(text(f"{base}faults: [{{at: 1s, cut: worker-2, for: 60s}}, {kills}]\n", duration="120s"))
+    world = swarm(
+        text(f"{base}faults: [{{at: 1s, cut: worker-2, for: 60s}}, {kills}]\n", duration="120s")
+    )
     gone = list(world.nodes[4].tasks)
     assert gone
     addresses = {dotted(world.allocator.held[task]["shop"]) for task in gone}
@@ -118,7 +123,8 @@ def test_the_tasks_of_a_node_that_is_down_keep_their_addresses_until_it_is_back(
     assert world.nodes[4].state == "down"
     assert addresses == {dotted(world.allocator.held[task]["shop"]) for task in gone}
     early = [new for new in world.journal.later if new.addresses["shop"] in addresses]
-    assert not early and len(world.journal.later) > 8
+    assert not early
+    assert len(world.journal.later) > 8
     world.env.run(until=119 * S)
     assert not set(gone) & set(world.allocator.held)
     assert addresses & {new.addresses["shop"] for new in world.journal.later}
@@ -141,10 +147,14 @@ def test_tasks_without_an_address_wait_until_one_comes_free() -> None:
     world.env.run(until=59 * S)
     ended = [float(row["t_s"]) for row in world.timeline if row["what"] == "shutdown"]
     began = [
-        float(row["t_s"]) for row in world.timeline if row["what"] == "running" and float(row["t_s"]) > 30
+        float(row["t_s"])
+        for row in world.timeline
+        if row["what"] == "running" and float(row["t_s"]) > 30
     ]
-    assert len(ended) == len(began) == 1 and 0 < began[0] - ended[0] < 1.5
-    assert not world.allocator.waiting and world.services["web"].running() == 5
+    assert len(ended) == len(began) == 1
+    assert 0 < began[0] - ended[0] < 1.5
+    assert not world.allocator.waiting
+    assert world.services["web"].running() == 5
 
 
 def test_who_does_not_fit_at_first_runs_when_others_have_gone() -> None:
@@ -173,10 +183,18 @@ def test_a_node_whose_balancer_finds_no_address_rejects_its_tasks_after_half_a_m
         "  web: {replicas: 1, networks: [shop], endpoint_mode: dnsrr}\n  db: {replicas: 1, networks: [shop], endpoint_mode: dnsrr}\n"
     )
     world = swarm(
-        text(f"{base}operations: [{{at: 1s, scale: {{db: 2}}}}]\n", managers=1, workers=2, duration="120s")
+        text(
+            f"{base}operations: [{{at: 1s, scale: {{db: 2}}}}]\n",
+            managers=1,
+            workers=2,
+            duration="120s",
+        )
     )
     world.env.run(until=119 * S)
     seen = [(row["what"], float(row["t_s"])) for row in world.timeline]
     rejected = [at for what, at in seen if what == "rejected"]
-    assert rejected and 31 < rejected[0] < 33
-    assert all(30 < b - a < 31 for a, b in pairwise(rejected))  # the next one waits during its restart delay
+    assert rejected
+    assert 31 < rejected[0] < 33
+    assert all(
+        30 < b - a < 31 for a, b in pairwise(rejected)
+    )  # the next one waits during its restart delay

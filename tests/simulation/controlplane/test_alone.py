@@ -24,17 +24,24 @@ SLACK = 0.5  # s: more than a start of 0.31 core seconds takes on a machine at r
 
 def world(policy: str, faults: str = "", duration: str = "200s", live: bool = False) -> Swarm:
     box = f"containers: {{site: {{node: worker-1, restart: {policy}}}}}\n"
-    written = text(box + (f"faults: [{faults}]" if faults else ""), managers=1, workers=2, duration=duration)
+    written = text(
+        box + (f"faults: [{faults}]" if faults else ""), managers=1, workers=2, duration=duration
+    )
     if live:
         written = written.replace("count: 2, cores: 2}", "count: 2, cores: 2, live_restore: true}")
     with patch(
-        "netsim.simulation.controlplane.swarm.swarm_table", lambda: replace(swarm_table(), other_work=0.0)
+        "netsim.simulation.controlplane.swarm.swarm_table",
+        lambda: replace(swarm_table(), other_work=0.0),
     ):
         return swarm(written)
 
 
 def times(found: Swarm, what: str) -> list[float]:
-    return [float(str(row["t_s"])) for row in found.timeline if row["what"] == what and row["who"] == "site"]
+    return [
+        float(str(row["t_s"]))
+        for row in found.timeline
+        if row["what"] == what and row["who"] == "site"
+    ]
 
 
 def killed_at_once(found: Swarm, count: int) -> list[float]:
@@ -46,7 +53,8 @@ def killed_at_once(found: Swarm, count: int) -> list[float]:
         while not one.runs:
             found.env.step()
     return [
-        start - end for end, start in zip(times(found, "exited"), times(found, "started again"), strict=True)
+        start - end
+        for end, start in zip(times(found, "exited"), times(found, "started again"), strict=True)
     ]
 
 
@@ -63,7 +71,8 @@ def test_a_run_of_ten_seconds_begins_anew() -> None:
     found = world("unless-stopped", ", ".join(f"{{at: {k}s, kill_task: site}}" for k in at))
     found.env.run(until=30 * S)
     gaps = [
-        start - end for end, start in zip(times(found, "exited"), times(found, "started again"), strict=True)
+        start - end
+        for end, start in zip(times(found, "exited"), times(found, "started again"), strict=True)
     ]
     for gap, wait in zip(gaps, (0.1, 0.2, 0.4, 0.1), strict=True):
         assert wait < gap < wait + SLACK
@@ -81,13 +90,15 @@ def test_how_often(policy: str, starts: int) -> None:
 
 @pytest.mark.parametrize("fault", ["kill_daemon", "crash"])
 @pytest.mark.parametrize(
-    ("policy", "back"), [("no", False), ("on-failure", False), ("always", True), ("unless-stopped", True)]
+    ("policy", "back"),
+    [("no", False), ("on-failure", False), ("always", True), ("unless-stopped", True)],
 )
 def test_when_dockerd_or_the_node_is_back(fault: str, policy: str, back: bool) -> None:
     found = world(policy, f"{{at: 1s, {fault}: worker-1, for: 3s}}")
     found.env.run(until=60 * S)
     starts = times(found, "started again")
-    assert len(starts) == back and found.alone.by_name["site"].runs == back
+    assert len(starts) == back
+    assert found.alone.by_name["site"].runs == back
     if back:
         boot = 30.0 if fault == "crash" else 0.0
         assert 4 + boot < starts[0] < 4 + boot + SLACK
@@ -98,7 +109,9 @@ def test_live_restore_keeps_what_runs_and_starts_what_ended_meanwhile() -> None:
         found = world("always", "{at: 1s, kill_daemon: worker-1, for: 3s}" + killed, live=True)
         found.env.run(until=30 * S)
         again = times(found, "started again")
-        assert len(again) == starts and found.alone.by_name["site"].runs and all(4 < at < 5 for at in again)
+        assert len(again) == starts
+        assert found.alone.by_name["site"].runs
+        assert all(4 < at < 5 for at in again)
 
 
 ALONE = """netsim: 1
@@ -129,11 +142,15 @@ faults: [FAULTS]
 def test_it_serves_again(faults: str, connection: str, tmp_path: Path) -> None:
     """Requests fail from its end until it runs again, and none afterwards; with `no` all fail from then on."""
     for policy in ("always", "'no'"):
-        written = ALONE.replace("FAULTS", faults).replace("CONN", connection).replace("POLICY", policy)
+        written = (
+            ALONE.replace("FAULTS", faults).replace("CONN", connection).replace("POLICY", policy)
+        )
         wrong = failed(record(written, tmp_path).workloads["users"].log)
         end = 2.0 if "kill_task: site" in faults else 3.0
-        assert wrong and min(wrong) > end - 0.6
+        assert wrong
+        assert min(wrong) > end - 0.6
         if policy == "always":
-            assert max(wrong) < end + 1.5 and all(b - a < 0.5 for a, b in pairwise(sorted(wrong)))
+            assert max(wrong) < end + 1.5
+            assert all(b - a < 0.5 for a, b in pairwise(sorted(wrong)))
         else:
             assert max(wrong) > 11.9

@@ -96,9 +96,16 @@ def test_busy_workers_follow_the_utilisation_law(tmp_path: Path) -> None:
     """600/s of 10 ms are 6 busy workers; of 4 tasks with 2 each, three quarters. A target of half takes 6 tasks, of
     which half are busy then: no other step. Exponential work: a look over 10 s strays by 1/sqrt(6000) = 1.3 %."""
     found = record(
-        text("workers: 50%", "{poisson: 600/s}", replicas=4, interval=10, duration=60, cpu="{exponential: {mean: 10ms}}"),
+        text(
+            "workers: 50%",
+            "{poisson: 600/s}",
+            replicas=4,
+            interval=10,
+            duration=60,
+            cpu="{exponential: {mean: 10ms}}",
+        ),
         tmp_path,
-    )  # fmt: skip
+    )
     ((at, step),) = steps(found)
     assert (at, step) in ((10.0, "4 to 6"), (10.0, "4 to 7"))
 
@@ -109,7 +116,8 @@ def test_it_follows_a_load_up_and_down_and_rests_in_its_cooldown(tmp_path: Path)
     found = steps(record(text(arrivals=wave, cooldown=14, duration=80), tmp_path))
     assert found[:2] == [(5.0, "2 to 5"), (20.0, "5 to 10")]  # the look at 15 s falls into the rest
     # At 45 s the interval has 3 s of the old load; what is left of it is gone at the first look after the rest.
-    assert [at for at, _ in found[2:]] == [45.0, 60.0] and found[-1][1].endswith(" to 2")
+    assert [at for at, _ in found[2:]] == [45.0, 60.0]
+    assert found[-1][1].endswith(" to 2")
 
 
 def test_what_comes_before_a_decision_is_the_same_in_every_pass(tmp_path: Path) -> None:
@@ -124,19 +132,25 @@ def test_what_comes_before_a_decision_is_the_same_in_every_pass(tmp_path: Path) 
         return decision or drain(plane)
 
     first = run([])
-    assert isinstance(first, Decision) and (first.at_ps, first.before) == (5 * S, 2)
+    assert isinstance(first, Decision)
+    assert (first.at_ps, first.before) == (5 * S, 2)
     found = [run([Decision(15 * S, "web", 2, count, "")]) for count in (2, 12)]
     logs = [run.workloads["users"].log for run in found if isinstance(run, RunRecord)]
     early = logs[0].finish_ps < 15 * S
-    assert early.sum() > 1500 and (logs[0].finish_ps[early] == logs[1].finish_ps[early]).all()
+    assert early.sum() > 1500
+    assert (logs[0].finish_ps[early] == logs[1].finish_ps[early]).all()
     assert not np.array_equal(logs[0].finish_ps, logs[1].finish_ps)
 
 
 def test_two_services_decide_at_the_same_time(tmp_path: Path) -> None:
-    both = text() + "  more: {from: outside, to: 'api:9090', arrivals: {constant: 60/s}, connection: new}\n"
+    both = (
+        text()
+        + "  more: {from: outside, to: 'api:9090', arrivals: {constant: 60/s}, connection: new}\n"
+    )
     both = both.replace(
-        "load: {users:", "  api: {replicas: 1, ports: ['9090:90'], autoscale: {target: {requests: 10/s}, max: 9, interval: 5s}}\nload:\n  users:"
-    ).replace("connection: new}}\n", "connection: new}\n")  # fmt: skip
+        "load: {users:",
+        "  api: {replicas: 1, ports: ['9090:90'], autoscale: {target: {requests: 10/s}, max: 9, interval: 5s}}\nload:\n  users:",
+    ).replace("connection: new}}\n", "connection: new}\n")
     found = record(both, tmp_path)
     told = [(row["t_s"], row["who"]) for row in found.timeline if row["what"] == "autoscale"]
     assert told == [(5.0, "api"), (5.0, "web")]
@@ -144,13 +158,16 @@ def test_two_services_decide_at_the_same_time(tmp_path: Path) -> None:
 
 def test_a_service_that_scales_itself_sends_what_is_said_of_all_its_tasks(tmp_path: Path) -> None:
     """Up at 5 s and, when its own load has ended, down again: what it sends stays 60/s."""
-    sends = text(duration=20, arrivals="{constant: [[0s, 100/s], [7s, 100/s], [7s, 0/s]]}").replace(
-        "load: {users:", "  api: {replicas: 2, networks: [shop]}\nload:\n  users:"
-    ).replace("connection: new}}\n", "connection: new}\n")  # fmt: skip
+    sends = (
+        text(duration=20, arrivals="{constant: [[0s, 100/s], [7s, 100/s], [7s, 0/s]]}")
+        .replace("load: {users:", "  api: {replicas: 2, networks: [shop]}\nload:\n  users:")
+        .replace("connection: new}}\n", "connection: new}\n")
+    )
     sends += "  behind: {from: web, to: api, arrivals: {constant: 60/s}, connection: new}\n"
     found = record(sends, tmp_path)
     counts = [detail for _, detail in steps(found)]
-    assert counts[0] == "2 to 5" and counts[-1].endswith(" to 2")
+    assert counts[0] == "2 to 5"
+    assert counts[-1].endswith(" to 2")
     assert (
         np.histogram(found.workloads["behind"].log.start_ps / S + 0.005, np.arange(21))[0].tolist()
         == [60] * 20
@@ -159,4 +176,7 @@ def test_a_service_that_scales_itself_sends_what_is_said_of_all_its_tasks(tmp_pa
 
 def test_the_flow_engine_leaves_load_from_tasks_that_change_to_the_others(tmp_path: Path) -> None:
     sends = text().replace("from: outside, to: 'web:8080'", "from: web, to: outside")
-    assert unsupported(scenario_from(sends, tmp_path)) == "the load users from web, whose replicas change"
+    assert (
+        unsupported(scenario_from(sends, tmp_path))
+        == "the load users from web, whose replicas change"
+    )

@@ -14,7 +14,10 @@ from tests.simulation.controlplane.swarms import samples, swarm
 
 S = 10**12
 SERVICES = 60
-ROWS = [json.loads(line) for line in (Path(__file__).parents[2] / "data" / "lab" / "attach.jsonl").open()][1:]
+ROWS = [
+    json.loads(line)
+    for line in (Path(__file__).parents[2] / "data" / "lab" / "attach.jsonl").open()
+][1:]
 CROWDED = f"""
 netsim: 1
 name: crowded
@@ -49,10 +52,14 @@ def crowded(engine: str, mode: str = "vip") -> str:
 def test_the_values_are_those_of_real_engines(engine: str) -> None:
     first, second = (core_s(engine, "attach", services=0, task=task) for task in (1, 2))
     assert fact("network_work_s", engine) == pytest.approx(first - second, rel=0.1)
-    many = core_s(engine, "attach", services=300, task=1) - core_s(engine, "attach", services=300, task=2)
+    many = core_s(engine, "attach", services=300, task=1) - core_s(
+        engine, "attach", services=300, task=2
+    )
     endpoint = (many - first + second) / 300
     assert 0 < endpoint < 0.002
-    assert fact("service_work_s", engine) == pytest.approx(core_s(engine, "mark") + endpoint, rel=0.05)
+    assert fact("service_work_s", engine) == pytest.approx(
+        core_s(engine, "mark") + endpoint, rel=0.05
+    )
 
 
 def test_a_network_adds_as_much_to_a_start() -> None:
@@ -79,7 +86,8 @@ def test_a_node_that_is_new_on_a_network_learns_its_services_one_after_the_other
         took = [
             b - a
             for a, b in zip(
-                *(samples(crowded(engine), name, 3) for name in ("replaced_s", "whole_s")), strict=True
+                *(samples(crowded(engine), name, 3) for name in ("replaced_s", "whole_s")),
+                strict=True,
             )
         ]
         assert all(0.5 * least < one < 1.5 * least + 0.5 for one in took), (engine, took, least)
@@ -94,7 +102,8 @@ def test_names_come_in_turn() -> None:
     for second in (1, 4, 6, 19):
         world.env.run(until=second * S)
         known.append(sum(world.journal.has(task, 1) for task in tasks))
-    assert known[0] == known[3] == SERVICES and 0 < known[1] < known[2] < SERVICES
+    assert known[0] == known[3] == SERVICES
+    assert 0 < known[1] < known[2] < SERVICES
 
 
 def test_services_without_a_virtual_address_need_no_rules() -> None:

@@ -53,9 +53,18 @@ def test_who_comes_later_takes_its_half_from_then_on() -> None:
     assert ends(1, [(0, 0, service(1), 10), (4, 0, service(1), 10)], ONE) == [16, 20]
 
 
-@pytest.mark.parametrize(("cores", "busy", "limit", "takes"), [
-    (4, 1, None, 10), (4, 4, None, 10), (2, 4, None, 20), (4, 1, 0.5, 20), (4, 4, 2, 20), (4, 2, 3, 10), (1, 1, 0.25, 40),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("cores", "busy", "limit", "takes"),
+    [
+        (4, 1, None, 10),
+        (4, 4, None, 10),
+        (2, 4, None, 20),
+        (4, 1, 0.5, 20),
+        (4, 4, 2, 20),
+        (4, 2, 3, 10),
+        (1, 1, 0.25, 40),
+    ],
+)
 def test_each_thread_needs_the_run_time_of_processor_time(
     cores: int, busy: int, limit: float | None, takes: float
 ) -> None:
@@ -111,7 +120,10 @@ def test_jobs_of_a_swarm_take_longer_where_cores_are_shared() -> None:
     """Told within a second or two of the end (stop work and the report's batch)."""
     for replicas, busy, takes in ((2, 1, 10), (2, 2, 20), (4, 1, 20), (3, 2, 30)):
         found = completed(replicas, busy)
-        assert len(found) == replicas and all(takes < at < takes + 3 for at in found), (replicas, busy)
+        assert len(found) == replicas and all(takes < at < takes + 3 for at in found), (
+            replicas,
+            busy,
+        )
 
 
 def test_a_job_without_such_threads_lasts_as_long_as_its_image_says() -> None:
@@ -132,22 +144,29 @@ def test_what_is_killed_gives_its_share_back() -> None:
     """24 s at half speed beside the threads of another, then 8 s alone."""
     batch = ", batch: {restart_policy: {condition: none}, placement: {constraints: [node.role == worker]}, work: {busy: 2}}"
     found = completed(1, 2, more=batch, run_s=20, events="faults: [{at: 4s, kill_task: batch}]\n")
-    assert len(found) == 1 and 32 < found[0] < 35
+    assert len(found) == 1
+    assert 32 < found[0] < 35
 
 
 def test_a_dead_node_computes_nothing() -> None:
     """Its job's task fails, and begins anew when the node has booted, alone: what it shared the cores with is not wanted any more."""
     batch = ", batch: {restart_policy: {condition: none}, placement: {constraints: [node.role == worker]}, work: {busy: 2}}"
-    crash = "faults: [{at: 0s, crash: worker-1, for: 10s}]\noperations: [{at: 2s, scale: {batch: 0}}]\n"
+    crash = (
+        "faults: [{at: 0s, crash: worker-1, for: 10s}]\noperations: [{at: 2s, scale: {batch: 0}}]\n"
+    )
     found = completed(1, 2, more=batch, run_s=20, events=crash)
     # Power at 10 s, a boot of 30 s, a delay of 5 s, and 20 s of run.
-    assert len(found) == 1 and 20 + 65 < found[0] < 20 + 72
+    assert len(found) == 1
+    assert 20 + 65 < found[0] < 20 + 72
 
 
 def test_a_steal_takes_cores_from_jobs() -> None:
     """20 s at full speed, then half the cores: a job of 30 s of each thread takes 40."""
-    found = completed(1, 2, run_s=30, events="faults: [{at: 0s, steal: worker-1, share: 50%, for: 60s}]\n")
-    assert len(found) == 1 and 40 < found[0] < 43
+    found = completed(
+        1, 2, run_s=30, events="faults: [{at: 0s, steal: worker-1, share: 50%, for: 60s}]\n"
+    )
+    assert len(found) == 1
+    assert 40 < found[0] < 43
 
 
 def test_a_container_outside_any_service_computes_too() -> None:
@@ -155,4 +174,5 @@ def test_a_container_outside_any_service_computes_too() -> None:
     box = "containers: {box: {node: worker-1, work: {busy: 2}}}\n"
     assert all(20 < at < 23 for at in completed(1, 2, events=box))
     found = completed(1, 2, run_s=20, events=box + "faults: [{at: 0s, kill_task: box}]\n")
-    assert len(found) == 1 and 30 < found[0] < 33
+    assert len(found) == 1
+    assert 30 < found[0] < 33

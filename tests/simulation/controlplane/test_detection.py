@@ -20,7 +20,8 @@ SERVICE = "services: {web: {replicas: 6}}\n"
 
 def test_heartbeats_are_missed_after_two_to_three_periods() -> None:
     down = samples(text("faults: [{at: 3s, crash: worker-2}]"), "node_down_s", 30)
-    assert min(down) > 8.9 and max(down) < 16.7
+    assert min(down) > 8.9
+    assert max(down) < 16.7
     # Mean 12.5 s; the spread of phase (5 s) and period gives 1.6 s, so 4 standard errors are 1.2 s.
     assert np.mean(down) == pytest.approx(12.5, abs=1.2)
 
@@ -29,7 +30,8 @@ def test_another_heartbeat_period_scales_detection() -> None:
     scenario = text("swarm: {dispatcher_heartbeat: 1s}\nfaults: [{at: 3s, crash: worker-2}]")
     down = samples(scenario, "node_down_s", 20)
     # Each period is 0.5 to 1.5 s, and 3 of it end 2 to 3 of it after the crash; the manager looks a little later.
-    assert min(down) > 1.0 and max(down) < 4.6
+    assert min(down) > 1.0
+    assert max(down) < 4.6
 
 
 @pytest.mark.parametrize("at", [0, 10, 75])
@@ -41,22 +43,28 @@ def test_a_crash_is_noticed_as_soon_in_the_first_period_as_later(at: int) -> Non
         warmup="1s",
     )
     down = samples(scenario, "node_down_s", 20)
-    assert 59 < min(down) < 70 and 81 < max(down) < 92
+    assert 59 < min(down) < 70
+    assert 81 < max(down) < 92
 
 
 def test_a_lost_leader_is_replaced_as_the_election_rule_says() -> None:
     scenario = text("faults: [{at: 3s, crash: leader}]", workers=1)
     elected = samples(scenario, "leader_elected_s", 100)
     assert 11.5 < np.median(elected) < 13.0
-    assert min(elected) >= 8.0 and np.mean(np.array(elected) <= 28.8) >= 0.98
+    assert min(elected) >= 8.0
+    assert np.mean(np.array(elected) <= 28.8) >= 0.98
     # Votes ignored in lease: some first campaigns fail and a whole timeout follows.
     assert max(elected) > 19.0
 
 
-@pytest.mark.parametrize(("members", "shortest"), [(2, 4.0), (10, 4.0), (20, 5.2), (50, 6.8), (100, 8.0), (200, 9.2), (500, 10.8), (1000, 12.0)])  # fmt: skip
+@pytest.mark.parametrize(
+    ("members", "shortest"),
+    [(2, 4.0), (10, 4.0), (20, 5.2), (50, 6.8), (100, 8.0), (200, 9.2), (500, 10.8), (1000, 12.0)],
+)
 def test_suspicion_table(members: int, shortest: float) -> None:
     least, longest = suspicion_ps(4, 6, members, S)
-    assert least / S == pytest.approx(shortest, abs=0.01) and longest == 6 * least
+    assert least / S == pytest.approx(shortest, abs=0.01)
+    assert longest == 6 * least
 
 
 def test_confirmations_shorten_suspicion() -> None:
@@ -65,7 +73,9 @@ def test_confirmations_shorten_suspicion() -> None:
     assert suspicion_left(4 * S, 24 * S, 0, 0) == 4 * S
 
 
-@pytest.mark.parametrize(("members", "times"), [(3, 4), (9, 4), (10, 8), (99, 8), (100, 12), (999, 12)])
+@pytest.mark.parametrize(
+    ("members", "times"), [(3, 4), (9, 4), (10, 8), (99, 8), (100, 12), (999, 12)]
+)
 def test_retransmissions(members: int, times: int) -> None:
     assert retransmits(4, members) == times
 
@@ -85,15 +95,19 @@ def test_gossip_rests_while_a_node_is_dead_and_takes_it_back() -> None:
     world.env.run(until=5 * S)
     assert members.awake
     world.env.run(until=120 * S)
-    assert not members.awake and (np.delete(view(world)[:, dead], dead) != 0).all()
+    assert not members.awake
+    assert (np.delete(view(world)[:, dead], dead) != 0).all()
     world.env.run(until=660 * S)
-    assert not members.awake and (view(world) == 0).all()
+    assert not members.awake
+    assert (view(world) == 0).all()
 
 
 def test_gossip_takes_longer_in_a_large_swarm() -> None:
     """An estimate says 11 to 13 s for 100 nodes; a real swarm of so many took 9.4 to 13.9, in the median 10.1
     (`test_truth_large`). Of nine the median lies within 9.5 and 12 but once in some hundreds."""
-    removed = samples(text("faults: [{at: 3s, crash: worker-2}]", workers=97), "gossip_removed_s", 9)
+    removed = samples(
+        text("faults: [{at: 3s, crash: worker-2}]", workers=97), "gossip_removed_s", 9
+    )
     assert 9.5 < np.median(removed) < 12
 
 
@@ -129,8 +143,10 @@ def test_a_thousand_nodes_lose_a_rack() -> None:
     (row,) = found.failovers
     removed, replaced = row["gossip_removed_s"], row["replaced_s"]
     # Suspicion of 1,000 members takes at least 12 s.
-    assert isinstance(removed, float) and 12 < removed < 30
-    assert isinstance(replaced, float) and 14 < replaced < 30
+    assert isinstance(removed, float)
+    assert 12 < removed < 30
+    assert isinstance(replaced, float)
+    assert 14 < replaced < 30
     # 40 nodes with 10 or 11 tasks each.
     assert 400 <= sum(r["what"] == "running" for r in found.timeline) <= 440
 
@@ -178,28 +194,38 @@ def test_suspicion_and_awareness_spare_the_healthy(fault: str, spells: float, ti
     hear, so a single one more is 40 more: three seeds."""
     found = sum(wrongly_buried(fault, spells, seed) for seed in (1, 2, 3))
     plain = 3 * wrongly_buried(fault, spells, 1, awareness_most=1, suspicion_multiplier=0)
-    assert plain > 3000 and plain > times * found
+    assert plain > 3000
+    assert plain > times * found
 
 
 @pytest.mark.slow
 def test_the_shortest_suspicion_alone_spares_fewer() -> None:
     """Packets held back for 8 s, with 2 s between: longer than the shortest suspicion of 50 members, 6.8 s."""
     found = wrongly_buried("link: NODE, delay: 8s", 8)
-    suspicion = wrongly_buried("link: NODE, delay: 8s", 8, 1, awareness_most=1, suspicion_most_multiplier=1)
-    assert suspicion > 100 and suspicion > 3 * found
+    suspicion = wrongly_buried(
+        "link: NODE, delay: 8s", 8, 1, awareness_most=1, suspicion_most_multiplier=1
+    )
+    assert suspicion > 100
+    assert suspicion > 3 * found
 
 
 def test_a_late_answer_counts_for_those_who_wait() -> None:
     """A healthy asker gives its probe a second, an ill one up to eight (memberlist awareness.go ScaleTimeout)."""
     world = swarm(text("faults: [{at: 1s, link: worker-1, delay: 750ms, for: 60s}]\n"))
-    members, score, slow = world.members, world.members.nodes["score"], world.underlay.index["worker-1"]
+    members, score, slow = (
+        world.members,
+        world.members.nodes["score"],
+        world.underlay.index["worker-1"],
+    )
     world.env.run(until=40 * S)
     # A round trip to it takes 1.5 s both ways: nobody else gets an answer in time, and it learns that it is ill itself.
-    assert score[slow] >= 1 and members.beliefs(slow)["incarnation"][slow] >= 1
+    assert score[slow] >= 1
+    assert members.beliefs(slow)["incarnation"][slow] >= 1
     assert score.max() == score[slow]
     world.env.run(until=100 * S)
     members.wake()
-    assert (view(world) == 0).all() and (score == 0).all()
+    assert (view(world) == 0).all()
+    assert (score == 0).all()
 
 
 @pytest.mark.parametrize(

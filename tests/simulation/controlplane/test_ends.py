@@ -16,7 +16,11 @@ def run(text: str, duration: str, count: int = 1) -> list[RunRecord]:
 
 
 def told(record: RunRecord, what: str) -> list[str]:
-    return [f"{line['who']} {line['detail']}".strip() for line in record.timeline if line["what"] == what]
+    return [
+        f"{line['who']} {line['detail']}".strip()
+        for line in record.timeline
+        if line["what"] == what
+    ]
 
 
 REBOOT = """
@@ -37,7 +41,8 @@ def test_a_planned_reboot_leaves_gossip_in_order() -> None:
         assert 10 < float(row["node_down_s"] or 0) < 16.5
         # The containers' stop, gossip, a boot of 30 s, and a session.
         assert 31 < float(row["node_back_s"] or 0) < 34
-        assert len(told(record, "complete")) == 2 and not told(record, "failed")
+        assert len(told(record, "complete")) == 2
+        assert not told(record, "failed")
     for record in run(REBOOT.replace("FAULT", "crash: worker-1, for: 1ms"), "60s", 5):
         assert float(record.failovers[0]["gossip_removed_s"] or 0) > 4
         assert len(told(record, "failed")) == 2
@@ -64,7 +69,8 @@ def test_exit_code_0_with_on_failure_stays_away(image: str, condition: str, stat
     (found,) = record.outcomes
     assert found.state == state
     if state == "never":
-        assert found.cause is not None and found.cause.code == "exit_code"
+        assert found.cause is not None
+        assert found.cause.code == "exit_code"
         assert found.cause.text == (
             "web was never replaced: it ended with exit code 0, and restart_policy.condition is on-failure"
         )
@@ -86,8 +92,12 @@ UNLOCK = "operations: [{at: 60s, unlock: manager-1}, {at: 61s, unlock: manager-3
 def test_locked_managers_wait_for_their_key() -> None:
     (record,) = run(LOCKED.replace("AUTOLOCK", "true"), "160s")
     last = record.outcomes[-1]
-    assert last.state == "never" and last.cause is not None and last.cause.code == "no_majority"
-    assert last.cause.text.endswith("none of 3 managers is left (3 are locked until somebody types the key)")
+    assert last.state == "never"
+    assert last.cause is not None
+    assert last.cause.code == "no_majority"
+    assert last.cause.text.endswith(
+        "none of 3 managers is left (3 are locked until somebody types the key)"
+    )
     for text in (LOCKED.replace("AUTOLOCK", "false"), LOCKED.replace("AUTOLOCK", "true") + UNLOCK):
         (record,) = run(text, "160s")
         assert record.outcomes[-1].state == "recovered"
@@ -100,7 +110,8 @@ def test_a_single_locked_manager_is_missed_though_nothing_else_fails() -> None:
     )
     (record,) = run(text, "80s")
     (found,) = record.outcomes
-    assert found.state == "degraded" and found.cause is not None
+    assert found.state == "degraded"
+    assert found.cause is not None
     assert found.cause.text == (
         "manager-3 was not let back into the swarm: it is locked, and needs the key (docker swarm unlock)"
     )
@@ -121,7 +132,9 @@ def test_a_node_whose_certificate_ended_meanwhile_is_kept_out() -> None:
     ]
     assert not told(record, "node ready")
     (found,) = record.outcomes
-    assert found.state == "degraded" and found.cause is not None and found.cause.code == "kept_out"
+    assert found.state == "degraded"
+    assert found.cause is not None
+    assert found.cause.code == "kept_out"
     assert found.cause.text.startswith(
         "worker-1 was not let back into the swarm: its certificate has expired"
     )
@@ -133,7 +146,8 @@ def test_certificates_are_renewed_between_half_and_four_fifths_of_their_validity
     """With 10 h, backdated by 1 h: after 4.5 to 7.8 h, so one that ends now is at most so old."""
     world = swarm(HEAD.format(duration="20s") + EXPIRED.replace("EXPIRY", "10h"))
     left = [(world.power._certified(0) - world.env.now) / 3.6e15 for _ in range(2000)]
-    assert 2.2 < min(left) < 2.6 and 9.9 < max(left) < 10
+    assert 2.2 < min(left) < 2.6
+    assert 9.9 < max(left) < 10
 
 
 def test_a_validity_below_an_hour_is_refused() -> None:
@@ -148,7 +162,9 @@ services: {web: {replicas: 10, networks: [app], restart_policy: {max_attempts: A
 """
 
 
-@pytest.mark.parametrize(("limit", "attempts", "kept"), [(5, 0, 50), (1, 0, 10), (0, 0, 10), (5, 2, 30)])
+@pytest.mark.parametrize(
+    ("limit", "attempts", "kept"), [(5, 0, 50), (1, 0, 10), (0, 0, 10), (5, 2, 30)]
+)
 def test_a_snapshot_has_the_tasks_of_the_history(limit: int, attempts: int, kept: int) -> None:
     """Each slot has had eight tasks. With max_attempts one more than these are kept, to know how often it was tried."""
     text = HEAD.format(duration="1s") + SNAPSHOTS.replace("LIMIT", str(limit)).replace(
@@ -161,11 +177,14 @@ def test_a_snapshot_has_the_tasks_of_the_history(limit: int, attempts: int, kept
         world.raft.snapshots.entry()
     found = [line["detail"] for line in world.timeline if line["what"] == "snapshot"]
     assert len(found) == 2
-    assert str(found[0]).startswith(f"{kept} tasks, ") and str(found[0]).endswith("; 2 older ones kept")
+    assert str(found[0]).startswith(f"{kept} tasks, ")
+    assert str(found[0]).endswith("; 2 older ones kept")
 
 
 @pytest.mark.parametrize(("missed", "sent"), [(400, False), (2000, True)])
-def test_a_manager_that_missed_more_than_the_log_has_gets_the_store(missed: int, sent: bool) -> None:
+def test_a_manager_that_missed_more_than_the_log_has_gets_the_store(
+    missed: int, sent: bool
+) -> None:
     """500 entries before a snapshot are kept, and there is one in any 1,000."""
     text = HEAD.format(duration="1s") + SNAPSHOTS.replace("LIMIT", "5").replace("ATTEMPTS", "0")
     world = swarm(text)

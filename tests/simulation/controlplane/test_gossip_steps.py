@@ -10,7 +10,14 @@ import pytest
 from scipy.stats import chisquare
 
 from netsim.core.jit.interpreted import Plain
-from netsim.simulation.controlplane.gossip import broadcasts, memberlist, networkdb, probes, suspicion, views
+from netsim.simulation.controlplane.gossip import (
+    broadcasts,
+    memberlist,
+    networkdb,
+    probes,
+    suspicion,
+    views,
+)
 from netsim.simulation.controlplane.gossip.views import ALIVE, DEAD, LIVING, SUSPECT
 from netsim.simulation.controlplane.swarm import Swarm
 from tests.simulation.controlplane.swarms import S, swarm, text, view
@@ -32,7 +39,8 @@ def test_a_round_of_probes_asks_each_other_member_once_in_any_order() -> None:
         asked = [int(plain(probes.next_member)(gossip, 4)) for _ in range(9)]
         assert sorted(asked) == [0, 1, 2, 3, 5, 6, 7, 8, 9]
         firsts[asked[0],] += 1
-    assert len(firsts) == 9 and chisquare(list(firsts.values())).pvalue > 1e-4
+    assert len(firsts) == 9
+    assert chisquare(list(firsts.values())).pvalue > 1e-4
 
 
 def test_random_members_are_all_as_likely_and_none_twice_however_few_fit() -> None:
@@ -43,7 +51,8 @@ def test_random_members_are_all_as_likely_and_none_twice_however_few_fit() -> No
         assert plain(views.choose)(gossip, gossip.queues.draws, 0, LIVING, 3, 0) == 3
         assert len(set(gossip.chosen.tolist())) == 3
         chosen.update(gossip.chosen.tolist())
-    assert sorted(chosen) == [1, 2, 3, 4] and chisquare(list(chosen.values())).pvalue > 1e-4
+    assert sorted(chosen) == [1, 2, 3, 4]
+    assert chisquare(list(chosen.values())).pvalue > 1e-4
 
 
 def test_the_least_transmitted_go_first_and_each_as_often_as_it_may() -> None:
@@ -85,7 +94,8 @@ def test_only_other_accusers_shorten_a_suspicion_and_the_latest_news_alone_are_s
     assert view(world)[1, 7] == SUSPECT
     hear(gossip, 1, slot, ALIVE, 1, 0, 0)
     hear(gossip, 1, slot, DEAD, 0, 0, 0)
-    assert view(world)[1, 7] == ALIVE and gossip.queues.waiting[1] == 1
+    assert view(world)[1, 7] == ALIVE
+    assert gossip.queues.waiting[1] == 1
 
 
 @pytest.mark.parametrize("members", [10, 100, 1000])

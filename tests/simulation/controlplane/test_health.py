@@ -30,14 +30,17 @@ def test_unhealthy_after_so_many_failures_in_a_row(takes: str, each: int) -> Non
     runs = worlds(scenario, 40, gossip=False)
     after = np.array([seen(run, "unhealthy") for run in runs], float) - 1
     least = 2 * 4 + 3 * each
-    assert after.min() >= least and after.max() <= least + 4
+    assert after.min() >= least
+    assert after.max() <= least + 4
     # Uniform in 4 s: the mean of 40 has a standard error of 0.18 s; four of them.
     assert after.mean() == pytest.approx(least + 2, abs=0.75)
     ended = np.array(samples(scenario, "exit_seen_s", 40)) - after
-    assert ended.min() > 3 and ended.max() < 5
+    assert ended.min() > 3
+    assert ended.max() < 5
     replaced = np.array(samples(scenario, "replaced_s", 40)) - after - ended
     # 5 s of restart delay, the start, and the first check of the new one after 4 s.
-    assert replaced.min() > 9 and replaced.max() < 12
+    assert replaced.min() > 9
+    assert replaced.max() < 12
     assert {len(told(run, "unhealthy")) for run in runs} == {1}
 
 
@@ -46,7 +49,8 @@ def test_a_task_that_recovers_in_time_is_left_alone() -> None:
     faults = "faults: [{at: 1s, unhealthy: web.2, for: 8s}, {at: 20s, unhealthy: web.2, for: 8s}]"
     for found in worlds(text(WEB + faults, duration="40s"), 5):
         found.env.run(until=39 * S)
-        assert told(found, "unhealthy") == [] and len(told(found, "healthy again")) == 2
+        assert told(found, "unhealthy") == []
+        assert len(told(found, "healthy again")) == 2
         assert [{"exit_seen_s", "whole_s"} & set(mark.times_s) for mark in found.clock.marks] == [
             {"whole_s"}
         ] * 2
@@ -66,7 +70,9 @@ def test_on_its_way_out_an_unhealthy_task_is_not_replaced_twice() -> None:
     ("period", "runs"),
     [("", False), ("start_period: 20s, start_interval: 2s, ", True), ("retries: 5, ", True)],
 )
-def test_a_process_that_starts_slower_than_its_checks_allow_never_runs(period: str, runs: bool) -> None:
+def test_a_process_that_starts_slower_than_its_checks_allow_never_runs(
+    period: str, runs: bool
+) -> None:
     """15 s of start against three checks, one every 4 s: a crash loop by the health check, unless failures in the start
     period do not count or more of them are allowed."""
     check = f"healthcheck: {{{period}interval: 4s}}"
@@ -75,9 +81,11 @@ def test_a_process_that_starts_slower_than_its_checks_allow_never_runs(period: s
     world.env.run(until=89 * S)
     sick = [row for row in world.timeline if row["what"] == "unhealthy"]
     if runs:
-        assert sick == [] and 15 < world.clock.marks[0].times_s["replaced_s"] < 28
+        assert sick == []
+        assert 15 < world.clock.marks[0].times_s["replaced_s"] < 28
     else:
-        assert len(sick) >= 3 and "replaced_s" not in world.clock.marks[0].times_s
+        assert len(sick) >= 3
+        assert "replaced_s" not in world.clock.marks[0].times_s
 
 
 def test_no_request_is_lost_by_a_failed_check(tmp_path: Path) -> None:
@@ -86,4 +94,5 @@ def test_no_request_is_lost_by_a_failed_check(tmp_path: Path) -> None:
     run = events(act, duration=30).replace("work:", f"{CHECK}, work:")
     found = record(run, tmp_path)
     assert failed(found.workloads["users"].log) == []
-    assert len(told(found, "unhealthy")) == 1 and found.failovers[0]["replaced_s"] is not None
+    assert len(told(found, "unhealthy")) == 1
+    assert found.failovers[0]["replaced_s"] is not None

@@ -19,8 +19,12 @@ from tests.simulation.controlplane.test_loaded import events, failed, record
 JOB = "services: {{job: {{mode: replicated-job, replicas: {replicas}, {rest}}}}}\n"
 
 
-def job(replicas: int, rest: str, events: str = "", duration: str = "120s", workers: int = 2) -> str:
-    return text(JOB.format(replicas=replicas, rest=rest) + events, duration=duration, workers=workers)
+def job(
+    replicas: int, rest: str, events: str = "", duration: str = "120s", workers: int = 2
+) -> str:
+    return text(
+        JOB.format(replicas=replicas, rest=rest) + events, duration=duration, workers=workers
+    )
 
 
 def ran(scenario: str, until: int = 119) -> Swarm:
@@ -40,11 +44,13 @@ def times(world: Swarm, what: str) -> list[float]:
 def test_tasks_that_succeed_are_counted_and_not_started_again() -> None:
     """They run from the beginning of the warm-up, 20 s before 0."""
     world = ran(job(6, "image: {run: 30s}"))
-    assert states(world) == {State.COMPLETE: 6} and world.jobs.done(world.services["job"]) == 6
+    assert states(world) == {State.COMPLETE: 6}
+    assert world.jobs.done(world.services["job"]) == 6
     assert len(times(world, "running")) == 0
     assert all(10 <= at < 13 for at in times(world, "complete"))
     (row,) = [row for row in world.timeline if row["what"] == "job completed"]
-    assert row["detail"] == "6 tasks" and row["t_s"] == max(times(world, "complete"))
+    assert row["detail"] == "6 tasks"
+    assert row["t_s"] == max(times(world, "complete"))
 
 
 def test_no_more_run_at_once_than_allowed() -> None:
@@ -54,7 +60,8 @@ def test_no_more_run_at_once_than_allowed() -> None:
         world.env.run(until=world.env.now + S // 10)
         alive = sum(c.alive for found in world.agents.containers for c in found.values())
         most = max(most, alive)
-    assert most == 3 and alive == 0
+    assert most == 3
+    assert alive == 0
     assert states(world) == {State.COMPLETE: 10}
     assert sorted(task.slot for task in world.services["job"].tasks) == list(range(1, 11))
 
@@ -62,23 +69,30 @@ def test_no_more_run_at_once_than_allowed() -> None:
 def test_work_in_rounds_takes_as_long_as_the_rounds() -> None:
     """12 tasks of 10 s, 4 at once: three rounds, and between two of them the report, the schedule and the start."""
     scenario = job(
-        0, "max_concurrent: 4, image: {run: 10s}", "operations: [{at: 1s, scale: {job: 12}}]", workers=6
+        0,
+        "max_concurrent: 4, image: {run: 10s}",
+        "operations: [{at: 1s, scale: {job: 12}}]",
+        workers=6,
     )
     took = np.array(samples(scenario, "replaced_s", 20))
-    assert took.min() > 31 and took.max() < 39
+    assert took.min() > 31
+    assert took.max() < 39
 
 
 def test_what_fails_is_restarted_after_the_delay_and_counts_once() -> None:
     kill = "faults: [{at: 1s, kill_task: job.2}]"
     world = ran(job(3, "restart_policy: {delay: 4s}, image: {run: 40s}", kill))
-    assert states(world)[State.COMPLETE] == 3 and states(world)[State.FAILED] == 1
+    assert states(world)[State.COMPLETE] == 3
+    assert states(world)[State.FAILED] == 1
     (began,) = times(world, "running")
-    assert 5 < began < 7 and 45 < max(times(world, "complete")) < 48
+    assert 5 < began < 7
+    assert 45 < max(times(world, "complete")) < 48
     assert 4 < float(str(world.clock.marks[0].times_s["replaced_s"])) < 6
 
 
 @pytest.mark.parametrize(
-    ("policy", "again"), [("condition: none", 0), ("delay: 1s, max_attempts: 2", 2), ("delay: 1s", 4)]
+    ("policy", "again"),
+    [("condition: none", 0), ("delay: 1s, max_attempts: 2", 2), ("delay: 1s", 4)],
 )
 def test_the_restart_policy_bounds_what_is_restarted(policy: str, again: int) -> None:
     kills = ", ".join(f"{{at: {at}s, kill_task: job.1}}" for at in (1, 8, 15, 22))
@@ -92,23 +106,27 @@ def test_tasks_on_a_dead_node_are_not_moved_and_fail_when_it_is_back() -> None:
     hit = "faults: [{at: 1s, crash: worker-1, for: 60s}]"
     spec = "placement: {constraints: [node.role == worker]}, image: {run: 50s}"
     world = ran(job(4, spec, hit, duration="250s"), until=88)
-    assert states(world) == {State.COMPLETE: 2, State.RUNNING: 2} and times(world, "running") == []
+    assert states(world) == {State.COMPLETE: 2, State.RUNNING: 2}
+    assert times(world, "running") == []
     world.env.run(until=249 * S)
     # Power again at 61 s, 30 s of boot, then the restart delay of 5 s and their 50 s once more.
     assert states(world) == {State.COMPLETE: 4, State.FAILED: 2}
-    assert min(times(world, "running")) > 96 and 146 < max(times(world, "complete")) < 160
+    assert min(times(world, "running")) > 96
+    assert 146 < max(times(world, "complete")) < 160
 
 
 def test_a_drained_node_goes_on_with_its_job() -> None:
     world = ran(job(4, "image: {run: 40s}", "operations: [{at: 1s, drain: worker-1}]"))
-    assert states(world) == {State.COMPLETE: 4} and times(world, "running") == []
+    assert states(world) == {State.COMPLETE: 4}
+    assert times(world, "running") == []
 
 
 def test_an_update_runs_it_once_more() -> None:
     acts = "operations: [{at: 5s, update: {job: {image: {name: two, run: 20s}}}}]"
     world = ran(job(3, "image: {run: 60s, stop: 1s}", acts))
     found = Counter((task.version, task.state) for task in world.services["job"].tasks)
-    assert found[1, State.COMPLETE] == 3 and found[0, State.COMPLETE] == 0
+    assert found[1, State.COMPLETE] == 3
+    assert found[0, State.COMPLETE] == 0
     assert 20 < float(str(world.clock.marks[0].times_s["replaced_s"])) < 23
 
 
@@ -121,7 +139,9 @@ def test_a_task_that_fails_as_the_job_begins_anew_is_not_restarted() -> None:
     world.jobs.again(service, service.spec)
     world.env.run(until=119 * S)
     found = Counter((task.version, task.state) for task in service.tasks)
-    assert found[1, State.COMPLETE] == len([task for task in service.tasks if task.version == 1]) == 3
+    assert (
+        found[1, State.COMPLETE] == len([task for task in service.tasks if task.version == 1]) == 3
+    )
     assert world.jobs.over(service)
 
 
@@ -130,9 +150,8 @@ def test_a_global_job_runs_once_on_each_node() -> None:
     acts = "operations: [{at: 8s, drain: worker-2}, {at: 60s, activate: worker-2}]"
     world = ran(text(spec + acts, workers=3, duration="120s"))
     tasks = [task for task in world.services["job"].tasks if task.state == State.COMPLETE]
-    assert sorted(task.slot for task in tasks) == list(range(6)) and {
-        task.slot == task.node for task in tasks
-    } == {True}
+    assert sorted(task.slot for task in tasks) == list(range(6))
+    assert {task.slot == task.node for task in tasks} == {True}
     assert len(times(world, "job completed")) == 1
 
 
@@ -174,4 +193,5 @@ def test_clients_feel_tasks_that_end(tmp_path: Path) -> None:
     # From -1 s on, 8 s of work and a pause in turn, of 5 s and what managers, stop and start take; a request takes 20 ms to
     # get there. No second round ends before 7 + 5 + 8 s.
     away = (wrong > 6.95) & (wrong < 13.6) | (wrong > 20)
-    assert away.all() and (wrong < 14).sum() > 200
+    assert away.all()
+    assert (wrong < 14).sum() > 200

@@ -42,15 +42,19 @@ def test_requests_take_longer_while_a_job_computes(tmp_path: Path) -> None:
     # 4 ms of work, 40 times a second: 4.38 ms alone (M/D/1), and as processor sharing with a permanent customer 2 x 4 / (1 - 0.16), which is 5.14 ms
     # more; of 160 requests, of which one in ten waits for another, the mean is known to a tenth of that.
     before, beside, after = mean(0, 4), mean(5, 9), mean(12, 16)
-    assert 0.005 < before < 0.0065 and abs(after - before) < 0.0005
+    assert 0.005 < before < 0.0065
+    assert abs(after - before) < 0.0005
     assert beside - before == pytest.approx(0.00514, rel=0.2)
     busy = np.array(record.stations["w-1/cpu0"].busy_by_slice_ps) / record.slice_ps
     seconds = busy.reshape(16, -1).mean(axis=1)
-    assert seconds[6:9] == pytest.approx(1.0, abs=0.01) and seconds[12:].max() < 0.4
+    assert seconds[6:9] == pytest.approx(1.0, abs=0.01)
+    assert seconds[12:].max() < 0.4
 
 
 def test_the_flow_engine_does_not_run_it_within_a_limit(tmp_path: Path) -> None:
     limited = TEXT.replace("work: {busy: 1}", "work: {busy: 1}, resources: {limits: {cpus: 0.5}}")
     scenario = scenario_from(limited, tmp_path)
-    with pytest.raises(EngineError, match="the threads of job that always compute within a processor limit"):
+    with pytest.raises(
+        EngineError, match="the threads of job that always compute within a processor limit"
+    ):
         fitting_engine("flow", scenario, build_model(scenario))

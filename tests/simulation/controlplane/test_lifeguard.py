@@ -65,4 +65,5 @@ def test_lifeguard_spares_the_living_fifty_times_as_often(multiplier: int) -> No
     spells = ((6, 8.192, 0.064), (6, 16.384, 0.064))
     plain = sum(false_deaths(*spell, suspicion_multiplier=multiplier, **SWIM) for spell in spells)
     spared = sum(false_deaths(*spell, suspicion_multiplier=multiplier) for spell in spells)
-    assert plain > 200 and plain > 50 * spared
+    assert plain > 200
+    assert plain > 50 * spared

@@ -13,7 +13,9 @@ from tests.helpers import S
 from tests.simulation.controlplane.swarms import swarm, text
 from tests.simulation.controlplane.test_loaded import events, failed, record
 
-SERVICES = "networks: {shop: {}}\nservices: {web: {replicas: 8, networks: [shop], image: {stop: 1s}}}\n"
+SERVICES = (
+    "networks: {shop: {}}\nservices: {web: {replicas: 8, networks: [shop], image: {stop: 1s}}}\n"
+)
 
 
 def world(faults: str, live: bool, services: str = SERVICES, duration: str = "120s") -> Swarm:
@@ -37,9 +39,13 @@ def seen(found: Swarm, what: str) -> int:
 def test_a_short_absence_is_noticed_by_nobody_only_with_live_restore(live: bool) -> None:
     """2 s: neither heartbeats nor gossip miss it. Of 8 replicas on 5 nodes, worker-1 has one or two."""
     found = world("{at: 1s, kill_daemon: worker-1, for: 2s}", live)
-    before = {task for task in found.running("web") if task.node == found.underlay.index["worker-1"]}
+    before = {
+        task for task in found.running("web") if task.node == found.underlay.index["worker-1"]
+    }
     found.env.run(until=60 * S)
-    assert alive(found) == 8 and found.views_agree() and seen(found, "node down") == 0
+    assert alive(found) == 8
+    assert found.views_agree()
+    assert seen(found, "node down") == 0
     assert (before <= found.running("web")) == live
     assert seen(found, "failed") == seen(found, "running") == (0 if live else len(before))
 
@@ -47,11 +53,15 @@ def test_a_short_absence_is_noticed_by_nobody_only_with_live_restore(live: bool)
 def test_after_a_long_absence_what_was_replaced_is_stopped() -> None:
     """The managers give the node up and replace its tasks while they run on: more run than wanted, until it is back."""
     found = world("{at: 1s, kill_daemon: worker-1, for: 60s}", live=True)
-    before = {task for task in found.running("web") if task.node == found.underlay.index["worker-1"]}
+    before = {
+        task for task in found.running("web") if task.node == found.underlay.index["worker-1"]
+    }
     found.env.run(until=60 * S)
-    assert alive(found) == 8 + len(before) and seen(found, "node down") == 1
+    assert alive(found) == 8 + len(before)
+    assert seen(found, "node down") == 1
     found.env.run(until=110 * S)
-    assert alive(found) == 8 and found.views_agree()
+    assert alive(found) == 8
+    assert found.views_agree()
     assert {task.state for task in before} == {State.SHUTDOWN}
 
 
@@ -60,14 +70,17 @@ def test_a_task_that_ends_meanwhile_is_told_as_what_it_was(live: bool) -> None:
     job = "services: {job: {mode: replicated-job, replicas: 5, image: {run: 30s}}}\n"
     found = world("{at: 1s, kill_daemon: worker-1, for: 12s}", live, job)
     found.env.run(until=60 * S)
-    assert found.jobs.done(found.services["job"]) == 5 and seen(found, "failed") == 0
+    assert found.jobs.done(found.services["job"]) == 5
+    assert seen(found, "failed") == 0
 
 
 def test_a_new_dockerd_counts_failed_checks_anew() -> None:
     """Two of three checks have failed when it goes away."""
     check = "healthcheck: {interval: 4s, retries: 3}, placement: {constraints: [node.hostname == worker-1]}"
     service = f"services: {{web: {{replicas: 1, {check}}}}}\n"
-    found = world("{at: 1s, unhealthy: web.1}, {at: 10s, kill_daemon: worker-1, for: 1s}", True, service)
+    found = world(
+        "{at: 1s, unhealthy: web.1}, {at: 10s, kill_daemon: worker-1, for: 1s}", True, service
+    )
     found.env.run(until=60 * S)
     (sick,) = [float(str(row["t_s"])) for row in found.timeline if row["what"] == "unhealthy"][:1]
     assert 11 + 3 * 4 <= sick < 11.5 + 3 * 4
@@ -104,4 +117,5 @@ def test_a_result_says_that_a_swarm_refuses_it() -> None:
     for live in (True, False):
         found = world("{at: 1s, kill_daemon: worker-1, for: 2s}", live)
         said = [text for text in assumptions(found.scenario, found.model) if "live-restore" in text]
-        assert len(said) == live and all("dockerd of worker keeps" in text for text in said)
+        assert len(said) == live
+        assert all("dockerd of worker keeps" in text for text in said)

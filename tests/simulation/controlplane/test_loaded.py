@@ -65,18 +65,18 @@ LINKS = (
     "{at: 15s, switch_down: true, for: 1s}"
 )
 SIDES = "[[w-1, w-2], [m-1, w-3, w-4]]"
-ACTS = (
-    "{at: 1s, scale: {web: 10}}, {at: 3s, drain: w-2}, {at: 15s, activate: w-2}, {at: 17s, scale: {web: 3}}"
-)
+ACTS = "{at: 1s, scale: {web: 10}}, {at: 3s, drain: w-2}, {at: 15s, activate: w-2}, {at: 17s, scale: {web: 3}}"
 
 
 def test_requests_to_a_dead_node_hang_until_its_rows_are_gone(tmp_path: Path) -> None:
     """2 of 8 tasks are gone: round robin gives them every fourth connection, and none after the rows are gone."""
     found = record(events("{at: 5s, crash: w-2}"), tmp_path)
     removed = found.failovers[0]["gossip_removed_s"]
-    assert removed is not None and 4 < float(removed) < 10
+    assert removed is not None
+    assert 4 < float(removed) < 10
     wrong = failed(found.workloads["users"].log)
-    assert min(wrong) >= 4.5 and max(wrong) <= 5 + float(removed)
+    assert min(wrong) >= 4.5
+    assert max(wrong) <= 5 + float(removed)
     during = sum(at >= 5 for at in wrong) / 50
     # The entry's own node drops the rows at the latest when the last one does.
     assert 3 / 4 < during <= float(removed) / 4 + 0.1
@@ -94,29 +94,39 @@ faults: [{at: 5s, crash: w-2}]
 """
 
 
-def test_a_kept_connection_hears_that_its_back_end_was_removed_when_it_is_used_again(tmp_path: Path) -> None:
+def test_a_kept_connection_hears_that_its_back_end_was_removed_when_it_is_used_again(
+    tmp_path: Path,
+) -> None:
     """Nobody has a time-out. What was asked of the dead node is sent again after 0.2 s (a tail loss probe) and then by a
     timer that doubles, so after 0.4, 0.8, ... 12.8 s, and the first of these that finds the row gone from IPVS is answered with RST. On a real mesh that took 7 s."""
     found = record(KEPT, tmp_path)
     ((gone,),) = [{view["m-1"] for view in found.views}]
     asked = found.workloads["users"].log
     wrong = asked.fate != 0
-    assert {FATES[int(fate)] for fate in asked.fate[wrong]} == {"reset"} and wrong.sum() == 2
+    assert {FATES[int(fate)] for fate in asked.fate[wrong]} == {"reset"}
+    assert wrong.sum() == 2
     for begin, end in zip(asked.start_ps[wrong] / S, asked.finish_ps[wrong] / S, strict=True):
         tries = [begin + wait for wait in (0.2, 0.4, 0.8, 1.6, 3.2, 6.4, 12.8)]
         assert end == pytest.approx(next(at for at in tries if at > 5 + gone - 0.01), abs=0.02)
 
 
-def test_a_killed_task_refuses_until_its_row_is_gone_and_its_replacement_serves(tmp_path: Path) -> None:
-    found = record(events("{at: 5s, kill_task: web.1}").replace("replicas: 8", "replicas: 1"), tmp_path)
+def test_a_killed_task_refuses_until_its_row_is_gone_and_its_replacement_serves(
+    tmp_path: Path,
+) -> None:
+    found = record(
+        events("{at: 5s, kill_task: web.1}").replace("replicas: 8", "replicas: 1"), tmp_path
+    )
     wrong = failed(found.workloads["users"].log)
     # 5 s of restart delay, and then the start; nothing fails before or long after.
-    assert min(wrong) >= 4.5 and 10 < max(wrong) < 13
+    assert min(wrong) >= 4.5
+    assert 10 < max(wrong) < 13
     (row,) = failover_rows([found])
     budget, outage = row["error_budget_min"], row["outage_s"]
-    assert isinstance(budget, dict) and isinstance(outage, dict)
+    assert isinstance(budget, dict)
+    assert isinstance(outage, dict)
     # All requests fail for the whole time, so the budget is the outage; merged buckets add up to 0.8 s.
-    assert 60 * budget["value"] == pytest.approx(outage["value"], abs=0.9) and budget["value"] > 5 / 60
+    assert 60 * budget["value"] == pytest.approx(outage["value"], abs=0.9)
+    assert budget["value"] > 5 / 60
 
 
 def test_a_node_whose_cable_returns_soon_serves_again_and_nothing_is_moved(tmp_path: Path) -> None:
@@ -124,11 +134,11 @@ def test_a_node_whose_cable_returns_soon_serves_again_and_nothing_is_moved(tmp_p
     seen by the managers. Within 2 s of its end the nodes are joined again and its rows are back, on an engine that remembers them."""
     text = events("{at: 2s, cut: w-2, for: 8s}") + "\nswarm: {engine: next}\n"
     found = record(text, tmp_path)
-    assert found.failovers[0]["node_down_s"] is None and not [
-        r for r in found.timeline if r["what"] == "running"
-    ]
+    assert found.failovers[0]["node_down_s"] is None
+    assert not [r for r in found.timeline if r["what"] == "running"]
     wrong = failed(found.workloads["users"].log)
-    assert min(wrong) >= 1.5 and 6 < max(wrong) < 10.5
+    assert min(wrong) >= 1.5
+    assert 6 < max(wrong) < 10.5
     whole = record(events("{at: 19s, kill_daemon: m-1}"), tmp_path)
     served = [r.stations["web.2/workers"].served for r in (found, whole)]
     # Of 20 s it is away for at most 10 and at least 8.
@@ -151,7 +161,9 @@ def test_a_dead_daemon_keeps_its_containers_and_loses_their_rows(tmp_path: Path)
     found = record(events("{at: 2s, kill_daemon: w-2}"), tmp_path)
     assert failed(found.workloads["users"].log) == []
     removed, down = found.failovers[0]["gossip_removed_s"], found.failovers[0]["node_down_s"]
-    assert removed is not None and down is not None and 4 < float(removed) < 10 < float(down) < 17
+    assert removed is not None
+    assert down is not None
+    assert 4 < float(removed) < 10 < float(down) < 17
 
 
 def test_drain_and_scaling_down_lose_no_short_request(tmp_path: Path) -> None:
@@ -162,10 +174,13 @@ def test_drain_and_scaling_down_lose_no_short_request(tmp_path: Path) -> None:
 def test_new_replicas_take_their_share(tmp_path: Path) -> None:
     """2 replicas become 8 within a second: the two old ones get a quarter of what comes then. Stations count the second
     of warm-up, too."""
-    text = events(operations="{at: 5s, scale: {web: 8}}", duration=45).replace("replicas: 8", "replicas: 2")
+    text = events(operations="{at: 5s, scale: {web: 8}}", duration=45).replace(
+        "replicas: 8", "replicas: 2"
+    )
     found = record(text, tmp_path)
     replaced = found.failovers[0]["replaced_s"]
-    assert replaced is not None and failed(found.workloads["users"].log) == []
+    assert replaced is not None
+    assert failed(found.workloads["users"].log) == []
     before, after = 50 * (1 + 5 + float(replaced)), 50 * (40 - float(replaced))
     old = sum(found.stations[f"web.{k}/workers"].served for k in (1, 2))
     assert old == pytest.approx(before + after / 4, rel=0.02)
@@ -175,7 +190,8 @@ def test_scaling_to_nothing_leaves_nobody(tmp_path: Path) -> None:
     found = log(events(operations="{at: 5s, scale: {web: 0}}"), tmp_path)
     wrong = failed(found)
     # 1 s for the agent, then weight 0 everywhere: no destination is left.
-    assert 6 < min(wrong) < 8 and (found.fate[found.start_ps > 8 * S] != 0).all()
+    assert 6 < min(wrong) < 8
+    assert (found.fate[found.start_ps > 8 * S] != 0).all()
 
 
 def test_a_container_that_the_outside_asks_joins_and_leaves_a_network(tmp_path: Path) -> None:
@@ -195,7 +211,9 @@ def test_a_container_that_the_outside_asks_joins_and_leaves_a_network(tmp_path: 
     found = record(text, tmp_path).workloads
     assert failed(found["door"].log) == []
     wrong = failed(found["users"].log)
-    assert wrong and min(wrong) > 1.9 and max(wrong) < 5
+    assert wrong
+    assert min(wrong) > 1.9
+    assert max(wrong) < 5
 
 
 def test_an_update_attaches_a_service_to_a_second_network(tmp_path: Path) -> None:
@@ -207,13 +225,16 @@ def test_an_update_attaches_a_service_to_a_second_network(tmp_path: Path) -> Non
     swarm.env.run(until=29 * S)
     slots = swarm.services["web"].slots()
     running = [task for tasks in slots.values() for task in tasks if task.state == State.RUNNING]
-    assert len(running) == 8 and {task.spec.networks for task in running} == {("shop", "more")}
+    assert len(running) == 8
+    assert {task.spec.networks for task in running} == {("shop", "more")}
     found = record(text, tmp_path)
     assert "update completed" in [row["what"] for row in found.timeline]
     assert failed(found.workloads["users"].log) == []
 
 
-@pytest.mark.parametrize(("order", "replicas"), [("stop-first", 4), ("start-first", 1), ("stop-first", 1)])
+@pytest.mark.parametrize(
+    ("order", "replicas"), [("stop-first", 4), ("start-first", 1), ("stop-first", 1)]
+)
 def test_an_update_fails_requests_only_if_its_last_task_stops_first(
     order: str, replicas: int, tmp_path: Path
 ) -> None:
@@ -237,14 +258,17 @@ def test_a_health_check_holds_new_tasks_back(tmp_path: Path) -> None:
     )
     found = record(text, tmp_path)
     replaced = found.failovers[0]["replaced_s"]
-    assert failed(found.workloads["users"].log) == [] and replaced is not None and 8 < float(replaced) < 14
+    assert failed(found.workloads["users"].log) == []
+    assert replaced is not None
+    assert 8 < float(replaced) < 14
 
 
 def test_a_partition_is_felt_until_rows_are_dropped_and_heals(tmp_path: Path) -> None:
     found = record(events(f"{{at: 2s, partition: {SIDES}, for: 20s}}", duration=60), tmp_path)
     wrong = failed(found.workloads["users"].log)
     removed = found.failovers[0]["gossip_removed_s"]
-    assert removed is not None and min(wrong) >= 1.5
+    assert removed is not None
+    assert min(wrong) >= 1.5
     # After the heal the superseded tasks stop as in a scaling down: nobody notices.
     assert max(wrong) <= 2 + float(removed)
     assert found.failovers[0]["whole_s"] is not None
@@ -262,12 +286,15 @@ def checked(faults: str, folder: Path, until: int = 40) -> list[tuple[What, str,
     return [(c.what, c.subject, c.at_ps / S) for c in found]
 
 
-def test_the_entry_leaves_a_node_out_after_its_failed_checks_and_takes_it_back(tmp_path: Path) -> None:
+def test_the_entry_leaves_a_node_out_after_its_failed_checks_and_takes_it_back(
+    tmp_path: Path,
+) -> None:
     # Checks are at 5 s (at the crash, -1 s + 3 x 2 s), 7 s and 9 s; the last is told at 10 s.
     assert checked("{at: 5s, crash: w-2}", tmp_path) == [(What.ENTRY_OUT, "w-2", 10.0)]
     out, back = checked("{at: 5s, cut: w-2, for: 8s}", tmp_path)
     # The cable is back at 13 s, and so is the check of that time; the answer takes a round trip (40 ms).
-    assert out == (What.ENTRY_OUT, "w-2", 10.0) and back[:2] == (What.ENTRY_IN, "w-2")
+    assert out == (What.ENTRY_OUT, "w-2", 10.0)
+    assert back[:2] == (What.ENTRY_IN, "w-2")
     assert back[2] == pytest.approx(13.0, abs=0.1)
     # Two failed checks are not enough.
     assert checked("{at: 5s, cut: w-2, for: 3s}", tmp_path) == []
@@ -280,8 +307,11 @@ def test_the_entry_leaves_a_node_out_after_its_failed_checks_and_takes_it_back(t
 def test_when_the_only_entry_fails_everything_does(tmp_path: Path) -> None:
     found = log(events("{at: 5s, cut: m-1, for: 4s}"), tmp_path)
     start = found.start_ps / S
-    during = (start > 5) & (start < 8.4)  # a SYN of 8.5 s would come again at 9.5 s, after its time-out
-    assert (found.fate[during] != 0).all() and (found.fate[start > 9] == 0).mean() > 0.95
+    during = (start > 5) & (
+        start < 8.4
+    )  # a SYN of 8.5 s would come again at 9.5 s, after its time-out
+    assert (found.fate[during] != 0).all()
+    assert (found.fate[start > 9] == 0).mean() > 0.95
 
 
 JOINING = """netsim: 1
@@ -308,13 +338,15 @@ def test_a_container_joins_a_network_and_leaves_it(tmp_path: Path) -> None:
     text = joining("bridge", "{at: 5s, connect: {box: shop}}, {at: 12s, disconnect: {box: shop}}")
     found = record(text, tmp_path)
     assert [(row["what"], row["who"], row["detail"]) for row in found.timeline] == [
-        ("connected", "box", "shop"), ("disconnected", "box", "shop"),
-    ]  # fmt: skip
+        ("connected", "box", "shop"),
+        ("disconnected", "box", "shop"),
+    ]
     requests = found.workloads["users"].log
     at, fate = requests.start_ps / S, requests.fate
     # Nobody knows the name before; its node knows it at once, the others after some gossip ticks of 200 ms.
     assert set(fate[at < 5].tolist()) == {FATES.index("dns")}
-    assert not fate[(at > 7) & (at < 11.6)].any() and not fate[(at > 5) & (at < 5.15)].all()
+    assert not fate[(at > 7) & (at < 11.6)].any()
+    assert not fate[(at > 5) & (at < 5.15)].all()
     # Who still knows the name asks an address that is silent.
     assert set(fate[(at > 12) & (at < 14)].tolist()) == {FATES.index("dns"), FATES.index("timeout")}
     assert set(fate[at > 14].tolist()) == {FATES.index("dns")}
@@ -339,7 +371,9 @@ def test_addresses_of_tasks_that_come_and_go_do_not_run_out(tmp_path: Path) -> N
     # 60 rows a node at 7 a packet of 200 ms, each told again and again, take longer than the 2 s of drain: until the last
     # row is gone, 16 s on, some requests meet a task that has ended. The new ones are met by none of it.
     wrong = failed(log(text, tmp_path))
-    assert wrong and min(wrong) > 4 and max(wrong) < 17
+    assert wrong
+    assert min(wrong) > 4
+    assert max(wrong) < 17
 
 
 SENDING = """netsim: 1
@@ -363,7 +397,8 @@ def test_load_comes_from_the_task_that_takes_a_dead_ones_slot(tmp_path: Path) ->
     starts = found.workloads["sent"].log.start_ps / S
     (ended,) = (float(row["t_s"]) for row in found.timeline if row["what"] == "failed")
     (began,) = (float(row["t_s"]) for row in found.timeline if row["what"] == "running")
-    assert 3 < ended < 3.5 and 1 < began - ended < 3
+    assert 3 < ended < 3.5
+    assert 1 < began - ended < 3
     starts = starts[starts >= 0]
     gap = (starts > 3) & (starts < began)  # the process ends at once, and is told of a little later
     assert gap.sum() == pytest.approx(40 * (began - 3), abs=2)
@@ -380,12 +415,18 @@ def test_an_update_of_the_senders_leaves_the_load_as_it_is(tmp_path: Path) -> No
 
 def scaled_senders(tmp_path: Path, events: str) -> RunRecord:
     """Senders that end 100 ms after SIGTERM."""
-    text = SENDING.replace("src: {replicas: 3,", "src: {replicas: 3, image: {stop: 100ms},") + events + "\n"
+    text = (
+        SENDING.replace("src: {replicas: 3,", "src: {replicas: 3, image: {stop: 100ms},")
+        + events
+        + "\n"
+    )
     return record(text, tmp_path)
 
 
 @pytest.mark.parametrize("to", [1, 7])
-def test_a_service_that_is_scaled_sends_what_is_said_of_all_its_tasks(tmp_path: Path, to: int) -> None:
+def test_a_service_that_is_scaled_sends_what_is_said_of_all_its_tasks(
+    tmp_path: Path, to: int
+) -> None:
     """The rate and the number of users stay, whoever they are shared among, from the very end of a task's process on."""
     found = scaled_senders(tmp_path, f"operations: [{{at: 3s, scale: {{src: {to}}}}}]")
     sent = found.workloads["sent"].log
@@ -393,24 +434,34 @@ def test_a_service_that_is_scaled_sends_what_is_said_of_all_its_tasks(tmp_path: 
     assert (sent.fate != 0).sum() <= 2  # what was open where a process ended
     kept = found.workloads["kept"].log
     rate = np.histogram(kept.start_ps / S, np.arange(13))[0]
-    assert rate[8:].mean() == pytest.approx(rate[:3].mean(), rel=0.05)  # six users who think for 100 ms
+    assert rate[8:].mean() == pytest.approx(
+        rate[:3].mean(), rel=0.05
+    )  # six users who think for 100 ms
 
 
 def test_a_service_scaled_to_nothing_and_back_sends_nothing_between(tmp_path: Path) -> None:
     events = "operations: [{at: 2s, scale: {src: 0}}, {at: 6s, scale: {src: 2}}]"
     found = scaled_senders(tmp_path, events)
     running = [float(row["t_s"]) for row in found.timeline if row["what"] == "running"]
-    assert len(running) == 2 and all(6 < at < 8 for at in running)
+    assert len(running) == 2
+    assert all(6 < at < 8 for at in running)
     for name in ("sent", "kept"):
         starts = found.workloads[name].log.start_ps / S
         ended = starts[starts < 6].max()
         assert 4 < ended < 5.5  # after the rows are out of the tables and SIGTERM
-        assert not ((starts > ended) & (starts < min(running) - 0.2)).any()  # the managers hear of it later
+        assert not (
+            (starts > ended) & (starts < min(running) - 0.2)
+        ).any()  # the managers hear of it later
         assert (starts > 9).sum() > 100
-    assert np.histogram(found.workloads["sent"].log.start_ps / S, np.arange(9, 13))[0].tolist() == [60] * 3
+    assert (
+        np.histogram(found.workloads["sent"].log.start_ps / S, np.arange(9, 13))[0].tolist()
+        == [60] * 3
+    )
 
 
-def test_a_slot_that_scaling_takes_away_while_its_task_is_dead_leaves_its_share(tmp_path: Path) -> None:
+def test_a_slot_that_scaling_takes_away_while_its_task_is_dead_leaves_its_share(
+    tmp_path: Path,
+) -> None:
     """src.3 is killed and its replacement waits for a second when the count goes down to 2: tasks that do not run are the first
     to go, so a third of the load is missing from the kill to the scaling, and nothing later."""
     events = "faults: [{at: 3s, kill_task: src.3}]\noperations: [{at: 3600ms, scale: {src: 2}}]"
@@ -457,12 +508,15 @@ def test_a_node_asks_its_own_port_in_mode_host_over_a_kill(tmp_path: Path, conne
     (began,) = (float(row["t_s"]) for row in found.timeline if row["what"] == "running")
     starts = log.start_ps / S
     between = (starts > 4.05) & (starts < began - 0.5)
-    assert 6 < began < 9 and between.sum() > 50
+    assert 6 < began < 9
+    assert between.sum() > 50
     assert {FATES[fate] for fate in log.fate[between]} == {"refused"}
     assert not log.fate[(starts < 3.99) | (starts > began)].any()
 
 
-def test_the_flow_engine_leaves_a_nodes_own_port_beside_faults_to_the_others(tmp_path: Path) -> None:
+def test_the_flow_engine_leaves_a_nodes_own_port_beside_faults_to_the_others(
+    tmp_path: Path,
+) -> None:
     text = OWN_PORT.replace("CONNECTION", "new")
     assert unsupported(scenario_from(text, tmp_path)) is None
     assert unsupported(scenario_from(text + "faults: [{at: 4s, kill_task: db.1}]\n", tmp_path)) == (

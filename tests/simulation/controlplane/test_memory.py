@@ -28,7 +28,9 @@ def run(text: str, duration: str = "60s") -> RunRecord:
 def test_tasks_of_a_lost_node_stay_pending_without_room_for_what_they_reserve() -> None:
     """A node of 8 GiB takes two tasks that reserve 3 GiB."""
     (found,) = run(RESERVED).outcomes
-    assert found.state == "never" and found.cause is not None and found.cause.code == "no_room"
+    assert found.state == "never"
+    assert found.cause is not None
+    assert found.cause.code == "no_room"
     assert found.cause.text == (
         '2 of 6 tasks of web were never replaced: no node has 3GiB of free memory ("no suitable node '
         '(insufficient resources on 2 nodes; 1 node not available for new tasks)")'
@@ -40,7 +42,9 @@ def test_tasks_of_a_lost_node_stay_pending_without_room_for_what_they_reserve() 
 def test_what_does_not_fit_at_first_is_refused_in_the_words_of_the_scheduler() -> None:
     with pytest.raises(ModelError, match=r"no suitable node \(insufficient resources on 3 nodes\)"):
         build_model(
-            loads("netsim: 1\nnetworks: {app: {}}\n" + RESERVED.replace("replicas: 6", "replicas: 7"))
+            loads(
+                "netsim: 1\nnetworks: {app: {}}\n" + RESERVED.replace("replicas: 6", "replicas: 7")
+            )
         )
 
 
@@ -53,13 +57,16 @@ services: {web: {networks: [app], memory: 300M, resources: {limits: {memory: LIM
 def test_a_process_beyond_its_limit_is_killed_each_time() -> None:
     record = run(LIMIT.replace("LIMIT", "256M"))
     (found,) = record.outcomes
-    assert found.state == "never" and found.cause is not None and found.cause.code == "memory"
+    assert found.state == "never"
+    assert found.cause is not None
+    assert found.cause.code == "memory"
     assert (
         found.cause.text
         == "web was never replaced: its process takes 300MiB, and its limit is 256MiB (exit code 137)"
     )
     kills = [float(str(line["t_s"])) for line in record.timeline if line["what"] == "oom_kill"]
-    assert kills[0] == 0 and len(kills) > 5
+    assert kills[0] == 0
+    assert len(kills) > 5
     # The restart delay of 5 s, and what starting and stopping take.
     assert all(5 < b - a < 8 for a, b in zip(kills, kills[1:], strict=False))
     assert not run(LIMIT.replace("LIMIT", "300M")).timeline
@@ -82,11 +89,17 @@ services:
   small: {replicas: 2, networks: [app], memory: 500M, placement: {constraints: [node.role == worker]}}
 """
     )
-    killed = {str(line["who"]).partition(".")[0] for line in record.timeline if line["what"] == "oom_kill"}
+    killed = {
+        str(line["who"]).partition(".")[0] for line in record.timeline if line["what"] == "oom_kill"
+    }
     assert killed == {"large"}
     (found,) = record.outcomes
-    assert found.state == "never" and found.cause is not None
-    assert "the processes on worker-1 take 1.17GiB, it has 1GiB, and this one had most" in found.cause.text
+    assert found.state == "never"
+    assert found.cause is not None
+    assert (
+        "the processes on worker-1 take 1.17GiB, it has 1GiB, and this one had most"
+        in found.cause.text
+    )
 
 
 CROWD = """
@@ -111,7 +124,8 @@ def test_requests_take_memory(engine: str) -> None:
         loads(text.replace("LIMIT", "256M")), replications=1, engine=engine, advice="none"
     ).to_dict()
     kills = [line for line in found["timeline"] if line["what"] == "oom_kill"]
-    assert kills and all(10 < line["t_s"] < 16 for line in kills)
+    assert kills
+    assert all(10 < line["t_s"] < 16 for line in kills)
     assert "with its requests, and its limit is 256MiB" in kills[0]["detail"]
     assert found["failovers"][0]["cause"]["code"] in ("memory", "run_ended")
     calm = netsim.run(

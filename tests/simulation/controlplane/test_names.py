@@ -82,7 +82,10 @@ def test_who_looks_up_meets_the_dead_until_gossip_takes_their_addresses(tmp_path
         assert min(times) > 4.4 and max(times) < gone and max(times) > gone - 1, name
         # A share of some 300 lookups: five standard deviations, one false alarm in a million.
         tries = 50 * (gone - 5)
-        assert abs(sum(at >= 5 for at in times) - share * tries) < 5 * (share * (1 - share) * tries) ** 0.5
+        assert (
+            abs(sum(at >= 5 for at in times) - share * tries)
+            < 5 * (share * (1 - share) * tries) ** 0.5
+        )
 
 
 def test_who_keeps_an_answer_keeps_a_dead_address(tmp_path: Path) -> None:
@@ -107,12 +110,17 @@ def test_a_stop_takes_the_address_out_of_dns_before_sigterm(tmp_path: Path) -> N
     """Who looks up loses nothing; who keeps the address of a task that ends is refused, and then not answered."""
     found = record(TEXT + "operations: [{at: 3s, scale: {rr: 1}}]\n", tmp_path)
     assert not wrong(found.workloads["asks"].log)
-    kept = [record(TEXT + "operations: [{at: 3s, scale: {rr: 1}}]\n", tmp_path, seed=s) for s in (3, 4, 5)]
+    kept = [
+        record(TEXT + "operations: [{at: 3s, scale: {rr: 1}}]\n", tmp_path, seed=s)
+        for s in (3, 4, 5)
+    ]
     bad = [log for r in kept if wrong(log := r.workloads["keeps"].log)]
     assert bad  # each keeps one of the seven that end with 7/8
     for log in bad:
-        assert min(wrong(log)) > 5 and fates(log, 0, 5) == {"completed"}
-        assert fates(log, 8) == {"timeout"} and "refused" in fates(log, 5, 8)
+        assert min(wrong(log)) > 5
+        assert fates(log, 0, 5) == {"completed"}
+        assert fates(log, 8) == {"timeout"}
+        assert "refused" in fates(log, 5, 8)
 
 
 def test_a_virtual_addresss_name_is_there_until_its_last_row_is_gone(tmp_path: Path) -> None:
@@ -121,17 +129,23 @@ def test_a_virtual_addresss_name_is_there_until_its_last_row_is_gone(tmp_path: P
         TEXT + "operations: [{at: 2s, scale: {vip: 0}}, {at: 12s, scale: {vip: 3}}]\n", tmp_path
     ).workloads
     one, other = found["named"].log, found["tasks"].log
-    assert fates(one) == {"completed", "no_backend", "dns"} and fates(other) == {"completed", "dns"}
+    assert fates(one) == {"completed", "no_backend", "dns"}
+    assert fates(other) == {"completed", "dns"}
     refused, unknown = wrong(one, "no_backend"), wrong(one, "dns")
     assert min(wrong(other)) == pytest.approx(min(refused), abs=0.3)
     # 2 s of drain, 1 s to stop, and the work of it.
-    assert 3 < min(unknown) - min(refused) < 6 and max(refused) < max(unknown)
+    assert 3 < min(unknown) - min(refused) < 6
+    assert max(refused) < max(unknown)
     back = max(wrong(other))
-    assert 12 < back < 16 and max(unknown) == pytest.approx(back, abs=0.3)
+    assert 12 < back < 16
+    assert max(unknown) == pytest.approx(back, abs=0.3)
 
 
 def test_a_lookup_costs_what_its_records_cost_at_that_time(tmp_path: Path) -> None:
-    text = TEXT.replace("work: {cpu: 100us}", "work: {cpu: 1us}") + "operations: [{at: 3s, scale: {rr: 1}}]\n"
+    text = (
+        TEXT.replace("work: {cpu: 100us}", "work: {cpu: 1us}")
+        + "operations: [{at: 3s, scale: {rr: 1}}]\n"
+    )
     log = record(text, tmp_path, rate=5).workloads["asks"].log
     cost = (
         build_model(scenario_from(text.replace("RATE", "5"), tmp_path))
@@ -139,9 +153,8 @@ def test_a_lookup_costs_what_its_records_cost_at_that_time(tmp_path: Path) -> No
         .profile.cost("dns.answer")
     )
     paid = [split["dns.answer"] for split in log.split]
-    assert (
-        paid[0] == cost.fixed_ps + 8 * cost.per_packet_ps and paid[-1] == cost.fixed_ps + cost.per_packet_ps
-    )
+    assert paid[0] == cost.fixed_ps + 8 * cost.per_packet_ps
+    assert paid[-1] == cost.fixed_ps + cost.per_packet_ps
 
 
 ASKED = """netsim: 1
@@ -162,9 +175,12 @@ faults: [{at: 10s, crash: w-2}]
 @pytest.mark.slow
 def test_the_flow_engine_shares_as_the_addresses_do(tmp_path: Path) -> None:
     """Errors of both engines over the same outage, as counts: five standard deviations, one false alarm in a million; and who serves."""
-    found = {e: netsim.run(scenario_from(ASKED, tmp_path), engine=e).to_dict() for e in ("fast", "flow")}
+    found = {
+        e: netsim.run(scenario_from(ASKED, tmp_path), engine=e).to_dict() for e in ("fast", "flow")
+    }
     wrong = {e: sum(found[e]["workloads"]["users"]["errors"].values()) for e in found}
-    assert min(wrong.values()) > 100 and abs(wrong["fast"] - wrong["flow"]) < 5 * sum(wrong.values()) ** 0.5
+    assert min(wrong.values()) > 100
+    assert abs(wrong["fast"] - wrong["flow"]) < 5 * sum(wrong.values()) ** 0.5
     for task in ("rr.1", "rr.2", "vip.2"):
         busy = [found[e]["stations"][f"{task}/workers"]["utilisation"]["value"] for e in found]
         assert busy[0] == pytest.approx(busy[1], rel=0.25), task
@@ -182,7 +198,8 @@ def test_a_port_whose_task_is_killed_is_refused_until_the_entry_has_seen_it(tmp_
     log = found.workloads["users"].log
     times = wrong(log)
     assert fates(log) <= {"completed", "refused", "reset"}
-    assert 5 <= min(times) < 5.2 and 8.9 < max(times) < 9.1  # checks at 5, 7 and 9 s
+    assert 5 <= min(times) < 5.2
+    assert 8.9 < max(times) < 9.1
     assert len(times) == pytest.approx(50 * (max(times) - 5) / 3, abs=3)
     new = [name for name in found.stations if name.startswith("web.") and name.endswith("/workers")]
     assert len(new) == 3  # later tasks have no station of their own
@@ -191,7 +208,8 @@ def test_a_port_whose_task_is_killed_is_refused_until_the_entry_has_seen_it(tmp_
 def test_a_dead_nodes_port_is_silent_until_the_entry_has_seen_it(tmp_path: Path) -> None:
     log = record(ports("faults: [{at: 5s, crash: w-2}]\n"), tmp_path).workloads["users"].log
     assert fates(log) == {"completed", "timeout"}
-    assert min(wrong(log)) > 4.4 and 9.8 < max(wrong(log)) <= 10  # the third check at 9 s, and its time-out
+    assert min(wrong(log)) > 4.4
+    assert 9.8 < max(wrong(log)) <= 10
 
 
 def test_without_a_check_the_list_stays_as_it_is(tmp_path: Path) -> None:
@@ -199,10 +217,12 @@ def test_without_a_check_the_list_stays_as_it_is(tmp_path: Path) -> None:
     drained = "operations: [{at: 2s, drain: w-1}]\n"
     log = record(ports(drained, check="none"), tmp_path).workloads["users"].log
     late = wrong(log)
-    assert fates(log, 10) == {"completed", "refused"} and max(late) > 29.5
+    assert fates(log, 10) == {"completed", "refused"}
+    assert max(late) > 29.5
     assert sum(at >= 10 for at in late) == pytest.approx(50 * 20 / 3, abs=3)
     seen = record(ports(drained), tmp_path).workloads["users"].log
-    assert max(wrong(seen)) < 12 and fates(seen, 12) == {"completed"}
+    assert max(wrong(seen)) < 12
+    assert fates(seen, 12) == {"completed"}
 
 
 @pytest.mark.parametrize("order", ["stop-first", "start-first"])
@@ -213,12 +233,14 @@ def test_a_new_task_waits_for_its_nodes_port(order: str, tmp_path: Path) -> None
     found = record(ports(f"operations: [{{at: 1s, update: {update}}}]\n", replicas=4), tmp_path)
     began = [row for row in found.timeline if row["what"] == "running"]
     if order == "start-first":
-        assert not began and not wrong(found.workloads["users"].log)
+        assert not began
+        assert not wrong(found.workloads["users"].log)
         return
     ended = [row for row in found.timeline if row["what"] == "shutdown"]
     assert len(began) >= 3
     for old, new in zip(ended, began, strict=False):
-        assert old["detail"] == new["detail"] and float(old["t_s"]) < float(new["t_s"])
+        assert old["detail"] == new["detail"]
+        assert float(old["t_s"]) < float(new["t_s"])
     assert fates(found.workloads["users"].log) <= {"completed", "refused"}
 
 
@@ -236,9 +258,14 @@ def test_the_entrys_checks_of_a_port() -> None:
     assert told == [(14 * S + S // 1000, False), (20 * S + S // 1000, True), (45 * S, False)]
     rows = [(row.what, row.subject, row.at_ps) for row in _rows(place, told, 0)]
     assert rows == [
-        (What.PORT_REMOVE, "new", 0), (What.PORT_REMOVE, "old", 14 * S + S // 1000),
-        (What.PORT_ADD, "new", 20 * S + S // 1000), (What.PORT_REMOVE, "new", 45 * S),
-    ]  # fmt: skip
+        (What.PORT_REMOVE, "new", 0),
+        (What.PORT_REMOVE, "old", 14 * S + S // 1000),
+        (What.PORT_ADD, "new", 20 * S + S // 1000),
+        (What.PORT_REMOVE, "new", 45 * S),
+    ]
     (first, *swap) = _rows(Place(tasks=[(0, "old"), (20 * S, "new")], listed=True), [], 0)
     assert first == Change(What.PORT_REMOVE, "new", 0)
-    assert [(row.what, row.subject) for row in swap] == [(What.PORT_REMOVE, "old"), (What.PORT_ADD, "new")]
+    assert [(row.what, row.subject) for row in swap] == [
+        (What.PORT_REMOVE, "old"),
+        (What.PORT_ADD, "new"),
+    ]

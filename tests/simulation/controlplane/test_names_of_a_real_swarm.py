@@ -95,8 +95,10 @@ def test_a_stopped_tasks_address_goes_2_s_before_its_process() -> None:
     fits([max(row["lost_s"].values()) - min(row["lost_s"].values()) for row in real], lag)
     drains = [row["ended_s"] - row["lost_s"][row["own"]] for row in real]
     # The drain is a fixed sleep; what comes on top is SIGTERM's way to the process, and its next look at signals.
-    assert min(drains) > 2 - POLL_S and np.median(drains) < 2.1
-    assert min(ends) == pytest.approx(2.025) and max(ends) == pytest.approx(2.025)
+    assert min(drains) > 2 - POLL_S
+    assert np.median(drains) < 2.1
+    assert min(ends) == pytest.approx(2.025)
+    assert max(ends) == pytest.approx(2.025)
 
 
 @pytest.mark.slow
@@ -128,7 +130,9 @@ def test_the_addresses_of_four_tasks_go_before_the_first_process_ends() -> None:
     early = []
     for journal in changes(EMPTIED, "8s", COUNT):
         ended = [c.at_ps / S for c in journal if c.what == What.TASK_GONE]
-        early.append(min(ended) - max(rows(c)[-1] for c in journal if c.what == What.BACKEND_WEIGHT))
+        early.append(
+            min(ended) - max(rows(c)[-1] for c in journal if c.what == What.BACKEND_WEIGHT)
+        )
     real = measured("zero")
     assert len(real) == 2
     fits([min(row["ended_s"]) - max(row["tasks_lost_s"].values()) for row in real], early)
@@ -155,7 +159,9 @@ def test_an_address_that_nobody_has_is_silent_for_who_talked_to_it() -> None:
     for row in real:
         gone = max(row["lost_s"].values())
         talking = [(took, end) for at, took, end in row["talking"] if at > gone]
-        assert len(talking) > 25 and all(end == "timeout" and took > 9 for took, end in talking)
+        assert len(talking) > 25
+        assert all(end == "timeout" and took > 9 for took, end in talking)
         fresh = [(took, end) for at, took, end in row["fresh"] if at > gone]
-        assert len(fresh) > 10 and all(end == "EHOSTUNREACH" and took < 3.2 for took, end in fresh)
+        assert len(fresh) > 10
+        assert all(end == "EHOSTUNREACH" and took < 3.2 for took, end in fresh)
         assert fresh[0][0] > 2.9

@@ -27,8 +27,15 @@ def swarm(folder: Path, rest: str) -> Any:
     return found
 
 
-@pytest.mark.parametrize(("words", "count", "replaced"), [("{replicas: 7}", 7, False), ("{replicas: 2}", 2, False),
-                         ("{replicas: 6, image: web:2}", 6, True), ("{image: web:2}", 4, True)])  # fmt: skip
+@pytest.mark.parametrize(
+    ("words", "count", "replaced"),
+    [
+        ("{replicas: 7}", 7, False),
+        ("{replicas: 2}", 2, False),
+        ("{replicas: 6, image: web:2}", 6, True),
+        ("{image: web:2}", 4, True),
+    ],
+)
 def test_a_new_count_in_an_update_scales_and_replaces_nothing(
     tmp_path: Path, words: str, count: int, replaced: bool
 ) -> None:
@@ -41,9 +48,12 @@ def test_a_new_count_in_an_update_scales_and_replaces_nothing(
 
 
 @pytest.mark.parametrize(
-    ("words", "low", "high"), [("", 0.01, 0.2), (", delay: 2s", 2.0, 2.1), (", factor: 100", 0.1, 2)]
+    ("words", "low", "high"),
+    [("", 0.01, 0.2), (", delay: 2s", 2.0, 2.1), (", factor: 100", 0.1, 2)],
 )
-def test_a_slow_disk_makes_commits_late(tmp_path: Path, words: str, low: float, high: float) -> None:
+def test_a_slow_disk_makes_commits_late(
+    tmp_path: Path, words: str, low: float, high: float
+) -> None:
     """Two of three disks are slow, so every majority has one: ten times 4 ms in the mean, 2 s more, or a hundred times 4 ms."""
     faults = f"faults: [{{at: 1s, slow_disk: m-1{words}}}, {{at: 1s, slow_disk: m-2{words}}}]"
     found = swarm(tmp_path, faults)

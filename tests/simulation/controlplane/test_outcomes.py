@@ -9,7 +9,9 @@ from netsim.results.records.run_record import Outcome
 from netsim.scenario.loader import loads
 from tests.simulation.controlplane.swarms import records
 
-HEAD = "netsim: 1\nduration: {duration}\nwarmup: 1s\nnetworks: {{shop: {{subnet: 10.5.0.0/{mask}}}}}\n"
+HEAD = (
+    "netsim: 1\nduration: {duration}\nwarmup: 1s\nnetworks: {{shop: {{subnet: 10.5.0.0/{mask}}}}}\n"
+)
 QUICK = "image: {stop: 100ms}, restart_policy: {delay: 100ms}"
 
 
@@ -88,30 +90,65 @@ faults: [{at: 5s, registry_down: true}]
 @pytest.mark.parametrize(
     ("scenario", "code", "where", "text", "remedy"),
     [
-        (TWO_MANAGERS, "no_majority", "managers",
-         "redis was never replaced: 1 of 2 managers is no majority", ("manager, count: 2", "manager, count: 3")),
-        (PINNED, "no_suitable_node", "db",
-         'db was never replaced: no other node meets node.hostname == worker-4 ("no suitable node (scheduling constraints not '
-         'satisfied on 4 nodes; 1 node not available for new tasks)")', ("hostname == worker-4", "role == worker")),
-        (NO_ROOM, "no_room", "api",
-         'the update of api never ends: no node has 2 free cores and meets node.role == worker ("no suitable node (insufficient '
-         'resources on 2 nodes; scheduling constraints not satisfied on 1 node)")', ("worker: {count: 2", "worker: {count: 3")),
-        (SLOW_START, "unhealthy", "api",
-         "the update of api never ends: its health check gives up 3 s after the start, and it answers after 8 s (start_period)",
-         ("retries: 3", "retries: 3, start_period: 9s")),
-        (PORT, "port_taken", "web",
-         'the update of web never ends: no node has port 8080 free ("no suitable node (host-mode port already in use on 3 nodes)")', ("order: start-first", "order: stop-first")),
-        (NOT_RESTARTED, "exit_code", "api",
-         "api was never replaced: it failed, and restart_policy.condition is none", ("condition: none", "condition: on-failure")),
-        (NO_REGISTRY, "no_image", "api",
-         "the update of api never ends: no registry answers that has api:2", ("registry_down: true", "registry_down: true, for: 10s")),
+        (
+            TWO_MANAGERS,
+            "no_majority",
+            "managers",
+            "redis was never replaced: 1 of 2 managers is no majority",
+            ("manager, count: 2", "manager, count: 3"),
+        ),
+        (
+            PINNED,
+            "no_suitable_node",
+            "db",
+            'db was never replaced: no other node meets node.hostname == worker-4 ("no suitable node (scheduling constraints not '
+            'satisfied on 4 nodes; 1 node not available for new tasks)")',
+            ("hostname == worker-4", "role == worker"),
+        ),
+        (
+            NO_ROOM,
+            "no_room",
+            "api",
+            'the update of api never ends: no node has 2 free cores and meets node.role == worker ("no suitable node (insufficient '
+            'resources on 2 nodes; scheduling constraints not satisfied on 1 node)")',
+            ("worker: {count: 2", "worker: {count: 3"),
+        ),
+        (
+            SLOW_START,
+            "unhealthy",
+            "api",
+            "the update of api never ends: its health check gives up 3 s after the start, and it answers after 8 s (start_period)",
+            ("retries: 3", "retries: 3, start_period: 9s"),
+        ),
+        (
+            PORT,
+            "port_taken",
+            "web",
+            'the update of web never ends: no node has port 8080 free ("no suitable node (host-mode port already in use on 3 nodes)")',
+            ("order: start-first", "order: stop-first"),
+        ),
+        (
+            NOT_RESTARTED,
+            "exit_code",
+            "api",
+            "api was never replaced: it failed, and restart_policy.condition is none",
+            ("condition: none", "condition: on-failure"),
+        ),
+        (
+            NO_REGISTRY,
+            "no_image",
+            "api",
+            "the update of api never ends: no registry answers that has api:2",
+            ("registry_down: true", "registry_down: true, for: 10s"),
+        ),
     ],
-)  # fmt: skip
+)
 def test_never_with_its_cause_and_mended_without_it(
     scenario: str, code: str, where: str, text: str, remedy: tuple[str, str]
 ) -> None:
     found = outcomes(scenario)[-1]
-    assert found.state == "never" and found.cause is not None
+    assert found.state == "never"
+    assert found.cause is not None
     assert (found.cause.code, found.cause.where, found.cause.text) == (code, where, text)
     assert {"replaced_s", "whole_s"} <= found.missed
     assert remedy[0] in scenario
@@ -125,12 +162,16 @@ def test_never_with_its_cause_and_mended_without_it(
         # 30 addresses: a gateway, a virtual one, two balancers and 5 tasks, so 21 more find one; 35 are asked for.
         (SCALED, "14 tasks of page have no address: all 30 addresses of network shop are taken"),
         # 24 are taken; 10 tasks are lost and keep theirs.
-        (LOST_NODE, "4 tasks of api have no address: all 30 addresses of network shop are taken (a lost node's tasks keep theirs)"),
+        (
+            LOST_NODE,
+            "4 tasks of api have no address: all 30 addresses of network shop are taken (a lost node's tasks keep theirs)",
+        ),
     ],
-)  # fmt: skip
+)
 def test_never_for_want_of_addresses(scenario: str, text: str) -> None:
     (found,) = outcomes(scenario, mask=27)
-    assert found.state == "never" and found.cause is not None
+    assert found.state == "never"
+    assert found.cause is not None
     assert (found.cause.code, found.cause.where, found.cause.text) == ("no_address", "shop", text)
     (mended,) = outcomes(scenario, mask=26)
     assert (mended.state, mended.cause) == ("recovered", None)
@@ -167,9 +208,11 @@ def test_a_lost_majority_is_felt_by_who_comes_later() -> None:
     why = "3 of 6 managers are no majority (demote managers before they are taken away)"
     first, second, third, worker = outcomes(MANAGERS_REPLACED, duration="90s")
     assert (first.state, second.state) == ("recovered", "recovered")
-    assert third.state == "degraded" and third.cause is not None
+    assert third.state == "degraded"
+    assert third.cause is not None
     assert third.cause.text == f"nothing is replaced or changed any more: {why}"
-    assert worker.state == "never" and worker.cause is not None
+    assert worker.state == "never"
+    assert worker.cause is not None
     assert worker.cause.text == f"2 of 6 tasks of web were never replaced: {why}"
     demoted = "".join(f"  - {{at: {k + 3}s, demote: old-{k}}}\n" for k in (1, 2, 3))
     mended = outcomes(MANAGERS_REPLACED.replace("faults:", f"{demoted}faults:"), duration="90s")
@@ -191,15 +234,20 @@ def test_a_node_that_is_back_before_anybody_missed_it_has_recovered() -> None:
 def test_what_a_later_event_leaves_open_is_not_the_earlier_ones() -> None:
     """Nobody had missed the node as an update began, which is under way as the run ends."""
     text = FAULTS.format(fault="cut: worker-1, for: 2s")
-    first, second = outcomes(text + "operations: [{at: 10s, update: {web: {image: two}}}]\n", duration="20s")
+    first, second = outcomes(
+        text + "operations: [{at: 10s, update: {web: {image: two}}}]\n", duration="20s"
+    )
     assert (first.state, first.missed) == ("recovered", frozenset())
-    assert second.state is None and second.cause is not None and second.cause.code == "run_ended"
+    assert second.state is None
+    assert second.cause is not None
+    assert second.cause.code == "run_ended"
 
 
 def test_a_fault_that_lasts_leaves_the_swarm_with_less() -> None:
     for fault in ("steal: worker-1, share: 50%", "link: worker-1, loss: 1%"):
         (found,) = outcomes(FAULTS.format(fault=fault), duration="30s")
-        assert found.state == "degraded" and found.cause is not None
+        assert found.state == "degraded"
+        assert found.cause is not None
         assert (found.cause.code, found.cause.where) == ("fault_lasts", "worker-1")
         (found,) = outcomes(FAULTS.format(fault=f"{fault}, for: 10s"), duration="30s")
         assert (found.state, found.cause) == ("recovered", None)
@@ -207,7 +255,9 @@ def test_a_fault_that_lasts_leaves_the_swarm_with_less() -> None:
 
 def test_a_run_that_ends_too_early_does_not_say_never() -> None:
     (found,) = outcomes(FAULTS.format(fault="crash: worker-1"), duration="10s")
-    assert found.state is None and found.cause is not None and not found.stands
+    assert found.state is None
+    assert found.cause is not None
+    assert not found.stands
     assert found.cause.text == "web was not complete yet: the run ended 5 s after crash worker-1"
 
 
@@ -220,7 +270,9 @@ def test_a_rollback_without_a_previous_form_waits_for_nothing() -> None:
 def test_a_task_that_waits_for_the_one_before_it_is_not_stuck() -> None:
     """The old task ignores SIGTERM, and has the port until its grace period of 10 s is over."""
     (found,) = outcomes(PORT.replace("start-first", "stop-first"), duration="10s")
-    assert found.state is None and found.cause is not None and found.cause.code == "run_ended"
+    assert found.state is None
+    assert found.cause is not None
+    assert found.cause.code == "run_ended"
 
 
 def test_a_job_waits_for_its_node() -> None:
@@ -228,7 +280,9 @@ def test_a_job_waits_for_its_node() -> None:
         "web: {", "job: {mode: replicated-job, image: {run: 60s}, "
     )
     (found,) = outcomes(job, duration="30s")
-    assert found.state == "never" and found.cause is not None and found.cause.code == "no_suitable_node"
+    assert found.state == "never"
+    assert found.cause is not None
+    assert found.cause.code == "no_suitable_node"
     assert found.cause.text.endswith(": tasks of a job wait for their node, and worker-1 is down")
 
 
@@ -238,7 +292,9 @@ def test_an_update_that_was_taken_back() -> None:
     )
     rolls_back = rolls_back.replace('"api:1", start: 8s', '"api:1"')
     (found,) = outcomes(rolls_back)
-    assert found.state == "degraded" and found.cause is not None and found.cause.code == "unhealthy"
+    assert found.state == "degraded"
+    assert found.cause is not None
+    assert found.cause.code == "unhealthy"
     assert found.cause.text.startswith(
         "the update of api was taken back: its health check gives up 3 s after"
     )
@@ -275,7 +331,7 @@ def test_under_load_the_requests_are_counted_that_it_cost() -> None:
     text += 'load: {users: {from: outside, to: "db:80", arrivals: {constant: 100/s}, connection: new, timeout: 1s}}\n'
     result = netsim.run(loads(HEAD.format(duration="10s", mask=24) + text), replications=2)
     (row,) = result.to_dict()["failovers"]
-    assert (
-        row["outcome"] is None and row["cause"]["code"] == "run_ended"
-    )  # the managers have not given the node up yet
-    assert row["lost"] == pytest.approx(600, abs=5) and row["failed"] == pytest.approx(1200, abs=10)
+    assert row["outcome"] is None
+    assert row["cause"]["code"] == "run_ended"
+    assert row["lost"] == pytest.approx(600, abs=5)
+    assert row["failed"] == pytest.approx(1200, abs=10)

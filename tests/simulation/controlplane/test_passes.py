@@ -63,7 +63,8 @@ def test_what_a_slow_link_holds_is_gone_soon_after_it_is_fast_again() -> None:
     """12 MB at 1 kbit/s would take a day; the link has its rate back 3 s after the first look, and is empty 10 ms later."""
     waits, none = (8_640_000, 8_640_000, 1, 0), np.zeros(1, np.int8)
     moments = [
-        (at * S, np.array([steps], np.int32), none) for at, steps in zip((0, 2, 3, 4), waits, strict=True)
+        (at * S, np.array([steps], np.int32), none)
+        for at, steps in zip((0, 2, 3, 4), waits, strict=True)
     ]
     found = Load(10 * MS, TICK, moments).over()
     assert [int(steps[0]) for _, steps, _ in found.moments] == [301, 101, 1, 0]
@@ -76,7 +77,9 @@ def test_an_agent_gives_up_a_heartbeat_after_5_s() -> None:
     for wait, down in ((2400, False), (2600, True)):
         world = loaded(scenario, wait, [1, 2])
         world.env.run(until=30 * S)
-        assert [row["who"] for row in world.timeline if row["what"] == "node down"] == ["worker-1"] * down
+        assert [row["who"] for row in world.timeline if row["what"] == "node down"] == [
+            "worker-1"
+        ] * down
 
 
 def test_what_tcp_loses_comes_again_after_its_time_outs() -> None:
@@ -84,7 +87,8 @@ def test_what_tcp_loses_comes_again_after_its_time_outs() -> None:
     2,000 draws, of which the mean is off by 5 standard errors once in a million."""
     world = loaded(text("", managers=1, workers=1), 0, [1], tenths=3)
     world.env.run(until=-19 * S)
-    assert world.underlay.lost(1, 0) == pytest.approx(0.3) and world.underlay.lost(0, 1) == 0
+    assert world.underlay.lost(1, 0) == pytest.approx(0.3)
+    assert world.underlay.lost(0, 1) == 0
     found = np.array([world.streams.late("test", 1, 0) for _ in range(2000)]) / S
     wanted = sum(0.7 * 0.3**k * 0.2 * (2**k - 1) for k in range(7)) + 0.3**7 * 0.2 * 127
     assert np.mean(found) == pytest.approx(wanted, abs=5 * np.std(found) / 2000**0.5)
@@ -95,7 +99,9 @@ def test_what_tcp_loses_comes_again_after_its_time_outs() -> None:
 @pytest.mark.slow
 def test_more_load_never_lets_gossip_see_a_death_earlier() -> None:
     """In the median of 15, with waits at every link and with every link full so often."""
-    scenario = text("services: {web: {replicas: 6}}\nfaults: [{at: 3s, crash: worker-2}]", workers=5)
+    scenario = text(
+        "services: {web: {replicas: 6}}\nfaults: [{at: 3s, crash: worker-2}]", workers=5
+    )
     medians = []
     for wait, tenths in ((0, 0), (100, 0), (100, 1), (100, 3)):
         found = []
@@ -105,7 +111,8 @@ def test_more_load_never_lets_gossip_see_a_death_earlier() -> None:
             removed = failovers(world)[0]["gossip_removed_s"]
             found.append(37.0 if removed is None else float(removed))
         medians.append(np.median(found))
-    assert medians == sorted(medians) and medians[-1] > 1.3 * medians[0]
+    assert medians == sorted(medians)
+    assert medians[-1] > 1.3 * medians[0]
 
 
 def test_gossip_takes_a_node_for_dead_whose_answers_are_late() -> None:
@@ -159,24 +166,35 @@ def test_a_swarm_takes_a_node_behind_a_full_link_for_dead(fault: str, tmp_path: 
     """The port to it holds 5 s of 20 Mbit/s, as long as an agent waits for the answer to a heartbeat, and no session is
     opened within that. With a link of 10 Gbit/s nobody notices the same transfers."""
     found = record(TEXT.replace("RATE", "20Mbit") + UPLOAD + fault, tmp_path)
+    assert downs(found) == ["edge-1"]
     assert (
-        downs(found) == ["edge-1"]
-        and "wait behind data, at the link from the switch to edge-1 for up to 5 s" in found.warnings[-1]
+        "wait behind data, at the link from the switch to edge-1 for up to 5 s"
+        in found.warnings[-1]
     )
     if fault:
         fast = record(TEXT.replace("RATE", "10Gbit") + UPLOAD.replace("16", "1") + fault, tmp_path)
-        assert downs(fast) == [] and not [text for text in fast.warnings if "behind data" in text]
+        assert downs(fast) == []
+        assert not [text for text in fast.warnings if "behind data" in text]
 
 
-def test_a_load_that_nobody_feels_changes_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    written = TEXT.replace("RATE", "10Gbit").replace("20/s", "300/s") + "faults: [{at: 5s, crash: w-2}]\n"
+def test_a_load_that_nobody_feels_changes_nothing(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    written = (
+        TEXT.replace("RATE", "10Gbit").replace("20/s", "300/s") + "faults: [{at: 5s, crash: w-2}]\n"
+    )
     watched = record(written, tmp_path)
-    monkeypatch.setattr(Recorder, "advance", lambda self, plane, until_ps: advance_to(plane, until_ps))
+    monkeypatch.setattr(
+        Recorder, "advance", lambda self, plane, until_ps: advance_to(plane, until_ps)
+    )
     plain = record(written, tmp_path)
-    assert watched.timeline == plain.timeline and watched.failovers == plain.failovers
-    assert watched.stations == plain.stations and watched.warnings == plain.warnings
+    assert watched.timeline == plain.timeline
+    assert watched.failovers == plain.failovers
+    assert watched.stations == plain.stations
+    assert watched.warnings == plain.warnings
     a, b = watched.workloads["users"].log, plain.workloads["users"].log
-    assert np.array_equal(a.fate, b.fate) and np.array_equal(a.finish_ps, b.finish_ps)
+    assert np.array_equal(a.fate, b.fate)
+    assert np.array_equal(a.finish_ps, b.finish_ps)
 
 
 def test_what_comes_before_the_first_other_change_is_final(tmp_path: Path) -> None:
@@ -186,7 +204,8 @@ def test_what_comes_before_the_first_other_change_is_final(tmp_path: Path) -> No
     plane, run.load, *_ = run.one_pass(first)
     second = run.managed()
     since = first_difference(first.changes, second.changes, -S, 45 * S)
-    assert since is not None and 5 * S < since < 40 * S
+    assert since is not None
+    assert 5 * S < since < 40 * S
     other, seen, *_ = run.one_pass(second)
     early = [[moment for moment in load.moments if moment[0] <= since] for load in (run.load, seen)]
     assert len(early[0]) == len(early[1]) > 10
@@ -223,7 +242,9 @@ def test_pulls_and_data_share_a_link(size: str, least: float, most: float, tmp_p
     found = run.run()
     told = [change for change in run.managed().changes if change.what == What.BACKGROUND]
     shares = [change for change in told if change.at_ps > -S]
-    gossip = {(c.subject, c.link.direction): c.value for c in told if c.at_ps == -S and c.link is not None}
+    gossip = {
+        (c.subject, c.link.direction): c.value for c in told if c.at_ps == -S and c.link is not None
+    }
     assert [c.value - gossip["w-1", "receives"] for c in shares] == [50_000_000, 0]
     assert {c.subject for c in shares} == {"w-1"}
     took = (shares[1].at_ps - shares[0].at_ps) / S

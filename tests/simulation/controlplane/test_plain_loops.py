@@ -35,4 +35,5 @@ def test_loops_give_what_plain_python_gives(monkeypatch: pytest.MonkeyPatch) -> 
                 ):
                     monkeypatch.setattr(module, key, plain(value))
                     changed.add(key)
-    assert len(changed) >= 15 and found() == compiled
+    assert len(changed) >= 15
+    assert found() == compiled

@@ -40,7 +40,8 @@ def converged(world: Swarm) -> None:
     for service in world.services.values():
         alive = [t for t in service.tasks if t.runnable]
         slots = Counter(t.slot for t in alive)
-        assert set(slots.values()) == {1} and len(slots) == (8 if service.name == "web" else 6)
+        assert set(slots.values()) == {1}
+        assert len(slots) == (8 if service.name == "web" else 6)
         assert all(t.state == State.RUNNING for t in alive)
     on_nodes = [task for found in world.agents.containers for task, c in found.items() if c.alive]
     assert len(on_nodes) == len(set(on_nodes)) == 8 + 6
@@ -50,7 +51,9 @@ def converged(world: Swarm) -> None:
 @settings(max_examples=10, deadline=None, derandomize=True)
 @given(st.lists(FAULT, min_size=1, max_size=3))
 def test_converges_after_every_fault_has_healed(faults: list[tuple[str, str, int, int]]) -> None:
-    lines = "".join(f"  - {{at: {at}s, {verb}: {node}, for: {lasts}s}}\n" for verb, node, at, lasts in faults)
+    lines = "".join(
+        f"  - {{at: {at}s, {verb}: {node}, for: {lasts}s}}\n" for verb, node, at, lasts in faults
+    )
     # The last repair is at 55 s; a crashed node boots for 30 s, a new leader waits 33 s for nodes, a restart 5 s.
     world = swarm(text(f"{SERVICES}faults:\n{lines}", workers=3, duration="250s"))
     world.env.run(until=249 * 10**12)
@@ -64,9 +67,12 @@ def test_converges_after_sick_and_killed_tasks_too(
 ) -> None:
     """Also where a dockerd goes away while it shuts an unhealthy task down, with and without live-restore."""
     lines = "".join(
-        f"  - {{at: {at}s, {verb}: {node}, for: {lasts}s}}\n" for verb, node, at, lasts in faults + ill
+        f"  - {{at: {at}s, {verb}: {node}, for: {lasts}s}}\n"
+        for verb, node, at, lasts in faults + ill
     )
-    services = SERVICES.replace("replicas: 8,", "replicas: 8, healthcheck: {interval: 2s, retries: 2},")
+    services = SERVICES.replace(
+        "replicas: 8,", "replicas: 8, healthcheck: {interval: 2s, retries: 2},"
+    )
     scenario = text(f"{services}faults:\n{lines}", workers=3, duration="250s")
     if live:
         scenario = scenario.replace("cores: 2}", "cores: 2, live_restore: true}")
@@ -77,9 +83,13 @@ def test_converges_after_sick_and_killed_tasks_too(
 
 @settings(max_examples=10, deadline=None, derandomize=True)
 @given(st.lists(FAULT, min_size=1, max_size=3), st.booleans())
-def test_a_job_completes_each_of_its_slots_once(faults: list[tuple[str, str, int, int]], live: bool) -> None:
+def test_a_job_completes_each_of_its_slots_once(
+    faults: list[tuple[str, str, int, int]], live: bool
+) -> None:
     """Whatever ends its tasks, and wherever they end while nobody hears of it."""
-    lines = "".join(f"  - {{at: {at}s, {verb}: {node}, for: {lasts}s}}\n" for verb, node, at, lasts in faults)
+    lines = "".join(
+        f"  - {{at: {at}s, {verb}: {node}, for: {lasts}s}}\n" for verb, node, at, lasts in faults
+    )
     spec = "services: {job: {mode: replicated-job, replicas: 12, max_concurrent: 7, image: {run: 20s}}}\n"
     scenario = text(f"{spec}faults:\n{lines}", workers=3, duration="300s")
     if live:
@@ -88,7 +98,8 @@ def test_a_job_completes_each_of_its_slots_once(faults: list[tuple[str, str, int
     world.env.run(until=299 * 10**12)
     tasks = world.services["job"].tasks
     assert sorted(t.slot for t in tasks if t.state == State.COMPLETE) == list(range(1, 13))
-    assert all(t.state > State.RUNNING for t in tasks) and world.jobs.over(world.services["job"])
+    assert all(t.state > State.RUNNING for t in tasks)
+    assert world.jobs.over(world.services["job"])
     assert len([row for row in world.timeline if row["what"] == "job completed"]) == 1
 
 
@@ -98,7 +109,8 @@ def test_a_partition_makes_duplicates_and_heals() -> None:
     world.env.run(until=55 * 10**12)
     alive = sum(c.alive for found in world.agents.containers for c in found.values())
     assert alive > 8 + 4  # both sides run tasks of the same slots
-    assert (view(world)[0, 3:5] == 2).all() and (view(world)[3, 4] == 0)
+    assert (view(world)[0, 3:5] == 2).all()
+    assert view(world)[3, 4] == 0
     world.env.run(until=199 * 10**12)
     converged(world)
 
@@ -113,7 +125,9 @@ def test_without_quorum_nothing_is_repaired_and_gossip_goes_on() -> None:
 
 
 def test_the_same_seed_gives_the_same_run_and_another_one_another() -> None:
-    scenario = text(SERVICES + "faults: [{at: 1s, crash: random(worker)}]", workers=3, duration="40s")
+    scenario = text(
+        SERVICES + "faults: [{at: 1s, crash: random(worker)}]", workers=3, duration="40s"
+    )
     runs = []
     for replication in (0, 0, 1):
         world = swarm(scenario, replication=replication)
@@ -128,7 +142,8 @@ def test_an_update_goes_slot_by_slot(order: str) -> None:
     service = f"services: {{web: {{replicas: 4, image: {{stop: 1s}}, {config}}}}}\n"
     world = swarm(
         text(
-            service + "operations: [{at: 1s, update: {web: {image: {name: two, stop: 1s}}}}]", duration="90s"
+            service + "operations: [{at: 1s, update: {web: {image: {name: two, stop: 1s}}}}]",
+            duration="90s",
         )
     )
     fewest, most = 4, 4

@@ -43,7 +43,9 @@ def test_a_short_pull_leaves_its_share_to_the_others() -> None:
 
 def test_slow_cards_leave_the_line_free() -> None:
     """Ten pulls on two nodes of 100 Mbit/s: five on each share its card."""
-    assert times([(k % 2, f"i{k}", 25 * MB // 2) for k in range(10)], "100Mbit") == pytest.approx([5.0] * 10)
+    assert times([(k % 2, f"i{k}", 25 * MB // 2) for k in range(10)], "100Mbit") == pytest.approx(
+        [5.0] * 10
+    )
 
 
 def test_an_image_comes_to_a_node_once() -> None:

@@ -30,7 +30,8 @@ def test_nobody_leads_whose_log_is_behind_those_of_a_majority(replication: int) 
 
     world.raft.on_leader.append(look)
     world.env.run(until=200 * S)
-    assert len(elected) >= 3 and min(elected) >= world.raft.majority
+    assert len(elected) >= 3
+    assert min(elected) >= world.raft.majority
 
 
 def test_an_entry_that_only_the_old_leader_has_keeps_others_from_leading() -> None:
@@ -44,7 +45,8 @@ def test_an_entry_that_only_the_old_leader_has_keeps_others_from_leading() -> No
     other.elapsed = world.table.election_ticks  # it hears no leader any more
     world.raft._campaign(one)
     world.env.run(until=world.env.now + S // 10)
-    assert old.voted != one.node and old.term == one.term  # refused, though it takes up the term
+    assert old.voted != one.node
+    assert old.term == one.term
     assert one.role == "leader"  # the other one's vote is a majority with its own
 
 
@@ -57,25 +59,35 @@ def test_what_was_sent_while_a_cable_was_out_arrives_when_it_is_back() -> None:
     links.send(out, 0, lambda: got.append(("its", world.env.now / S)))
     links.send(0, out, lambda: got.append(("theirs", world.env.now / S)))
     world.env.run(until=61 * S)
-    assert not got and (out, 0) in links.broken and (0, out) in links.broken
+    assert not got
+    assert (out, 0) in links.broken
+    assert (0, out) in links.broken
     world.env.run(until=75 * S)
     when = dict(got)
-    assert 61 < when["its"] < 61.6 and 61 < when["theirs"] < 71
+    assert 61 < when["its"] < 61.6
+    assert 61 < when["theirs"] < 71
     assert not links.broken
 
 
 def test_an_old_leader_makes_the_new_one_step_down() -> None:
     """After a minute's cut it mostly has a newer term, since it campaigned several times; after 5 s nothing has changed."""
     for out_s, least, most in ((60, 6, 10), (5, 0, 0)):
-        scenario = text(f"faults: [{{at: 1s, cut: leader, for: {out_s}s}}]\n", duration=f"{out_s + 40}s")
-        late = [seen(world, "leader elected", 1 + out_s) for world in worlds(scenario, 10, gossip=False)]
+        scenario = text(
+            f"faults: [{{at: 1s, cut: leader, for: {out_s}s}}]\n", duration=f"{out_s + 40}s"
+        )
+        late = [
+            seen(world, "leader elected", 1 + out_s) for world in worlds(scenario, 10, gossip=False)
+        ]
         assert least <= sum(at is not None for at in late) <= most
 
 
 def test_a_leader_comes_at_once_or_after_a_timeout_when_a_quorum_is_back() -> None:
     """Requests for votes that wait in the connections are there within half a second of the cables; otherwise one or two time-outs of
     10 to 19 s follow. Both happen in more than one of 40 (it would be one in 10 each, but once in 70 and 400)."""
-    runs = worlds(text(TWO_OUT.replace("40s", "25s"), duration="86s", warmup="1s"), 40, gossip=False)
+    runs = worlds(
+        text(TWO_OUT.replace("40s", "25s"), duration="86s", warmup="1s"), 40, gossip=False
+    )
     after = np.array([seen(world, "leader elected", 26) or np.inf for world in runs]) - 26
-    assert np.mean(after < 1) > 0.02 and np.mean(after > 5) > 0.02
+    assert np.mean(after < 1) > 0.02
+    assert np.mean(after > 5) > 0.02
     assert max(after) < 60

@@ -26,13 +26,16 @@ def test_nodes_where_a_service_failed_five_times_go_last() -> None:
 def test_scaling_spreads_and_scaling_down_takes_from_the_fullest() -> None:
     up = "services: {web: {replicas: 5, stop_grace_period: 1s}}\noperations:\n"
     world = swarm(
-        text(up + "  - {at: 1s, scale: {web: 20}}\n  - {at: 30s, scale: {web: 7}}\n", duration="60s")
+        text(
+            up + "  - {at: 1s, scale: {web: 20}}\n  - {at: 30s, scale: {web: 7}}\n", duration="60s"
+        )
     )
     world.env.run(until=29 * 10**12)
     assert Counter(t.node for t in world.running("web")) == dict.fromkeys(range(5), 4)
     world.env.run(until=59 * 10**12)
     counts = Counter(t.node for t in world.running("web"))
-    assert sum(counts.values()) == 7 and max(counts.values()) - min(counts.values()) <= 1
+    assert sum(counts.values()) == 7
+    assert max(counts.values()) - min(counts.values()) <= 1
 
 
 def test_paused_nodes_keep_their_tasks_and_get_no_new_ones() -> None:
@@ -40,18 +43,21 @@ def test_paused_nodes_keep_their_tasks_and_get_no_new_ones() -> None:
     world = swarm(text(rest, duration="40s"))
     world.env.run(until=39 * 10**12)
     counts = Counter(t.node for t in world.running("web"))
-    assert counts[4] == 1 and [counts[k] for k in range(4)] == [3, 3, 3, 3]
+    assert counts[4] == 1
+    assert [counts[k] for k in range(4)] == [3, 3, 3, 3]
 
 
 def test_a_drained_node_is_empty_and_takes_tasks_after_activate() -> None:
-    rest = (
-        "services: {web: {replicas: 5, stop_grace_period: 1s}}\noperations:\n  - {at: 1s, drain: worker-2}\n"
-    )
+    rest = "services: {web: {replicas: 5, stop_grace_period: 1s}}\noperations:\n  - {at: 1s, drain: worker-2}\n"
     world = swarm(
-        text(rest + "  - {at: 20s, activate: worker-2}\n  - {at: 22s, scale: {web: 6}}\n", duration="40s")
+        text(
+            rest + "  - {at: 20s, activate: worker-2}\n  - {at: 22s, scale: {web: 6}}\n",
+            duration="40s",
+        )
     )
     world.env.run(until=19 * 10**12)
-    assert not world.agents.containers[4] and len(world.running("web")) == 5
+    assert not world.agents.containers[4]
+    assert len(world.running("web")) == 5
     world.env.run(until=39 * 10**12)
     assert Counter(t.node for t in world.running("web"))[4] == 1
 
@@ -59,7 +65,9 @@ def test_a_drained_node_is_empty_and_takes_tasks_after_activate() -> None:
 def test_a_restart_policy_gives_up_after_its_attempts() -> None:
     policy = "restart_policy: {max_attempts: 2, delay: 1s}"
     kills = "".join(f"  - {{at: {t}s, kill_task: web.1}}\n" for t in (1, 8, 15, 22))
-    world = swarm(text(f"services: {{web: {{replicas: 1, {policy}}}}}\nfaults:\n{kills}", duration="60s"))
+    world = swarm(
+        text(f"services: {{web: {{replicas: 1, {policy}}}}}\nfaults:\n{kills}", duration="60s")
+    )
     world.env.run(until=59 * 10**12)
     assert [row["what"] for row in world.timeline].count("running") == 2
     assert not world.running("web")

@@ -45,7 +45,10 @@ QUICK = {"start", "check", "start period", "stop", "killed"}
 def test_the_median_is_within_a_tenth_or_the_measured_spread(row: str, engine: str) -> None:
     if not ROWS[row].measured(engine):
         pytest.skip("not measured")
-    assert ROWS[row].holds(engine), (ROWS[row].simulated(engine), np.median(ROWS[row].measured(engine)))
+    assert ROWS[row].holds(engine), (
+        ROWS[row].simulated(engine),
+        np.median(ROWS[row].measured(engine)),
+    )
 
 
 def test_a_start_took_as_much_processor_time_on_that_machine_as_is_simulated() -> None:
@@ -58,11 +61,14 @@ def test_a_start_took_as_much_processor_time_on_that_machine_as_is_simulated() -
 
 def nodes_without_names(engine: str, number: int) -> int:
     """How many lack names of a node whose cable was out for 8 s, 3 s after it is back."""
-    world = swarm(on(engine, "faults: [{at: 1s, cut: worker-2, for: 8s}]\n", "13s"), replication=number)
+    world = swarm(
+        on(engine, "faults: [{at: 1s, cut: worker-2, for: 8s}]\n", "13s"), replication=number
+    )
     world.env.run(until=12 * S)
     tasks = [task for service in world.services.values() for task in service.tasks]
     return sum(
-        not all(world.journal.has(task, node) for task in tasks) for node in range(len(world.underlay.names))
+        not all(world.journal.has(task, node) for task in tasks)
+        for node in range(len(world.underlay.names))
     )
 
 
@@ -76,7 +82,8 @@ def test_a_short_cut_leaves_one_node_without_names_on_released_engines_alone() -
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", [*MEASURED, "next"])
 @pytest.mark.parametrize(
-    ("case", "fault", "dark_s"), [("blip8", "cut: worker-2", 8), ("switch40", "switch_down: true", 40)]
+    ("case", "fault", "dark_s"),
+    [("blip8", "cut: worker-2", 8), ("switch40", "switch_down: true", 40)],
 )
 def test_names_come_back(case: str, fault: str, dark_s: int, engine: str) -> None:
     """To all nodes; of a cut cable also to those who are not the last. Of a dark switch three trials of 29.7 had them after 6.5, 13 and 26 s, and 25 of its
@@ -99,7 +106,9 @@ def test_twenty_more_replicas_take_half_of_the_work(engine: str) -> None:
         for e in ("20.10", engine)
     )
     old, new = (
-        np.median([row["core_s"] - start_work()[1] * row["replaced_s"] for row in trials("scale", e)])
+        np.median(
+            [row["core_s"] - start_work()[1] * row["replaced_s"] for row in trials("scale", e)]
+        )
         for e in ("20.10", engine)
     )
     measured = new / old
@@ -124,13 +133,16 @@ def test_a_cut_node_and_a_lost_leader_take_as_long_on_all(engine: str) -> None:
     for number, name in (("down_s", "node_down_s"), ("rows_gone_s", "gossip_removed_s")):
         fits(np.array(real("cut", engine, number)), samples(cut, name, 40), polled_s=0.15)
     leader = text(
-        f"swarm: {{engine: '{engine}'}}\nfaults: [{{at: 1s, cut: leader}}]\n", workers=1, duration="60s"
+        f"swarm: {{engine: '{engine}'}}\nfaults: [{{at: 1s, cut: leader}}]\n",
+        workers=1,
+        duration="60s",
     )
     fits(np.array(real("leader", engine, "elected_s")), samples(leader, "leader_elected_s", 40))
 
 
 def test_releases_are_told_apart() -> None:
-    assert newest() == "29.7" and set(recorded()) <= set(releases())
+    assert newest() == "29.7"
+    assert set(recorded()) <= set(releases())
     for one in facts().values():
         assert one.steps[0].since == releases()[0]
         assert all(step.how in ("measured", "read") and step.source for step in one.steps)

@@ -29,7 +29,8 @@ def test_it_comes_out_as_reported(name: str) -> None:
     found = [(one.state, one.cause.text if one.cause else "") for one in record.outcomes]
     assert [state for state, _ in found] == [state for state, _ in REPORTS[name]["ends"]]
     for (_, told), (_, words) in zip(found, REPORTS[name]["ends"], strict=True):
-        assert words in told and bool(words) == bool(told)
+        assert words in told
+        assert bool(words) == bool(told)
 
 
 def test_an_expectation_on_what_never_ends_fails_and_says_why() -> None:
@@ -73,7 +74,9 @@ services: {batch: {replicas: 30, networks: [app], work: {busy: 4}, LIMITS}}
 """
 
 
-@pytest.mark.parametrize(("limits", "risk"), [("", True), ("resources: {limits: {cpus: 0.05}}", False)])
+@pytest.mark.parametrize(
+    ("limits", "risk"), [("", True), ("resources: {limits: {cpus: 0.05}}", False)]
+)
 def test_full_processors_are_a_risk_for_heartbeats(limits: str, risk: bool) -> None:
     """Reports blame them for containers that all start again (moby#43508, #48145). A real dockerd sent its heartbeats beside 120 threads on two cores, so
     that is told and not foreseen."""

@@ -41,7 +41,9 @@ def test_a_replacement_on_a_node_that_dies_waits_for_its_delay_and_the_next_for_
 def test_equal_nodes_get_tasks_by_lot() -> None:
     """Of nine nodes without tasks each gets the second one with the same chance: in 30 replications fewer than five of them
     would be seen once in 10 million."""
-    scenario = text("services: {web: {replicas: 1}}\noperations: [{at: 1s, scale: {web: 2}}]\n", workers=7)
+    scenario = text(
+        "services: {web: {replicas: 1}}\noperations: [{at: 1s, scale: {web: 2}}]\n", workers=7
+    )
     seen = set()
     for replication in range(30):
         world = silent(swarm(scenario, replication=replication))

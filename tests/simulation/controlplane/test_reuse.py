@@ -57,10 +57,14 @@ def tenures(text: str, folder: Path) -> list[tuple[str, str, float, float]]:
     found = managed(build_model(scenario), 3, 0)
     times = {(c.what, c.subject): c.at_ps / S for c in found.changes if c.times_ps is None}
     return [
-        (new.name, new.addresses["shop"].rpartition(".")[2], times[What.TASK_LISTENS, new.name],
-         times.get((What.SANDBOX_GONE, new.name), 1e9))
+        (
+            new.name,
+            new.addresses["shop"].rpartition(".")[2],
+            times[What.TASK_LISTENS, new.name],
+            times.get((What.SANDBOX_GONE, new.name), 1e9),
+        )
         for new in found.later
-    ]  # fmt: skip
+    ]
 
 
 def fates(log: RequestLog, since: float, until: float) -> Counter[str]:
@@ -72,25 +76,34 @@ def test_another_service_behind_the_address_refuses(tmp_path: Path) -> None:
     """web.1 dies, then db.1 again and again, until it gets what web.1 had. Half of the requests go there: silence, then RST
     for as long as that task of db lives, then silence."""
     text = killed("web.1", *["db.1"] * 11)
-    first = build_model(scenario_from(text, tmp_path)).tasks["web.1"].addresses["shop"].rpartition(".")[2]
+    first = (
+        build_model(scenario_from(text, tmp_path))
+        .tasks["web.1"]
+        .addresses["shop"]
+        .rpartition(".")[2]
+    )
     name, _, begin, end = next(found for found in tenures(text, tmp_path) if found[1] == first)
-    assert name.startswith("db.1") and end < 40
+    assert name.startswith("db.1")
+    assert end < 40
     log = record(text, tmp_path).workloads["asks"].log
     before = fates(log, 6, begin - 0.5)
-    assert set(before) == {"completed", "timeout"} and before["timeout"] == pytest.approx(
-        before.total() / 2, abs=2
-    )
+    assert set(before) == {"completed", "timeout"}
+    assert before["timeout"] == pytest.approx(before.total() / 2, abs=2)
     during = fates(log, begin + 0.1, end - 0.5)
-    assert set(during) == {"completed", "refused"} and during["refused"] == pytest.approx(
-        during.total() / 2, abs=2
-    )
+    assert set(during) == {"completed", "refused"}
+    assert during["refused"] == pytest.approx(during.total() / 2, abs=2)
     assert set(fates(log, end + 0.5, min(39, end + 2))) == {"completed", "timeout"}
 
 
 def test_a_task_of_the_same_service_behind_the_address_serves(tmp_path: Path) -> None:
     """Only web.1 dies, until it gets its first address again: to a node that has heard of nothing all is as before."""
     text = killed(*["web.1"] * 11)
-    first = build_model(scenario_from(text, tmp_path)).tasks["web.1"].addresses["shop"].rpartition(".")[2]
+    first = (
+        build_model(scenario_from(text, tmp_path))
+        .tasks["web.1"]
+        .addresses["shop"]
+        .rpartition(".")[2]
+    )
     _, _, begin, end = next(found for found in tenures(text, tmp_path) if found[1] == first)
     log = record(text, tmp_path).workloads["asks"].log
     assert fates(log, 6, begin - 0.5)["timeout"] > 100
@@ -131,12 +144,19 @@ def story(
     return with_later(build_model(scenario), [later]), changes
 
 
-def told(found: list[Change], what: What) -> list[tuple[str, int, tuple[tuple[str, ...], ...], list[float]]]:
+def told(
+    found: list[Change], what: What
+) -> list[tuple[str, int, tuple[tuple[str, ...], ...], list[float]]]:
     return [
-        (c.subject, c.value, c.groups, [-1 if at == NEVER_PS else at / S for at in c.times_ps.tolist()])
+        (
+            c.subject,
+            c.value,
+            c.groups,
+            [-1 if at == NEVER_PS else at / S for at in c.times_ps.tolist()],
+        )
         for c in found
         if c.what == what and c.times_ps is not None
-    ]  # fmt: skip
+    ]
 
 
 def test_who_heard_of_the_end_in_time_sees_nothing_of_it() -> None:
@@ -171,7 +191,9 @@ def test_a_list_has_an_address_of_one_service_once(node: str) -> None:
     places = told([change for change in found if change.network == "shop"], What.BACKEND_ADD)
     assert [times for *_, times in places] == [[5.5, 5.2, 8]]
     holders = told(found, What.HOLDER)
-    assert holders == ([("web.1", Holder.TASK, (("web.1.9",),), [-1, -1, 5])] if node == "m-1" else [])
+    assert holders == (
+        [("web.1", Holder.TASK, (("web.1.9",),), [-1, -1, 5])] if node == "m-1" else []
+    )
 
 
 def test_who_keeps_what_dns_said_asks_for_the_address_when_the_row_has_gone() -> None:
@@ -183,7 +205,9 @@ def test_who_keeps_what_dns_said_asks_for_the_address_when_the_row_has_gone() ->
     scenario = loads(text.replace("shop: {}", "shop: {attachable: true}"))
     _, changes = story("db", "m-2", (5.5, 5.2, 6), (2, 3, 4))
     old = build_model(scenario).tasks["web.1"].addresses
-    model = with_later(build_model(scenario), [Later("db", "db.1.9", 1, "m-2", scenario.services["db"], old)])
+    model = with_later(
+        build_model(scenario), [Later("db", "db.1.9", 1, "m-2", scenario.services["db"], old)]
+    )
     assert told(list(given_again(model, changes, 0)), What.HOLDER) == [
         ("web.1", Holder.STRANGER, (), [5.5, 5.2, 6]),
     ]

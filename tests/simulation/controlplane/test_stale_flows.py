@@ -58,7 +58,8 @@ def test_a_flow_goes_on_to_a_dead_node_until_gossip_has_removed_its_row(crash: R
     gone = 5 + view["m-1"]
     assert 9 < gone < 15  # gossip's time-outs
     log = crash.workloads["vip"].log
-    assert not losses(log, 0, 4.99) and not losses(log, gone + 0.01)
+    assert not losses(log, 0, 4.99)
+    assert not losses(log, gone + 0.01)
     found = losses(log, 5.01, gone - 0.01)
     assert set(found) == {"timeout"}
     assert found["timeout"] == pytest.approx(25 * (gone - 5), abs=3)
@@ -78,10 +79,14 @@ def test_who_looked_a_name_up_once_stays_with_the_dead_address(crash: RunRecord)
     assert set(found) == {"timeout"}
     sockets = {number % 20 for number in np.flatnonzero(log.fate != 0)}
     assert found["timeout"] == pytest.approx(5 * 35 * len(sockets), abs=len(sockets))
-    assert 1 <= len(sockets) <= 12  # each takes one of four addresses: 12 or more of 20 in 1e-3 of all runs
+    assert (
+        1 <= len(sockets) <= 12
+    )  # each takes one of four addresses: 12 or more of 20 in 1e-3 of all runs
 
 
-def test_a_client_outside_goes_on_by_another_node_once_the_entry_has_left_one_out(crash: RunRecord) -> None:
+def test_a_client_outside_goes_on_by_another_node_once_the_entry_has_left_one_out(
+    crash: RunRecord,
+) -> None:
     """Its checks come every 2 s; the third that fails, a second later, leaves the node out: by then the rows may still be there."""
     log = crash.workloads["mesh"].log
     assert not losses(log, 0, 4.98)
@@ -90,7 +95,8 @@ def test_a_client_outside_goes_on_by_another_node_once_the_entry_has_left_one_ou
     assert not losses(log, max(last, 12.0) + 0.01)
     # By the dead node a quarter of all came in; a quarter of the rest goes to its task.
     found = losses(log, 5.01, 9.9)
-    assert set(found) == {"timeout"} and found["timeout"] == pytest.approx(4.89 * 100 * 7 / 16, abs=100)
+    assert set(found) == {"timeout"}
+    assert found["timeout"] == pytest.approx(4.89 * 100 * 7 / 16, abs=100)
 
 
 def test_a_drain_does_not_move_open_flows_before_their_task_is_gone(tmp_path: Path) -> None:
@@ -100,7 +106,8 @@ def test_a_drain_does_not_move_open_flows_before_their_task_is_gone(tmp_path: Pa
     first = float(log.start_ps[log.fate != 0][0]) / S
     lost = losses(log)
     assert 7 < first < 9
-    assert set(lost) <= {"refused", "timeout", "reset"} and lost["refused"]
+    assert set(lost) <= {"refused", "timeout", "reset"}
+    assert lost["refused"]
     assert (
         10 <= lost["refused"] <= 60
     )  # a second of the quarter, until the process has ended, and as long as its sandbox stands
@@ -134,7 +141,9 @@ load: {logs: {from: a, to: slow, arrivals: {constant: 1000/s}, datagram: 100B, f
 
 
 @pytest.mark.parametrize("what", [What.TASK_GONE, What.SANDBOX_GONE])
-def test_what_waits_at_a_task_is_lost_with_it_and_the_books_close(what: What, tmp_path: Path) -> None:
+def test_what_waits_at_a_task_is_lost_with_it_and_the_books_close(
+    what: What, tmp_path: Path
+) -> None:
     """Two are at work, the receive buffer is full: all of them are lost when the process ends, and every station's books balance."""
     scenario = scenario_from(HELD, tmp_path)
     plane = DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))
@@ -143,13 +152,16 @@ def test_what_waits_at_a_task_is_lost_with_it_and_the_books_close(what: What, tm
     done = run_out(plane)
     log = done.workloads["logs"].log
     after = log.start_ps >= S // 2
-    assert {FATES[int(f)] for f in log.fate[after]} == {"refused" if what == What.TASK_GONE else "timeout"}
+    assert {FATES[int(f)] for f in log.fate[after]} == {
+        "refused" if what == What.TASK_GONE else "timeout"
+    }
     died = log.fate == FATES.index("reset")
     assert (log.finish_ps[died] == S // 2).all()
     pool = done.stations["slow.1/workers"]
     full = int((log.fate == FATES.index("buffer_full")).sum())
     assert died.sum() == pool.arrived - pool.served - full > 80
-    assert pool.inside == 0 and pool.arrived == pool.served + pool.dropped
+    assert pool.inside == 0
+    assert pool.arrived == pool.served + pool.dropped
     assert (log.fate >= 0).all()
 
 
@@ -160,7 +172,9 @@ def test_what_a_dead_task_has_not_sent_is_lost(tmp_path: Path) -> None:
     )
     text = text.replace("arrivals: {constant: 1000/s}", "arrivals: {constant: 30000/s}")
     scenario = scenario_from(
-        text.replace("networks: [net], work", "networks: [net], resources: {limits: {cpus: 0.05}}, work"),
+        text.replace(
+            "networks: [net], work", "networks: [net], resources: {limits: {cpus: 0.05}}, work"
+        ),
         tmp_path,
     )
     plane = DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))
@@ -170,5 +184,6 @@ def test_what_a_dead_task_has_not_sent_is_lost(tmp_path: Path) -> None:
     log = done.workloads["logs"].log
     assert (log.start_ps < S // 10).all()  # nobody sends after it
     found = losses(log)
-    assert found["reset"] > 100 and not found["open"]
+    assert found["reset"] > 100
+    assert not found["open"]
     assert (log.fate == 0).sum() > 100

@@ -34,20 +34,27 @@ def test_tasks_of_a_machine_that_stood_still_run_twice_until_it_is_back(share: s
         assert 25 < float(row["node_back_s"] or 0) < 27
         assert record.outcomes[0].state == "recovered"
         ends = [line for line in record.timeline if line["what"] == "shutdown"]
-        assert len(ends) == 2 and all(str(line["detail"]) == "on worker-1" for line in ends)
+        assert len(ends) == 2
+        assert all(str(line["detail"]) == "on worker-1" for line in ends)
     world = swarm(scenario(share=share))
     world.env.run(until=34 * S)
-    runs = Counter(c.task.slot for here in world.agents.containers for c in here.values() if c.alive)
+    runs = Counter(
+        c.task.slot for here in world.agents.containers for c in here.values() if c.alive
+    )
     assert sorted(runs.values()) == [1, 1, 1, 1, 2, 2]
     world.env.run(until=89 * S)
-    runs = Counter(c.task.slot for here in world.agents.containers for c in here.values() if c.alive)
+    runs = Counter(
+        c.task.slot for here in world.agents.containers for c in here.values() if c.alive
+    )
     assert sorted(runs.values()) == [1] * 6
 
 
 def test_a_short_standstill_and_a_slow_machine_are_not_missed() -> None:
     for text in (scenario(time="5s"), scenario(share="95%")):
         (record,) = records(text, 1)
-        assert not [line for line in record.timeline if line["what"] in ("node down", "running", "failed")]
+        assert not [
+            line for line in record.timeline if line["what"] in ("node down", "running", "failed")
+        ]
 
 
 def test_a_leader_that_stood_still_finds_another_one() -> None:
@@ -104,7 +111,9 @@ faults: [{at: 10s, steal: node-1, share: SHARE, for: 5s}]
 def test_requests_go_elsewhere_when_the_machine_is_taken_for_dead(engine: str) -> None:
     """Gossip drops a node 5 to 9 s after it fell silent; until then a third of 60 a second goes there: 100 to 180, and five standard deviations of
     these. Those that come in by it have managers alone in front of them here. Nothing fails later, when it is back."""
-    text = scenario().replace("image: {stop: 1s}", "ports: ['8080:80'], work: {cpu: 1ms}, image: {stop: 1s}")
+    text = scenario().replace(
+        "image: {stop: 1s}", "ports: ['8080:80'], work: {cpu: 1ms}, image: {stop: 1s}"
+    )
     text += "outside: {entry: {nodes: [manager-1, manager-2, manager-3]}}\n"
     text += 'load: {users: {from: outside, to: "web:8080", arrivals: 60/s, timeout: 2s, connection: new}}\n'
     result = netsim.run(loads(text), engine=engine, advice="none", replications=1)
@@ -112,7 +121,8 @@ def test_requests_go_elsewhere_when_the_machine_is_taken_for_dead(engine: str) -
     assert not rows["failed_per_s"].any()
     assert 50 <= result.data["workloads"]["users"]["failed"] <= 250
     assert any(
-        line.startswith("A machine from which 99% of its") for line in result.data["setup"]["assumptions"]
+        line.startswith("A machine from which 99% of its")
+        for line in result.data["setup"]["assumptions"]
     )
 
 

@@ -39,7 +39,9 @@ services:
 load:
   users: {from: outside, to: "traefik:80", arrivals: 50/s, timeout: 100s}
 """
-UPDATE = "operations: [{at: 5s, update: {app: {image: {name: 'app:2', start: 1500ms, stop: 10ms}}}}]"
+UPDATE = (
+    "operations: [{at: 5s, update: {app: {image: {name: 'app:2', start: 1500ms, stop: 10ms}}}}]"
+)
 #: What happens to app, and how it is updated; how long the run is (s); from when to when the last failing request may be sent (s after it); requests lost,
 #: in seconds of the whole load. Rows that were measured on a slow swarm have the ranges of the two rules for a calm one (every 15 s a new
 #: list, and silence), over all times at which lists may be asked for; new tasks run sooner here than the 2 s of the rules, so the ends may be earlier.
@@ -49,7 +51,13 @@ CASES = {
     "stop-first": (UPDATE, "{order: stop-first}", 60, (13.6, 28.2), (4.1, 8.8)),
     "start-first": (UPDATE, "{order: start-first}", 60, (0, 22.6), (0, 9.4)),
     "stop-first, 10 s apart": (UPDATE, "{order: stop-first, delay: 10s}", 85, (0, 58.4), (0, 11.8)),
-    "start-first, 10 s apart": (UPDATE, "{order: start-first, delay: 10s}", 85, (0, 52.8), (0, 7.9)),
+    "start-first, 10 s apart": (
+        UPDATE,
+        "{order: start-first, delay: 10s}",
+        85,
+        (0, 52.8),
+        (0, 7.9),
+    ),
     "scaled down": (
         "operations: [{at: 5s, scale: {app: 2}}]",
         "",
@@ -60,7 +68,9 @@ CASES = {
 }
 
 
-def ran(what: str, folder: Path, replication: int, more: str = "", duration_s: int = 45) -> RunRecord:
+def ran(
+    what: str, folder: Path, replication: int, more: str = "", duration_s: int = 45
+) -> RunRecord:
     text = TEXT.replace("duration: 45s", f"duration: {duration_s}s")
     if more:
         text = text.replace("    replicas: 4\n", f"    replicas: 4\n    update_config: {more}\n")
@@ -89,7 +99,12 @@ def test_nothing_fails_while_tasks_are_added(tmp_path: Path) -> None:
 def test_an_empty_list_is_answered_at_once(tmp_path: Path) -> None:
     """No task is left: time-outs until the next list, up to 25 s later, then 404 at once; and again 7 to 22 s after tasks are ordered."""
     log = (
-        ran("operations: [{at: 5s, scale: {app: 0}}, {at: 45s, scale: {app: 4}}]", tmp_path, 0, duration_s=75)
+        ran(
+            "operations: [{at: 5s, scale: {app: 0}}, {at: 45s, scale: {app: 4}}]",
+            tmp_path,
+            0,
+            duration_s=75,
+        )
         .workloads["users"]
         .log
     )

@@ -26,7 +26,9 @@ from tests.helpers import S
 from tests.simulation.controlplane.swarms import swarm, text
 
 TABLE = swarm_table()
-SHOP = "networks: {shop: {}}\nservices: {web: {replicas: 6, networks: [shop], endpoint_mode: dnsrr}}\n"
+SHOP = (
+    "networks: {shop: {}}\nservices: {web: {replicas: 6, networks: [shop], endpoint_mode: dnsrr}}\n"
+)
 PROBES = 8 * (TABLE.ping_bytes + TABLE.ack_bytes)
 
 
@@ -47,10 +49,17 @@ def test_a_swarm_at_rest_by_hand() -> None:
 
 def test_tasks_with_published_ports_have_two_rows_more_each() -> None:
     model = model_of(SHOP, managers=1, workers=2)
-    published = model_of(SHOP.replace("replicas: 6", "replicas: 6, ports: ['8080:80']").replace(", endpoint_mode: dnsrr", ""),
-                         managers=1, workers=2)  # fmt: skip
+    published = model_of(
+        SHOP.replace("replicas: 6", "replicas: 6, ports: ['8080:80']").replace(
+            ", endpoint_mode: dnsrr", ""
+        ),
+        managers=1,
+        workers=2,
+    )
     more = steady_bps(published, TABLE) - steady_bps(model, TABLE)
-    assert more == pytest.approx([8 * TABLE.stream_compression * 2 * 12 * TABLE.table_message_bytes / 30] * 3)
+    assert more == pytest.approx(
+        [8 * TABLE.stream_compression * 2 * 12 * TABLE.table_message_bytes / 30] * 3
+    )
 
 
 def test_a_node_alone_says_nothing() -> None:
@@ -79,7 +88,8 @@ def test_what_leaves_nodes_comes_to_others_and_a_part_of_it_crosses_the_sites() 
     sends = np.arange(1.0, 9.0)
     receives = (sends.sum() - sends) / 7
     found = row_rates(lines, sends, receives)
-    assert found[:8] == pytest.approx(sends) and found[8:16] == pytest.approx(receives)
+    assert found[:8] == pytest.approx(sends)
+    assert found[8:16] == pytest.approx(receives)
     out = {names[0]: found[row] for row, names in enumerate(lines.stations) if row >= 16 and names}
     assert out[port("a", WAN)] == pytest.approx((1 + 2 + 3) * 5 / 7)
     assert out[port("b", WAN)] == pytest.approx((4 + 5 + 6 + 7 + 8) * 3 / 7)
@@ -96,16 +106,21 @@ def test_links_have_so_much_less_for_the_load() -> None:
     for row, names in enumerate(lines.stations):
         for name in names:
             whole = lines.rates_bps[row] / len(names)
-            assert plane.wiring.rate_bps(name) == pytest.approx(whole - rates[row] / len(names), abs=1)
+            assert plane.wiring.rate_bps(name) == pytest.approx(
+                whole - rates[row] / len(names), abs=1
+            )
 
 
 def told(world: object, subject: str, direction: str) -> list[tuple[int, int]]:
     return [
         (change.at_ps, change.value)
         for change in world.journal.changes  # type: ignore[attr-defined]
-        if isinstance(change, Change) and change.what == What.BACKGROUND and change.subject == subject
-        and change.link is not None and change.link.direction == direction
-    ]  # fmt: skip
+        if isinstance(change, Change)
+        and change.what == What.BACKGROUND
+        and change.subject == subject
+        and change.link is not None
+        and change.link.direction == direction
+    ]
 
 
 SLOW = """services: {web: {replicas: 200, ports: ["8080:80"], placement: {constraints: [node.role == manager]}}}
@@ -123,8 +138,11 @@ def test_a_daemon_that_comes_back_copies_the_tables_of_all_others() -> None:
     world.env.run(until=40 * S)
     found = told(world, "worker-2", "receives")
     rest = found[0][1]
-    assert found[-1][1] == rest and max(value for _, value in found) <= 10**6 + rest + 1
-    extra = sum((value - rest) * (until - since) / S for (since, value), (until, _) in pairwise(found))
+    assert found[-1][1] == rest
+    assert max(value for _, value in found) <= 10**6 + rest + 1
+    extra = sum(
+        (value - rest) * (until - since) / S for (since, value), (until, _) in pairwise(found)
+    )
     copies = 3 * world.traffic.tables.bits[world.model.mesh]
     assert copies > 4 * 10**5
     # Besides there are datagrams, and the last part of a tick that is less than a hundredth of the link.
@@ -135,7 +153,9 @@ def test_a_lost_rack_loads_slow_links_and_no_fast_ones() -> None:
     """Suspicions, and rows of forty tasks that start again elsewhere."""
     for rate, some in (("1Mbit", True), ("10Gbit", False)):
         rest = "services: {web: {replicas: 80, networks: [shop]}}\nnetworks: {shop: {}}\nfaults: [{at: 1s, crash: rack=b}]\n"
-        scenario = text(rest, managers=3, workers=6, duration="40s").replace("cores: 2}", "cores: 16, NIC}")
+        scenario = text(rest, managers=3, workers=6, duration="40s").replace(
+            "cores: 2}", "cores: 16, NIC}"
+        )
         scenario = scenario.replace(
             "role: manager, cores: 16, NIC",
             f"role: manager, cores: 16, labels: {{rack: a}}, nic: {{rate: {rate}}}",
@@ -162,6 +182,9 @@ def test_a_real_swarm_at_rest(replicas: int) -> None:
     rows = [row for row in rows if row["replicas"] == replicas]
     model = model_of(SHOP.replace("replicas: 6", f"replicas: {replicas}"), managers=3, workers=2)
     for proto, share in (("udp", 0.02), ("tcp", 0.1)):
-        sent = [(r[f"{proto}_out_bytes"] + FRAMING * r[f"{proto}_out_packets"]) / r["seconds"] for r in rows]
+        sent = [
+            (r[f"{proto}_out_bytes"] + FRAMING * r[f"{proto}_out_packets"]) / r["seconds"]
+            for r in rows
+        ]
         wanted = PROBES / 8 if proto == "udp" else (steady_bps(model, TABLE)[0] - PROBES) / 8
         assert np.mean(sent) == pytest.approx(wanted, rel=share)

@@ -29,9 +29,13 @@ SCALE = text(ONE_MACHINE + "operations: [{at: 1s, scale: {web: 30}}]\n", duratio
 OTHER_WORK = {"five-nodes-1": None, "five-nodes-2": 2.2, "five-nodes-3": 0.1}
 
 
-def measured(case: str, number: str, series: str = "five-nodes-1", skip_first: bool = False) -> np.ndarray:
+def measured(
+    case: str, number: str, series: str = "five-nodes-1", skip_first: bool = False
+) -> np.ndarray:
     rows = [json.loads(line) for line in (DATA / f"{series}.jsonl").open()]
-    found = [r[number] for r in rows if r.get("case") == case and not (skip_first and r["trial"] == 0)]
+    found = [
+        r[number] for r in rows if r.get("case") == case and not (skip_first and r["trial"] == 0)
+    ]
     return np.array(found)
 
 
@@ -63,7 +67,10 @@ def test_cut() -> None:
 @pytest.mark.parametrize("series", OTHER_WORK)
 def test_kill_task(series: str) -> None:
     for number, name in (("exit_seen_s", "exit_seen_s"), ("replica_restored_s", "replaced_s")):
-        fits(measured("kill_task", number, series), samples(KILL, name, COUNT, lab=Lab(OTHER_WORK[series])))
+        fits(
+            measured("kill_task", number, series),
+            samples(KILL, name, COUNT, lab=Lab(OTHER_WORK[series])),
+        )
 
 
 @pytest.mark.slow
@@ -92,7 +99,8 @@ def test_a_killed_daemon() -> None:
 
 
 SEVEN = text(
-    ONE_MACHINE.replace("worker-2]", "worker-2, worker-3, worker-4]") + "faults: [{at: 1s, FAULT}]\n",
+    ONE_MACHINE.replace("worker-2]", "worker-2, worker-3, worker-4]")
+    + "faults: [{at: 1s, FAULT}]\n",
     workers=4,
     duration="38s",
 )
@@ -109,7 +117,9 @@ ONE = text(
 @pytest.mark.parametrize("case", ["cut", "kill_daemon"])
 def test_seven_nodes(case: str) -> None:
     """What heartbeats and the restart delay pace does not depend on the number of nodes."""
-    scenario = SEVEN.replace("FAULT", {"cut": "cut: worker-4, for: 21s"}.get(case, "kill_daemon: worker-4"))
+    scenario = SEVEN.replace(
+        "FAULT", {"cut": "cut: worker-4, for: 21s"}.get(case, "kill_daemon: worker-4")
+    )
     for number, name in (("node_down_s", "node_down_s"), ("replicas_restored_s", "replaced_s")):
         real = measured(case, number, "other-sizes")
         fits(real, samples(scenario, name, COUNT, lab=Lab(OTHER_WORK["five-nodes-3"])))
@@ -127,7 +137,9 @@ def test_seven_nodes(case: str) -> None:
 def test_kill_task_on_swarms_of_other_sizes(nodes: int, scenario: str, other_work: float) -> None:
     rows = [json.loads(line) for line in (DATA / "other-sizes.jsonl").open()]
     for number, name in (("exit_seen_s", "exit_seen_s"), ("replica_restored_s", "replaced_s")):
-        real = np.array([r[number] for r in rows if r.get("nodes") == nodes and r["case"] == "kill_task"])
+        real = np.array(
+            [r[number] for r in rows if r.get("nodes") == nodes and r["case"] == "kill_task"]
+        )
         assert len(real) == 5
         fits(real, samples(scenario, name, COUNT, lab=Lab(other_work)))
 

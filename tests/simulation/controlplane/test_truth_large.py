@@ -25,7 +25,9 @@ services: {{web: {{replicas: 48, networks: [shop], endpoint_mode: dnsrr, stop_gr
 """
 LOST = [f"worker-{k}" for k in range(5, 11)]
 RACK = text(
-    LAB + f"faults: [{', '.join(f'{{at: 1s, cut: {n}}}' for n in LOST)}]\n", workers=21, duration="40s"
+    LAB + f"faults: [{', '.join(f'{{at: 1s, cut: {n}}}' for n in LOST)}]\n",
+    workers=21,
+    duration="40s",
 )
 LEADER = text(LAB + "faults: [{at: 1s, cut: leader, for: 50s}]\n", workers=21, duration="120s")
 QUORUM = text(
@@ -36,7 +38,9 @@ QUORUM = text(
 
 
 def real(series: str) -> list[dict]:  # type: ignore[type-arg]
-    return [row for row in map(json.loads, (DATA / f"{series}.jsonl").open()) if "provenance" not in row]
+    return [
+        row for row in map(json.loads, (DATA / f"{series}.jsonl").open()) if "provenance" not in row
+    ]
 
 
 def found(scenario: str, number: str, fault: int = 0) -> np.ndarray:
@@ -49,13 +53,19 @@ def found(scenario: str, number: str, fault: int = 0) -> np.ndarray:
 def burials(nodes: int) -> np.ndarray:
     """When each other node took out one whose cable was pulled: a row for each replication, ascending (s)."""
     found = []
-    scenario = text("swarm: {engine: '20.10'}\nfaults: [{at: 1s, cut: worker-1}]", workers=nodes - 3)
+    scenario = text(
+        "swarm: {engine: '20.10'}\nfaults: [{at: 1s, cut: worker-1}]", workers=nodes - 3
+    )
     for number in range(FEW):
         world = swarm(scenario, replication=number)
         dead, when = world.underlay.index["worker-1"], []
 
         def buried(
-            observers: np.ndarray, node: int, dead: int = dead, when: list[int] = when, env=world.env
+            observers: np.ndarray,
+            node: int,
+            dead: int = dead,
+            when: list[int] = when,
+            env=world.env,
         ) -> None:  # type: ignore[no-untyped-def]
             when += [env.now - S] * len(observers) * (node == dead)
 
@@ -77,7 +87,8 @@ def test_a_death_gets_about(nodes: int, trials: int) -> None:
         fits(one, list(other), polled_s=0)
     spread, told_spread = (when[:, -1] - when[:, 0] for when in (gone, told))
     fits(spread, list(told_spread), polled_s=0)
-    assert np.median(spread) < 0.4 and spread.max() < 0.6
+    assert np.median(spread) < 0.4
+    assert spread.max() < 0.6
 
 
 @pytest.mark.slow
@@ -102,13 +113,21 @@ def test_a_leader_is_lost_with_its_tasks() -> None:
     ):
         fits(np.array([row[number] for row in rows]), list(found(LEADER, name)))
     back = [row["node_back_s_after_plugging"] for row in rows]
-    fits(np.array([np.inf if at is None else at for at in back]), list(found(LEADER, "node_back_s") - 50))
+    fits(
+        np.array([np.inf if at is None else at for at in back]),
+        list(found(LEADER, "node_back_s") - 50),
+    )
 
 
 @pytest.mark.slow
 def test_a_quorum_comes_back() -> None:
     """What candidates sent meanwhile is there when their cables are; whose log is behind is not elected."""
     elected = [
-        (seen(world, "leader elected", 41) or np.inf) - 41 for world in worlds(QUORUM, FEW, gossip=False)
+        (seen(world, "leader elected", 41) or np.inf) - 41
+        for world in worlds(QUORUM, FEW, gossip=False)
     ]
-    fits(np.array([row["leader_elected_s_after_plugging"] for row in real("quorum")]), elected, polled_s=0)
+    fits(
+        np.array([row["leader_elected_s_after_plugging"] for row in real("quorum")]),
+        elected,
+        polled_s=0,
+    )

@@ -89,13 +89,18 @@ def test_on_a_busy_machine(scenario: str, case: str, numbers: dict[str, str]) ->
     reason="the machine was busiest then (load 14 to 17 against 12 of the killed tasks): 58 s, simulated 54",
 )
 def test_a_rolling_update_two_at_a_time() -> None:
-    fits(real("update", "all_new_s"), samples(UPDATED, "replaced_s", COUNT // 2, lab=Lab(OTHER_WORK)))
+    fits(
+        real("update", "all_new_s"), samples(UPDATED, "replaced_s", COUNT // 2, lab=Lab(OTHER_WORK))
+    )
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("scenario", "case", "number"),
-    [(KILLED, "kill_tasks", "replica_restored_s"), (UPDATED, "update", "all_new_s")],  # the first is fitted
+    [
+        (KILLED, "kill_tasks", "replica_restored_s"),
+        (UPDATED, "update", "all_new_s"),
+    ],  # the first is fitted
 )
 def test_it_fits_on_a_machine_with_less_to_do(scenario: str, case: str, number: str) -> None:
     """Loads of 2 to 5: what the killed tasks say of other work (three threads) also gives the update's time."""
@@ -110,5 +115,7 @@ def test_an_update_is_over_a_delay_and_the_monitoring_after_its_last_task() -> N
     for world in worlds(UPDATED, 10, Lab(OTHER_WORK), gossip=False):
         done = seen(world, "update completed")
         last = max(float(str(row["t_s"])) for row in world.timeline if row["what"] == "running")
-        assert done is not None and 8 <= done - last < 8.2
-    assert (took > 7.9).all() and (took < 8.3).all()
+        assert done is not None
+        assert 8 <= done - last < 8.2
+    assert (took > 7.9).all()
+    assert (took < 8.3).all()

@@ -69,7 +69,9 @@ def test_a_job_has_what_requests_leave(rate: int, tmp_path: Path) -> None:
     run.run()
     assert took(run) == pytest.approx(16 / (2 - 0.004 * rate), rel=0.06)
     *_, cores, _ = run.one_pass(run.managed())
-    assert cores.looks[-1][1, 1] / S == pytest.approx(16, rel=0.03)  # what its threads had in the data plane
+    assert cores.looks[-1][1, 1] / S == pytest.approx(
+        16, rel=0.03
+    )  # what its threads had in the data plane
     assert run.count - 1 <= 3
 
 
@@ -78,16 +80,20 @@ def test_on_a_full_node_a_job_has_its_share_by_threads(tmp_path: Path) -> None:
     12 s."""
     run = passes(text("users: 200", workers=6).replace("run: 8s", "run: 3s"), tmp_path)
     run.run()
-    assert took(run) == pytest.approx(12, rel=0.05) and run.count <= 3
+    assert took(run) == pytest.approx(12, rel=0.05)
+    assert run.count <= 3
 
 
 def test_more_load_never_ends_a_job_earlier(tmp_path: Path) -> None:
     found = []
     for rate in (20, 220, 420):
-        run = passes(text(f"arrivals: {{poisson: {rate}/s}}").replace("run: 8s", "run: 4s"), tmp_path)
+        run = passes(
+            text(f"arrivals: {{poisson: {rate}/s}}").replace("run: 8s", "run: 4s"), tmp_path
+        )
         run.run()
         found.append(took(run))
-    assert found == sorted(found) and found[-1] > 4 * found[0]
+    assert found == sorted(found)
+    assert found[-1] > 4 * found[0]
 
 
 def test_jobs_one_after_the_other_are_each_as_late(tmp_path: Path) -> None:
@@ -95,12 +101,16 @@ def test_jobs_one_after_the_other_are_each_as_late(tmp_path: Path) -> None:
     load was seen first."""
     written = text("arrivals: {poisson: 200/s}").replace("run: 8s", "run: 2s")
     run = passes(
-        written.replace("replicas: 0,", "replicas: 0, max_concurrent: 1,").replace("job: 1}", "job: 4}"),
+        written.replace("replicas: 0,", "replicas: 0, max_concurrent: 1,").replace(
+            "job: 1}", "job: 4}"
+        ),
         tmp_path,
     )
     run.run()
     runs = [(end - begin) / S for begin, end in run.managed().machines[1][1].runs]
-    assert len(runs) == 4 and sum(runs) == pytest.approx(16 / 1.2, rel=0.05) and run.count <= 4
+    assert len(runs) == 4
+    assert sum(runs) == pytest.approx(16 / 1.2, rel=0.05)
+    assert run.count <= 4
 
 
 def test_the_flow_engine_tells_the_same_end(tmp_path: Path) -> None:
@@ -113,8 +123,12 @@ def test_the_flow_engine_tells_the_same_end(tmp_path: Path) -> None:
     )
     model = build_model(scenario)
     runs = [simulate(DataPlane, scenario, model, 3, 0), simulate_flow(scenario, model, 3, 0)]
-    ends = [next(float(str(row["t_s"])) for row in run.timeline if row["what"] == "complete") for run in runs]
-    assert 4 + 6 < ends[0] < 4 + 7.5 and ends[1] == pytest.approx(ends[0], abs=0.3)
+    ends = [
+        next(float(str(row["t_s"])) for row in run.timeline if row["what"] == "complete")
+        for run in runs
+    ]
+    assert 4 + 6 < ends[0] < 4 + 7.5
+    assert ends[1] == pytest.approx(ends[0], abs=0.3)
 
 
 @pytest.mark.parametrize("rest", ["", "faults: [{at: 20s, kill_task: web.1}]\n"])
@@ -130,9 +144,13 @@ def test_nothing_runs_again_where_cores_are_not_short(
     assert run.count == 1
     monkeypatch.setattr(Observer, "delays", lambda self, machines: False)
     plain = passes(written, tmp_path).run()
-    assert found.timeline == plain.timeline and found.failovers == plain.failovers
-    assert found.stations == plain.stations and found.warnings == plain.warnings
-    assert np.array_equal(found.workloads["users"].log.finish_ps, plain.workloads["users"].log.finish_ps)
+    assert found.timeline == plain.timeline
+    assert found.failovers == plain.failovers
+    assert found.stations == plain.stations
+    assert found.warnings == plain.warnings
+    assert np.array_equal(
+        found.workloads["users"].log.finish_ps, plain.workloads["users"].log.finish_ps
+    )
 
 
 def test_a_replacement_starts_later_on_a_full_node(tmp_path: Path) -> None:
@@ -145,19 +163,31 @@ def test_a_replacement_starts_later_on_a_full_node(tmp_path: Path) -> None:
         written = written.replace(
             "operations: [{at: 4s, scale: {job: 1}}]", "faults: [{at: 4s, kill_task: web.1}]"
         ).replace("duration: 40s", "duration: 25s")
-        written = written.replace("zero.yaml", "stock")  # threads that never sleep stay where they are
+        written = written.replace(
+            "zero.yaml", "stock"
+        )  # threads that never sleep stay where they are
         runs = [passes(written, tmp_path, replication) for replication in range(3)]
         found.append(np.mean([float(run.run().failovers[0]["replaced_s"] or 99) for run in runs]))
         assert all(run.count <= 4 for run in runs)
-    assert found[0] < 8 and found[0] + 1.5 < found[1] < 20
+    assert found[0] < 8
+    assert found[0] + 1.5 < found[1] < 20
 
 
 def test_what_is_left_by_hand() -> None:
     """Four cores: half of them free in the first second, none in the next, in which six threads wait;
     computing threads had 0.8 there."""
-    use = Use([0, S, 2 * S], np.array([[0.5], [0.0]]), np.array([[1.0], [6.0]]), np.array([[np.nan], [0.8]]))
+    use = Use(
+        [0, S, 2 * S],
+        np.array([[0.5], [0.0]]),
+        np.array([[1.0], [6.0]]),
+        np.array([[np.nan], [0.8]]),
+    )
     left = Left(use, 0, 4)
-    assert left.spared(0, 1) == left.spared(0, 2) == 1 and left.spared(0, 4) == 0.5
-    assert left.spared(S, 2) == pytest.approx(2 / 8 * 4 / 2) and left.spared(9 * S, 2) == left.spared(S, 2)
-    assert left.got(0, 4) == 0.5 and left.got(S, 4) == 0.8
-    assert left.lasts(S // 4) == 0.75 * S and left.lasts(2 * S) == float("inf")
+    assert left.spared(0, 1) == left.spared(0, 2) == 1
+    assert left.spared(0, 4) == 0.5
+    assert left.spared(S, 2) == pytest.approx(2 / 8 * 4 / 2)
+    assert left.spared(9 * S, 2) == left.spared(S, 2)
+    assert left.got(0, 4) == 0.5
+    assert left.got(S, 4) == 0.8
+    assert left.lasts(S // 4) == 0.75 * S
+    assert left.lasts(2 * S) == float("inf")

@@ -62,13 +62,18 @@ def fits(real: np.ndarray, simulated: np.ndarray) -> None:
     seen = simulated + np.random.default_rng(1).uniform(0, 0.05, len(simulated))
     low, high = np.percentile(seen, [1, 99])
     outside = int(((real < low) | (real > high)).sum())
-    assert len(real) == 12 and binom.sf(outside - 1, len(real), 0.02) > 0.001, (low, high, sorted(real))
+    assert len(real) == 12 and binom.sf(outside - 1, len(real), 0.02) > 0.001, (
+        low,
+        high,
+        sorted(real),
+    )
 
 
 def test_the_intervals_are_those_of_the_rfcs() -> None:
     """RFC 5798, 6.1; RFC 3768, 6.1, whose skew is in seconds whatever the interval."""
     two, three = Vrrp(advert_int="2s"), Vrrp(version=3, advert_int="200ms")  # type: ignore[arg-type]
-    assert skew_ps(two, 100) == (256 - 100) * S // 256 and skew_ps(three, 100) == (256 - 100) * S // 5 // 256
+    assert skew_ps(two, 100) == (256 - 100) * S // 256
+    assert skew_ps(three, 100) == (256 - 100) * S // 5 // 256
     assert master_down_ps(two, 254) == 6 * S + 2 * S // 256
     assert master_down_ps(three, 1) == 3 * S // 5 + 255 * S // 5 // 256
     assert skew_ps(two, 255) < skew_ps(two, 254)
@@ -107,7 +112,9 @@ def test_a_failed_script_against_a_real_one(name: str) -> None:
     scenario = entry(words, "faults: [{at: 5s, kill_daemon: manager-1}]\n", "9s")
     fits(measured(name, "script", "takeover_s"), np.array(samples(scenario, "takeover_s", COUNT)))
     real = measured(name, "script", "takeover_s") - measured(name, "script", "zero_s")
-    skew = skew_ps(Vrrp(version=2) if name == "v2" else Vrrp(version=3, advert_int="200ms"), 100) / S  # type: ignore[arg-type]
+    skew = (
+        skew_ps(Vrrp(version=2) if name == "v2" else Vrrp(version=3, advert_int="200ms"), 100) / S
+    )  # type: ignore[arg-type]
     assert (np.abs(real - skew) < 0.05).all()
 
 
@@ -115,8 +122,12 @@ def test_gratuitous_arps_come_at_once_and_after_five_seconds() -> None:
     """All of them are lost with the first set's loss of 1, so the router in front hears the second one."""
     rows = [json.loads(line) for line in DATA.open()]
     real = next(r["garps_s"] for r in rows if r.get("case") == "second garps")
-    assert len(real) == 10 and max(real[:5]) < 0.1 and all(abs(at - 5) < 0.1 for at in real[5:])
-    events = "{at: 5s, cut: manager-1}, {at: 5s, link: manager-2, loss: 100%, one_way: true, for: 5s}"
+    assert len(real) == 10
+    assert max(real[:5]) < 0.1
+    assert all(abs(at - 5) < 0.1 for at in real[5:])
+    events = (
+        "{at: 5s, cut: manager-1}, {at: 5s, link: manager-2, loss: 100%, one_way: true, for: 5s}"
+    )
     found = moves(entry(SETS["v3"], f"faults: [{events}]\n"))
     # manager-3 does not hear manager-2 and takes over, until it does; manager-2 answers it with its own.
     assert [node for _, node in found] == ["manager-3", "manager-2"]
@@ -127,7 +138,8 @@ def test_a_backup_of_a_higher_priority_waits_or_leaves_it() -> None:
     cut = "faults: [{at: 2s, cut: manager-1, for: 6s}]\n"
     usual, left = holders(entry("", cut)), holders(entry("nopreempt: true", cut))
     late = holders(entry("preempt_delay: 10s", cut))
-    assert usual[-1][1] == late[-1][1] == "manager-1" and left[-1][1] == "manager-2"
+    assert usual[-1][1] == late[-1][1] == "manager-1"
+    assert left[-1][1] == "manager-2"
     assert usual[-1][0] == pytest.approx(8 + 3 + 106 / 256, abs=0.01)
     # The delay begins with the first advertisement of the lower master; then its clock has to run out.
     assert 8 + 10 + 2 < late[-1][0] < 8 + 1 + 10 + 1 + 3.5
@@ -135,7 +147,9 @@ def test_a_backup_of_a_higher_priority_waits_or_leaves_it() -> None:
 
 def test_the_router_in_front_asks_again_where_no_gratuitous_arp_comes() -> None:
     """All of them are lost, and the link is well again after that: half to one and a half of 30 s, 5 s, and three probes."""
-    events = "{at: 5s, cut: manager-1}, {at: 5s, link: manager-2, loss: 100%, one_way: true, for: 4s}"
+    events = (
+        "{at: 5s, cut: manager-1}, {at: 5s, link: manager-2, loss: 100%, one_way: true, for: 4s}"
+    )
     words = "garp_master_delay: 0s"
     scenario = (
         entry(words, f"faults: [{events}]\n", "60s")
@@ -145,7 +159,8 @@ def test_the_router_in_front_asks_again_where_no_gratuitous_arp_comes() -> None:
     found = [moves(scenario, k, 60) for k in range(16)]
     assert all([node for _, node in one] == ["manager-2"] for one in found)
     took = np.array([one[0][0] - 5 for one in found])
-    assert took.min() >= 15 + 8 and took.max() <= 45 + 8
+    assert took.min() >= 15 + 8
+    assert took.max() <= 45 + 8
     # A mean of 16 of a uniform width of 30 has a deviation of 2.2; four of them are exceeded once in 16,000.
     assert abs(took.mean() - 38) < 4 * 30 / 12**0.5 / 16**0.5
 
@@ -158,29 +173,41 @@ def test_weights_move_priorities() -> None:
         found = moves(entry(words, kill))
         assert [node for _, node in found] == ["manager-2", "manager-1"], weight
         # Two runs fail, then three advertisements are missed; three runs succeed, and again.
-        assert 5 + 1 + 2.4 < found[0][0] < 5 + 2 + 3.7 and 10 + 2 + 2.4 < found[1][0] < 10 + 3 + 3.7
+        assert 5 + 1 + 2.4 < found[0][0] < 5 + 2 + 3.7
+        assert 10 + 2 + 2.4 < found[1][0] < 10 + 3 + 3.7
     assert holders(entry("track_script: [{script: dockerd, weight: -40}]", kill)) == []
 
 
 def test_a_manager_without_quorum_gives_the_address_up() -> None:
-    cut = "faults: [{at: 5s, partition: [[manager-1], [manager-2, manager-3, worker-1]], for: 40s}]\n"
+    cut = (
+        "faults: [{at: 5s, partition: [[manager-1], [manager-2, manager-3, worker-1]], for: 40s}]\n"
+    )
     words = "track_script: [{script: quorum}]"
-    usual, quorum = moves(entry("", cut, "80s"), until=80), moves(entry(words, cut, "80s"), until=80)
+    usual, quorum = (
+        moves(entry("", cut, "80s"), until=80),
+        moves(entry(words, cut, "80s"), until=80),
+    )
     # The router in front believes whoever said last that he has it, which is the majority's in both.
     assert [node for _, node in usual] == [node for _, node in quorum] == ["manager-2", "manager-1"]
     # Without the script both sides have a master all the while; with it, manager-1 has first to follow a leader again.
     states = {}
-    for name, scenario in {"usual": entry("", cut, "80s"), "quorum": entry(words, cut, "80s")}.items():
+    for name, scenario in {
+        "usual": entry("", cut, "80s"),
+        "quorum": entry(words, cut, "80s"),
+    }.items():
         found = swarm(scenario)
         found.env.run(until=44 * S)
         assert found.vrrp is not None
         states[name] = found.vrrp.routers[0].state
     assert states == {"usual": State.MASTER, "quorum": State.FAULT}
-    assert usual[-1][0] < 46 and quorum[-1][0] > 45 + 3
+    assert usual[-1][0] < 46
+    assert quorum[-1][0] > 45 + 3
 
 
 def test_two_masters_of_a_partition_become_one_when_it_heals() -> None:
-    cut = "faults: [{at: 5s, partition: [[manager-1], [manager-2, manager-3, worker-1]], for: 10s}]\n"
+    cut = (
+        "faults: [{at: 5s, partition: [[manager-1], [manager-2, manager-3, worker-1]], for: 10s}]\n"
+    )
     found = swarm(entry("", cut))
     assert found.vrrp is not None
     states = {}
@@ -188,7 +215,12 @@ def test_two_masters_of_a_partition_become_one_when_it_heals() -> None:
         found.env.run(until=at * S)
         states[at] = [router.state for router in found.vrrp.routers]
     one = [State.MASTER, State.BACKUP, State.BACKUP]
-    assert states[4] == states[18] == one and states[12] == [State.MASTER, State.MASTER, State.BACKUP]
+    assert states[4] == states[18] == one
+    assert states[12] == [
+        State.MASTER,
+        State.MASTER,
+        State.BACKUP,
+    ]
     # The router in front believes whoever said so last.
     said = [node for _, node in found.journal.addresses if node]
     assert said == ["manager-1", "manager-2", "manager-1"]
@@ -219,7 +251,8 @@ def test_what_is_not_simulated_while_all_is_well_changes_nothing() -> None:
         short = holders(scenario, replication, 120)
         with patch.object(Instances, "_quiet", lambda self: False):
             whole = holders(scenario, replication, 120)
-        assert short == whole and len(short) >= 6
+        assert short == whole
+        assert len(short) >= 6
 
 
 @pytest.mark.parametrize("replication", range(4))
@@ -235,7 +268,8 @@ def test_only_one_is_master_while_nothing_is_wrong(replication: int) -> None:
         if well > 10:
             seen += 1
             states = [router.state for router in found.vrrp.routers]
-            assert states == [State.MASTER, State.BACKUP, State.BACKUP] and found.vrrp.holder == 0
+            assert states == [State.MASTER, State.BACKUP, State.BACKUP]
+            assert found.vrrp.holder == 0
     assert seen > 50
 
 
@@ -285,25 +319,33 @@ def test_what_clients_feel_of_a_takeover(tmp_path: Path) -> None:
     assert set(fates(found, "kept", 0, gone - 0.2)) == {"completed"}
     # 20 users, a connection each: requests into the void are sent again after 0.2, 0.6, 1.4, 3 s, and then there is a RST.
     lost = fates(found, "kept", gone - 0.2, there)
-    assert lost.count("reset") + lost.count("timeout") == 20 and lost.count("reset") >= 15
+    assert lost.count("reset") + lost.count("timeout") == 20
+    assert lost.count("reset") >= 15
     back = 17 + 3 + 106 / 256
     again = fates(found, "kept", there + 6.5, 24)
     # A new connection lasts 120 ms: only what is open just then is reset.
     assert set(fates(found, "anew", there + 1, back - 0.15)) == {"completed"}
     assert set(fates(found, "anew", back - 0.15, back)) == {"completed", "reset"}
     assert set(fates(found, "anew", back + 0.01, 24)) == {"completed"}
-    assert again.count("reset") == 20 and set(again) == {"completed", "reset"}
+    assert again.count("reset") == 20
+    assert set(again) == {"completed", "reset"}
     log = found.workloads["kept"].log
     resets = log.start_ps[(log.fate == FATES.index("reset")) & (log.start_ps > 10 * S)] / S
-    assert back - 0.2 < resets.min() and resets.max() < back + 0.3
+    assert back - 0.2 < resets.min()
+    assert resets.max() < back + 0.3
 
 
-STREAM = LOADED.replace("ports: ['8080:80']", "ports: ['8080:80', {published: 514, target: 514, protocol: udp}]").replace(
-    "load:\n", "load:\n  logs: {from: outside, to: 'web:514', arrivals: {constant: 100/s}, datagram: 300B, flows: 10}\n"
-)  # fmt: skip
+STREAM = LOADED.replace(
+    "ports: ['8080:80']", "ports: ['8080:80', {published: 514, target: 514, protocol: udp}]"
+).replace(
+    "load:\n",
+    "load:\n  logs: {from: outside, to: 'web:514', arrivals: {constant: 100/s}, datagram: 300B, flows: 10}\n",
+)
 
 
-def test_datagrams_to_the_address_are_lost_while_nobody_has_it_and_then_balanced_anew(tmp_path: Path) -> None:
+def test_datagrams_to_the_address_are_lost_while_nobody_has_it_and_then_balanced_anew(
+    tmp_path: Path,
+) -> None:
     """A socket knows of nothing: what it sends is lost from the fault until it is sent to the new holder, which makes entries of
     its own. When the address goes back, nothing is lost."""
     scenario = scenario_from(STREAM.replace("FAULTS", "{at: 5s, cut: m-1, for: 12s}"), tmp_path)

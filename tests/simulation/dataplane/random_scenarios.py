@@ -14,13 +14,19 @@ Step = dict[str, Any]
 
 DURATIONS = ("0s", "1us", "100us", "1ms", "3ms", "7ms")
 SPREADS = (
-    "{exponential: {mean: 2ms}}", "{lognormal: {mean: 1ms, cv: 2}}", "{uniform: {low: 0s, high: 4ms}}",
-)  # fmt: skip
+    "{exponential: {mean: 2ms}}",
+    "{lognormal: {mean: 1ms, cv: 2}}",
+    "{uniform: {low: 0s, high: 4ms}}",
+)
 SIZES = ("0B", "1B", "600B", "1448B", "12KiB", "70KiB", "300KiB")
 PROFILES = ("stock", "tuned", "zero.yaml", "tight.yaml", "old.yaml", "race.yaml", "cores.yaml")
 OFFLOADS = (
-    "tso, gro, rfs, rx-checksum, tx-checksum", "rfs", "tso, gro, rps, rx-checksum, tx-checksum", "rps", "tso, tx-checksum",
-)  # fmt: skip
+    "tso, gro, rfs, rx-checksum, tx-checksum",
+    "rfs",
+    "tso, gro, rps, rx-checksum, tx-checksum",
+    "rps",
+    "tso, tx-checksum",
+)
 
 
 class Draw(random.Random):
@@ -45,7 +51,9 @@ def connection(draw: Draw) -> str:
 
 def exchange(draw: Draw) -> str:
     """What requests of a workload and calls of a service have in common."""
-    text = f"request: {draw.of(*SIZES)}, response: {draw.of(*SIZES)}, connection: {connection(draw)}"
+    text = (
+        f"request: {draw.of(*SIZES)}, response: {draw.of(*SIZES)}, connection: {connection(draw)}"
+    )
     if draw.random() < 0.5:
         text += f", timeout: {draw.of('2ms', '20ms', '150ms')}"
         text += draw.maybe(
@@ -70,12 +78,24 @@ def service(draw: Draw, name: str, targets: Sequence[str]) -> str:
     work += draw.maybe(", receive_buffer: 0B", ", receive_buffer: 3000B", ", busy: 1", ", busy: 2")
     words = f"networks: [net], work: {{{work}}}, calls: {calls(draw, targets)}"
     scheduler = draw.of(
-        "rr", "rr", "wrr", "lc", "wlc", "sh", "dh", "mh", "sed", "lblc", "lblcr", "nq", "fo", "ovf", "twos"
+        "rr",
+        "rr",
+        "wrr",
+        "lc",
+        "wlc",
+        "sh",
+        "dh",
+        "mh",
+        "sed",
+        "lblc",
+        "lblcr",
+        "nq",
+        "fo",
+        "ovf",
+        "twos",
     )
     sticky = draw.maybe(", persistence: 20ms", ", persistence: 1h, persistence_prefix: 30")
-    words += (
-        f", ipvs: {{scheduler: {scheduler}, flags: {draw.of('[]', '[port]', '[fallback, port]')}{sticky}}}"
-    )
+    words += f", ipvs: {{scheduler: {scheduler}, flags: {draw.of('[]', '[port]', '[fallback, port]')}{sticky}}}"
     words += draw.maybe(", resources: {limits: {cpus: 0.3}}", ", resources: {limits: {cpus: 1.5}}")
     most = 3
     if name == "web":
@@ -84,7 +104,9 @@ def service(draw: Draw, name: str, targets: Sequence[str]) -> str:
         words += f", ports: [{{published: 8080, target: 80, mode: {mode}}}, {{published: 53, target: 53, mode: {mode}, protocol: udp}}]"
     elif draw.random() < 0.3:
         words += ", endpoint_mode: dnsrr"
-    return f"  {name}: {{replicas: {draw.of(1, 1, 2, 2, most, 0 if name == 'api' else 1)}, {words}}}\n"
+    return (
+        f"  {name}: {{replicas: {draw.of(1, 1, 2, 2, most, 0 if name == 'api' else 1)}, {words}}}\n"
+    )
 
 
 def load(draw: Draw, name: str) -> str:
@@ -105,17 +127,26 @@ def load(draw: Draw, name: str) -> str:
         words += f"bulk: {draw.of('100KB', '1MB', '3333333B')}, flows: {draw.randint(1, 3)}, start: {draw.of('0s', '9ms', '50ms')}"
         words += draw.maybe(", write: 128KiB", ", write: 130000B", ", write: 5000B")
         words += draw.maybe(
-            ", connection: {tls: true}", ", connection: {congestion: reno}", ", connection: {congestion: bbr}"
+            ", connection: {tls: true}",
+            ", connection: {congestion: reno}",
+            ", connection: {congestion: bbr}",
         )
     elif kind == "datagrams":
         words += f"arrivals: {{{draw.of('poisson', 'constant')}: {draw.of('300/s', '3000/s')}}}, "
         words += f"datagram: {draw.of('1B', '172B', '1200B')}, flows: {draw.randint(1, 3)}"
     else:
         rate = draw.of("20/s", "100/s", "400/s")
-        words += draw.of(
-            f"arrivals: {{poisson: {rate}}}", f"arrivals: {{constant: {rate}}}", f"arrivals: {{lognormal: {{rate: {rate}, cv: 3}}}}",
-            "arrivals: {poisson: [[0s, 0/s], [200ms, 300/s]]}", "users: 1, think: 5ms", "users: 9, think: {exponential: {mean: 10ms}}",
-        ) + f", {exchange(draw)}"  # fmt: skip
+        words += (
+            draw.of(
+                f"arrivals: {{poisson: {rate}}}",
+                f"arrivals: {{constant: {rate}}}",
+                f"arrivals: {{lognormal: {{rate: {rate}, cv: 3}}}}",
+                "arrivals: {poisson: [[0s, 0/s], [200ms, 300/s]]}",
+                "users: 1, think: 5ms",
+                "users: 9, think: {exponential: {mean: 10ms}}",
+            )
+            + f", {exchange(draw)}"
+        )
         words += "" if source == "outside" else draw.maybe(", dns: {cache: true}")
     return f"  {name}: {{{words}}}\n"
 
@@ -123,10 +154,14 @@ def load(draw: Draw, name: str) -> str:
 def ground(draw: Draw) -> str:
     """Nodes, what they stand on, and what is between them."""
     nic = f"nic: {{rate: {draw.of('20Mbit', '1Gbit', '10Gbit')}, ring: {draw.of(8, 64, 1024)}, rx_queues: {draw.randint(1, 3)}"
-    nic += draw.maybe(", pps: 3000/s", ", burst: {baseline: 15Mbit, credit: 200KB}", ", qdisc: fq_codel")
+    nic += draw.maybe(
+        ", pps: 3000/s", ", burst: {baseline: 15Mbit, credit: 200KB}", ", qdisc: fq_codel"
+    )
     nic += draw.maybe(", bond: {links: 2}", ", bond: {links: 3, mode: active-backup}")
     nic += draw.maybe(*(f", offloads: [{words}]" for words in OFFLOADS))
-    mtu, other = draw.of((1500, 0), (1500, 0), (1450, 0), (9000, 0), (1500, 1400), (1450, 1500), (9000, 1500))
+    mtu, other = draw.of(
+        (1500, 0), (1500, 0), (1450, 0), (9000, 0), (1500, 1400), (1450, 1500), (9000, 1500)
+    )
     profile = draw.of(*PROFILES)
     threads = draw.random() < 0.25
     cores = draw.of("2, smt: 0.6", "4, smt: 0.75") if threads else draw.randint(1, 3)
@@ -139,9 +174,10 @@ def ground(draw: Draw) -> str:
     text += f"labels: {{rack: [a, b], site: [x, y]}}, {nic}, mtu: {mtu}}}}}{more}}}\n"
     if not threads:
         text += draw.maybe(
-            "hypervisors: {h: {cores: 1, nodes: [m-*]}}\n", "hypervisors: {h: {cores: 3, nodes: [m-2, m-1]}}\n",
+            "hypervisors: {h: {cores: 1, nodes: [m-*]}}\n",
+            "hypervisors: {h: {cores: 3, nodes: [m-2, m-1]}}\n",
             "hypervisors: {h: {cores: 4, nodes: [m-2, m-1], nic: {rate: 100Mbit}}}\n",
-        )  # fmt: skip
+        )
     buffer, uplink = draw.of("4KiB", "40KiB", "12MiB"), draw.of("20Mbit", "1Gbit", "40Gbit")
     fabric = f"latency: {draw.of('0s', '1us', '50us')}, buffer: {buffer}"
     leaves = f", leaf_spine: {{spines: {draw.randint(1, 3)}, uplink: {uplink}, buffer: {buffer}}}"
@@ -156,8 +192,12 @@ def scenario(draw: Draw) -> str:
     """The text of one; it may ask for more than there is."""
     text = f"netsim: 1\nseed: {draw.randint(0, 9)}\nduration: 300ms\nwarmup: {draw.of('0s', '50ms')}\n{ground(draw)}"
     entry = f"{{choose: {draw.of('round-robin', 'random', 'source-hash', 'first')}}}"
-    text += f"outside: {{rtt: {draw.of('0s', '1ms', '20ms')}, clients: 5, entry: {entry}}}\nservices:\n"
-    text += service(draw, "web", ["api", "db"]) + service(draw, "api", ["db"]) + service(draw, "db", [])
+    text += (
+        f"outside: {{rtt: {draw.of('0s', '1ms', '20ms')}, clients: 5, entry: {entry}}}\nservices:\n"
+    )
+    text += (
+        service(draw, "web", ["api", "db"]) + service(draw, "api", ["db"]) + service(draw, "db", [])
+    )
     text += "containers:\n  box: {node: m-1, networks: [net]}\nload:\n"
     return text + "".join(load(draw, f"w{number}") for number in range(draw.randint(1, 3)))
 
@@ -205,9 +245,12 @@ def change(draw: Draw) -> Step:
         step["link"] = {"up": draw.random() < 0.5}
     elif what == "LINK":
         step["link"] = {
-            "up": draw.random() < 0.7, "loss": draw.of(0.0, 0.01, 0.3), "delay_ps": draw.of(0, 1, 10**6, 10**9),
-            "rate_bps": draw.of(None, 10**7, 10**9), "direction": draw.of("both", "sends", "receives"),
-        }  # fmt: skip
+            "up": draw.random() < 0.7,
+            "loss": draw.of(0.0, 0.01, 0.3),
+            "delay_ps": draw.of(0, 1, 10**6, 10**9),
+            "rate_bps": draw.of(None, 10**7, 10**9),
+            "direction": draw.of("both", "sends", "receives"),
+        }
     elif what == "BACKGROUND" and subject in NODES:
         step["link"] = {"direction": draw.of("sends", "receives")}
     return step

@@ -76,7 +76,9 @@ class Case:
         plane = kind(self.world())
         told: list[object] = []
         links = sorted(plane.world.stations.links)
-        for number, (at, step) in enumerate(sorted(map(timed, self.steps), key=lambda pair: pair[0])):
+        for number, (at, step) in enumerate(
+            sorted(map(timed, self.steps), key=lambda pair: pair[0])
+        ):
             while plane.advance(at) < at:
                 told.append((plane.now_ps, [astuple(one) for one in plane.outcomes()]))
             told.append(plane.look(plane.links(links), 300).tolist())
@@ -108,7 +110,11 @@ def happens(plane: DataPlane, step: Step, number: int) -> object:
         for name, node in model.nodes.items():
             rate = round(step["control"].get(name, 0)) * len(node.tx_stations)
             plane.apply(
-                [Change(What.BACKGROUND, name, plane.now_ps, rate, link=LinkState(direction="sends"))]
+                [
+                    Change(
+                        What.BACKGROUND, name, plane.now_ps, rate, link=LinkState(direction="sends")
+                    )
+                ]
             )
     else:
         change = as_change(step, model)
@@ -133,7 +139,9 @@ def as_change(step: Step, model: Model) -> Change:
     if "link" in step:
         words["link"] = LinkState(**step["link"])
     known = model.nodes.keys() | model.tasks.keys()
-    words["groups"] = tuple(tuple(n for n in group if n in known) for group in step.get("groups", ()))
+    words["groups"] = tuple(
+        tuple(n for n in group if n in known) for group in step.get("groups", ())
+    )
     return Change(What[what], step[what], **words)
 
 
@@ -144,7 +152,9 @@ def possible(change: Change, plane: DataPlane) -> bool:
     if subject and not any(subject in names for names in known):
         return False
     if change.what == What.TASK_AGAIN:
-        return subject in world.servers and plane.now_ps - world.servers[subject].ended_ps >= PAUSE_PS
+        return (
+            subject in world.servers and plane.now_ps - world.servers[subject].ended_ps >= PAUSE_PS
+        )
     if change.what == What.LANES:
         cables = world.model.nodes[subject].cables
         return cables > 1 and change.value >> cables == 0
@@ -156,7 +166,9 @@ def summary(record: RunRecord, told: object = None) -> Summary:
     stations = [(name, *astuple(record.stations[name])[1:]) for name in sorted(record.stations)]
     return {
         "visits": record.visits,
-        "workloads": {name: of_workload(record.workloads[name]) for name in sorted(record.workloads)},
+        "workloads": {
+            name: of_workload(record.workloads[name]) for name in sorted(record.workloads)
+        },
         "stations": digest(stations, sorted(record.conntrack_peak.items()), record.simulated_ps),
         "told": digest(told),
     }
@@ -171,17 +183,31 @@ def of_workload(found: WorkloadRecord) -> Summary:
         "fates": {fate: count for fate, count in fates.items() if count},
         "latency_ps": sum((log.finish_ps - log.start_ps)[done].tolist()),
         "digest": digest(
-            log.start_ps, log.finish_ps, log.fate, log.attempts, log.response_bytes,
+            log.start_ps,
+            log.finish_ps,
+            log.fate,
+            log.attempts,
+            log.response_bytes,
             [sorted((name, ps) for name, ps in split.items() if ps) for split in log.split],
-            known_fates(found), found.ended, found.latency, found.histogram, found.parts, found.outage,
-            found.completed_in_period, found.goodput_bytes_in_period, found.jitter_sum_ps, found.jitters,
+            known_fates(found),
+            found.ended,
+            found.latency,
+            found.histogram,
+            found.parts,
+            found.outage,
+            found.completed_in_period,
+            found.goodput_bytes_in_period,
+            found.jitter_sum_ps,
+            found.jitters,
         ),
-    }  # fmt: skip
+    }
 
 
 def known_fates(found: WorkloadRecord) -> Any:
     """Without causes that came after these records were made, where nothing failed by them."""
-    later = [FATES.index(fate) for fate in ("rejected",) if not found.fates[:, FATES.index(fate)].any()]
+    later = [
+        FATES.index(fate) for fate in ("rejected",) if not found.fates[:, FATES.index(fate)].any()
+    ]
     return np.delete(found.fates, later, axis=1)
 
 
@@ -191,7 +217,9 @@ def digest(*values: object) -> str:
     def held(value: Any) -> Any:
         return value.tolist() if isinstance(value, (np.ndarray, np.generic)) else sorted(value)
 
-    return hashlib.sha256(json.dumps(values, default=held, sort_keys=True).encode()).hexdigest()[:16]
+    return hashlib.sha256(json.dumps(values, default=held, sort_keys=True).encode()).hexdigest()[
+        :16
+    ]
 
 
 def written() -> Iterator[tuple[str, Case]]:
@@ -200,7 +228,10 @@ def written() -> Iterator[tuple[str, Case]]:
         text, _, more = path.read_text(encoding="utf-8").partition("\n---\n")
         plan = yaml.safe_load(more) or {}
         for number, settings in enumerate(plan.get("variants", [{}]), 1):
-            yield f"{path.stem}{number if number > 1 else ''}", Case(text, plan.get("steps", ()), settings)
+            yield (
+                f"{path.stem}{number if number > 1 else ''}",
+                Case(text, plan.get("steps", ()), settings),
+            )
 
 
 def by_chance() -> Iterator[tuple[str, Case]]:
@@ -259,7 +290,9 @@ def results() -> dict[str, Summary]:
 
 def write(found: Mapping[str, Summary]) -> None:
     """A line for each run."""
-    lines = (f"{json.dumps(name)}: {json.dumps(found[name], separators=(',', ':'))}" for name in found)
+    lines = (
+        f"{json.dumps(name)}: {json.dumps(found[name], separators=(',', ':'))}" for name in found
+    )
     RESULTS.write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
 
 

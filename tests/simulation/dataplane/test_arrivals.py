@@ -14,9 +14,16 @@ S = 10**12
 
 
 def times(
-    kind: str, points: tuple[tuple[int, float], ...], start: int, end: int, cv: float = 1.0, rep: int = 0
+    kind: str,
+    points: tuple[tuple[int, float], ...],
+    start: int,
+    end: int,
+    cv: float = 1.0,
+    rep: int = 0,
 ) -> list[int]:
-    return list(arrival_times(gaps(Arrivals(kind, points, cv), 1, rep, "users"), points, start, end))
+    return list(
+        arrival_times(gaps(Arrivals(kind, points, cv), 1, rep, "users"), points, start, end)
+    )
 
 
 def test_constant_gaps() -> None:
@@ -39,7 +46,8 @@ def test_ramp_integrates_the_rate() -> None:
 
 def test_step_down_to_zero_ends() -> None:
     found = times("constant", ((0, 10.0), (S, 10.0), (S, 0.0)), 0, 100 * S)
-    assert len(found) == 10 and found[-1] <= S
+    assert len(found) == 10
+    assert found[-1] <= S
 
 
 def test_lognormal_gaps_have_their_cv() -> None:
@@ -47,9 +55,11 @@ def test_lognormal_gaps_have_their_cv() -> None:
     gaps = [b - a for a, b in zip(found, found[1:], strict=False)]
     mean = sum(gaps) / len(gaps)
     cv = math.sqrt(sum((g - mean) ** 2 for g in gaps) / len(gaps)) / mean
-    assert mean == pytest.approx(S / 1000, rel=0.01) and cv == pytest.approx(0.5, rel=0.03)
+    assert mean == pytest.approx(S / 1000, rel=0.01)
+    assert cv == pytest.approx(0.5, rel=0.03)
 
 
 def test_replications_differ_and_repeat() -> None:
     a, b = (times("poisson", ((0, 100.0),), 0, S, rep=r) for r in (0, 1))
-    assert a != b and a == times("poisson", ((0, 100.0),), 0, S)
+    assert a != b
+    assert a == times("poisson", ((0, 100.0),), 0, S)

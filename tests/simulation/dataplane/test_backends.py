@@ -49,14 +49,19 @@ def test_weight_0_turns_new_connections_away_on_each_node_at_its_own_time(tmp_pa
     assert served(record, "web.1") == pytest.approx(50 + 200, abs=2)
 
 
-def test_open_connections_outlive_weight_0_and_end_with_rst_when_the_row_goes(tmp_path: Path) -> None:
+def test_open_connections_outlive_weight_0_and_end_with_rst_when_the_row_goes(
+    tmp_path: Path,
+) -> None:
     text = TEXT.replace("CONNECTION", "{pool: 4}")
-    quiet = record_of(text, tmp_path, Change(What.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, S)))
+    quiet = record_of(
+        text, tmp_path, Change(What.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, S))
+    )
     assert quiet.workloads["users"].fates[:, 0].sum() == 799
     assert served(quiet, "web.1") == pytest.approx(400, abs=3)
     gone = record_of(text, tmp_path, Change(What.BACKEND_REMOVE, "web.1", times_ps=at(S, S)))
     fates = gone.workloads["users"].fates.sum(axis=0)
-    assert fates[2] == 2 and fates[0] == 797  # reset: one for each of its two connections
+    assert fates[2] == 2
+    assert fates[0] == 797
     assert served(gone, "web.1") == pytest.approx(100, abs=3)
     assert "no IPVS entry" in gone.warnings[0]
 
@@ -65,4 +70,5 @@ def test_without_anybody_new_connections_are_refused(tmp_path: Path) -> None:
     changes = [Change(What.BACKEND_REMOVE, f"web.{i}", times_ps=at(S, S)) for i in (1, 2)]
     record = record_of(TEXT.replace("CONNECTION", "new"), tmp_path, *changes)
     fates = record.workloads["users"].fates.sum(axis=0)
-    assert fates[5] == pytest.approx(600, abs=2) and fates[0] + fates[5] == 799
+    assert fates[5] == pytest.approx(600, abs=2)
+    assert fates[0] + fates[5] == 799

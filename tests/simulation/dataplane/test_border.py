@@ -48,9 +48,12 @@ def test_a_change_of_a_row_reaches_each_node_at_its_own_time_or_never(tmp_path: 
     of 4 requests in that second every other one is refused."""
     running = plane(tmp_path)
     times = np.array([2 * S, NEVER_PS], np.int64)
-    running.apply([Change(What.BACKEND_REMOVE, "web.1", times_ps=times), Change(What.TASK_GONE, "web.1", S)])
+    running.apply(
+        [Change(What.BACKEND_REMOVE, "web.1", times_ps=times), Change(What.TASK_GONE, "web.1", S)]
+    )
     found = fates(running)
-    assert found[:3] == ["completed"] * 3 and found[7:] == ["completed"] * len(found[7:])
+    assert found[:3] == ["completed"] * 3
+    assert found[7:] == ["completed"] * len(found[7:])
     assert sorted(found[3:7]) == ["completed", "completed", "refused", "refused"]
 
 
@@ -68,7 +71,8 @@ def test_what_is_past_takes_effect_now(tmp_path: Path) -> None:
     running.advance(2 * S + MS)
     running.apply([Change(What.LINK, "m-1", S, link=LinkState(up=False))])
     found = fates(running)
-    assert set(found[:8]) == {"completed"} and set(found[8:]) == {"timeout"}
+    assert set(found[:8]) == {"completed"}
+    assert set(found[8:]) == {"timeout"}
 
 
 def test_a_subject_that_does_not_exist_is_an_error(tmp_path: Path) -> None:

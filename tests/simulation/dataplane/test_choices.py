@@ -56,7 +56,9 @@ def test_routes_shares_and_calls_that_nobody_waits_for(tmp_path: Path) -> None:
     asked = {route: len(one.log.start_ps) for route, one in users.routes.items()}
     assert list(asked) == ["/", "/search"]
     assert sum(asked.values()) == len(users.log.start_ps)
-    assert sum(one.completed_in_period for one in users.routes.values()) == users.completed_in_period
+    assert (
+        sum(one.completed_in_period for one in users.routes.values()) == users.completed_in_period
+    )
     assert close(asked["/search"], 0.2 * 500 * 20)
     assert served(record, "mailer") == pytest.approx(
         2 * served(record, "api"), abs=2 * 300
@@ -64,17 +66,23 @@ def test_routes_shares_and_calls_that_nobody_waits_for(tmp_path: Path) -> None:
     assert close(served(record, "db"), 0.1 * (asked["/search"] + len(found.log.start_ps)) * 21 / 20)
     for route, least_s, most_s in (("/", 0.001, 0.003), ("/search", 0.02, 0.022)):
         log = users.routes[route].log
-        took = (log.finish_ps - log.start_ps).mean() / 1e12 - 0.04  # without two round trips outside
+        took = (
+            log.finish_ps - log.start_ps
+        ).mean() / 1e12 - 0.04  # without two round trips outside
         assert least_s < took < most_s  # nobody waits for the mailer
 
 
 def test_a_request_keeps_its_route_and_its_calls(tmp_path: Path) -> None:
     """Draws belong to names: other work, a retry and a further call change nobody's choice."""
     before = run(scenario_from(HEAD.replace("20s", "2s") + SHOP, tmp_path)).workloads["users"]
-    changed = SHOP.replace("wait: 20ms", "wait: 1ms").replace("{to: api}", "{to: api}, {to: db, share: 50%}")
+    changed = SHOP.replace("wait: 20ms", "wait: 1ms").replace(
+        "{to: api}", "{to: api}, {to: db, share: 50%}"
+    )
     after = run(scenario_from(HEAD.replace("20s", "2s") + changed, tmp_path)).workloads["users"]
     for route in before.routes:
-        assert before.routes[route].log.start_ps.tolist() == after.routes[route].log.start_ps.tolist()
+        assert (
+            before.routes[route].log.start_ps.tolist() == after.routes[route].log.start_ps.tolist()
+        )
 
 
 CIRCLE = """

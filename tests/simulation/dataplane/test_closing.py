@@ -25,7 +25,11 @@ REQUESTS = 50
 
 
 def record(
-    folder: Path, connection: str, profile: str = "stock", network: str = "host", encrypted: str = "false"
+    folder: Path,
+    connection: str,
+    profile: str = "stock",
+    network: str = "host",
+    encrypted: str = "false",
 ) -> RunRecord:
     text = TEXT.format(connection=connection, profile=profile, network=network, encrypted=encrypted)
     return run(scenario_from(text, folder))
@@ -38,15 +42,20 @@ def packets(found: RunRecord) -> tuple[int, int]:
 
 def threads_s(found: RunRecord, node: str) -> float:
     """Processor time of a node."""
-    return sum(s.busy_ps for name, s in found.stations.items() if name.startswith(f"{node}/cpu")) / 1e12
+    return (
+        sum(s.busy_ps for name, s in found.stations.items() if name.startswith(f"{node}/cpu"))
+        / 1e12
+    )
 
 
 def test_both_ends_say_that_they_close(tmp_path: Path) -> None:
     """SYN, request, FIN there; SYN-ACK, answer, FIN back. Over a connection that stays open, only messages."""
     there, back = packets(record(tmp_path, "new"))
-    assert there == pytest.approx(3 * REQUESTS, abs=3) and back == pytest.approx(3 * REQUESTS, abs=3)
+    assert there == pytest.approx(3 * REQUESTS, abs=3)
+    assert back == pytest.approx(3 * REQUESTS, abs=3)
     there, back = packets(record(tmp_path, "{pool: 1}"))
-    assert there == pytest.approx(REQUESTS + 1, abs=1) and back == pytest.approx(REQUESTS + 1, abs=1)
+    assert there == pytest.approx(REQUESTS + 1, abs=1)
+    assert back == pytest.approx(REQUESTS + 1, abs=1)
 
 
 def test_a_socket_costs_both_ends(tmp_path: Path) -> None:
@@ -60,7 +69,8 @@ def test_a_socket_costs_both_ends(tmp_path: Path) -> None:
 
 def test_where_nothing_costs_anything_closing_has_no_packets(tmp_path: Path) -> None:
     there, back = packets(record(tmp_path, "new", "zero.yaml"))
-    assert there == pytest.approx(2 * REQUESTS, abs=2) and back == pytest.approx(2 * REQUESTS, abs=2)
+    assert there == pytest.approx(2 * REQUESTS, abs=2)
+    assert back == pytest.approx(2 * REQUESTS, abs=2)
 
 
 @pytest.mark.parametrize(("encrypted", "most"), [("true", 1), ("false", 4)])
@@ -68,5 +78,7 @@ def test_one_receive_queue_gets_all_that_is_encrypted_between_two_nodes(
     encrypted: str, most: int, tmp_path: Path
 ) -> None:
     found = record(tmp_path, "new", network="ov", encrypted=encrypted)
-    used = [name for name, s in found.stations.items() if name.startswith("n-2/eth0.rx") and s.served]
+    used = [
+        name for name, s in found.stations.items() if name.startswith("n-2/eth0.rx") and s.served
+    ]
     assert len(used) == most

@@ -47,7 +47,9 @@ def is_part(function: Any, job: compiled.Job) -> bool:
 
 def test_what_an_entry_calls_is_compiled_with_it() -> None:
     ends, lblc = _job(cores.kill_threads), dispatch.units("lblc")["schedule"].job
-    assert is_part(cores.lose, ends) and is_part(memory.dropped, ends) and not is_part(loop.do, ends)
+    assert is_part(cores.lose, ends)
+    assert is_part(memory.dropped, ends)
+    assert not is_part(loop.do, ends)
     assert is_part(cache.entry_of, lblc)  # by way of a module
 
 
@@ -69,10 +71,13 @@ def test_what_few_scenarios_need_is_compiled_for_them_alone(
     assert is_part(function, unit.job)
     assert not any(is_part(function, _job(one)) for one in (loop.advance, table._start))
     assert units.needed(loads(SMALLEST)) == []
-    assert unit in units.needed(loads(SMALLEST.replace(before, after))) and unit in units.ALL
+    assert unit in units.needed(loads(SMALLEST.replace(before, after)))
+    assert unit in units.ALL
 
 
-def test_nothing_is_kept_where_no_folder_can_be_made(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_nothing_is_kept_where_no_folder_can_be_made(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     (tmp_path / "file").write_text("")
     monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path / "file"))
     assert kept("code") is None
@@ -88,7 +93,8 @@ def test_nothing_is_kept_where_others_could_put_code(
     found = kept("code")
     assert found is not None
     (tmp_path / folder).chmod(0o777)
-    assert kept("code") is None and str(tmp_path / folder) in unkept("code")
+    assert kept("code") is None
+    assert str(tmp_path / folder) in unkept("code")
     (tmp_path / folder).chmod(
         0o1777
     )  # each may replace his own alone, as in /tmp: room enough for a folder of one's own
@@ -106,9 +112,12 @@ def test_the_same_sources_in_another_folder_find_what_is_compiled(tmp_path: Path
     )
     warm_up()  # where other tests have not done it
     ended = subprocess.run(
-        [sys.executable, "-c", program], capture_output=True, text=True, check=True,
+        [sys.executable, "-c", program],
+        capture_output=True,
+        text=True,
+        check=True,
         env={**os.environ, "PYTHONPATH": str(tmp_path)},
-    )  # fmt: skip
+    )
     assert ended.stdout == f"{tmp_path / 'netsim' / '__init__.py'}\n"
 
 
@@ -138,7 +147,8 @@ def test_one_line_says_what_is_done_and_how_long_it_takes(
         lines.told(done / 100, (100 - done) / 5)
     [line] = capsys.readouterr().err.splitlines()
     assert line.startswith("netsim: compiling for this machine takes about 20 s")
-    assert ("finds it ready" in line) == kept and ("cannot be kept" in line) != kept
+    assert ("finds it ready" in line) == kept
+    assert ("cannot be kept" in line) != kept
 
 
 @pytest.mark.slow
@@ -163,7 +173,9 @@ def test_two_processes_start_at_once_on_nothing(writable: bool, tmp_path: Path) 
 
 @pytest.mark.skipif(workers.usable_cores() < 2, reason="one core compiles in its own process")
 def test_helpers_make_the_same_code_and_end_with_who_asked() -> None:
-    texts = [f"define i64 @entry(i64 %a) {{\n%b = mul i64 %a, {n}\nret i64 %b\n}}\n" for n in range(3, 8)]
+    texts = [
+        f"define i64 @entry(i64 %a) {{\n%b = mul i64 %a, {n}\nret i64 %b\n}}\n" for n in range(3, 8)
+    ]
     found = dict(machine.side_by_side(texts))
     assert [found[place] for place in range(5)] == [machine.machine_code(text) for text in texts]
     with subprocess.Popen(

@@ -78,7 +78,14 @@ def steps(
         [0, 7, 10**6],
         list(range(1, 10**6, 997)),
     ],
-    ids=["one picosecond", "many at once", "hundreds at once", "far", "near and at once", "seldom at once"],
+    ids=[
+        "one picosecond",
+        "many at once",
+        "hundreds at once",
+        "far",
+        "near and at once",
+        "seldom at once",
+    ],
 )
 @pytest.mark.parametrize("alike", [1 << 62, 3])
 @pytest.mark.parametrize("seed", range(4))

@@ -52,7 +52,12 @@ class OneCore:
         if pieces:
             thread = self.threads[name]
             self.cores.start_work(
-                self.plane.memory.run, thread, round(pieces.pop(0) * MS), Op.DID_DAEMON_WORK, thread, number
+                self.plane.memory.run,
+                thread,
+                round(pieces.pop(0) * MS),
+                Op.DID_DAEMON_WORK,
+                thread,
+                number,
             )
         else:
             self.ended.append((name, self.plane.now_ps / MS))
@@ -60,7 +65,9 @@ class OneCore:
     def work(self, name: str, at_ms: float, *pieces_ms: float) -> None:
         """So much work one after the other, from then on."""
         if name not in self.threads:
-            self.threads[name] = self.cores.new_thread(self.plane.memory.run, name_key(name), 0, -1, -1)
+            self.threads[name] = self.cores.new_thread(
+                self.plane.memory.run, name_key(name), 0, -1, -1
+            )
         self.waiting.append(len(self.works))
         self.works.append((at_ms, name, list(pieces_ms)))
 
@@ -115,7 +122,8 @@ def test_who_lacks_something_goes_first_and_who_had_too_much_does_not() -> None:
     core.work("b", 0.1, 0.5)
     core.work("b", 10, 0.5)
     first, second = core.run(12)
-    assert first == ("b", 3.5) and second == ("b", 10.5)
+    assert first == ("b", 3.5)
+    assert second == ("b", 10.5)
 
 
 def test_who_lacks_nothing_waits_until_the_slice_is_over() -> None:
@@ -127,7 +135,9 @@ def test_who_lacks_nothing_waits_until_the_slice_is_over() -> None:
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_no_thread_that_always_computes_gets_less_than_another_by_more_than_two_slices(seed: int) -> None:
+def test_no_thread_that_always_computes_gets_less_than_another_by_more_than_two_slices(
+    seed: int,
+) -> None:
     """Theorem 1 of Stoica and Abdel-Wahab: none lacks more than a slice, nor has more than a slice too much, so two are two apart at the most; and the core
     is never idle. Others come and go meanwhile at random."""
     rng, core = random.Random(seed), OneCore()

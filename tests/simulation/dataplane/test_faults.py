@@ -46,7 +46,9 @@ def plane(folder: Path, *, web: str, load: str, duration: str = "10s", more: str
 def log(record: RunRecord, workload: str = "users") -> RequestLog:
     for station in record.stations.values():
         assert station.arrived == station.served + station.dropped + station.inside, station.name
-        assert min(station.arrived, station.served, station.dropped, station.inside) >= 0, station.name
+        assert min(station.arrived, station.served, station.dropped, station.inside) >= 0, (
+            station.name
+        )
     return record.workloads[workload].log
 
 
@@ -60,33 +62,44 @@ def near(ps: int, expected_ps: int) -> bool:
 
 
 WORK = "work: {cpu: 0s, wait: 100ms, workers: 8}"
-ON_TWO = "work: {cpu: 0s, wait: 100ms, workers: 8}, placement: {constraints: [node.hostname == m-2]}"
+ON_TWO = (
+    "work: {cpu: 0s, wait: 100ms, workers: 8}, placement: {constraints: [node.hostname == m-2]}"
+)
 ONCE = "arrivals: {constant: 1/s}, connection: new"
 
 
 def test_a_killed_task_resets_what_is_in_flight_and_refuses_what_comes(tmp_path: Path) -> None:
-    running = plane(tmp_path, web=WORK, load="arrivals: {constant: 20/s}, connection: new", duration="1s")
+    running = plane(
+        tmp_path, web=WORK, load="arrivals: {constant: 20/s}, connection: new", duration="1s"
+    )
     running.apply([Change(What.TASK_GONE, "web.1", 500 * MS)])
     found = log(run_out(running))
     for start, finish, fate in zip(found.start_ps, found.finish_ps, fates(found), strict=True):
         if start + 120 * MS < 500 * MS:  # SYN, SYN-ACK, request, 100 ms, answer: 4 x 5 ms
-            assert fate == "completed" and near(finish - start, 120 * MS)
+            assert fate == "completed"
+            assert near(finish - start, 120 * MS)
         elif start + 10 * MS < 500 * MS:  # the request is there, or under way behind its SYN-ACK
             assert fate == "reset"
             assert near(finish, 505 * MS) or near(
                 finish - start, 20 * MS
             )  # told at once; or by what it sends
         elif start + 5 * MS > 500 * MS:  # nobody listens: RST after one round trip
-            assert fate == "refused" and near(finish - start, 10 * MS)
+            assert fate == "refused"
+            assert near(finish - start, 10 * MS)
     assert {"completed", "reset", "refused"} <= set(fates(found))
 
 
 def test_an_idle_connection_is_opened_anew_after_fin(tmp_path: Path) -> None:
     load = "arrivals: {constant: 1/s}, connection: {pool: 1}"
     running = plane(
-        tmp_path, web="work: {cpu: 0s, wait: 100ms, workers: 8}, replicas: 2", load=load, duration="5s"
+        tmp_path,
+        web="work: {cpu: 0s, wait: 100ms, workers: 8}, replicas: 2",
+        load=load,
+        duration="5s",
     )
-    running.apply([Change(What.TASK_GONE, "web.1", 2500 * MS), Change(What.TASK_GONE, "web.2", 2500 * MS)])
+    running.apply(
+        [Change(What.TASK_GONE, "web.1", 2500 * MS), Change(What.TASK_GONE, "web.2", 2500 * MS)]
+    )
     found = log(run_out(running))
     # Kept, the second and later ones need no handshake; afterwards a new SYN is refused at once.
     assert fates(found) == ["completed", "completed", "refused", "refused"]
@@ -136,7 +149,8 @@ def test_syns_to_a_dead_node_come_again_after_1_3_and_7_seconds(tmp_path: Path) 
         assert drops(running, "switch/m-2") == number + 1
     running.apply([Change(What.LINK, "m-2", link=LinkState())])
     found = log(run_out(running))
-    assert fates(found) == ["timeout"] and found.finish_ps[0] == begun + 8 * S
+    assert fates(found) == ["timeout"]
+    assert found.finish_ps[0] == begun + 8 * S
 
 
 def drops(running: DataPlane, station: str) -> int:
@@ -154,7 +168,10 @@ def test_tcp_goes_on_after_its_rto_when_a_partition_heals(tmp_path: Path) -> Non
     # is lost there, too. After 200 ms and a round trip more the first of its three packets leaves again, and the others when that is
     # acknowledged.
     running.apply(
-        [Change(What.PART, "", 1050 * MS, groups=(("m-1",), ("m-2",))), Change(What.PART, "", 1200 * MS)]
+        [
+            Change(What.PART, "", 1050 * MS, groups=(("m-1",), ("m-2",))),
+            Change(What.PART, "", 1200 * MS),
+        ]
     )
     found = log(run_out(running))
     assert fates(found) == ["completed"]
@@ -163,8 +180,12 @@ def test_tcp_goes_on_after_its_rto_when_a_partition_heals(tmp_path: Path) -> Non
 
 def test_half_of_the_processor_time_makes_work_twice_as_long(tmp_path: Path) -> None:
     running = plane(tmp_path, web="work: {cpu: 30ms}", load=ONCE, duration="4s")
-    running.apply([Change(What.STEAL, "m-1", 1500 * MS, value=500_000), Change(What.STEAL, "m-1", 2500 * MS)])
-    running.apply([Change(What.STEAL, "m-2", 1500 * MS, value=500_000), Change(What.STEAL, "m-2", 2500 * MS)])
+    running.apply(
+        [Change(What.STEAL, "m-1", 1500 * MS, value=500_000), Change(What.STEAL, "m-1", 2500 * MS)]
+    )
+    running.apply(
+        [Change(What.STEAL, "m-2", 1500 * MS, value=500_000), Change(What.STEAL, "m-2", 2500 * MS)]
+    )
     found = log(run_out(running))
     took = found.finish_ps - found.start_ps
     assert [near(int(ps), ms * MS) for ps, ms in zip(took, (50, 80, 50), strict=True)] == [True] * 3
@@ -172,9 +193,17 @@ def test_half_of_the_processor_time_makes_work_twice_as_long(tmp_path: Path) -> 
 
 def test_the_entry_uses_the_nodes_that_are_in(tmp_path: Path) -> None:
     running = plane(tmp_path, web=WORK, load=ONCE, duration="6s")
-    running.apply([Change(What.ENTRY_OUT, "m-1", 1500 * MS), Change(What.ENTRY_OUT, "m-2", 2500 * MS)])
+    running.apply(
+        [Change(What.ENTRY_OUT, "m-1", 1500 * MS), Change(What.ENTRY_OUT, "m-2", 2500 * MS)]
+    )
     running.apply([Change(What.ENTRY_IN, "m-2", 3500 * MS)])
-    assert fates(log(run_out(running))) == ["completed", "completed", "no_backend", "completed", "completed"]
+    assert fates(log(run_out(running))) == [
+        "completed",
+        "completed",
+        "no_backend",
+        "completed",
+        "completed",
+    ]
 
 
 def test_a_new_task_takes_the_share_of_the_one_it_replaces(tmp_path: Path) -> None:
@@ -205,7 +234,8 @@ def test_a_message_takes_what_was_foretold_and_stops_the_run(tmp_path: Path) -> 
     running = messages(tmp_path)
     delay = running.path_delay("m-1", "m-2", 1000)
     # 1000 B and 66 of headers, preamble 8, CRC 4, gap 12 at 10 Gbit/s, twice; stages of no cost take 1 ps.
-    assert delay is not None and 2 * 860_000 < delay < 2 * 880_000
+    assert delay is not None
+    assert 2 * 860_000 < delay < 2 * 880_000
     running.send([Message(7, "m-1", "m-2", 1000, watched=True), Message(8, "m-2", "m-1", 1000)])
     assert running.advance(S) == 500 * MS + delay
     assert Outcome(7, 500 * MS + delay) in running.outcomes()
@@ -233,9 +263,9 @@ def test_a_message_waits_for_a_way_and_dies_with_its_sender(tmp_path: Path) -> N
     running.apply([Change(What.LINK, "m-2")])
     running.advance(S + 200 * MS)
     ((number, arrived),) = [(o.number, o.arrived_ps) for o in running.outcomes()]
-    assert (
-        number == 1 and arrived is not None and near(arrived, 500 * MS + 400 * MS)
-    )  # a probe after 200 ms, and again after 200 ms more
+    assert number == 1
+    assert arrived is not None
+    assert near(arrived, 500 * MS + 400 * MS)
     running.send([Message(2, "m-1", "m-2", 10**7, watched=True), Message(3, "m-2", "m-1", 10**7)])
     running.apply([Change(What.NODE_DOWN, "m-1", running.now_ps + MS)])
     assert running.advance(2 * S) == S + 201 * MS
@@ -245,7 +275,8 @@ def test_a_message_waits_for_a_way_and_dies_with_its_sender(tmp_path: Path) -> N
     assert running.outcomes() == [Outcome(3, None)]
     running.apply([Change(What.NODE_DOWN, "m-1")])
     running.send([Message(4, "m-1", "m-2", 1, watched=True)])
-    assert running.advance(11 * S) == 10 * S and running.outcomes() == [Outcome(4, None)]
+    assert running.advance(11 * S) == 10 * S
+    assert running.outcomes() == [Outcome(4, None)]
 
 
 def test_the_background_takes_its_rate_of_a_card(tmp_path: Path) -> None:
@@ -254,8 +285,10 @@ def test_the_background_takes_its_rate_of_a_card(tmp_path: Path) -> None:
     gossip = Change(What.BACKGROUND, "m-1", value=9 * 10**9, link=LinkState(direction="sends"))
     running.apply([gossip])
     loaded = running.path_delay("m-1", "m-2", 1_250_000)
-    assert alone is not None and loaded is not None
-    assert 1.0e9 < alone < 1.1e9 and 10.0e9 < loaded < 10.7e9
+    assert alone is not None
+    assert loaded is not None
+    assert 1.0e9 < alone < 1.1e9
+    assert 10.0e9 < loaded < 10.7e9
     running.apply([replace(gossip, value=0)])
     assert running.path_delay("m-1", "m-2", 1_250_000) == alone
 
@@ -265,10 +298,12 @@ def test_control_traffic_takes_its_rate_of_a_port_from_its_time_on(tmp_path: Pat
     alone = running.path_delay("m-1", "m-2", 1_250_000)
     pull = Change(What.BACKGROUND, "m-2", S, 9 * 10**9, link=LinkState(direction="receives"))
     running.apply([pull, replace(pull, at_ps=2 * S, value=0)])
-    assert running.path_delay("m-1", "m-2", 1_250_000) == alone and alone is not None
+    assert running.path_delay("m-1", "m-2", 1_250_000) == alone
+    assert alone is not None
     running.advance(S + MS)
     loaded = running.path_delay("m-1", "m-2", 1_250_000)
-    assert loaded is not None and 10.0e9 < loaded < 10.7e9
+    assert loaded is not None
+    assert 10.0e9 < loaded < 10.7e9
     assert running.path_delay("m-2", "m-1", 1_250_000) == alone  # the other direction
     running.advance(2 * S + MS)
     assert running.path_delay("m-1", "m-2", 1_250_000) == alone
@@ -287,7 +322,9 @@ def test_who_looks_at_a_card_sees_what_waits_there(tmp_path: Path) -> None:
     running.send([Message(7, "m-1", "m-2", 10_000)])
     running.advance(501 * MS)
     waits, full, sent = running.look(running.links([port, card]), 300).T.tolist()
-    assert near(waits[1], 84_040 * MS // 1000) and waits[0] == 0 and full == [0, 0]
+    assert near(waits[1], 84_040 * MS // 1000)
+    assert waits[0] == 0
+    assert full == [0, 0]
     assert sent == [0, 0]
     running.advance(600 * MS)
     assert running.look(running.links([card]), 300).tolist() == [[0, 0, 10_630]]
@@ -312,7 +349,8 @@ def test_a_bulk_transfer_is_read_whole_and_hears_of_its_receivers_end(tmp_path: 
     more = BULK.format(cpus=0.01)
     record = run_out(plane(tmp_path, web=WORK, load=COPY, duration="9s", more=more))
     whole = log(record, "copy")
-    assert fates(whole) == ["completed", "completed"] and list(whole.response_bytes) == [10 * 2**20] * 2
+    assert fates(whole) == ["completed", "completed"]
+    assert list(whole.response_bytes) == [10 * 2**20] * 2
     assert record.workloads["copy"].goodput_bytes_in_period == 20 * 2**20
     running = plane(tmp_path, web=WORK, load=COPY, duration="9s", more=more)
     running.apply([Change(What.TASK_GONE, "slow.1", 10 * MS)])
@@ -327,15 +365,19 @@ def test_a_bulk_transfer_fails_with_its_source(change: Change, tmp_path: Path) -
     running.apply([change])
     record = run_out(running)
     found = log(record, "copy")
-    assert fates(found) == ["reset", "reset"] and list(found.finish_ps) == [3 * MS] * 2
+    assert fates(found) == ["reset", "reset"]
+    assert list(found.finish_ps) == [3 * MS] * 2
     assert 0 < record.workloads["copy"].goodput_bytes_in_period < 20 * 2**20
 
 
 def test_a_bulk_transfer_of_a_source_that_is_gone_does_not_start(tmp_path: Path) -> None:
-    running = plane(tmp_path, web=WORK, load=COPY + ", start: 5ms", duration="1s", more=BULK.format(cpus=4))
+    running = plane(
+        tmp_path, web=WORK, load=COPY + ", start: 5ms", duration="1s", more=BULK.format(cpus=4)
+    )
     running.apply([Change(What.TASK_GONE, "web.1", 3 * MS)])
     record = run_out(running)
-    assert fates(log(record, "copy")) == [] and record.workloads["copy"].goodput_bytes_in_period == 0
+    assert fates(log(record, "copy")) == []
+    assert record.workloads["copy"].goodput_bytes_in_period == 0
 
 
 def test_a_bulk_transfer_ends_when_its_last_byte_was_read(tmp_path: Path) -> None:
@@ -347,10 +389,13 @@ def test_a_bulk_transfer_ends_when_its_last_byte_was_read(tmp_path: Path) -> Non
         )
         scenario = scenario_from(text, tmp_path)
         found = log(
-            run_out(DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))), "copy"
+            run_out(DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))),
+            "copy",
         )
         assert fates(found) == ["completed", "completed"]
-        assert [sum(split.values()) for split in found.split] == list(found.finish_ps - found.start_ps)
+        assert [sum(split.values()) for split in found.split] == list(
+            found.finish_ps - found.start_ps
+        )
         ends.append(int(found.finish_ps.max()))
     assert ends[0] > 10 * ends[1]
 
@@ -360,11 +405,15 @@ def test_an_idle_connection_does_not_outlive_a_boot_of_the_entry(tmp_path: Path)
     load = "arrivals: {constant: 1/s}, connection: {pool: 1}, timeout: 500ms"
     for changes, expected in (
         ([], ["completed"] * 4),
-        ([Change(What.NODE_DOWN, "m-1", 1500 * MS), Change(What.NODE_UP, "m-1", 1600 * MS)],
-         ["completed", "reset", "completed", "completed"]),
-        ([Change(What.NODE_DOWN, "m-1", 1500 * MS), Change(What.NODE_UP, "m-1", 2900 * MS)],
-         ["completed", "timeout", "completed", "completed"]),
-    ):  # fmt: skip
+        (
+            [Change(What.NODE_DOWN, "m-1", 1500 * MS), Change(What.NODE_UP, "m-1", 1600 * MS)],
+            ["completed", "reset", "completed", "completed"],
+        ),
+        (
+            [Change(What.NODE_DOWN, "m-1", 1500 * MS), Change(What.NODE_UP, "m-1", 2900 * MS)],
+            ["completed", "timeout", "completed", "completed"],
+        ),
+    ):
         running = plane(tmp_path, web=ON_TWO, load=load, duration="4500ms")
         running.apply(changes)
         assert fates(log(run_out(running))) == expected
@@ -375,7 +424,8 @@ def test_what_is_sent_again_after_a_boot_of_the_entry_is_answered_with_rst(tmp_p
     with an empty IPVS: RST. An answer that comes to it then belongs to nobody: the server hears that and the client
     does not. If the entry stays on, both arrive."""
     down, up = (
-        Change(what, "m-1", at) for what, at in ((What.NODE_DOWN, 1900 * MS), (What.NODE_UP, 2100 * MS))
+        Change(what, "m-1", at)
+        for what, at in ((What.NODE_DOWN, 1900 * MS), (What.NODE_UP, 2100 * MS))
     )
     load = "arrivals: {constant: 1/s}, connection: {pool: 1}, timeout: 900ms"
     slow = ON_TWO.replace("wait: 100ms", "wait: 600ms")
@@ -394,13 +444,18 @@ def test_what_is_sent_again_after_a_boot_of_the_entry_is_answered_with_rst(tmp_p
             assert 0.2 * S < found.finish_ps[1] - found.start_ps[1] < 0.45 * S
 
 
-def test_a_container_that_starts_again_serves_new_connections_and_knows_no_old_ones(tmp_path: Path) -> None:
+def test_a_container_that_starts_again_serves_new_connections_and_knows_no_old_ones(
+    tmp_path: Path,
+) -> None:
     """Its process ends at 1.55 s with a request in service, and accepts connections again from 2.35 s on: what is in service is
     reset, what comes meanwhile is not answered, and the kept connection is of no use afterwards."""
     load = "arrivals: {constant: 1/s}, connection: {pool: 1}, timeout: 300ms"
     web = ON_TWO.replace("wait: 100ms", "wait: 600ms")
-    changes = [Change(What.TASK_GONE, "web.1", 1550 * MS), Change(What.SANDBOX_GONE, "web.1", 1550 * MS),
-               Change(What.TASK_AGAIN, "web.1", 2350 * MS)]  # fmt: skip
+    changes = [
+        Change(What.TASK_GONE, "web.1", 1550 * MS),
+        Change(What.SANDBOX_GONE, "web.1", 1550 * MS),
+        Change(What.TASK_AGAIN, "web.1", 2350 * MS),
+    ]
     running = plane(tmp_path, web=web, load=load.replace("300ms", "900ms"), duration="4500ms")
     running.apply(changes)
     assert fates(log(run_out(running))) == ["reset", "timeout", "completed", "completed"]
@@ -411,5 +466,7 @@ def test_a_container_needs_100_ms_to_start_again(tmp_path: Path) -> None:
     running.apply([Change(What.TASK_AGAIN, "web.1", 0)])  # it runs: nothing happens
     running.apply([Change(What.TASK_GONE, "web.1", 200 * MS)])
     running.advance(250 * MS)
-    with pytest.raises(ValueError, match="web.1 ended 50000000000 ps ago: it starts again after 100 ms"):
+    with pytest.raises(
+        ValueError, match="web.1 ended 50000000000 ps ago: it starts again after 100 ms"
+    ):
         running.apply([Change(What.TASK_AGAIN, "web.1", 0)])

@@ -54,11 +54,21 @@ def test_an_idle_request_takes_what_its_trace_says(
         total = trace(model, load.from_, load.to, 100)["total_ns"]
         assert found[name]["completed"] and not found[name]["errors"], name
         # Half of them at least find their connection open and nobody else at work.
-        assert found[name]["latency_s"]["p50"]["value"] == pytest.approx(total / 1e9, rel=0.02), name
+        assert found[name]["latency_s"]["p50"]["value"] == pytest.approx(total / 1e9, rel=0.02), (
+            name
+        )
 
 
 def test_the_proxy_of_a_node_leads_to_its_own_container(scenario: Scenario) -> None:
     model = build_model(scenario)
-    assert [trace(model, node, "localhost:81")["answered_by"] for node in ("n-1", "n-2")] == ["a", "b"]
-    assert publishers(scenario, "81") == ["a", "b"] and party_of(scenario, "localhost:8080") == "web"
-    assert [party_of(scenario, "localhost:81", node) for node in ("n-1", "n-2", "")] == ["a", "b", "a"]
+    assert [trace(model, node, "localhost:81")["answered_by"] for node in ("n-1", "n-2")] == [
+        "a",
+        "b",
+    ]
+    assert publishers(scenario, "81") == ["a", "b"]
+    assert party_of(scenario, "localhost:8080") == "web"
+    assert [party_of(scenario, "localhost:81", node) for node in ("n-1", "n-2", "")] == [
+        "a",
+        "b",
+        "a",
+    ]

@@ -13,7 +13,9 @@ def test_a_value_lies_in_its_bucket_and_the_bucket_is_narrow(value: int) -> None
     assert low(index + 1) - low(index) <= max(1, value / 64)
 
 
-@given(st.lists(st.integers(0, 10**15), min_size=1, max_size=200), st.sampled_from([0.5, 0.9, 0.99]))
+@given(
+    st.lists(st.integers(0, 10**15), min_size=1, max_size=200), st.sampled_from([0.5, 0.9, 0.99])
+)
 def test_a_quantile_is_within_one_percent_of_the_exact_one(values: list[int], q: float) -> None:
     counts: dict[int, int] = {}
     for value in values:

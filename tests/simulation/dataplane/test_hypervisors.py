@@ -44,16 +44,22 @@ def run(tmp_path: Path, text: str, plan: list[tuple[int, Change]]) -> RunRecord:
 
 
 def busy(record: RunRecord) -> dict[str, float]:
-    return {name: s.busy_ps / record.duration_ps for name, s in record.stations.items() if s.kind == "cpu"}
+    return {
+        name: s.busy_ps / record.duration_ps
+        for name, s in record.stations.items()
+        if s.kind == "cpu"
+    }
 
 
 def test_two_nodes_on_one_core_have_half_of_it_each(tmp_path: Path) -> None:
     text = TWO % (1, 1, "hypervisors: {h: {cores: 1, nodes: [a-1, b-1]}}", "100/s", "100/s")
     alone = run(tmp_path, TWO % (1, 1, "", "100/s", "100/s"), [])
-    assert busy(alone)["a-1/cpu0"] == pytest.approx(0.8) and busy(alone)["b-1/cpu0"] == pytest.approx(0.8)
+    assert busy(alone)["a-1/cpu0"] == pytest.approx(0.8)
+    assert busy(alone)["b-1/cpu0"] == pytest.approx(0.8)
     shared = run(tmp_path, text, [])
     # 1.6 cores' work on one: it is always busy, and 125 requests a second are done of 200, half of them on each node.
-    assert busy(shared)["h/cpu0"] == pytest.approx(1, abs=0.001) and "a-1/cpu0" not in shared.stations
+    assert busy(shared)["h/cpu0"] == pytest.approx(1, abs=0.001)
+    assert "a-1/cpu0" not in shared.stations
     done = [w.completed_in_period / 10 for w in shared.workloads.values()]
     assert done == pytest.approx([62.5, 62.5], rel=0.03)
 
@@ -75,7 +81,8 @@ def test_a_node_that_fails_leaves_its_core_to_the_others(tmp_path: Path) -> None
     # What has piled up in the second before is soon done; then the other node's work alone is there, 0.8 of the core.
     log = record.workloads["u"].log
     late = log.start_ps > 5 * 10**12
-    assert late.any() and (log.finish_ps[late] - log.start_ps[late]).max() < 30 * 10**9
+    assert late.any()
+    assert (log.finish_ps[late] - log.start_ps[late]).max() < 30 * 10**9
     assert record.workloads["v"].completed_in_period == 0
     slices = record.stations["h/cpu0"].busy_by_slice_ps
     half = slices[len(slices) // 2 :]

@@ -28,11 +28,22 @@ load:
 
 
 def record(
-    folder: Path, replicas: int = 5, target: str = "rr", rate: int = 500, more: str = "",
-    profile: str = "zero.yaml", seed: int = 1, connection: str = "new",
-) -> RunRecord:  # fmt: skip
+    folder: Path,
+    replicas: int = 5,
+    target: str = "rr",
+    rate: int = 500,
+    more: str = "",
+    profile: str = "zero.yaml",
+    seed: int = 1,
+    connection: str = "new",
+) -> RunRecord:
     text = TEXT.format(
-        profile=profile, replicas=replicas, target=target, rate=rate, more=more, connection=connection
+        profile=profile,
+        replicas=replicas,
+        target=target,
+        rate=rate,
+        more=more,
+        connection=connection,
     )
     scenario = scenario_from(text, folder)
     return simulate(scenario, build_model(scenario), seed, 0, keep_requests=True)
@@ -65,11 +76,18 @@ def test_tasks_of_a_service_with_a_virtual_address(tmp_path: Path) -> None:
     text = TEXT.replace(", endpoint_mode: dnsrr", "")
     counts = {}
     for target in ("rr", "tasks.rr"):
-        words = {"profile": "zero.yaml", "replicas": 5, "rate": 500, "more": "", "connection": "new"}
+        words = {
+            "profile": "zero.yaml",
+            "replicas": 5,
+            "rate": 500,
+            "more": "",
+            "connection": "new",
+        }
         scenario = scenario_from(text.format(target=target, **words), tmp_path)
         counts[target] = served(simulate(scenario, build_model(scenario), 1, 0))
     assert counts["rr"] == [399, 400, 400, 400, 400]
-    assert counts["tasks.rr"] != counts["rr"] and chisquare(counts["tasks.rr"]).pvalue > 1e-6
+    assert counts["tasks.rr"] != counts["rr"]
+    assert chisquare(counts["tasks.rr"]).pvalue > 1e-6
 
 
 def test_a_kept_answer_is_the_same_address(tmp_path: Path) -> None:
@@ -85,7 +103,9 @@ def test_an_answer_is_kept_for_its_time_to_live(tmp_path: Path) -> None:
     scenario = scenario_from(text.format(more=", dns: {cache: true}", **words), tmp_path)
     log = simulate(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads["asks"].log
     asked = [
-        at // (60 * 10**12) for at, split in zip(log.start_ps, log.split, strict=True) if "dns.query" in split
+        at // (60 * 10**12)
+        for at, split in zip(log.start_ps, log.split, strict=True)
+        if "dns.query" in split
     ]
     assert len(log.split) in (34, 35)
     first = int(asked[0])
@@ -98,21 +118,29 @@ def test_a_new_connection_waits_for_its_name(tmp_path: Path) -> None:
     """One request at a time: the lookup's parts are what the profile says, and nothing queues."""
     found = record(tmp_path, rate=20, profile="stock").workloads["asks"].log
     scenario = scenario_from(
-        TEXT.format(profile="stock", replicas=5, target="rr", rate=20, more="", connection="new"), tmp_path
+        TEXT.format(profile="stock", replicas=5, target="rr", rate=20, more="", connection="new"),
+        tmp_path,
     )
     cost = build_model(scenario).nodes["m-1"].profile.cost
     for split in found.split:
         assert split["dns.query"] == cost("dns.query").fixed_ps
-        assert split["dns.answer"] == cost("dns.answer").fixed_ps + 5 * cost("dns.answer").per_packet_ps
+        assert (
+            split["dns.answer"]
+            == cost("dns.answer").fixed_ps + 5 * cost("dns.answer").per_packet_ps
+        )
         assert "dns.tcp" not in split
     kept = record(tmp_path, rate=20, profile="stock", connection="{pool: 1}").workloads["asks"].log
     assert sum("dns.query" in split for split in kept.split) == 1
 
 
-def test_queries_that_race_each_other_are_asked_again_after_5_s_and_twice_at_most(tmp_path: Path) -> None:
+def test_queries_that_race_each_other_are_asked_again_after_5_s_and_twice_at_most(
+    tmp_path: Path,
+) -> None:
     """Of requests whose end the run sees, p (1 - p) wait once and p p fail; each within four standard deviations (a
     false alarm in 8,000 seeds)."""
-    text = TEXT.format(profile="race.yaml", replicas=5, target="rr", rate=100, more="", connection="new")
+    text = TEXT.format(
+        profile="race.yaml", replicas=5, target="rr", rate=100, more="", connection="new"
+    )
     scenario = scenario_from(text.replace("duration: 4s", "duration: 16s"), tmp_path)
     log = simulate(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads["asks"].log
     early = [i for i, at in enumerate(log.start_ps) if at < 5 * S]
@@ -142,10 +170,16 @@ def test_a_name_without_tasks_is_not_found(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("engine", "waits_s"), [("20.10", 10), ("28.5", 0), ("29.7", 0)])
-def test_a_name_that_nobody_knows_on_an_internal_network(tmp_path: Path, engine: str, waits_s: int) -> None:
+def test_a_name_that_nobody_knows_on_an_internal_network(
+    tmp_path: Path, engine: str, waits_s: int
+) -> None:
     """No resolver outside can be asked. 20.10 says nothing, so a client waits 5 s twice; 28.5 and 29.7 answer SERVFAIL at once."""
-    text = TEXT.format(profile="zero.yaml", replicas=0, target="rr", rate=1, more="", connection="new")
-    text = text.replace("{attachable: true}", "{attachable: true, internal: true}").replace("4s", "12s")
+    text = TEXT.format(
+        profile="zero.yaml", replicas=0, target="rr", rate=1, more="", connection="new"
+    )
+    text = text.replace("{attachable: true}", "{attachable: true, internal: true}").replace(
+        "4s", "12s"
+    )
     log = run(scenario_from(text, tmp_path, {"swarm.engine": engine})).workloads["asks"].log
     ended = log.fate >= 0
     assert {FATES[f] for f in log.fate[ended]} == {"dns"}
@@ -155,4 +189,5 @@ def test_a_name_that_nobody_knows_on_an_internal_network(tmp_path: Path, engine:
 def test_names_of_the_outside_take_a_round_trip(tmp_path: Path) -> None:
     log = record(tmp_path, target="outside", rate=20, profile="zero.yaml").workloads["asks"].log
     took = log.finish_ps - log.start_ps
-    assert (took >= 60_000_000_000).all() and (took < 60_100_000_000).all()  # name, handshake, request
+    assert (took >= 60_000_000_000).all()
+    assert (took < 60_100_000_000).all()

@@ -56,16 +56,18 @@ def test_an_address_where_a_request_failed_is_left_out(tmp_path: Path) -> None:
     assert not failed
     late = log.start_ps[log.finish_ps - log.start_ps > S] / S
     first = late[late < 8]
-    assert len(first) == pytest.approx(20 / 3 + 1, abs=1.1)  # a third of 2 s, and what was in service
-    assert first.max() < 6.1 and np.all(
-        late[len(first) :] > 10.8
-    )  # then one tries again, 3 s after the last failure
+    assert len(first) == pytest.approx(
+        20 / 3 + 1, abs=1.1
+    )  # a third of 2 s, and what was in service
+    assert first.max() < 6.1
+    assert np.all(late[len(first) :] > 10.8)
 
 
 def test_an_address_where_none_came_about_is_asked_again(tmp_path: Path) -> None:
     haproxy = "tasks.app, discovery: once, retries: {max: 3, backoff: 1s, doubles: false, after: no-connection, same: true}"
     log, failed = asked(haproxy, tmp_path, ENDED)
-    assert failed["reset"] == 1 and failed["refused"] == pytest.approx(80 / 3, abs=1)
+    assert failed["reset"] == 1
+    assert failed["refused"] == pytest.approx(80 / 3, abs=1)
     took = (log.finish_ps - log.start_ps)[log.fate == FATES.index("refused")] / S
     assert took == pytest.approx(3.02, abs=0.03)
 
@@ -78,7 +80,9 @@ def test_a_dial_has_a_time_of_its_own(tmp_path: Path) -> None:
 
 
 def tasks_asked(takes: str, folder: Path) -> Counter[str]:
-    plane = set_up(TEXT.replace("CALL", f"tasks.app, connection: new, dns: {{takes: {takes}}}"), folder)
+    plane = set_up(
+        TEXT.replace("CALL", f"tasks.app, connection: new, dns: {{takes: {takes}}}"), folder
+    )
     run_out(plane)
     return Counter({task: plane.pool(task)[0] for task in ("app.1", "app.2", "app.3")})
 
@@ -88,7 +92,8 @@ def test_glibc_takes_the_address_most_like_its_own(tmp_path: Path) -> None:
     nearest = tasks_asked("nearest", tmp_path)
     model = build_model(scenario_from(TEXT.replace("CALL", "app"), tmp_path))
     number = {
-        name: int.from_bytes(map(int, task.addresses["net"].split("."))) for name, task in model.tasks.items()
+        name: int.from_bytes(map(int, task.addresses["net"].split(".")))
+        for name, task in model.tasks.items()
     }
     apart = {name: (number[name] ^ number["proxy.1"]).bit_length() for name in nearest}
     best = {name for name, bits in apart.items() if bits == min(apart.values())}
@@ -96,7 +101,9 @@ def test_glibc_takes_the_address_most_like_its_own(tmp_path: Path) -> None:
 
 
 def test_one_more_connection_than_a_server_takes_gets_an_error(tmp_path: Path) -> None:
-    text = TEXT.replace("CALL", "app, connection: new").replace("{wait: 300ms}", "{wait: 1s, connections: 2}")
+    text = TEXT.replace("CALL", "app, connection: new").replace(
+        "{wait: 300ms}", "{wait: 1s, connections: 2}"
+    )
     log = run_out(set_up(text, tmp_path)).workloads["users"].log
     done = np.sum(log.fate == 0) / 12
     assert done == pytest.approx(
@@ -140,7 +147,9 @@ load: {fetch: {from: crawler, to: outside, arrivals: {constant: 1500/s}, connect
     log = run_out(set_up(text, tmp_path)).workloads["fetch"].log
     took = (log.finish_ps - log.start_ps) / S
     assert took[0] == pytest.approx(3, abs=0.02)  # the name, the handshake, the answer
-    assert took[-1] == pytest.approx(3 + 951 / 1500, abs=0.15)  # the 2,999th begins 2 s after the 951st
+    assert took[-1] == pytest.approx(
+        3 + 951 / 1500, abs=0.15
+    )  # the 2,999th begins 2 s after the 951st
 
 
 def test_old_kernels_reset_what_comes_late(tmp_path: Path) -> None:

@@ -116,7 +116,9 @@ def test_a_full_queue(full: str, tmp_path: Path) -> None:
 def test_a_dead_broker_loses_what_waits(tmp_path: Path) -> None:
     text = FULL + "faults: [{at: 10s, kill_task: broker.1}]\n"
     found = with_faults(text, tmp_path).queues["orders"]
-    assert found.lost == pytest.approx(10 * 100 + 5 * 100, rel=0.1)  # since the warm-up began 100/s too many
+    assert found.lost == pytest.approx(
+        10 * 100 + 5 * 100, rel=0.1
+    )  # since the warm-up began 100/s too many
     assert found.published > 300 * 12  # the next task goes on
 
 

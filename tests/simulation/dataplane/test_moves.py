@@ -65,7 +65,8 @@ def wrong(name: str) -> dict[float, set[str]]:
     bad = found.fate != 0
     halves = np.floor(found.start_ps[bad] / S * 2) / 2
     return {
-        float(half): {FATES[fate] for fate in found.fate[bad][halves == half]} for half in np.unique(halves)
+        float(half): {FATES[fate] for fate in found.fate[bad][halves == half]}
+        for half in np.unique(halves)
     }
 
 
@@ -77,13 +78,15 @@ def test_a_published_port_moves_with_the_default_route_and_resets_what_is_open()
 
 
 def test_connections_to_the_outside_outlive_a_new_default_route_but_not_their_own_network() -> None:
-    assert wrong("out_kept") == {LEAVE_MM: {"timeout"}} and sum(log("out_kept").fate != 0) == 4
+    assert wrong("out_kept") == {LEAVE_MM: {"timeout"}}
+    assert sum(log("out_kept").fate != 0) == 4
     assert wrong("out_new") == {}
 
 
 def test_names_are_found_on_another_network_while_connections_stay_on_theirs() -> None:
     """ov comes before ow: new connections go by it. Those that are kept stay on ow and hang when the container leaves it."""
-    assert wrong("far_kept") == {LEAVE_OW: {"timeout"}} and sum(log("far_kept").fate != 0) == 4
+    assert wrong("far_kept") == {LEAVE_OW: {"timeout"}}
+    assert sum(log("far_kept").fate != 0) == 4
     assert wrong("far_new") == {}
 
 
@@ -105,7 +108,9 @@ def test_a_network_that_is_joined_with_a_lower_gateway_priority_takes_no_default
     prior = MOVING.replace(" connect: {box: kk}", " connect: {box: {kk: {gw_priority: -1}}}")
     found = ran(prior).workloads["port_kept"].log
     failed = found.start_ps[found.fate != 0] / S
-    assert len(failed) == 5 and (failed >= LEAVE_MM).all(), "the five connections of the pool, when mm goes"
+    assert len(failed) == 5 and (failed >= LEAVE_MM).all(), (
+        "the five connections of the pool, when mm goes"
+    )
     with TemporaryDirectory() as folder:
         model = build_model(scenario_from(prior, Path(folder)))
     assert choices(model, "outside", "box:8080") == ("mm", "docker_gwbridge")
@@ -129,8 +134,13 @@ def test_a_port_without_a_network_is_refused_until_there_is_one_again() -> None:
     assert {FATES[f] for f in new.fate[(at > 1) & (at < 2)]} == {"refused"}
     assert not new.fate[(at < 0.99) | (at > 2)].any()
     names = [FATES[f] for f in kept.fate]
-    open_, rest = names[50:55], names[55:100]  # 50/s: five connections are open when the network goes at 1 s
-    assert names[:50] == ["completed"] * 50 and open_ == ["reset"] * 5 and rest == ["refused"] * 45
+    open_, rest = (
+        names[50:55],
+        names[55:100],
+    )  # 50/s: five connections are open when the network goes at 1 s
+    assert names[:50] == ["completed"] * 50
+    assert open_ == ["reset"] * 5
+    assert rest == ["refused"] * 45
 
 
 UPDATED = """netsim: 1

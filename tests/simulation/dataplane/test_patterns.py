@@ -52,7 +52,10 @@ def expected(memory: Memory, ways: Ways) -> list[tuple[int, ...]]:
     routes, found = memory.builder.routes, []
     for name in ROUTES:
         route = getattr(ways, name)
-        found += [(len(route.visits), *routes.rest(route)), *(routes.fields(visit) for visit in route.visits)]
+        found += [
+            (len(route.visits), *routes.rest(route)),
+            *(routes.fields(visit) for visit in route.visits),
+        ]
     return found
 
 

@@ -46,7 +46,8 @@ def test_steps_do_not_show_in_the_record(tmp_path: Path) -> None:
         assert stepped.advance(at) == at == stepped.now_ps
     record = run_out(stepped)
     one, other = whole.workloads["users"].log, record.workloads["users"].log
-    assert np.array_equal(one.finish_ps, other.finish_ps) and one.split == other.split
+    assert np.array_equal(one.finish_ps, other.finish_ps)
+    assert one.split == other.split
     assert {n: asdict(s) for n, s in whole.stations.items()} == {
         n: asdict(s) for n, s in record.stations.items()
     }
@@ -63,7 +64,8 @@ def test_who_is_looked_at_often_can_be_stopped(tmp_path: Path) -> None:
     running = DataPlane(World(scenario, build_model(scenario), 1, 0), progress)
     for at in range(-S // 10, S // 10, 10**9):
         running.advance(at)
-    assert running.stopped and running.now_ps == S // 20 == told[-1]
+    assert running.stopped
+    assert running.now_ps == S // 20 == told[-1]
 
 
 def test_slices_are_looked_for_once_each(tmp_path: Path) -> None:
@@ -74,7 +76,8 @@ def test_slices_are_looked_for_once_each(tmp_path: Path) -> None:
         running.advance(at)
         ends.append(int(running.memory.run.slice_to))
     slices = -(-running.world.scenario.duration // running.world.slice_ps)
-    assert len(set(ends[1:])) == slices == 60 and ends[-1] == NEVER
+    assert len(set(ends[1:])) == slices == 60
+    assert ends[-1] == NEVER
 
 
 def counters(running: DataPlane) -> dict[str, int]:
@@ -93,7 +96,8 @@ def test_counters_add_up(tmp_path: Path) -> None:
     running.advance(S // 5)
     counted = counters(running)
     assert counted["started"] == counted["completed"] + counted["failed"] + running.open_requests()
-    assert counted["completed"] > 40 and counted["failed"] > 0
+    assert counted["completed"] > 40
+    assert counted["failed"] > 0
     log = run_out(running).workloads["users"].log
     ended = (log.finish_ps >= 0) & (log.finish_ps < S // 5)
     assert counted["completed"] == int((ended & (log.fate == 0)).sum())
@@ -112,11 +116,14 @@ def test_changes_are_taken_up_in_the_order_of_their_times(
 
     monkeypatch.setattr(plane_module, "HANDLERS", handlers)
     running = plane(tmp_path)
-    running.apply([Change(What.STEAL, "c", 30), Change(What.STEAL, "a", 20), Change(What.STEAL, "d", 30)])
+    running.apply(
+        [Change(What.STEAL, "c", 30), Change(What.STEAL, "a", 20), Change(What.STEAL, "d", 30)]
+    )
     running.apply([Change(What.STEAL, "past", -S), Change(What.BACKEND_WEIGHT, "row", 30)])
     assert taken == [(-S // 10, "past"), (-S // 10, "row")]
     running.advance(40)
-    assert taken[2:] == [(20, "a"), (30, "c"), (30, "d")] and running.now_ps == 40
+    assert taken[2:] == [(20, "a"), (30, "c"), (30, "d")]
+    assert running.now_ps == 40
     with pytest.raises(ValueError, match="nothing takes up PART in this data plane"):
         running.apply([Change(What.PART, "")])
 
@@ -127,8 +134,12 @@ def test_its_memory_is_free_as_soon_as_nobody_has_it(tmp_path: Path) -> None:
     try:
         running = plane(tmp_path)
         record = run_out(running)
-        parts = [weakref.ref(one) for one in (running.world, running.memory.builder, running.memory.M.base)]
+        parts = [
+            weakref.ref(one)
+            for one in (running.world, running.memory.builder, running.memory.M.base)
+        ]
         del running
-        assert record.complete and [part() is None for part in parts] == [True] * 3
+        assert record.complete
+        assert [part() is None for part in parts] == [True] * 3
     finally:
         gc.enable()

@@ -21,9 +21,17 @@ EVERY = int(os.environ.get("NETSIM_EVERY", "9"))
 RUNS, RESULTS = everything(), results()
 #: Short ones that have nearly all there is: bulk, datagrams, TLS, DNS, persistence, fourteen schedulers, 25 kinds of changes.
 PLAIN = [
-    "host-ports", "random-31", "random-33", "random-37", "random-39", "random-62", "random-74", "random-113", "random-133",
+    "host-ports",
+    "random-31",
+    "random-33",
+    "random-37",
+    "random-39",
+    "random-62",
+    "random-74",
+    "random-113",
+    "random-133",
     "swarm-own-port-kept",
-]  # fmt: skip
+]
 
 
 def test_every_run_has_a_result_and_every_result_a_run() -> None:
@@ -37,7 +45,9 @@ def test_is_as_recorded(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", list(RESULTS)[4 % EVERY :: EVERY])
-def test_rows_that_are_fetched_ahead_change_nothing(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rows_that_are_fetched_ahead_change_nothing(
+    name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """As in large swarms, where nothing else looks at rows of events that have not come yet."""
     monkeypatch.setattr(optional, "CACHED_NODES", 0)
     assert RUNS[name].summary() == RESULTS[name]

@@ -17,7 +17,9 @@ from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import ROOT, scenario_from
 
-REPORTS: dict[str, dict[str, Any]] = yaml.safe_load((ROOT / "tests/data/dataplane/reports.yaml").read_text())
+REPORTS: dict[str, dict[str, Any]] = yaml.safe_load(
+    (ROOT / "tests/data/dataplane/reports.yaml").read_text()
+)
 CASES = [
     pytest.param(name, variant, id=f"{name}-{variant}")
     for name, report in REPORTS.items()
@@ -31,7 +33,9 @@ def written(name: str, variant: str, folder: Path) -> Scenario:
     (folder / "kernel.yaml").write_text(f"name: kernel\nbase: stock\nkernel: {{{kernel}}}\n")
     text = REPORTS[name]["scenario"].replace("VARIANT", variant)
     each = re.compile(r"^( *)EACH 1\.\.(\d+) (.*\n)", re.MULTILINE)
-    text = each.sub(lambda m: "".join(m[1] + m[3].replace("{k}", str(k + 1)) for k in range(int(m[2]))), text)
+    text = each.sub(
+        lambda m: "".join(m[1] + m[3].replace("{k}", str(k + 1)) for k in range(int(m[2]))), text
+    )
     return scenario_from(f"netsim: 1\n{text}", folder)
 
 
@@ -60,7 +64,11 @@ def test_it_comes_out_as_reported(name: str, variant: str, tmp_path: Path) -> No
         assert failed(record, load) == pytest.approx(causes, abs=0.06)
     for load, per_s in right.get("per_s", {}).items():
         seconds = scenario.duration / 1e12
-        assert record.workloads[load].completed_in_period / seconds == pytest.approx(per_s, rel=0.01)
+        assert record.workloads[load].completed_in_period / seconds == pytest.approx(
+            per_s, rel=0.01
+        )
     for names, (low, high) in right.get("ratio", {}).items():
-        over, under = (record.workloads[load].goodput_bytes_in_period for load in names.split(" / "))
+        over, under = (
+            record.workloads[load].goodput_bytes_in_period for load in names.split(" / ")
+        )
         assert low <= over / under <= high

@@ -101,7 +101,9 @@ def test_handshake_costs_a_round_trip_to_outside(tmp_path: Path) -> None:
 
     def network(record: object, at: int) -> float:
         split = record.split[at]  # type: ignore[attr-defined]
-        return sum(ps for name, ps in split.items() if not name.startswith(("app.", "queue:"))) / rtt
+        return (
+            sum(ps for name, ps in split.items() if not name.startswith(("app.", "queue:"))) / rtt
+        )
 
     assert network(kept, 10) == pytest.approx(1, abs=0.01)
     assert network(new, 10) == pytest.approx(2, abs=0.01)
@@ -141,8 +143,11 @@ def test_timeouts_are_counted_and_retried(tmp_path: Path) -> None:
         .replace("200/s", "20/s")
     )
     failed = fates(run(scenario_from(head() + slow, tmp_path)))
-    assert failed["timeout"] > 10 and failed["completed"] > 1
-    again = slow.replace("timeout: 50ms", "timeout: 50ms, retries: {max: 3, backoff: 10ms, jitter: 0.5}")
+    assert failed["timeout"] > 10
+    assert failed["completed"] > 1
+    again = slow.replace(
+        "timeout: 50ms", "timeout: 50ms, retries: {max: 3, backoff: 10ms, jitter: 0.5}"
+    )
     assert fates(run(scenario_from(head() + again, tmp_path)))["timeout"] < failed["timeout"]
 
 
@@ -180,7 +185,9 @@ load: {{users: {{from: outside, to: "web:80", users: 12, think: 1ms, connection:
 
 
 def test_a_full_listen_queue_drops_the_syn(tmp_path: Path) -> None:
-    text = head("8s") + WEB.replace("workers: 4", "workers: 1, backlog: 2").replace("mean: 2ms", "mean: 40ms")
+    text = head("8s") + WEB.replace("workers: 4", "workers: 1, backlog: 2").replace(
+        "mean: 2ms", "mean: 40ms"
+    )
     text = (
         text.replace("{pool: 20}", "new")
         .replace("arrivals: 200/s", "arrivals: 60/s")
@@ -188,15 +195,20 @@ def test_a_full_listen_queue_drops_the_syn(tmp_path: Path) -> None:
     )
     record = run(scenario_from(text, tmp_path))
     assert fates(record).get("backlog_full", 0) > 0
-    waits = [split["syn.retry"] for split in record.workloads["users"].log.split if "syn.retry" in split]
-    assert waits and all(min(abs(w - k * S) for k in (1, 3, 7)) < S // 20 for w in waits)
+    waits = [
+        split["syn.retry"] for split in record.workloads["users"].log.split if "syn.retry" in split
+    ]
+    assert waits
+    assert all(min(abs(w - k * S) for k in (1, 3, 7)) < S // 20 for w in waits)
 
 
 def test_blocking_holds_a_worker_during_calls(tmp_path: Path) -> None:
     base = WEB.replace("workers: 4", "workers: 4, blocking: {0}").replace("mean: 1ms", "mean: 10ms")
     busy = {}
     for word in ("true", "false"):
-        record = run(scenario_from(head() + base.replace("{0}", word).replace("200/s", "40/s"), tmp_path))
+        record = run(
+            scenario_from(head() + base.replace("{0}", word).replace("200/s", "40/s"), tmp_path)
+        )
         busy[word] = record.stations["web.1/workers"].busy_ps
     assert busy["false"] < busy["true"] / 2
 
@@ -209,7 +221,11 @@ def test_parallel_calls_take_as_long_as_the_slowest(tmp_path: Path) -> None:
     )
     one = run(scenario_from(base, tmp_path)).workloads["users"].log
     two = (
-        run(scenario_from(base.replace("to: db, count: 2", "to: db, count: 2, parallel: true"), tmp_path))
+        run(
+            scenario_from(
+                base.replace("to: db, count: 2", "to: db, count: 2, parallel: true"), tmp_path
+            )
+        )
         .workloads["users"]
         .log
     )

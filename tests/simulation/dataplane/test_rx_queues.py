@@ -22,7 +22,8 @@ load: {users: {from: asks, to: answers, arrivals: {constant: 400/s}, request: 20
 
 
 @pytest.mark.parametrize(
-    ("encrypted", "pool", "queues"), [("false", 1, 1), ("false", 100, 4), ("true", 1, 1), ("true", 100, 1)]
+    ("encrypted", "pool", "queues"),
+    [("false", 1, 1), ("false", 100, 4), ("true", 1, 1), ("true", 100, 1)],
 )
 def test_one_flow_stays_on_one_queue_and_many_spread(
     encrypted: str, pool: int, queues: int, tmp_path: Path

@@ -47,7 +47,9 @@ def steal(at_s: float, millionths: int) -> Change:
 
 
 def rate(at_s: float, rate_bps: int | None) -> Change:
-    return Change(What.LINK, "node-1", at_ps=round((1 + at_s) * S), link=LinkState(rate_bps=rate_bps))
+    return Change(
+        What.LINK, "node-1", at_ps=round((1 + at_s) * S), link=LinkState(rate_bps=rate_bps)
+    )
 
 
 @pytest.mark.parametrize(

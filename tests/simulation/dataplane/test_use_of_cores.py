@@ -61,7 +61,9 @@ def test_threads_that_compute_have_what_requests_leave(tmp_path: Path) -> None:
 
 def test_threads_that_want_a_core_are_counted(tmp_path: Path) -> None:
     """On a full node all workers do, and none of the job's own two threads is among them."""
-    text = TEXT.replace("arrivals: {poisson: 200/s}", "users: 100").replace("workers: 16", "workers: 7")
+    text = TEXT.replace("arrivals: {poisson: 200/s}", "users: 100").replace(
+        "workers: 16", "workers: 7"
+    )
     found = looks(text, tmp_path, *range(1000, 1900, 100))
     assert [look[1, 3] for look in found] == [7] * 9
 
@@ -83,8 +85,11 @@ def test_threads_that_compute_begin_on_cores_of_their_own(tmp_path: Path) -> Non
 def test_what_dockerd_has_is_none_of_the_loads(tmp_path: Path) -> None:
     """Nor are its threads among those that requests want a core for."""
     one, both, end = looks(TEXT, tmp_path, 900, 3000, 4000, works=True)
-    assert one[1, 2] == 0 and both[1, 2] == S // 2
+    assert one[1, 2] == 0
+    assert both[1, 2] == S // 2
     assert S // 2 + 0.1 * S < end[1, 2] <= S // 2 + 0.2 * S
-    text = TEXT.replace("arrivals: {poisson: 200/s}", "users: 100").replace("workers: 16", "workers: 7")
+    text = TEXT.replace("arrivals: {poisson: 200/s}", "users: 100").replace(
+        "workers: 16", "workers: 7"
+    )
     (full,) = looks(text, tmp_path, 1050, works=True)
     assert full[1, 3] == 7

@@ -75,7 +75,9 @@ def test_a_limit_that_nobody_wrote_does_not_limit() -> None:
 def test_a_limit_that_somebody_wrote_does() -> None:
     scenario = loads(SHOP.replace("{cpu: 0.3ms}", "{cpu: 0.3ms, workers: 8}"))
     found = netsim.run(scenario).to_dict()["workloads"]["shoppers"]
-    assert found["latency_s"]["p50"]["value"] > 0.4  # 8 in 22 ms are 360/s at each: a row grows before them
+    assert (
+        found["latency_s"]["p50"]["value"] > 0.4
+    )  # 8 in 22 ms are 360/s at each: a row grows before them
 
 
 def test_the_last_one_that_was_free_is_taken_first_then_a_new_one() -> None:
@@ -105,7 +107,8 @@ def test_the_last_one_that_was_free_is_taken_first_then_a_new_one() -> None:
     scenario = loads(ONE_POOL)
     plain = Plain({service.free_worker: taking, service.release_worker: releasing})
     run_out(DataPlane(World(scenario, build_model(scenario), 1, 0), plain=plain))
-    assert set(taken) == {0, 1, 2} and len(taken) > 30
+    assert set(taken) == {0, 1, 2}
+    assert len(taken) > 30
 
 
 @pytest.mark.parametrize("workers", [1, 100_000])

@@ -75,19 +75,29 @@ class Answer:
             "verdict": self.verdict,
             "text": self.text,
             "workload": self.workload,
-            "capacity": None if self.capacity is None else {
-                "factor": {"value": rounded(self.capacity.value), "low": rounded(self.capacity.low), "high": rounded(self.capacity.high)},
+            "capacity": None
+            if self.capacity is None
+            else {
+                "factor": {
+                    "value": rounded(self.capacity.value),
+                    "low": rounded(self.capacity.low),
+                    "high": rounded(self.capacity.high),
+                },
                 "cause": None if self.cause is None else self.cause.to_dict(),
             },
             "causes": self.causes,
             "advice": self.advice,
-            "curve": [] if self.capacity is None or self.workload is None else curve(self.capacity, self.workload),
+            "curve": []
+            if self.capacity is None or self.workload is None
+            else curve(self.capacity, self.workload),
             "node_loss": self.node_loss,
-            "range_per_s": None if self.range is None else {"low": rounded(self.range.low), "high": rounded(self.range.high)},
+            "range_per_s": None
+            if self.range is None
+            else {"low": rounded(self.range.low), "high": rounded(self.range.high)},
             "load_guessed": self.load_guessed,
             "guesses": [] if self.range is None else [one.to_dict() for one in self.range.deciding],
             "trials": self.trials,
-        }  # fmt: skip
+        }
 
 
 def curve(capacity: Capacity, workload: str) -> list[dict[str, float | None]]:
@@ -97,14 +107,16 @@ def curve(capacity: Capacity, workload: str) -> list[dict[str, float | None]]:
         if outcome.trial is None:
             continue
         numbers = outcome.trial.numbers.workloads[workload]
-        rows.append({
-            "factor": rounded(factor),
-            "offered_per_s": rounded(numbers.offered_per_s.value),
-            "throughput_per_s": rounded(numbers.throughput_per_s.value),
-            "p50_s": rounded(numbers.latency_s["p50"].value),
-            "p99_s": rounded(numbers.latency_s["p99"].value),
-            "errors": rounded(numbers.error_share.value),
-        })  # fmt: skip
+        rows.append(
+            {
+                "factor": rounded(factor),
+                "offered_per_s": rounded(numbers.offered_per_s.value),
+                "throughput_per_s": rounded(numbers.throughput_per_s.value),
+                "p50_s": rounded(numbers.latency_s["p50"].value),
+                "p99_s": rounded(numbers.latency_s["p99"].value),
+                "errors": rounded(numbers.error_share.value),
+            }
+        )
     return rows
 
 
@@ -134,14 +146,19 @@ class Simulated:
 
 
 def answer(
-    run: Simulated, level: Level, stop: Callable[[], bool], on_trial: Callable[[int], None] | None = None
+    run: Simulated,
+    level: Level,
+    stop: Callable[[], bool],
+    on_trial: Callable[[int], None] | None = None,
 ) -> Answer:
     """What a run says to who has to decide: of normal times, and of what happened in it. ``stop()`` ends the trials; ``on_trial`` is
     told after each how many there were."""
     # Trials are compiled: they give what the reference engine gives, which takes a hundred times as long.
     run = replace(run, engine=run.engine.replace("reference", "fast"))
     workload = leading(run.scenario, run.records)
-    with Bench(run.engine.removesuffix("-swarm"), run.records[0].seed, [1], 1, stop, on_trial) as bench:
+    with Bench(
+        run.engine.removesuffix("-swarm"), run.records[0].seed, [1], 1, stop, on_trial
+    ) as bench:
         bench.budget = BUDGET[level] * max(MIN_BUDGET, sum(record.visits for record in run.records))
         if workload is None:
             what = _idle(run.scenario)
@@ -180,13 +197,19 @@ def _tireless(scenario: Scenario) -> bool:
     return all(load.users is not None and not load.think.mean for load in asking)
 
 
-def _in_normal_times(run: Simulated, scenario: Scenario, workload: str, level: Level, bench: Bench) -> Answer:
+def _in_normal_times(
+    run: Simulated, scenario: Scenario, workload: str, level: Level, bench: Bench
+) -> Answer:
     """Of the scenario that ran, or of a part of its load."""
     kept, calm, count = carrying(scenario), steady(scenario), len(run.records)
     # One replication without any faults: the same for whoever asks about the same swarm and load, whatever happens to it.
     ran = scenario is run.scenario and not scenario.changes
-    lines = calm.load != {name: load.model_copy(update={"start": 0}) for name, load in scenario.load.items()}
-    usual = Trial(expecting(calm, kept), run.model, run.records[:1], on_lines=lines) if ran else None
+    lines = calm.load != {
+        name: load.model_copy(update={"start": 0}) for name, load in scenario.load.items()
+    }
+    usual = (
+        Trial(expecting(calm, kept), run.model, run.records[:1], on_lines=lines) if ran else None
+    )
     if level == "none":
         verdict, text = unsearched(None if usual is None else carried(usual, kept, False))
         return Answer(verdict, text, workload)
@@ -201,10 +224,13 @@ def _in_normal_times(run: Simulated, scenario: Scenario, workload: str, level: L
     told.causes = [] if trouble is None else [trouble.to_dict() | {"effect": trouble.effect}]
     if told.verdict != "fits" or level == "full":
         causes = {one.suspect.text: one for one in (trouble, told.cause) if one is not None}
-        changes = [change for one in causes.values() for change in _large_enough(capacity, one.suspect)]
+        changes = [
+            change for one in causes.values() for change in _large_enough(capacity, one.suspect)
+        ]
         most = MAX_CHANGES[level] + (trouble is not None)
         told.advice = [
-            one.to_dict() for one in try_changes(felt, kept, calm, capacity, changes, workload, count, most)
+            one.to_dict()
+            for one in try_changes(felt, kept, calm, capacity, changes, workload, count, most)
         ]
     told.text = sentence(scenario, capacity, told.verdict, told.cause, trouble)
     if capacity.value == 0 and not bench.spent:
@@ -217,9 +243,7 @@ def _in_normal_times(run: Simulated, scenario: Scenario, workload: str, level: L
         if told.load_guessed:
             told.text = guessed_sentence(scenario, capacity.value * per_s, told.cause)
         if told.range is not None and told.range.deciding:
-            told.text += (
-                f" That rests on guesses: it may be {roughly(told.range.low)} to {roughly(told.range.high)}."
-            )
+            told.text += f" That rests on guesses: it may be {roughly(told.range.low)} to {roughly(told.range.high)}."
     return told
 
 

@@ -43,9 +43,15 @@ class Deciding(NamedTuple):
         """As in ``result.json``."""
         one = self.guess
         return {
-            "path": show_path(one.path), "value": one.value, "low": one.low, "high": one.high, "why": one.why,
-            "at_low_per_s": rounded(self.at_low), "at_high_per_s": rounded(self.at_high), "text": self.text,
-        }  # fmt: skip
+            "path": show_path(one.path),
+            "value": one.value,
+            "low": one.low,
+            "high": one.high,
+            "why": one.why,
+            "at_low_per_s": rounded(self.at_low),
+            "at_high_per_s": rounded(self.at_high),
+            "text": self.text,
+        }
 
     @property
     def text(self) -> str:
@@ -85,7 +91,8 @@ def vary(trials: Trials, scenario: Scenario, capacity: Capacity, per_s: float) -
         if worse is not None and not _carries(trials, worse, SPARED * base):
             least = min(base, _capacity(trials, worse, SPARED * base))
             most = max(
-                base, _capacity(trials, with_guesses(scenario, {guess: _better(guess)}), SPARED * base)
+                base,
+                _capacity(trials, with_guesses(scenario, {guess: _better(guess)}), SPARED * base),
             )
             ends = (least, most) if _worse(guess) == guess.low else (most, least)
             deciding.append(Deciding(guess, ends[0] * per_s, ends[1] * per_s))

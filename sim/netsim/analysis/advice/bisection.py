@@ -161,7 +161,9 @@ class _Search:
         open_ = sorted((x for x in self.of("open") if lo < x < hi), reverse=not self.space.rising)
         if not open_:
             return (
-                None if self.space.near(good, bad) else self.space.between(good, bad, self.guess(good, bad))
+                None
+                if self.space.near(good, bad)
+                else self.space.between(good, bad, self.guess(good, bad))
             )
         for a, b in ((good, open_[0]), (open_[-1], bad)):
             if not self.space.near(a, b, 0.3):

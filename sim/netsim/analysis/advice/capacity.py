@@ -85,7 +85,9 @@ class Trials:
         """The same trial by what is kept here."""
         if one.trial is None:
             return one
-        return carried(one.trial.expecting(expecting(one.trial.scenario, self.kept)), self.kept, False)
+        return carried(
+            one.trial.expecting(expecting(one.trial.scenario, self.kept)), self.kept, False
+        )
 
 
 def find_capacity(

@@ -75,7 +75,9 @@ def troubles(rows: Sequence[Row], requests: float, scenario: Scenario) -> list[T
         elif row.get("lost", 0.0) > FEW * requests and gone_s is not None:
             where = str(row["fault"]).rpartition(" ")[2]
             text = f"requests went to {where} until gossip dropped it, {duration(gone_s)} after it fell silent{_entered(scenario, where)}"
-            by_cause.setdefault(text, Trouble(k, event_text(row), Cause("undetected_node", where, text)))
+            by_cause.setdefault(
+                text, Trouble(k, event_text(row), Cause("undetected_node", where, text))
+            )
     return list(by_cause.values())
 
 
@@ -120,7 +122,9 @@ class Faulty:
         before: Faulty | None = self
         after = self._changed(change)
         if after is not None and after.under_way(trouble.number):  # it needs longer than the run is
-            before = self._as(self.scenario.model_copy(update={"duration": self.scenario.duration + MORE_PS}))
+            before = self._as(
+                self.scenario.model_copy(update={"duration": self.scenario.duration + MORE_PS})
+            )
             after = None if before is None else before._changed(change)
         if before is None or after is None:
             return None

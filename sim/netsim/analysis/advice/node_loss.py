@@ -31,7 +31,10 @@ MANY = 0.2
 
 
 def lose_a_node(
-    scenario: Scenario, model: Model, usual: RunRecord, replay: Callable[[Scenario], RunRecord | None]
+    scenario: Scenario,
+    model: Model,
+    usual: RunRecord,
+    replay: Callable[[Scenario], RunRecord | None],
 ) -> dict[str, Any] | None:
     """A row as in ``failovers``, with ``node``, ``text`` and ``remedy``. None where there is no swarm to lose a node of, where not
     everybody is served with all nodes either, or where it would take long. ``usual``: a replication without faults; ``replay`` simulates
@@ -50,7 +53,9 @@ def lose_a_node(
     if row is None:
         return None
     text, remedy = _text(node, row), None
-    asked = sum(int(one.fates.sum()) for one in usual.workloads.values()) / usual.duration_ps * total_ps
+    asked = (
+        sum(int(one.fates.sum()) for one in usual.workloads.values()) / usual.duration_ps * total_ps
+    )
     for change in call_time_outs(scenario) if row["lost"] > MANY * asked else ():
         better = _row(replay(replaced(lossy, change.values)))
         if better is not None and better["lost"] < row["lost"] / 2:
@@ -71,16 +76,22 @@ def _worst(scenario: Scenario, model: Model, usual: RunRecord) -> str | None:
     if scenario.planned or scenario.cluster_store is not None or len(model.nodes) < 2:
         return None
     busy = StationTable.of(usual.stations).busy_cores()
-    hosts = stranding(model) or {task.node.name for tasks in model.services.values() for task in tasks}
+    hosts = stranding(model) or {
+        task.node.name for tasks in model.services.values() for task in tasks
+    }
     return max(sorted(hosts), key=lambda name: busy.get(name, 0), default=None)
 
 
 def _text(node: str, row: dict[str, Any]) -> str:
     lost, felt, whole = row["lost"], row["outage_s"]["value"], row["whole_s"]["value"]
-    cost = f"if {node} dies: {requests(lost)} lost" + (f" within {duration(felt)}" if lost and felt else "")
+    cost = f"if {node} dies: {requests(lost)} lost" + (
+        f" within {duration(felt)}" if lost and felt else ""
+    )
     if row["outcome"] == "recovered" and whole is not None:
         return f"{cost}, all is whole again after {duration(whole)}"
     if row["outcome"] is None:
         return f"{cost}, {WATCHED_S} s later not all tasks run again"
     why = (row["cause"] or {}).get("text", "not all comes back")
-    return f"{cost}, {why}" if round(lost) else f"if {node} dies: {why}"  # who waits for ever is not lost
+    return (
+        f"{cost}, {why}" if round(lost) else f"if {node} dies: {why}"
+    )  # who waits for ever is not lost

@@ -40,7 +40,9 @@ def kept(scenario: Scenario, asked: Sequence[str], load: str | None) -> Kept:
     scenario's own expectations; and errors below 1 %. Raises `EngineError` with the column of what is wrong."""
     texts = list(asked) or list(scenario.expect)
     if not texts:
-        raise EngineError('nothing to keep: say --keep "p99 < 50ms", or give the scenario expectations')
+        raise EngineError(
+            'nothing to keep: say --keep "p99 < 50ms", or give the scenario expectations'
+        )
     about = load or (next(iter(scenario.load)) if len(scenario.load) == 1 else "*")
     keeps = []
     for text in texts:
@@ -54,7 +56,9 @@ def kept(scenario: Scenario, asked: Sequence[str], load: str | None) -> Kept:
                 f"--keep '{text}': column {column}: expected {error.expected}, got {error.found}{hint}"
             ) from None
         if one.relative:
-            raise EngineError(f"--keep '{text}': expected a limit of its own, got one against a baseline")
+            raise EngineError(
+                f"--keep '{text}': expected a limit of its own, got one against a baseline"
+            )
         keeps.append(one)
     if any(one.metric in ("errors", "failed") for one in keeps) or not scenario.load:
         return Kept(tuple(keeps), 0)
@@ -112,7 +116,9 @@ def side(
     for one, told in zip(kept.expectations, expectations, strict=True):
         if not surely:
             sides.add(
-                "pass" if told["value"] is None or satisfies(told["value"], one.op, one.limit) else "fail"
+                "pass"
+                if told["value"] is None or satisfies(told["value"], one.op, one.limit)
+                else "fail"
             )
             continue
         wide = _widened(Estimate(told["value"], told["low"], told["high"]), replications)

@@ -47,7 +47,9 @@ class Tried(NamedTuple):
             now = _carries(self.before).removeprefix("carries ").removesuffix(" the present load")
             told.append(f"{_carries(self.after)} (now {now})")
         if before["p99_s"] is not None and after["p99_s"] is not None:
-            told.append(f"p99 {quantity(after['p99_s'], 's')} (now {quantity(before['p99_s'], 's')})")
+            told.append(
+                f"p99 {quantity(after['p99_s'], 's')} (now {quantity(before['p99_s'], 's')})"
+            )
         if self.gain < WORTH and before["errors"]:
             told.append(
                 f"{quantity(after['errors'], 'share')} fail (now {quantity(before['errors'], 'share')})"
@@ -73,7 +75,9 @@ def _state(capacity: Capacity, workload: str) -> dict[str, Any]:
     """Latency and errors at the present load, and the capacity, with the ends of their intervals."""
     present = capacity.outcomes.get(1.0)
     numbers = (
-        None if present is None or present.trial is None else present.trial.numbers.workloads.get(workload)
+        None
+        if present is None or present.trial is None
+        else present.trial.numbers.workloads.get(workload)
     )
     p99 = None if numbers is None else numbers.latency_s["p99"]
     return {
@@ -88,9 +92,15 @@ def _state(capacity: Capacity, workload: str) -> dict[str, Any]:
 
 
 def try_changes(
-    felt: Trials, kept: Kept, scenario: Scenario, before: Capacity, changes: Sequence[Change], workload: str,
-    replications: int, most: int,
-) -> list[Tried]:  # fmt: skip
+    felt: Trials,
+    kept: Kept,
+    scenario: Scenario,
+    before: Capacity,
+    changes: Sequence[Change],
+    workload: str,
+    replications: int,
+    most: int,
+) -> list[Tried]:
     """The first ``most`` changes that help, the best first: those with which more is carried, or that end what users feel of the
     present load. Each is asked what a run of the changed scenario asks, so it gives the same numbers."""
     helpful: list[Tried] = []
@@ -109,13 +119,17 @@ def try_changes(
     return sorted(helpful, key=lambda one: -one.gain)
 
 
-def _topped_up(felt: Trials, kept: Kept, scenario: Scenario, tried: Tried, replications: int) -> Tried:
+def _topped_up(
+    felt: Trials, kept: Kept, scenario: Scenario, tried: Tried, replications: int
+) -> Tried:
     """The change with others on top against what is full next, until the present load is carried: half of a remedy is none."""
     for _ in range(MAX_ON_TOP):
         if tried.after.least >= 1 or felt.bench.spent:
             break
         variant = replaced(scenario, tried.change.values)
-        cause = find_cause(replace(felt, span=tried.after.span), variant, tried.after, SUSPECTS_ON_TOP)
+        cause = find_cause(
+            replace(felt, span=tried.after.span), variant, tried.after, SUSPECTS_ON_TOP
+        )
         if cause is None or not cause.suspect.changes:
             break
         both = tried.change.plus(cause.suspect.changes[0])

@@ -40,7 +40,9 @@ def more_managers(scenario: Scenario, where: str) -> Iterator[Change]:
     now = sum(groups.values())
     wanted = max(3, odd(now + 1))
     name, count = next(iter(groups.items()))
-    yield Change.to(("nodes", name, "count"), count + wanted - now, f"{wanted} managers (now {now})")
+    yield Change.to(
+        ("nodes", name, "count"), count + wanted - now, f"{wanted} managers (now {now})"
+    )
 
 
 def free_placement(scenario: Scenario, where: str) -> Iterator[Change]:
@@ -65,11 +67,15 @@ def more_room(scenario: Scenario, where: str) -> Iterator[Change]:
     service = scenario.services.get(where)
     if service is not None and service.update_config.order == "start-first":
         path = ("services", where, "update_config", "order")
-        yield Change.to(path, "stop-first", f"stop-first as the update order of {where} (now start-first)")
+        yield Change.to(
+            path, "stop-first", f"stop-first as the update order of {where} (now start-first)"
+        )
     workers = [name for name, spec in scenario.nodes.items() if spec.role == "worker"]
     for name in (workers or list(scenario.nodes))[:1]:
         count = scenario.nodes[name].count
-        yield Change.to(("nodes", name, "count"), count + 1, f"{count + 1} {a_node(name)}s (now {count})")
+        yield Change.to(
+            ("nodes", name, "count"), count + 1, f"{count + 1} {a_node(name)}s (now {count})"
+        )
 
 
 def more_memory(scenario: Scenario, where: str) -> Iterator[Change]:
@@ -104,10 +110,14 @@ def patient_checks(scenario: Scenario, where: str) -> Iterator[Change]:
         return
     check = service.healthcheck
     updated = [(one.update or {}).get(where, {}).get("image") for one in scenario.operations]
-    later = [parse_duration(one["start"]) for one in updated if isinstance(one, dict) and "start" in one]
+    later = [
+        parse_duration(one["start"]) for one in updated if isinstance(one, dict) and "start" in one
+    ]
     longest = max(service.image.start, *later, check.interval * check.retries)
     path = ("services", where, "healthcheck", "start_period")
-    yield _seconds(path, 2 * longest // PS_PER_S, f"a start period of {{}} for the health check of {where}")
+    yield _seconds(
+        path, 2 * longest // PS_PER_S, f"a start period of {{}} for the health check of {where}"
+    )
 
 
 def longer_grace(scenario: Scenario, where: str) -> Iterator[Change]:
@@ -116,7 +126,9 @@ def longer_grace(scenario: Scenario, where: str) -> Iterator[Change]:
     if service is not None:
         seconds = max(GRACE_S, 4 * service.stop_grace_period // PS_PER_S)
         yield _seconds(
-            ("services", where, "stop_grace_period"), seconds, f"a stop grace period of {{}} for {where}"
+            ("services", where, "stop_grace_period"),
+            seconds,
+            f"a stop grace period of {{}} for {where}",
         )
 
 

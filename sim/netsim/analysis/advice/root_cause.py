@@ -77,16 +77,28 @@ def find_cause(felt: Trials, scenario: Scenario, capacity: Capacity, most: int) 
 def _at_the_end(suspect: Suspect, capacity: Capacity) -> Suspect:
     """As full as it is where the capacity ends, by the largest load that was carried; the trial beyond it overloads it."""
     good = [
-        (factor, one.trial) for factor, one in capacity.outcomes.items() if one.side == "good" and one.trial
+        (factor, one.trial)
+        for factor, one in capacity.outcomes.items()
+        if one.side == "good" and one.trial
     ]
     if not good or not capacity.value or suspect.counted:
         return suspect
     factor, trial = max(good, key=lambda one: one[0])
-    shares = [one.share for one in trial.suspects if (one.code, one.where) == (suspect.code, suspect.where)]
-    return replace(suspect, share=min(1.0, max(shares) * capacity.value / factor)) if shares else suspect
+    shares = [
+        one.share
+        for one in trial.suspects
+        if (one.code, one.where) == (suspect.code, suspect.where)
+    ]
+    return (
+        replace(suspect, share=min(1.0, max(shares) * capacity.value / factor))
+        if shares
+        else suspect
+    )
 
 
-def relieve(felt: Trials, scenario: Scenario, at: float, before: Outcome, most: int) -> Cause | None:
+def relieve(
+    felt: Trials, scenario: Scenario, at: float, before: Outcome, most: int
+) -> Cause | None:
     """The suspect that changes most of what goes wrong at ``at`` times the load."""
     tried = []
     for suspect in [] if before.trial is None else _likely(before.trial, most):

@@ -53,19 +53,31 @@ def guessed_sentence(scenario: Scenario, per_s: float, cause: Cause | None) -> s
 
 
 def sentence(
-    scenario: Scenario, capacity: Capacity, verdict: Verdict, cause: Cause | None, trouble: Cause | None
+    scenario: Scenario,
+    capacity: Capacity,
+    verdict: Verdict,
+    cause: Cause | None,
+    trouble: Cause | None,
 ) -> str:
     """The sentence on top of everything. ``cause``: of the end of the capacity; ``trouble``: of what users feel now."""
     load, present = load_text(scenario), capacity.outcomes.get(1.0)
     if capacity.value is None:
         return f"It carries {load}, and at least {times(capacity.least)} times as much."
     if verdict in ("fits", "tight"):
-        ends = "what ends it then was not found" if cause is None else f"then {_ends(capacity, cause)}"
+        ends = (
+            "what ends it then was not found" if cause is None else f"then {_ends(capacity, cause)}"
+        )
         most = f"{times(capacity.value)} times as much ({times(capacity.low or 0)} to {times(capacity.high or 0)})"
         much = "and up to" if verdict == "fits" else "but not much more: up to"
         return f"It carries {load}, {much} {most}; {ends}."
     nearest = trouble or (cause if capacity.value else None)
-    since = nearest.suspect.full if nearest is not None else "unknown" if present is None else why(present)
+    since = (
+        nearest.suspect.full
+        if nearest is not None
+        else "unknown"
+        if present is None
+        else why(present)
+    )
     if capacity.value == 0:
         return f"It fails at any load: {since}."
     part = f"{quantity(capacity.value, 'share')} of it ({quantity(capacity.low, 'share')} to {quantity(capacity.high, 'share')})"
@@ -78,7 +90,9 @@ def sentence(
 
 def _ends(capacity: Capacity, cause: Cause) -> str:
     """``users.latency.p99 < 500ms fails: the cores of worker-4 are too busy``: what does not hold first beyond the capacity, and why."""
-    beyond = None if capacity.beyond is None or capacity.counted else capacity.outcomes[capacity.beyond]
+    beyond = (
+        None if capacity.beyond is None or capacity.counted else capacity.outcomes[capacity.beyond]
+    )
     if beyond is None or beyond.worst is None or beyond.reason is not None:
         return cause.suspect.full
     text = beyond.expectations[beyond.worst]["text"]
@@ -115,11 +129,16 @@ def _behind(trial: Trial, cause: str) -> Limit | None:
     from netsim.network.limits import max_connections as programs
 
     rules = {
-        "ports_exhausted": (flows.client_ports,), "snat_exhausted": (flows.masqueraded, flows.translated), "dns": (names.lookups,),
+        "ports_exhausted": (flows.client_ports,),
+        "snat_exhausted": (flows.masqueraded, flows.translated),
+        "dns": (names.lookups,),
         "refused": (programs.binding,),
-    }.get(cause, ())  # fmt: skip
+    }.get(cause, ())
     limits = [
-        limit for rule in rules for limit in rule(trial.model) if limit.most and limit.used > limit.most
+        limit
+        for rule in rules
+        for limit in rule(trial.model)
+        if limit.most and limit.used > limit.most
     ]
     return max(limits, key=lambda limit: limit.used / (limit.most or 1), default=None)
 
@@ -136,6 +155,10 @@ def why(present: Outcome) -> str:
         worst = max(loads, key=lambda name: loads[name].error_share.value or 0.0)
         causes = sorted(loads[worst].errors, key=lambda cause: (-loads[worst].errors[cause], cause))
         limit = _behind(present.trial, causes[0]) if causes else None
-        told_by = "" if limit is None else f"; {limit.where}: {limit.used:,} of {limit.most:,} {limit.detail}"
+        told_by = (
+            ""
+            if limit is None
+            else f"; {limit.where}: {limit.used:,} of {limit.most:,} {limit.detail}"
+        )
         return f"{quantity(told['value'], 'share')} of the requests of {worst} fail ({', '.join(causes[:2])}{told_by})"
     return f"{told['text']} does not hold ({quantity(told['value'], told['unit'])})"

@@ -47,7 +47,9 @@ def steady(scenario: Scenario) -> Scenario:
         else one.model_copy(update={"replicas": one.autoscale.max, "autoscale": None})
         for name, one in scenario.services.items()
     }
-    return scenario.model_copy(update={"load": load, "services": services, "faults": (), "operations": ()})
+    return scenario.model_copy(
+        update={"load": load, "services": services, "faults": (), "operations": ()}
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +87,9 @@ class Span:
         per_s = {name: count / (record.duration_ps / PS_PER_S) for name, count in asked.items()}
         latency_ps = max((mean_ps(record.workloads[name]) or 0.0 for name in asked), default=0.0)
         # Where a backlog grows, latencies tell how long the run was, and no trial has to be longer.
-        shortest = round(min(max(LATENCIES * latency_ps, SHORTEST_PS), max(record.duration_ps, SHORTEST_PS)))
+        shortest = round(
+            min(max(LATENCIES * latency_ps, SHORTEST_PS), max(record.duration_ps, SHORTEST_PS))
+        )
         visits_per_s = each * sum(per_s.values())
         highest = LONGEST_VISITS / max(1.0, visits_per_s * (1 + WARM_UP) * shortest / PS_PER_S)
         requests = max(visits / max(each, 1.0), MIN_IN_ALL if each < HEAVY else HEAVY_VISITS / each)

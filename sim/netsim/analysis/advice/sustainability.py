@@ -124,32 +124,48 @@ def _not_carried(trial: Trial, name: str, chance: float = 0.0) -> tuple[str, flo
     if load.users is not None:
         if full is None or _latency_expected(trial, name):
             return None
-        return f"{full.full}: more users of {name} only wait longer", math.log(full.share / FULL) + 0.01
+        return f"{full.full}: more users of {name} only wait longer", math.log(
+            full.share / FULL
+        ) + 0.01
     more = growth([record.workloads[name] for record in trial.records], full is not None)
     if more > GROWS:
-        text = (
-            f"{name} falls behind: of 100 requests that come, {100 * more:.2g} are added to those that wait"
-        )
+        text = f"{name} falls behind: of 100 requests that come, {100 * more:.2g} are added to those that wait"
         return text, math.log1p(more / GROWS)
     behind = _messages_behind(trial, name)
     if behind is not None:
         return behind
     over = next(
-        (one for one in trial.suspects if one.code in HARDWARE and one.share * (1 + chance) >= OVER), None
+        (
+            one
+            for one in trial.suspects
+            if one.code in HARDWARE and one.share * (1 + chance) >= OVER
+        ),
+        None,
     )
     if over is None or _fills_by_itself(trial):
         return None
-    return f"{over.full}, and more load only waits", math.log(over.share * (1 + chance) / OVER) + 0.01
+    return f"{over.full}, and more load only waits", math.log(
+        over.share * (1 + chance) / OVER
+    ) + 0.01
 
 
 def _messages_behind(trial: Trial, name: str) -> tuple[str, float] | None:
     """Whether consumers can do less than comes of the messages that a workload leads to. A short trial has too few messages to see a queue
     grow, so what comes is held against what workers do in the mean."""
     scenario, comes = trial.scenario, dict[str, float]()
-    for load in (name, *(other for other in scenario.load if other != name)) if scenario.queues else ():
-        spec, offered = scenario.load[load], trial.numbers.workloads[load].offered_per_s.value or 0.0
+    for load in (
+        (name, *(other for other in scenario.load if other != name)) if scenario.queues else ()
+    ):
+        spec, offered = (
+            scenario.load[load],
+            trial.numbers.workloads[load].offered_per_s.value or 0.0,
+        )
         for made in Course(scenario, spec.to, spec.from_, spec.route).made():
-            if made.times and made.call.publish is not None and (load == name or made.call.publish in comes):
+            if (
+                made.times
+                and made.call.publish is not None
+                and (load == name or made.call.publish in comes)
+            ):
                 comes[made.call.publish] = comes.get(made.call.publish, 0.0) + offered * made.times
     for queue, per_s in comes.items():
         done_per_s = sum(_max_per_s(trial, consumer) for consumer in consumers_of(scenario, queue))
@@ -166,8 +182,14 @@ def _max_per_s(trial: Trial, service: str) -> float:
     works = served(spec)
     held_s = sum(one.share * (one.cpu.mean + one.wait.mean) for one in works) / PS_PER_S
     if any(call.wait for one in works for call in one.calls):
-        stations = [record.stations[f"{task.name}/workers"] for record in trial.records for task in tasks]
-        held_s = sum(one.busy_ps for one in stations) / PS_PER_S / max(1, sum(one.waits for one in stations))
+        stations = [
+            record.stations[f"{task.name}/workers"] for record in trial.records for task in tasks
+        ]
+        held_s = (
+            sum(one.busy_ps for one in stations)
+            / PS_PER_S
+            / max(1, sum(one.waits for one in stations))
+        )
     return spec.work.workers * len(tasks) / held_s if held_s else math.inf
 
 
@@ -193,7 +215,10 @@ def failing(one: Outcome, kept: Kept) -> list[str]:
 
 def _latency_expected(trial: Trial, name: str) -> bool:
     """Whether the scenario says how long users may wait."""
-    parsed = (parse(text, trial.scenario.load, trial.scenario.node_names()) for text in trial.scenario.expect)
+    parsed = (
+        parse(text, trial.scenario.load, trial.scenario.node_names())
+        for text in trial.scenario.expect
+    )
     return any(one.metric == "latency" and fnmatchcase(name, one.name) for one in parsed)
 
 

@@ -77,18 +77,25 @@ class Trial:
     def spread(self) -> float:
         """How far chance alone moves what busy places have to do, as a share: one standard error, by slices of time; at least that of
         as many requests that come at random."""
-        table, places = StationTable.of(self.records[0].stations), dict[tuple[str, str], list[int]]()
+        table, places = (
+            StationTable.of(self.records[0].stations),
+            dict[tuple[str, str], list[int]](),
+        )
         busy, servers = table.column("busy_ps"), table.column("servers")
         for row in np.flatnonzero(table.sliced & (busy > 0)).tolist():
             places.setdefault((table.nodes[row], table.kinds[row]), []).append(row)
-        shares = {key: float(busy[rows].sum() / servers[rows].sum()) for key, rows in places.items()}
+        shares = {
+            key: float(busy[rows].sum() / servers[rows].sum()) for key, rows in places.items()
+        }
         requests = sum(int(load.fates.sum()) for load in self.records[0].workloads.values())
         moved = [1 / math.sqrt(max(1, requests))]
         for key, share in shares.items():
             if share >= BUSY * max(shares.values()):
                 slices = table.slices[places[key]].sum(axis=0).astype(np.float64)
                 deviation = (
-                    beside_the_line(slices) if self.on_lines and len(slices) > 2 else float(slices.std())
+                    beside_the_line(slices)
+                    if self.on_lines and len(slices) > 2
+                    else float(slices.std())
                 )
                 moved.append(deviation / float(slices.mean()) / math.sqrt(len(slices)))
         return max(moved)
@@ -116,4 +123,6 @@ class Trial:
     def _waits(self) -> list[dict[str, int]]:
         """How many came to each station, by replication."""
         tables = [StationTable.of(record.stations) for record in self.records]
-        return [dict(zip(table.names, table.column("waits").tolist(), strict=True)) for table in tables]
+        return [
+            dict(zip(table.names, table.column("waits").tolist(), strict=True)) for table in tables
+        ]

@@ -53,9 +53,14 @@ class Bench:
     """
 
     def __init__(
-        self, engine: str, seed: int, looks: Sequence[int], jobs: int, stop: Callable[[], bool],
+        self,
+        engine: str,
+        seed: int,
+        looks: Sequence[int],
+        jobs: int,
+        stop: Callable[[], bool],
         on_trial: Callable[[int], None] | None = None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self.on_trial = on_trial
         self.engine, self.seed, self.looks, self.stop = engine, seed, looks, stop
         self.budget = math.inf
@@ -83,7 +88,9 @@ class Bench:
             model = build_model(scenario)
         except ScenarioError as error:
             first = error.problems[0]
-            return Outcome("bad", reason=f"{first.path}: expected {first.expected}, got {first.found}")
+            return Outcome(
+                "bad", reason=f"{first.path}: expected {first.expected}, got {first.found}"
+            )
         table = used_up(model) if self.engine == "flow" else None
         if table is not None:
             return Outcome("bad", reason=f"exceeds the limit {table.id} ({table.where})")
@@ -108,7 +115,9 @@ class Bench:
         from netsim.network.build import build_model
         from netsim.simulation.runner.run import simulator
 
-        record = simulator(engine, same)(scenario, build_model(scenario), self.seed, number, None, self.stop)
+        record = simulator(engine, same)(
+            scenario, build_model(scenario), self.seed, number, None, self.stop
+        )
         self._count([record])
         return record if record.complete else None
 
@@ -151,7 +160,8 @@ class Bench:
         assert self.pool is not None
         try:
             futures = [
-                self.pool.submit(_replicate, scenario, engine, self.seed, number) for number in numbers
+                self.pool.submit(_replicate, scenario, engine, self.seed, number)
+                for number in numbers
             ]
             waiting = set(futures)
             while waiting and not self.stop():
@@ -160,4 +170,6 @@ class Bench:
                 future.cancel()
             return [] if waiting else [future.result() for future in futures]
         except BrokenProcessPool:
-            raise EngineError("a process that simulated died (out of memory?): try fewer --jobs") from None
+            raise EngineError(
+                "a process that simulated died (out of memory?): try fewer --jobs"
+            ) from None

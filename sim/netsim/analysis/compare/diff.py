@@ -43,8 +43,15 @@ Verdict = Literal["worse", "better", "changed", "unclear", "same"]
 ORDER: tuple[Verdict, ...] = ("worse", "better", "changed", "unclear", "same")
 
 FAILOVER = (
-    "exit_seen_s", "gossip_removed_s", "node_down_s", "leader_elected_s", "replaced_s", "whole_s", "takeover_s", "outage_s",
-)  # fmt: skip
+    "exit_seen_s",
+    "gossip_removed_s",
+    "node_down_s",
+    "leader_elected_s",
+    "replaced_s",
+    "whole_s",
+    "takeover_s",
+    "outage_s",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,7 +162,9 @@ def compare_results(a: Result, b: Result, names: tuple[str, str] | None = None) 
     """
     for result in (a, b):
         if not result.data.get("samples"):
-            raise ResultError(f"{result.name}: expected a result with samples, got one of an older netsim")
+            raise ResultError(
+                f"{result.name}: expected a result with samples, got one of an older netsim"
+            )
     first, second = a.data["manifest"], b.data["manifest"]
     paired = first["seed"] == second["seed"]
     inputs = changed_inputs(a, b)
@@ -176,23 +185,35 @@ def compare_results(a: Result, b: Result, names: tuple[str, str] | None = None) 
     )
 
 
-def _felt(a: Result, b: Result, inputs: Sequence[InputChange], paired: bool) -> Iterator[Difference]:
+def _felt(
+    a: Result, b: Result, inputs: Sequence[InputChange], paired: bool
+) -> Iterator[Difference]:
     for name in a.data["workloads"]:
         room = f"workloads.{name}"
         other_load = any(f"{one.path}.".startswith((f"load.{name}.", "--load.")) for one in inputs)
         for key, (word, unit, more_is_worse) in FELT.items():
             judged = not (other_load and key in BY_LOAD)
             left, right = (result.data["samples"].get(f"{room}.{key}") for result in (a, b))
-            yield from _difference(left, right, f"{name}.{word}", unit, paired, more_is_worse, judged)
+            yield from _difference(
+                left, right, f"{name}.{word}", unit, paired, more_is_worse, judged
+            )
         if other_load:
             yield from _difference(
-                _carried(a, room), _carried(b, room), f"{name}.carried", "share", paired, False, True
+                _carried(a, room),
+                _carried(b, room),
+                f"{name}.carried",
+                "share",
+                paired,
+                False,
+                True,
             )
 
 
 def _carried(result: Result, room: str) -> list[float | None] | None:
     """Answers as a share of the requests, by replication."""
-    series = [result.data["samples"].get(f"{room}.{key}") for key in ("throughput_per_s", "offered_per_s")]
+    series = [
+        result.data["samples"].get(f"{room}.{key}") for key in ("throughput_per_s", "offered_per_s")
+    ]
     if None in series:
         return None
     return [
@@ -202,9 +223,14 @@ def _carried(result: Result, room: str) -> list[float | None] | None:
 
 
 def _difference(
-    left: Sequence[float | None] | None, right: Sequence[float | None] | None, what: str, unit: str, paired: bool,
-    more_is_worse: bool, judged: bool,
-) -> Iterator[Difference]:  # fmt: skip
+    left: Sequence[float | None] | None,
+    right: Sequence[float | None] | None,
+    what: str,
+    unit: str,
+    paired: bool,
+    more_is_worse: bool,
+    judged: bool,
+) -> Iterator[Difference]:
     if left is not None and right is not None:
         moved = change(left, right, paired)
         if moved.a is not None or moved.b is not None:
@@ -238,7 +264,9 @@ def _busy(a: Result, b: Result, paired: bool) -> Iterator[Difference]:
         elif room == "stations" and path in b.data["samples"] and path.endswith(".utilisation"):
             yield from _plain(a, b, path, path, paired)
     for group, paths in together.items():
-        left, right = (_mean_of([result.data["samples"][path] for path in paths]) for result in (a, b))
+        left, right = (
+            _mean_of([result.data["samples"][path] for path in paths]) for result in (a, b)
+        )
         yield Difference(f"nodes.{group}-*.cpu", "share", change(left, right, paired), True, True)
 
 
@@ -267,10 +295,14 @@ def _with_verdict(one: Difference, p: float | None) -> Difference:
     verdict: Verdict = "unclear"
     if p is not None and p < LEVEL and effect > EFFECT:
         verdict = (
-            ("worse" if (difference > 0) == one.more_is_worse else "better") if one.judged else "changed"
+            ("worse" if (difference > 0) == one.more_is_worse else "better")
+            if one.judged
+            else "changed"
         )
     elif (
-        relative.low is not None and relative.high is not None and max(-relative.low, relative.high) <= EFFECT
+        relative.low is not None
+        and relative.high is not None
+        and max(-relative.low, relative.high) <= EFFECT
     ):
         verdict = "same"
     return Difference(one.what, one.unit, one.change, one.more_is_worse, one.judged, p, verdict)
@@ -279,10 +311,18 @@ def _with_verdict(one: Difference, p: float | None) -> Difference:
 def _importance(one: Difference) -> tuple[bool, int, int, float, str]:
     """What users feel comes first, then failovers, then machines; what hardly moved comes last."""
     relative = one.change.relative.value
-    size = abs(relative) if relative is not None else math.inf if one.change.difference.value else 0.0
+    size = (
+        abs(relative) if relative is not None else math.inf if one.change.difference.value else 0.0
+    )
     small = one.verdict == "same" or (one.verdict == "unclear" and size < NOTICED)
     still = small and not one.what.endswith(ASKED)
-    room = 2 if one.what.startswith(("nodes.", "stations.")) else 1 if one.what.startswith("failover.") else 0
+    room = (
+        2
+        if one.what.startswith(("nodes.", "stations."))
+        else 1
+        if one.what.startswith("failover.")
+        else 0
+    )
     return still, room, ORDER.index(one.verdict), -size, one.what
 
 
@@ -329,7 +369,14 @@ def row_text(one: Difference) -> tuple[str, ...]:
         moved = signed_share(relative.value)
     else:
         moved = "-" if delta.difference.value is None else f"{delta.difference.value:+.3g}"
-    return one.verdict, one.what, quantity(delta.a, one.unit), quantity(delta.b, one.unit), moved, ends
+    return (
+        one.verdict,
+        one.what,
+        quantity(delta.a, one.unit),
+        quantity(delta.b, one.unit),
+        moved,
+        ends,
+    )
 
 
 def verdict_text(comparison: Comparison) -> str:
@@ -360,4 +407,6 @@ def _doubt(one: Difference) -> str:
     *_, moved, ends = row_text(one)
     low, high = one.change.relative.low, one.change.relative.high
     sure = low is not None and high is not None and low * high > 0
-    return f"{one.what} {'is probably' if sure else 'may be'} worse, {moved}" + (f" {ends}" if ends else "")
+    return f"{one.what} {'is probably' if sure else 'may be'} worse, {moved}" + (
+        f" {ends}" if ends else ""
+    )

@@ -53,10 +53,14 @@ class Point:
         o = self.outcome
         names = ("text", "value", "low", "high", "status")
         return {
-            "at": self.at, "side": o.side, "gone": o.gone or None, "replications": o.replications, "reason": o.reason,
+            "at": self.at,
+            "side": o.side,
+            "gone": o.gone or None,
+            "replications": o.replications,
+            "reason": o.reason,
             "expectations": [{name: told[name] for name in names} for told in o.expectations],
             "bottleneck": None if o.bottleneck is None else o.bottleneck["station"],
-        }  # fmt: skip
+        }
 
 
 @dataclass(slots=True)
@@ -94,12 +98,15 @@ class Plan:
         o = self.limit.outcome
         told = o.expectations[o.worst] if o.worst is not None else None
         return {
-            "at": self.limit.at, "gone": o.gone or None, "reason": o.reason,
-            "expectation": told and {name: told[name] for name in ("text", "value", "low", "high", "limit", "unit")},
+            "at": self.limit.at,
+            "gone": o.gone or None,
+            "reason": o.reason,
+            "expectation": told
+            and {name: told[name] for name in ("text", "value", "low", "high", "limit", "unit")},
             "station": o.bottleneck and o.bottleneck["station"],
             "utilisation": o.bottleneck and o.bottleneck["utilisation"]["value"],
             "errors": o.errors,
-        }  # fmt: skip
+        }
 
     def to_dict(self) -> dict[str, Any]:
         """The content of ``plan.json``."""
@@ -110,7 +117,13 @@ class Plan:
             "keep": self.kept.texts,
             "implied": self.kept.implied,
             "status": self.status,
-            "answer": {"value": self.value, "low": self.low, "high": self.high, "unit": self.unit, "present": self.present},
+            "answer": {
+                "value": self.value,
+                "low": self.low,
+                "high": self.high,
+                "unit": self.unit,
+                "present": self.present,
+            },
             "limited_by": self.limited_by(),
             "growth": self.growth,
             "price": self.price,
@@ -119,7 +132,7 @@ class Plan:
             "points": [point.to_dict() for point in self.points],
             "notes": self.notes,
             "manifest": self.manifest,
-        }  # fmt: skip
+        }
 
     def json(self) -> str:
         """``plan.json`` as text."""
@@ -162,7 +175,9 @@ def plan(
     if max_load is not None and min_nodes is not None:
         raise EngineError("expected one question, got --max-load and --min-nodes")
     if max_load is None and min_nodes is None and n_plus == 0:
-        raise EngineError("expected a question: --max-load WORKLOAD, --min-nodes GROUP or --n-plus 1")
+        raise EngineError(
+            "expected a question: --max-load WORKLOAD, --min-nodes GROUP or --n-plus 1"
+        )
     if growth is not None and max_load is None:
         raise EngineError("--growth goes with --max-load WORKLOAD")
     resolved = resolve_engine(engine)
@@ -183,7 +198,9 @@ def plan(
     ):
         planner = _Planner(file, base, asked, bench, n_plus, on_point)
         question = {"max_load": max_load, "min_nodes": min_nodes, "n_plus": n_plus}
-        answer = Plan(scenario.name, scenario.sha256, question, asked, "inconclusive", tolerance=tolerance)
+        answer = Plan(
+            scenario.name, scenario.sha256, question, asked, "inconclusive", tolerance=tolerance
+        )
         if max_load is not None:
             planner.max_load(scenario, max_load, answer)
         elif min_nodes is not None:
@@ -197,9 +214,14 @@ def plan(
     if growth is not None:
         answer.growth = remaining(answer, *growth)
     answer.manifest = {
-        "seed": used, "engine": resolved, "replications": bench.replications, "events": bench.visits,
-        "wall_s": time.perf_counter() - began, "level_of_a_look": LEVEL_OF_A_LOOK, "interrupted": answer.interrupted,
-    }  # fmt: skip
+        "seed": used,
+        "engine": resolved,
+        "replications": bench.replications,
+        "events": bench.visits,
+        "wall_s": time.perf_counter() - began,
+        "level_of_a_look": LEVEL_OF_A_LOOK,
+        "interrupted": answer.interrupted,
+    }
     return answer
 
 
@@ -238,7 +260,9 @@ class _Planner:
                 here, reason = without(whole, gone) if gone.names else (whole, None)
                 reason = reason or _exceeded(here)
                 outcome = (
-                    self.bench.outcome(here, self.asked) if reason is None else Outcome("bad", reason=reason)
+                    self.bench.outcome(here, self.asked)
+                    if reason is None
+                    else Outcome("bad", reason=reason)
                 )
                 outcome.gone = str(gone)
                 worst = outcome if worst is None else _worse(worst, outcome)
@@ -250,7 +274,9 @@ class _Planner:
         self.points.append(Point(at, worst))
         return worst.look(at if self.by_load else None)
 
-    def search(self, answer: Plan, space: Space, start: float, change: Callable[[float], Scenario]) -> Edge:
+    def search(
+        self, answer: Plan, space: Space, start: float, change: Callable[[float], Scenario]
+    ) -> Edge:
         """Search along one axis; fills the plan with all but the answer."""
 
         def look(x: float) -> Look:
@@ -265,14 +291,21 @@ class _Planner:
             good, bad = edge.contradictions[0]
             text = f"It holds at {good:.5g} and fails at {bad:.5g}: the answer is not an edge between better and worse."
             answer.notes.append(text)
-        answer.status = "found" if edge.ending == "found" and not edge.contradictions else "inconclusive"
+        answer.status = (
+            "found" if edge.ending == "found" and not edge.contradictions else "inconclusive"
+        )
         if edge.ending == "wide" and edge.bad is not None and edge.good is not None:
             answer.notes.append(
                 f"Replications up to {self.bench.looks[-1]} do not know it to {answer.tolerance:.2g}: "
                 "allow more (--max-replications), or longer runs."
             )
         undecided = next(
-            (p.outcome.reason for p in self.points if p.outcome.side == "open" and p.outcome.reason), None
+            (
+                p.outcome.reason
+                for p in self.points
+                if p.outcome.side == "open" and p.outcome.reason
+            ),
+            None,
         )
         if undecided:
             answer.notes.append(f"Undecided: {undecided}.")
@@ -302,10 +335,15 @@ class _Planner:
             answer.status = "impossible"
             answer.notes.append(f"Even {low:.5g} {answer.unit.lstrip('/')} are too much.")
         if edge.ending == "all good":
-            answer.notes.append(f"It holds at {high:.5g} as well, which is as far as the search goes.")
+            answer.notes.append(
+                f"It holds at {high:.5g} as well, which is as far as the search goes."
+            )
         cost = scenario.price_per_h
         if cost is not None and not whole and answer.value:
-            answer.price = {"per_h": cost, "per_million_requests": cost / (answer.value * 3600) * 1e6}
+            answer.price = {
+                "per_h": cost,
+                "per_million_requests": cost / (answer.value * 3600) * 1e6,
+            }
 
     def min_nodes(self, scenario: Scenario, group: str, answer: Plan) -> None:
         """The fewest nodes of a group."""
@@ -322,7 +360,10 @@ class _Planner:
         space = Space(1, min(present * 64, 10_000), False, True, 0.0)
         path = f"nodes.{group}.count"
         edge = self.search(
-            answer, space, present, lambda x: load_scenario(self.file, self.base.but({path: round(x)}))
+            answer,
+            space,
+            present,
+            lambda x: load_scenario(self.file, self.base.but({path: round(x)})),
         )
         answer.value = answer.high = edge.good
         answer.low = None if edge.good is None else 1.0 if edge.bad is None else edge.bad + 1
@@ -363,7 +404,9 @@ def _exceeded(scenario: Scenario) -> str | None:
         over = [limit for limit in audit(build_model(scenario, audit=True)) if limit.refused]
     except ScenarioError as error:
         return _first(error)
-    return f"{over[0].id} of {over[0].where}: {over[0].used:,} of {over[0].most:,}" if over else None
+    return (
+        f"{over[0].id} of {over[0].where}: {over[0].used:,} of {over[0].most:,}" if over else None
+    )
 
 
 def _worse(a: Outcome, b: Outcome) -> Outcome:
@@ -385,5 +428,9 @@ def remaining(answer: Plan, share: float, period: str) -> dict[str, Any]:
         return max(0.0, math.log(load / answer.present) / math.log1p(share))
 
     return {
-        "share": share, "per": period, "value": periods(answer.value), "low": periods(answer.low), "high": periods(answer.high),
-    }  # fmt: skip
+        "share": share,
+        "per": period,
+        "value": periods(answer.value),
+        "low": periods(answer.low),
+        "high": periods(answer.high),
+    }

@@ -22,7 +22,8 @@ def present_load(scenario: Scenario, name: str) -> tuple[float, str]:
     if load is None:
         help = suggest(name, scenario.load, "workloads")
         raise EngineError(
-            f"expected the name of a workload, got --max-load {name}" + (f" ({help})" if help else "")
+            f"expected the name of a workload, got --max-load {name}"
+            + (f" ({help})" if help else "")
         )
     if load.arrivals is not None:
         return max(rate for _, rate in load.arrivals.points), "/s"
@@ -63,7 +64,11 @@ def losses(scenario: Scenario, count: int) -> list[Gone]:
         taken = Counter(chosen)
         if all(n <= len(classes[kind]) for kind, n in taken.items()):
             sets.append(
-                Gone(tuple(name for kind, n in taken.items() for name in reversed(classes[kind][-n:])))
+                Gone(
+                    tuple(
+                        name for kind, n in taken.items() for name in reversed(classes[kind][-n:])
+                    )
+                )
             )
         if len(sets) > MAX_SETS:
             raise EngineError(
@@ -90,7 +95,10 @@ def without(scenario: Scenario, gone: Gone) -> tuple[Scenario, str | None]:
     managers = [name for name in scenario.node_names() if _role(scenario, name) == "manager"]
     left = [name for name in managers if name not in gone.names]
     if len(left) <= len(managers) // 2 and len(left) < len(managers):
-        return scenario, f"{len(left)} of {len(managers)} managers are no majority: nothing starts elsewhere"
+        return (
+            scenario,
+            f"{len(left)} of {len(managers)} managers are no majority: nothing starts elsewhere",
+        )
     for name, container in scenario.containers.items():
         if container.node in gone.names:
             return scenario, f"the container {name} is on {container.node} and starts nowhere else"

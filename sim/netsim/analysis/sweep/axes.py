@@ -99,14 +99,18 @@ def axis(value: object) -> Axis:
         ends.append(end)
     (low, unit), (high, other) = ends
     if unit != other:
-        raise AxisError("the same unit for from and to", f"{unit or 'no unit'} and {other or 'no unit'}")
+        raise AxisError(
+            "the same unit for from and to", f"{unit or 'no unit'} and {other or 'no unit'}"
+        )
     steps, log = value.get("steps", 5), value.get("log", False)
     if isinstance(steps, bool) or not isinstance(steps, int) or not 1 <= steps <= MAX_POINTS:
         raise AxisError(f"a whole number from 1 to {MAX_POINTS} for steps", show(steps))
     if not isinstance(log, bool):
         raise AxisError("true or false for log", show(log))
     if low > high or (log and low <= 0):
-        raise AxisError("from below to" if low > high else "from above 0 with log", show(value["from"]))
+        raise AxisError(
+            "from below to" if low > high else "from above 0 with log", show(value["from"])
+        )
     whole = not unit and all(isinstance(value[key], int) for key in ("from", "to"))
     return Ranged(low, high, unit, steps, whole, log)
 
@@ -118,14 +122,20 @@ def points(axes: Mapping[str, Axis], design: str, count: int, seed: int) -> list
     """
     names = list(axes)
     if design == "grid":
-        rows: Sequence[Sequence[str]] = list(itertools.product(*(axes[name].grid() for name in names)))
+        rows: Sequence[Sequence[str]] = list(
+            itertools.product(*(axes[name].grid() for name in names))
+        )
     else:
         from scipy.stats import qmc
 
         if design == "lhs":
             shares = qmc.LatinHypercube(len(names), rng=seed).random(count)
         else:
-            whole = 1 << max(0, math.ceil(math.log2(count)))  # Sobol points are balanced in powers of two
+            whole = 1 << max(
+                0, math.ceil(math.log2(count))
+            )  # Sobol points are balanced in powers of two
             shares = qmc.Sobol(len(names), rng=seed).random(whole)[:count]
-        rows = [[axes[name].at(float(u)) for name, u in zip(names, row, strict=True)] for row in shares]
+        rows = [
+            [axes[name].at(float(u)) for name, u in zip(names, row, strict=True)] for row in shares
+        ]
     return [dict(zip(names, row, strict=True)) for row in dict.fromkeys(map(tuple, rows))]

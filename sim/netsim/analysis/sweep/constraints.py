@@ -15,12 +15,19 @@ from typing import Any
 from netsim.analysis.sweep.quantity import size
 
 _BINARY: dict[type[ast.AST], Callable[[float, float], float]] = {
-    ast.Add: operator.add, ast.Sub: operator.sub, ast.Mult: operator.mul, ast.Div: operator.truediv,
-}  # fmt: skip
+    ast.Add: operator.add,
+    ast.Sub: operator.sub,
+    ast.Mult: operator.mul,
+    ast.Div: operator.truediv,
+}
 _COMPARE: dict[type[ast.AST], Callable[[Any, Any], bool]] = {
-    ast.Lt: operator.lt, ast.LtE: operator.le, ast.Gt: operator.gt, ast.GtE: operator.ge,
-    ast.Eq: operator.eq, ast.NotEq: operator.ne,
-}  # fmt: skip
+    ast.Lt: operator.lt,
+    ast.LtE: operator.le,
+    ast.Gt: operator.gt,
+    ast.GtE: operator.ge,
+    ast.Eq: operator.eq,
+    ast.NotEq: operator.ne,
+}
 _QUANTITY = re.compile(r"(?<![\w.])\d+(?:\.\d+)?(?:[A-Za-z]+(?:/[a-z]+)?|/[a-z]+|%)")
 
 
@@ -92,7 +99,9 @@ class Constraint:
             below = self._value(node.operand, values)
             return not below if isinstance(node.op, ast.Not) else -below
         if isinstance(node, ast.BinOp):
-            return _BINARY[type(node.op)](self._value(node.left, values), self._value(node.right, values))
+            return _BINARY[type(node.op)](
+                self._value(node.left, values), self._value(node.right, values)
+            )
         if isinstance(node, ast.BoolOp):
             every = [self._value(below, values) for below in node.values]
             return all(every) if isinstance(node.op, ast.And) else any(every)

@@ -58,7 +58,13 @@ def run_all(
                 reason = "its process died (out of memory?)"
                 done(
                     job[0],
-                    {"status": FAILED, "reason": reason, "metrics": {}, "expectations": {}, "wall_s": 0.0},
+                    {
+                        "status": FAILED,
+                        "reason": reason,
+                        "metrics": {},
+                        "expectations": {},
+                        "wall_s": 0.0,
+                    },
                 )
 
 

@@ -16,20 +16,26 @@ _RANGE: dict[str, Any] = {
         "from": {**_SCALAR, "description": "The lower end, like 2, 100/s or 2ms."},
         "to": {**_SCALAR, "description": "The upper end, in the same unit."},
         "steps": {
-            "type": "integer", "minimum": 1, "maximum": MAX_POINTS, "description": "Values in a grid (count); without it 5.",
+            "type": "integer",
+            "minimum": 1,
+            "maximum": MAX_POINTS,
+            "description": "Values in a grid (count); without it 5.",
         },
         "log": {"type": "boolean", "description": "Evenly by ratio."},
     },
     "required": ["from", "to"],
     "additionalProperties": False,
-}  # fmt: skip
+}
 _TEXTS: dict[str, Any] = {"type": "array", "items": {"type": "string"}}
 
 
 def build() -> dict[str, Any]:
     """The schema."""
     properties: dict[str, Any] = {
-        "scenario": {"type": "string", "description": "The scenario's file, seen from the sweep file."},
+        "scenario": {
+            "type": "string",
+            "description": "The scenario's file, seen from the sweep file.",
+        },
         "vary": {
             "type": "object",
             "minProperties": 1,

@@ -34,8 +34,14 @@ def size(value: object) -> float | None:
         parse_size,
     )
 
-    for parser, scale in ((parse_duration, 1e12), (parse_rate, 1), (parse_size, 1), (parse_per_second, 1),
-                          (parse_share, 1), (parse_price, 1)):  # fmt: skip
+    for parser, scale in (
+        (parse_duration, 1e12),
+        (parse_rate, 1),
+        (parse_size, 1),
+        (parse_per_second, 1),
+        (parse_share, 1),
+        (parse_price, 1),
+    ):
         try:
             return float(parser(value)) / scale
         except UnitError:

@@ -55,7 +55,11 @@ def sweep(
         nonlocal done
         point, (_, _, key) = points[number], waiting[number]
         point.status, point.reason = row["status"], row["reason"]
-        point.metrics, point.expectations, point.wall_s = row["metrics"], row["expectations"], row["wall_s"]
+        point.metrics, point.expectations, point.wall_s = (
+            row["metrics"],
+            row["expectations"],
+            row["wall_s"],
+        )
         if cache and point.status == OK:
             store.put(key, row)
         done += 1

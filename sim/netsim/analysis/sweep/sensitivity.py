@@ -60,9 +60,13 @@ def shares(names: Sequence[str], method: str, size: int, seed: int) -> Floats:
     try:
         from SALib.sample import morris, sobol
     except ImportError:
-        raise EngineError("--sensitivity needs SALib: pip install 'swarm-netsim[sensitivity]'") from None
+        raise EngineError(
+            "--sensitivity needs SALib: pip install 'swarm-netsim[sensitivity]'"
+        ) from None
     if method == "morris":
-        return np.asarray(morris.sample(_problem(names), size, num_levels=LEVELS, seed=seed), np.float64)
+        return np.asarray(
+            morris.sample(_problem(names), size, num_levels=LEVELS, seed=seed), np.float64
+        )
     sample = sobol.sample(_problem(names), size, calc_second_order=False, seed=seed)
     return np.asarray(sample, np.float64)
 
@@ -72,9 +76,13 @@ def influences(
 ) -> list[Influence]:
     """What the values at the points of `shares` say of each name, the most important first."""
     if float(np.ptp(values)) == 0:
-        return [Influence(name, 0.0, 0.0, 0.0, 0.0 if method == "sobol" else None) for name in names]
+        return [
+            Influence(name, 0.0, 0.0, 0.0, 0.0 if method == "sobol" else None) for name in names
+        ]
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # bootstrap samples without variance; SALib's own use of pandas
+        warnings.simplefilter(
+            "ignore"
+        )  # bootstrap samples without variance; SALib's own use of pandas
         analysis = _analysed(names, method, points, values, seed)
     return sorted(analysis, key=lambda one: -one.main)
 
@@ -90,7 +98,9 @@ def _analysed(
         )
         rows = zip(names, told["mu_star"], told["mu_star_conf"], told["sigma"], strict=True)
         return [Influence(name, float(a), float(b), float(c)) for name, a, b, c in rows]
-    told = sobol.analyze(_problem(names), values, calc_second_order=False, num_resamples=RESAMPLES, seed=seed)
+    told = sobol.analyze(
+        _problem(names), values, calc_second_order=False, num_resamples=RESAMPLES, seed=seed
+    )
     keys = ("ST", "ST_conf", "S1", "S1_conf")
     columns = zip(names, *(told[key] for key in keys), strict=True)
     return [Influence(name, *(float(x) for x in row)) for name, *row in columns]
@@ -123,7 +133,10 @@ def sensitivity(
     names = list(spec.axes)
     used = SIZES.get(method, 2) if size is None else size
     points = shares(names, method, used, spec.seed)
-    rows = [tuple(spec.axes[name].at(float(x)) for name, x in zip(names, row, strict=True)) for row in points]
+    rows = [
+        tuple(spec.axes[name].at(float(x)) for name, x in zip(names, row, strict=True))
+        for row in points
+    ]
     distinct = list(dict.fromkeys(rows))
     chosen = [dict(zip(names, row, strict=True)) for row in distinct]
     swept = sweep(replace(spec, design=method, chosen=chosen), **how)
@@ -133,11 +146,15 @@ def sensitivity(
     if metric is None or metric not in swept.columns():
         from netsim.scenario.problems import suggest
 
-        help = suggest(metric, [c for c in swept.columns() if not c.endswith((".low", ".high"))], "columns")
+        help = suggest(
+            metric, [c for c in swept.columns() if not c.endswith((".low", ".high"))], "columns"
+        )
         raise EngineError(
             f"expected a column of the table, got --of {metric}" + (f" ({help})" if help else "")
         )
-    known = {row: point.metrics.get(metric) for row, point in zip(distinct, swept.points, strict=True)}
+    known = {
+        row: point.metrics.get(metric) for row, point in zip(distinct, swept.points, strict=True)
+    }
     missing = [point for point in swept.points if point.metrics.get(metric) is None]
     if missing:
         reason = missing[0].reason or f"{metric} is unknown"
@@ -148,9 +165,11 @@ def sensitivity(
     values = np.array([known[row] for row in rows], np.float64)
     told = influences(names, method, points, values, spec.seed)
     swept.sensitivity = {
-        "method": method, "of": metric, "size": used,
+        "method": method,
+        "of": metric,
+        "size": used,
         "fields": [_row(one, method) for one in told],
-    }  # fmt: skip
+    }
     return swept
 
 
@@ -158,5 +177,9 @@ def _row(one: Influence, method: str) -> dict[str, Any]:
     if method == "morris":
         return {"path": one.path, "mu_star": one.main, "mu_star_half": one.half, "sigma": one.other}
     return {
-        "path": one.path, "total": one.main, "total_half": one.half, "first": one.other, "first_half": one.other_half,
-    }  # fmt: skip
+        "path": one.path,
+        "total": one.main,
+        "total_half": one.half,
+        "first": one.other,
+        "first_half": one.other_half,
+    }

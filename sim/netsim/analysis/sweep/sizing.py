@@ -35,7 +35,9 @@ def demand_paths(sweep: Sweep) -> list[str]:
     """The varied paths that say how much is asked."""
     parts = {path: path.split(".") for path in sweep.varied}
     return [
-        path for path, words in parts.items() if words[0] == "load" and len(words) > 2 and words[2] in DEMAND
+        path
+        for path, words in parts.items()
+        if words[0] == "load" and len(words) > 2 and words[2] in DEMAND
     ]
 
 
@@ -49,15 +51,20 @@ def sizes(sweep: Sweep) -> list[Size]:
             cost = _cost(point, choices)
             if cost is None:
                 return []
-            groups.setdefault(tuple(point.values[path] for path in demand), []).append((cost, point))
+            groups.setdefault(tuple(point.values[path] for path in demand), []).append(
+                (cost, point)
+            )
     chosen = []
-    for values, points in sorted(groups.items(), key=lambda item: [(size(x) or 0.0, x) for x in item[0]]):
+    for values, points in sorted(
+        groups.items(), key=lambda item: [(size(x) or 0.0, x) for x in item[0]]
+    ):
         ranked = sorted(points, key=lambda pair: (pair[0], pair[1].number))
         best = next(((cost, point) for cost, point in ranked if verdict(point) == "pass"), None)
         cheaper = [
-            point for cost, point in ranked
+            point
+            for cost, point in ranked
             if verdict(point) == "inconclusive" and (best is None or cost < best[0])
-        ]  # fmt: skip
+        ]
         load = dict(zip(demand, values, strict=True))
         chosen.append(Size(load, best and best[1], best and best[0], cheaper))
     return chosen
@@ -82,7 +89,9 @@ def chosen_text(choice: Size) -> str:
 def open_text(choice: Size) -> str:
     """The cheaper points that more replications may show to hold."""
     return "; ".join(
-        values_text({path: value for path, value in point.values.items() if path not in choice.load})
+        values_text(
+            {path: value for path, value in point.values.items() if path not in choice.load}
+        )
         for point in choice.open
     )
 
@@ -94,5 +103,8 @@ def values_text(values: Mapping[str, str]) -> str:
 
 def sizes_table(sized: list[Size]) -> list[tuple[str, str, str]]:
     """A head and a row for each load."""
-    rows = [(values_text(one.load) or "the load", chosen_text(one), open_text(one) or "-") for one in sized]
+    rows = [
+        (values_text(one.load) or "the load", chosen_text(one), open_text(one) or "-")
+        for one in sized
+    ]
     return [("load", "cheapest that holds", "cheaper, but undecided"), *rows]

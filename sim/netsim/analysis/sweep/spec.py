@@ -46,10 +46,20 @@ class _Reader:
     def __init__(self, tree: Node, file: str, problems: list[Problem]) -> None:
         self.tree, self.file, self.problems = tree, file, problems
 
-    def problem(self, path: PathTuple, code: str, expected: str, found: str, help: str | None = None,
-                of_key: bool = False, column: int = 0) -> None:  # fmt: skip
+    def problem(
+        self,
+        path: PathTuple,
+        code: str,
+        expected: str,
+        found: str,
+        help: str | None = None,
+        of_key: bool = False,
+        column: int = 0,
+    ) -> None:
         file, line, col = self.tree.place(path, of_key=of_key)
-        self.problems.append(Problem(file, line, col + column, code, show_path(path), expected, found, help))
+        self.problems.append(
+            Problem(file, line, col + column, code, show_path(path), expected, found, help)
+        )
 
     def whole(self, path: PathTuple, value: object, low: int, high: int) -> int:
         if isinstance(value, bool) or not isinstance(value, int) or not low <= value <= high:
@@ -59,7 +69,9 @@ class _Reader:
 
     def axes(self, written: object) -> dict[str, Axis]:
         if not isinstance(written, dict) or not written:
-            expected = "paths of the scenario with their values, like services.web.replicas: [10, 20]"
+            expected = (
+                "paths of the scenario with their values, like services.web.replicas: [10, 20]"
+            )
             self.problem(("sweep", "vary"), "WRONG_TYPE", expected, show(written))
             return {}
         axes: dict[str, Axis] = {}
@@ -67,21 +79,29 @@ class _Reader:
             try:
                 axes[path] = axis(written_at(path, value))
             except AxisError as error:
-                self.problem(("sweep", "vary", path), "BAD_VALUE", error.expected, error.found, error.help)
+                self.problem(
+                    ("sweep", "vary", path), "BAD_VALUE", error.expected, error.found, error.help
+                )
         return axes
 
     def where(self, written: object, paths: list[str]) -> list[Constraint]:
         texts = [written] if isinstance(written, str) else written
         if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
-            self.problem(("sweep", "where"), "WRONG_TYPE", "constraints, a list of texts", show(written))
+            self.problem(
+                ("sweep", "where"), "WRONG_TYPE", "constraints, a list of texts", show(written)
+            )
             return []
         made = []
         for i, text in enumerate(texts):
-            path: PathTuple = ("sweep", "where") if isinstance(written, str) else ("sweep", "where", i)
+            path: PathTuple = (
+                ("sweep", "where") if isinstance(written, str) else ("sweep", "where", i)
+            )
             try:
                 made.append(Constraint(text, paths))
             except ConstraintError as error:
-                self.problem(path, "BAD_VALUE", error.expected, error.found, column=error.column - 1)
+                self.problem(
+                    path, "BAD_VALUE", error.expected, error.found, column=error.column - 1
+                )
         return made
 
 
@@ -94,7 +114,9 @@ def read(path: str | os.PathLike[str]) -> SweepSpec:
     reader = _Reader(tree, file, problems)
     spec = _spec(reader, tree.plain(), Path(file).parent)
     if problems:
-        raise ScenarioError(sorted(dict.fromkeys(problems), key=lambda p: (p.file != file, p.line, p.col)))
+        raise ScenarioError(
+            sorted(dict.fromkeys(problems), key=lambda p: (p.file != file, p.line, p.col))
+        )
     assert spec is not None
     spec.file = file
     return spec
@@ -113,7 +135,9 @@ def _spec(reader: _Reader, plain: object, folder: Path) -> SweepSpec | None:
     for key in words:
         if key not in KEYS:
             help = suggest(key, KEYS, "keys")
-            reader.problem(("sweep", key), "UNKNOWN_KEY", "a known key", show(key), help, of_key=True)
+            reader.problem(
+                ("sweep", key), "UNKNOWN_KEY", "a known key", show(key), help, of_key=True
+            )
     scenario = _scenario(reader, words.get("scenario"), folder)
     axes = reader.axes(words.get("vary"))
     design = words.get("design", "grid")
@@ -141,14 +165,25 @@ def _scenario(reader: _Reader, written: object, folder: Path) -> Path | None:
 def _count(reader: _Reader, words: dict[str, Any], design: str, axes: dict[str, Axis]) -> int:
     if design == "grid":
         if "points" in words:
-            reader.problem(("sweep", "points"), "BAD_VALUE", "points only with lhs or sobol", show(words["points"]),
-                           "a grid has all combinations of its values", of_key=True)  # fmt: skip
+            reader.problem(
+                ("sweep", "points"),
+                "BAD_VALUE",
+                "points only with lhs or sobol",
+                show(words["points"]),
+                "a grid has all combinations of its values",
+                of_key=True,
+            )
         total = 1
         for one in axes.values():
             total *= len(one.grid())
         if total > MAX_POINTS:
-            reader.problem(("sweep", "vary"), "TOO_LARGE", f"at most {MAX_POINTS} points", str(total),
-                           "use design: lhs with points: N")  # fmt: skip
+            reader.problem(
+                ("sweep", "vary"),
+                "TOO_LARGE",
+                f"at most {MAX_POINTS} points",
+                str(total),
+                "use design: lhs with points: N",
+            )
         return total
     if "points" not in words:
         reader.problem(("sweep",), "MISSING", f"the key points with {design}", "nothing")
@@ -167,14 +202,21 @@ def _unknown_paths(reader: _Reader, scenario: Path, axes: dict[str, Axis]) -> li
     try:
         load(
             scenario,
-            {path: one.values[0] if isinstance(one, Listed) else one.at(0) for path, one in axes.items()},
+            {
+                path: one.values[0] if isinstance(one, Listed) else one.at(0)
+                for path, one in axes.items()
+            },
         )
     except ScenarioError as error:
         problems = []
         for problem in wrong_paths(error):
             file, line, col = reader.tree.place(("sweep", "vary", problem.path), of_key=True)
             place = show_path(("sweep", "vary", problem.path))
-            help = (problem.help or "").partition("--add ")[0].strip()  # a sweep varies what is there
-            problems.append(replace(problem, file=file, line=line, col=col, path=place, help=help or None))
+            help = (
+                (problem.help or "").partition("--add ")[0].strip()
+            )  # a sweep varies what is there
+            problems.append(
+                replace(problem, file=file, line=line, col=col, path=place, help=help or None)
+            )
         return problems
     return []

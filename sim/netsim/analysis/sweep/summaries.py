@@ -196,12 +196,23 @@ def _curve(workload: str, path: str, fixed: str, points: list[Point]) -> Curve:
     )
     power = []
     for point in points:
-        rate, mean = number_of(point, f"{workload}.throughput"), number_of(point, f"{workload}.latency.mean")
+        rate, mean = (
+            number_of(point, f"{workload}.throughput"),
+            number_of(point, f"{workload}.latency.mean"),
+        )
         power.append(rate / mean if rate and mean else 0.0)
     knee = max(range(len(power)), key=power.__getitem__)
     loads = [size(point.values[path]) or 0.0 for point in points]
     return Curve(
-        workload, path, fixed, loads, p50, p99, low, high, knee if 0 < knee < len(power) - 1 else None
+        workload,
+        path,
+        fixed,
+        loads,
+        p50,
+        p99,
+        low,
+        high,
+        knee if 0 < knee < len(power) - 1 else None,
     )
 
 
@@ -212,11 +223,17 @@ def curve_reading(lines: Sequence[Curve]) -> str:
         if curve.knee is not None:
             load, where = curve.loads[curve.knee], f" ({curve.fixed})" if curve.fixed else ""
             at = f"{load:g} users" if curve.unit == "users" else quantity(load, "/s")
-            told.append(f"at about {at}{where}, where p99 is {quantity(curve.p99[curve.knee], 's')}")
+            told.append(
+                f"at about {at}{where}, where p99 is {quantity(curve.p99[curve.knee], 's')}"
+            )
     if not told:
-        return "There is no knee within the loads tried: vary the load further, or in smaller steps."
+        return (
+            "There is no knee within the loads tried: vary the load further, or in smaller steps."
+        )
     rest = "" if len(told) == len(lines) else "; the other curves have none within the loads tried"
-    return f"The knee is {'; '.join(told)}{rest}. Beyond it latency grows faster than what is carried."
+    return (
+        f"The knee is {'; '.join(told)}{rest}. Beyond it latency grows faster than what is carried."
+    )
 
 
 def maps(sweep: Sweep) -> list[Map]:
@@ -261,7 +278,10 @@ def map_reading(grid: Map) -> str:
 def front(sweep: Sweep) -> Front | None:
     """What more money, or more throughput, does to the first p99: which points are worth a look. None without two such
     numbers that differ."""
-    points, latency = ran(sweep), next((m for m in drawn_metrics(sweep) if m.endswith(".latency.p99")), None)
+    points, latency = (
+        ran(sweep),
+        next((m for m in drawn_metrics(sweep) if m.endswith(".latency.p99")), None),
+    )
     if latency is None:
         return None
     carried = latency.replace(".latency.p99", ".throughput")
@@ -271,10 +291,21 @@ def front(sweep: Sweep) -> Front | None:
         if len({a for _, a, _ in known}) > 1:
             sign = -1.0 if more else 1.0
             spots = [(sign * a, b) for _, a, b in known]
-            return Front(cost, latency, more, [
-                Candidate(p.number, a, b, verdict(p), not any(_beats(other, (sign * a, b)) for other in spots))
-                for p, a, b in known
-            ])  # fmt: skip
+            return Front(
+                cost,
+                latency,
+                more,
+                [
+                    Candidate(
+                        p.number,
+                        a,
+                        b,
+                        verdict(p),
+                        not any(_beats(other, (sign * a, b)) for other in spots),
+                    )
+                    for p, a, b in known
+                ],
+            )
     return None
 
 
@@ -285,7 +316,9 @@ def _beats(one: tuple[float, float], other: tuple[float, float]) -> bool:
 def front_reading(pareto: Front) -> str:
     """One sentence."""
     best = sorted(c.number for c in pareto.candidates if c.best)
-    listed = ", ".join(map(str, best[:12])) + (f" and {len(best) - 12} more" if len(best) > 12 else "")
+    listed = ", ".join(map(str, best[:12])) + (
+        f" and {len(best) - 12} more" if len(best) > 12 else ""
+    )
     what = "more is carried" if pareto.more else "less is paid"
     many = "Point" if len(best) == 1 else "Points"
     return f"{many} {listed} of {len(pareto.candidates)} cannot be beaten: wherever {what}, {pareto.gain} is greater."
@@ -298,11 +331,15 @@ def answer(sweep: Sweep) -> str:
         return "No point could be run."
     if not any(point.expectations for point in points):
         metric = next(iter(drawn_metrics(sweep)), None)
-        known = [(value, p) for p in points if metric and (value := number_of(p, metric)) is not None]
+        known = [
+            (value, p) for p in points if metric and (value := number_of(p, metric)) is not None
+        ]
         if metric is None or not known:
             return "The scenario expects nothing, so no point is better than another."
         value, best = min(known, key=lambda pair: (pair[0], pair[1].number))
-        word = "least" if metric.endswith((".latency.p99", ".errors", ".utilisation")) else "smallest"
+        word = (
+            "least" if metric.endswith((".latency.p99", ".errors", ".utilisation")) else "smallest"
+        )
         return (
             f"The scenario expects nothing; {metric} is {word} at point {best.number} ({values_text(best.values)}): "
             f"{shown(metric, value)}."
@@ -312,7 +349,9 @@ def answer(sweep: Sweep) -> str:
     undecided = f"; {open_} more cannot be decided with so few replications" if open_ else ""
     if not met:
         return f"None of {len(points)} points surely holds{undecided}."
-    counted = f"{len(met)} of {len(points)} points carry their load and meet all expectations{undecided}"
+    counted = (
+        f"{len(met)} of {len(points)} points carry their load and meet all expectations{undecided}"
+    )
     bought = sizes(sweep)
     if not bought:
         return f"{counted}. Give the node groups a price to see which of them is cheapest."

@@ -91,11 +91,17 @@ class Sweep:
             "interrupted": self.interrupted,
             "sensitivity": self.sensitivity,
             "points": [
-                {"point": p.number, "values": p.values, "status": p.status, "reason": p.reason,
-                 "expectations": p.expectations, "metrics": p.metrics}
+                {
+                    "point": p.number,
+                    "values": p.values,
+                    "status": p.status,
+                    "reason": p.reason,
+                    "expectations": p.expectations,
+                    "metrics": p.metrics,
+                }
                 for p in self.points
             ],
-        }  # fmt: skip
+        }
 
     def save(self, directory: str | os.PathLike[str], parquet: bool = False) -> list[str]:
         """Write all files; their paths, the report last. Raises ``OSError``, and ``ImportError`` without pyarrow."""

@@ -53,7 +53,8 @@ def _run(scenario: Scenario, seed: int, replications: int, engine: str) -> dict[
         "status": OK,
         "reason": "",
         "metrics": metrics(data),
-        "expectations": {e["text"]: e["status"] for e in data["expectations"]} | _carried(scenario, result),
+        "expectations": {e["text"]: e["status"] for e in data["expectations"]}
+        | _carried(scenario, result),
     }
 
 
@@ -80,7 +81,10 @@ def _falls_behind(load: Load, name: str, result: Result) -> bool:
     slice_s = rows[1].t_s - rows[0].t_s
     started, ended = (
         np.array(rates) * slice_s
-        for rates in ([r.started_per_s for r in rows], [r.completed_per_s + r.failed_per_s for r in rows])
+        for rates in (
+            [r.started_per_s for r in rows],
+            [r.completed_per_s + r.failed_per_s for r in rows],
+        )
     )
     return growing(started, ended, result.data["manifest"]["replications"]) > GROWS
 
@@ -101,7 +105,11 @@ def metrics(data: dict[str, Any]) -> dict[str, Any]:
     for name, row in data.get("services", {}).items():
         for number, value in row.items():
             path = f"services.{name}.{number.removesuffix('_s')}"
-            values |= {path: value["value"], f"{path}.low": value["low"], f"{path}.high": value["high"]}
+            values |= {
+                path: value["value"],
+                f"{path}.low": value["low"],
+                f"{path}.high": value["high"],
+            }
     prices = [(group.get("price_per_h"), group["count"]) for group in data["setup"]["nodes"]]
     if all(price is not None for price, _ in prices):
         values["price_per_h"] = sum(price * count for price, count in prices)
@@ -115,13 +123,26 @@ def failover_metrics(prefix: str, row: dict[str, Any]) -> dict[str, Any]:
     for name, number in row.items():
         if isinstance(number, dict) and "samples" in number:  # views of nodes are no number
             path, samples = f"{prefix}.{name.removesuffix('_s')}", number["samples"]
-            values |= {path: number["value"], f"{path}.low": number["low"], f"{path}.high": number["high"]}
+            values |= {
+                path: number["value"],
+                f"{path}.low": number["low"],
+                f"{path}.high": number["high"],
+            }
             values[f"{path}.reached"] = sum(x is not None for x in samples) / len(samples)
     return values
 
 
-_WORDS = {"latency_s": "latency", "throughput_per_s": "throughput", "goodput_bps": "goodput", "outage_s": "outage",
-          "offered_per_s": "offered", "error_share": "errors", "jitter_s": "jitter", "speed_bps": "speed", "took_s": "took"}  # fmt: skip
+_WORDS = {
+    "latency_s": "latency",
+    "throughput_per_s": "throughput",
+    "goodput_bps": "goodput",
+    "outage_s": "outage",
+    "offered_per_s": "offered",
+    "error_share": "errors",
+    "jitter_s": "jitter",
+    "speed_bps": "speed",
+    "took_s": "took",
+}
 
 
 def _path(column: str) -> str:

@@ -50,7 +50,9 @@ def _source(module: str) -> tuple[bytes, frozenset[str]]:
     for base, names, alone in _IMPORT.findall("\n" + text):
         named |= {base or alone, *(f"{base}.{name}" for name in re.findall(r"\w+", names))}
     own = {module.partition(".")[0], "netsim"}
-    used = frozenset(name for name in named if name.partition(".")[0] in own and name in sys.modules)
+    used = frozenset(
+        name for name in named if name.partition(".")[0] in own and name in sys.modules
+    )
     return hashlib.blake2b(content, digest_size=16).digest(), used
 
 

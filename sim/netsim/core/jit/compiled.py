@@ -56,7 +56,9 @@ def _kind(value: Any) -> Kind:
     if isinstance(value, ctypes.Structure):  # the view of a row
         return kinds.record(value.ROW)
     if isinstance(value, tuple) and hasattr(value, "_fields"):
-        fields = tuple((name, _field_kind(one)) for name, one in zip(value._fields, value, strict=True))
+        fields = tuple(
+            (name, _field_kind(one)) for name, one in zip(value._fields, value, strict=True)
+        )
         _KINDS[type(value)] = kinds.Fields(type(value).__name__, "ptr", fields)
         return _KINDS[type(value)]
     raise TypeError(f"compiled functions know no {type(value).__name__}")
@@ -98,7 +100,9 @@ class Compiled:
 def from_code(made: Translated, given: tuple[Kind, ...]) -> tuple[str, str]:
     """What `call_at` calls: it always gives a whole number."""
     body = Expressions({}, set())
-    found = body.call(made.name, made.result, [Value(kind, f"%a{n}") for n, kind in enumerate(given)])
+    found = body.call(
+        made.name, made.result, [Value(kind, f"%a{n}") for n, kind in enumerate(given)]
+    )
     text = "0" if found.kind == NOTHING else body.whole(found).text
     taken = ", ".join(f"{kind.llvm} %a{number}" for number, kind in enumerate(given))
     lines = "\n".join(map(str, body.lines))

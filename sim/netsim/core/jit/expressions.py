@@ -23,16 +23,43 @@ WRITERS: dict[Any, Writer] = {}
 
 #: Python's operators on numbers that are known, and LLVM's on those that are not: whole ones with and without a sign, and others.
 _FOLDED: dict[type, Any] = {
-    ast.Add: operator.add, ast.Sub: operator.sub, ast.Mult: operator.mul, ast.Div: operator.truediv, ast.FloorDiv: operator.floordiv,
-    ast.Mod: operator.mod, ast.LShift: operator.lshift, ast.RShift: operator.rshift, ast.BitAnd: operator.and_,
-    ast.BitOr: operator.or_, ast.BitXor: operator.xor, ast.Pow: operator.pow,
-    ast.USub: operator.neg, ast.UAdd: operator.pos, ast.Invert: operator.invert, ast.Not: operator.not_,
-}  # fmt: skip
-_WHOLE: dict[type, str] = {ast.Add: "add", ast.Sub: "sub", ast.Mult: "mul", ast.LShift: "shl", ast.BitAnd: "and", ast.BitOr: "or", ast.BitXor: "xor"}  # fmt: skip
+    ast.Add: operator.add,
+    ast.Sub: operator.sub,
+    ast.Mult: operator.mul,
+    ast.Div: operator.truediv,
+    ast.FloorDiv: operator.floordiv,
+    ast.Mod: operator.mod,
+    ast.LShift: operator.lshift,
+    ast.RShift: operator.rshift,
+    ast.BitAnd: operator.and_,
+    ast.BitOr: operator.or_,
+    ast.BitXor: operator.xor,
+    ast.Pow: operator.pow,
+    ast.USub: operator.neg,
+    ast.UAdd: operator.pos,
+    ast.Invert: operator.invert,
+    ast.Not: operator.not_,
+}
+_WHOLE: dict[type, str] = {
+    ast.Add: "add",
+    ast.Sub: "sub",
+    ast.Mult: "mul",
+    ast.LShift: "shl",
+    ast.BitAnd: "and",
+    ast.BitOr: "or",
+    ast.BitXor: "xor",
+}
 _REAL = {ast.Add: "fadd", ast.Sub: "fsub", ast.Mult: "fmul", ast.Div: "fdiv"}
 #: Whole numbers of arrays that are shorter than those that are counted with.
 _SHORT = ("i32", "i8")
-_COMPARED = {ast.Eq: "eq", ast.NotEq: "ne", ast.Lt: "lt", ast.LtE: "le", ast.Gt: "gt", ast.GtE: "ge"}
+_COMPARED = {
+    ast.Eq: "eq",
+    ast.NotEq: "ne",
+    ast.Lt: "lt",
+    ast.LtE: "le",
+    ast.Gt: "gt",
+    ast.GtE: "ge",
+}
 
 #: Division that rounds down, as Python's, and by zero gives 0: LLVM rounds towards zero, and its processor would stop.
 FLOORED = """
@@ -213,9 +240,13 @@ class Expressions:
         if isinstance(kind, kinds.Fields):
             for number, (name, inside) in enumerate(kind.fields):
                 if name == node.attr:
-                    return self.value_in(self.behind(value.text, tuple.__basicsize__ + 8 * number), inside)
+                    return self.value_in(
+                        self.behind(value.text, tuple.__basicsize__ + 8 * number), inside
+                    )
         if isinstance(kind, kinds.Array) and node.attr == "shape":
-            return self.tuple_of([Value(INT, self.item(value, 1 + k)) for k in range(kind.dimensions)])
+            return self.tuple_of(
+                [Value(INT, self.item(value, 1 + k)) for k in range(kind.dimensions)]
+            )
         raise Mistake(f"{kind.name} has no {node.attr}")
 
     def field(self, value: Value, name: str) -> Value:
@@ -223,7 +254,11 @@ class Expressions:
         if not isinstance(value.kind, kinds.Record) or name not in value.kind.row.FIELDS:
             raise Mistake(f"{value.kind.name} has no field {name}")
         place, inside = value.kind.row.FIELDS[name]
-        text = self.do(f"getelementptr inbounds i64, ptr {value.text}, i64 {place}") if place else value.text
+        text = (
+            self.do(f"getelementptr inbounds i64, ptr {value.text}, i64 {place}")
+            if place
+            else value.text
+        )
         if inside is None:
             return Value(kinds.pointer("i64"), text)
         return Value(
@@ -240,9 +275,14 @@ class Expressions:
         of dimensions, and these)."""
         if not isinstance(kind, kinds.Array):
             return Value(
-                kind, self.behind(place, object.__basicsize__) if isinstance(kind, kinds.Record) else place
+                kind,
+                self.behind(place, object.__basicsize__)
+                if isinstance(kind, kinds.Record)
+                else place,
             )
-        text = self.do(f"insertvalue {kind.llvm} poison, ptr {self.behind(place, object.__basicsize__)}, 0")
+        text = self.do(
+            f"insertvalue {kind.llvm} poison, ptr {self.behind(place, object.__basicsize__)}, 0"
+        )
         sizes = self.behind(place, object.__basicsize__ + 16)
         for k in range(kind.dimensions):
             at = self.do(f"getelementptr inbounds i64, ptr {sizes}, i64 {k}")
@@ -294,7 +334,9 @@ class Expressions:
         if run is None or not isinstance(run.kind, kinds.Record):
             return None
         place, table = run.kind.row.FIELDS.get(node.attr, (0, None))
-        return None if table is None or table.EACH is None else (self._name(node.value), place, table)
+        return (
+            None if table is None or table.EACH is None else (self._name(node.value), place, table)
+        )
 
     def row(self, run: Value, place: int, table: Any, number: Value) -> Value:
         """A table's row by its number."""
@@ -306,11 +348,15 @@ class Expressions:
 
     def element(self, value: Value, index: ast.expr) -> Value:
         """Where a number of an array stands. Of pointers, whose end nobody knows, indices are never negative."""
-        given = self.parts(self.value(index)) if isinstance(index, ast.Tuple) else [self.value(index)]
+        given = (
+            self.parts(self.value(index)) if isinstance(index, ast.Tuple) else [self.value(index)]
+        )
         places = [self.whole(one) for one in given]
         kind = value.kind
         if isinstance(kind, kinds.Pointer) and len(places) == 1:
-            return Value(kind, self.do(f"getelementptr {kind.item}, ptr {value.text}, i64 {places[0].text}"))
+            return Value(
+                kind, self.do(f"getelementptr {kind.item}, ptr {value.text}, i64 {places[0].text}")
+            )
         if not isinstance(kind, kinds.Array) or kind.dimensions != len(places):
             raise Mistake(f"{kind.name} has no element of {len(places)} indices")
         at = ""
@@ -321,7 +367,11 @@ class Expressions:
                 self.do(f"icmp slt i64 {place.text}, 0"),
             )
             index_at = self.do(f"select i1 {before}, i64 {from_end}, i64 {place.text}")
-            at = self.do(f"add i64 {self.do(f'mul i64 {at}, {size}')}, {index_at}") if at else index_at
+            at = (
+                self.do(f"add i64 {self.do(f'mul i64 {at}, {size}')}, {index_at}")
+                if at
+                else index_at
+            )
         text = self.do(f"getelementptr {kind.item}, ptr {self.item(value, 0)}, i64 {at}")
         return Value(kinds.pointer(kind.item), text)
 
@@ -334,7 +384,10 @@ class Expressions:
             value = Value(kinds.pointer(kind.item), self.item(value, 0))
         elif not isinstance(kind, kinds.Pointer):
             raise Mistake(f"{kind.name} has no parts")
-        first, last = self.whole(self.value(node.lower)).text, self.whole(self.value(node.upper)).text
+        first, last = (
+            self.whole(self.value(node.lower)).text,
+            self.whole(self.value(node.upper)).text,
+        )
         found = kinds.array(kind.item, 1)
         at = self.do(f"getelementptr {kind.item}, ptr {value.text}, i64 {first}")
         text = self.do(f"insertvalue {found.llvm} poison, ptr {at}, 0")
@@ -365,7 +418,9 @@ class Expressions:
         kind = UINT if a.kind == UINT else INT
         x, y = (a, b) if kind == UINT else (self.whole(a), self.whole(b))
         if way is ast.RShift:
-            return Value(kind, self.do(f"{'lshr' if kind == UINT else 'ashr'} i64 {x.text}, {y.text}"))
+            return Value(
+                kind, self.do(f"{'lshr' if kind == UINT else 'ashr'} i64 {x.text}, {y.text}")
+            )
         if way in (ast.FloorDiv, ast.Mod):
             return Value(kind, self.divided(way is ast.Mod, kind, x, y))
         return Value(kind, self.do(f"{_WHOLE[way]} i64 {x.text}, {y.text}"))
@@ -380,7 +435,9 @@ class Expressions:
     def bit_length(self, number: Value) -> Value:
         """The bits that a whole number needs, without its sign."""
         self.declare("llvm.ctlz.i64", "i64", "i64", "i1")
-        zeros = self.do(f"call i64 @llvm.ctlz.i64(i64 {_abs(self, [self.whole(number)]).text}, i1 false)")
+        zeros = self.do(
+            f"call i64 @llvm.ctlz.i64(i64 {_abs(self, [self.whole(number)]).text}, i1 false)"
+        )
         return Value(INT, self.do(f"sub i64 64, {zeros}"))
 
     def _unaryop(self, node: ast.UnaryOp) -> Value:
@@ -473,9 +530,13 @@ def _real(function: Any, name: str) -> None:
 
 
 for _function, _name in {
-    math.sqrt: "llvm.sqrt.f64", math.log: "llvm.log.f64", math.exp: "llvm.exp.f64", math.cos: "llvm.cos.f64", math.log1p: "log1p",
+    math.sqrt: "llvm.sqrt.f64",
+    math.log: "llvm.log.f64",
+    math.exp: "llvm.exp.f64",
+    math.cos: "llvm.cos.f64",
+    math.log1p: "log1p",
     np.rint: "llvm.rint.f64",
-}.items():  # fmt: skip
+}.items():
     _real(_function, _name)
 
 

@@ -64,7 +64,9 @@ def _linker() -> Any:
 
 def place(code: bytes, name: str) -> int:
     """Put machine code into memory; where the function of that name is."""
-    library = llvm.JITLibraryBuilder().add_object_img(code).add_current_process().export_symbol(name)
+    library = (
+        llvm.JITLibraryBuilder().add_object_img(code).add_current_process().export_symbol(name)
+    )
     placed = library.link(_linker(), f"{next(_numbers)}")
     address = int(placed[name])
     placed.detach()  # it stays
@@ -76,7 +78,9 @@ _numbers = itertools.count()
 
 def shares(texts: Sequence[str]) -> list[list[int]]:
     """The places of the texts that each core gets, which has about as much to do as the others."""
-    from netsim.core.process_pool import usable_cores  # not above: the helpers' interpreter knows no package
+    from netsim.core.process_pool import (
+        usable_cores,
+    )  # not above: the helpers' interpreter knows no package
 
     found: list[list[int]] = [[] for _ in range(min(usable_cores(), len(texts)))]
     for place in sorted(range(len(texts)), key=lambda place: -len(texts[place])):
@@ -115,7 +119,9 @@ def _helper() -> Any:
     """A process that compiles, out of Ctrl-C's reach; None where none can be started."""
     pipe, command = subprocess.PIPE, [sys.executable, "-P", __file__]
     try:
-        return subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL, process_group=0)
+        return subprocess.Popen(
+            command, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL, process_group=0
+        )
     except OSError:
         return None
 

@@ -55,7 +55,10 @@ def builtin(address: int, args: Sequence[Any]) -> Callable[..., Any]:
     # It is never freed: Python looks at it when the function goes, which may be the last thing that a process does.
     ctypes.pythonapi.Py_IncRef(ctypes.py_object(method))
     make = ctypes.pythonapi.PyCFunction_NewEx
-    make.restype, make.argtypes = ctypes.py_object, (ctypes.c_void_p, ctypes.py_object, ctypes.c_void_p)
+    make.restype, make.argtypes = (
+        ctypes.py_object,
+        (ctypes.c_void_p, ctypes.py_object, ctypes.c_void_p),
+    )
     made: Callable[..., Any] = make(ctypes.byref(method), (UNFIT, None, *map(type, args)), None)
     return made
 
@@ -80,7 +83,11 @@ def from_python(made: Translated, given: tuple[Kind, ...]) -> tuple[str, str]:
         for one, expected in zip(objects, types, strict=True)
     ]
     _go_on(body, same, "types")
-    arrays = [(one, kind) for one, kind in zip(objects, given, strict=True) if isinstance(kind, kinds.Array)]
+    arrays = [
+        (one, kind)
+        for one, kind in zip(objects, given, strict=True)
+        if isinstance(kind, kinds.Array)
+    ]
     _go_on(body, [text for one, kind in arrays for text in _fits(body, one, kind)], "arrays")
     found = body.call(
         made.name, made.result, [_value(body, *one) for one in zip(objects, given, strict=True)]

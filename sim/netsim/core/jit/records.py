@@ -45,7 +45,11 @@ class Row:
 
     def __init_subclass__(cls, line: bool = True, behind: int = 0) -> None:
         above = cls.__mro__[-3::-1]  # without object and Row itself
-        named = {name: _inside(kind, text) for kind in above for name, text in kind.__annotations__.items()}
+        named = {
+            name: _inside(kind, text)
+            for kind in above
+            for name, text in kind.__annotations__.items()
+        }
         names, inside = list(named), list(named.values())
         at, places, offsets = 0, {}, []
         for name, kind in zip(names, inside, strict=True):
@@ -63,7 +67,8 @@ class Row:
             {"names": names, "formats": formats, "offsets": offsets, "itemsize": 8 * cls.WIDTH}
         )
         cls.FIELDS = {
-            name: (offset // 8, kind) for name, offset, kind in zip(names, offsets, inside, strict=True)
+            name: (offset // 8, kind)
+            for name, offset, kind in zip(names, offsets, inside, strict=True)
         }
         fields: list[tuple[str, Any]] = [
             (name, ctypes.c_int64 if kind is None else kind.VIEW)
@@ -98,7 +103,9 @@ def tables_of(kind: type[Row]) -> dict[str, tuple[int, Any]]:
 def _inside(owner: type, told: Any) -> type[Row] | None:
     """The row that a field is, by its annotation (its text, or what it stands for); None: an integer."""
     found = (
-        eval(told, vars(sys.modules[owner.__module__])) if isinstance(told, str) and told != "int" else told
+        eval(told, vars(sys.modules[owner.__module__]))
+        if isinstance(told, str) and told != "int"
+        else told
     )
     return None if found in ("int", int) else found
 
@@ -130,7 +137,9 @@ def _table_of(each: Any) -> Any:
     has_names = isinstance(each, type) and issubclass(each, Row)
     width = each.WIDTH if has_names else 1 if each is int else each
     kind: Any = kinds.record(each) if has_names else _NUMBERS
-    made: Any = type("Table", (Table,), {"EACH": each, "EACH_WIDTH": width, "EACH_KIND": kind}, line=False)
+    made: Any = type(
+        "Table", (Table,), {"EACH": each, "EACH_WIDTH": width, "EACH_KIND": kind}, line=False
+    )
     at = each.VIEW.from_address if has_names else numbers_at
 
     def row(table: Any, number: int) -> Any:
@@ -217,7 +226,9 @@ def address_of(memory: Any) -> int:
         return ctypes.addressof(memory)
     if isinstance(memory, (int, np.integer)):
         return int(memory)
-    return ctypes.addressof(ctypes.c_char.from_buffer(memory))  # takes a sixth of what `ndarray.ctypes` does
+    return ctypes.addressof(
+        ctypes.c_char.from_buffer(memory)
+    )  # takes a sixth of what `ndarray.ctypes` does
 
 
 def first_of(kind: type[Row]) -> Any:
@@ -248,7 +259,9 @@ def row_at(kind: type[Row], first: int = 0, width: int = 1) -> Any:
     def write(body: Expressions, args: list[Value]) -> Value:
         memory = _begin(body, args[0])
         place = body.do(f"mul i64 {body.whole(args[1]).text}, {width}")
-        cells = body.do(f"getelementptr i64, ptr {memory}, i64 {body.do(f'add i64 {place}, {first}')}")
+        cells = body.do(
+            f"getelementptr i64, ptr {memory}, i64 {body.do(f'add i64 {place}, {first}')}"
+        )
         return Value(as_record, cells)
 
     def row(memory: Any, place: int) -> Any:
@@ -306,5 +319,7 @@ def _behind(body: Expressions, args: list[Value]) -> Value:
 def _clear(body: Expressions, args: list[Value]) -> Value:
     body.declare("llvm.memset.p0.i64", "void", "ptr", "i8", "i64", "i1")
     size = 8 * _row(args[0]).WIDTH
-    body.lines.append(f"call void @llvm.memset.p0.i64(ptr {args[0].text}, i8 0, i64 {size}, i1 false)")
+    body.lines.append(
+        f"call void @llvm.memset.p0.i64(ptr {args[0].text}, i8 0, i64 {size}, i1 false)"
+    )
     return Value(kinds.NOTHING, "")

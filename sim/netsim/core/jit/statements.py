@@ -51,9 +51,9 @@ def _functions(file: str) -> dict[int, ast.FunctionDef]:
     found = {}
     for node in ast.walk(ast.parse(Path(file).read_text(encoding="utf-8"))):
         if isinstance(node, ast.FunctionDef):
-            found[node.lineno] = found[min([node.lineno, *(one.lineno for one in node.decorator_list)])] = (
-                node
-            )
+            found[node.lineno] = found[
+                min([node.lineno, *(one.lineno for one in node.decorator_list)])
+            ] = node
     return found
 
 
@@ -66,7 +66,9 @@ def translate(function: FunctionType, given: tuple[Kind, ...]) -> Translated:
     except (OSError, LookupError):
         raise Mistake(f"nobody knows the source of {function.__name__}") from None
     known: dict[str, Kind] = {}
-    name = f"{function.__module__}.{function.__qualname__}({', '.join(kind.name for kind in given)})"
+    name = (
+        f"{function.__module__}.{function.__qualname__}({', '.join(kind.name for kind in given)})"
+    )
     while True:
         body = Body(function.__globals__, node, known)
         try:
@@ -93,9 +95,13 @@ def _in_order(function: FunctionType, args: list[Value], named: dict[str, Value]
 class Body(Expressions):
     """The body of one function. ``known``: kinds of its names as far as they were found, and of what it returns."""
 
-    def __init__(self, names: dict[str, Any], node: ast.FunctionDef, known: dict[str, Kind]) -> None:
+    def __init__(
+        self, names: dict[str, Any], node: ast.FunctionDef, known: dict[str, Kind]
+    ) -> None:
         self.stored = {
-            one.id for one in ast.walk(node) if isinstance(one, ast.Name) and isinstance(one.ctx, ast.Store)
+            one.id
+            for one in ast.walk(node)
+            if isinstance(one, ast.Name) and isinstance(one.ctx, ast.Store)
         }
         super().__init__(names, self.stored | {one.arg for one in node.args.args})
         self.known = known
@@ -104,7 +110,9 @@ class Body(Expressions):
         self.loops: list[tuple[str, str]] = []
         self.line = node.lineno
 
-    def function(self, name: str, node: ast.FunctionDef, given: Sequence[Kind], inline: bool) -> str:
+    def function(
+        self, name: str, node: ast.FunctionDef, given: Sequence[Kind], inline: bool
+    ) -> str:
         """The whole text."""
         names = [one.arg for one in node.args.args]
         if len(names) != len(given) or node.args.vararg or node.args.kwarg or node.args.kwonlyargs:
@@ -121,7 +129,9 @@ class Body(Expressions):
             self.end("ret void")
         result = self.known["return"]
         taken = ", ".join(f"{kind.llvm} %{one}" for one, kind in zip(names, given, strict=True))
-        inside = "\n".join("\n".join(line) if isinstance(line, list) else line for line in self.lines)
+        inside = "\n".join(
+            "\n".join(line) if isinstance(line, list) else line for line in self.lines
+        )
         how = "alwaysinline nounwind" if inline else "nounwind"
         places = "\n".join(self.places)
         return f'define internal {result.llvm} @"{name}"({taken}) {how} {{\n.begin:\n{places}\n{inside}\n}}\n'
@@ -139,7 +149,9 @@ class Body(Expressions):
         written = written_in_python(function)
         if written is None:
             raise Mistake(f"{ast.unparse(node.func)} cannot be compiled")
-        args = _in_order(written, args, {str(one.arg): self.value(one.value) for one in node.keywords})
+        args = _in_order(
+            written, args, {str(one.arg): self.value(one.value) for one in node.keywords}
+        )
         made = translate(written, tuple(one.kind for one in args))
         self.called.append(made)
         return self.call(made.name, made.result, args)
@@ -251,7 +263,8 @@ class Body(Expressions):
             value, following = self.value(one), self.label()
             truth, leaves = self.truth(value), self.label()
             self.choose(
-                truth, *((following, leaves) if isinstance(node.op, ast.And) else (leaves, following))
+                truth,
+                *((following, leaves) if isinstance(node.op, ast.And) else (leaves, following)),
             )
             self.begin(leaves)
             ways.append(self.way(value, after))
@@ -334,7 +347,8 @@ class Body(Expressions):
         if isinstance(node.target, ast.Name):
             name = ast.copy_location(ast.Name(node.target.id, ast.Load()), node.target)
             self.assign(
-                node.target.id, self.calculated(type(node.op), self.value(name), self.value(node.value))
+                node.target.id,
+                self.calculated(type(node.op), self.value(name), self.value(node.value)),
             )
             return
         place = self.place(node.target)
@@ -388,7 +402,9 @@ class Body(Expressions):
         self.lines.append(f"store i64 {first.text}, ptr {place}")
         self.begin(head)
         now = self.do(f"load i64, ptr {place}")
-        self.choose(self.do(f"icmp {'slt' if step > 0 else 'sgt'} i64 {now}, {last.text}"), inside, after)
+        self.choose(
+            self.do(f"icmp {'slt' if step > 0 else 'sgt'} i64 {now}, {last.text}"), inside, after
+        )
         self.begin(inside)
         self.give(node.target, Value(INT, now))
         self.loop(node, again, after)

@@ -89,7 +89,9 @@ def array(item: str, dimensions: int) -> Array:
 def records(row: Any, dimensions: int) -> Records:
     """The kind of an array of rows."""
     item = f"[{row.WIDTH} x i64]"
-    return Records(f"{row.__qualname__}[{dimensions}]", array(item, dimensions).llvm, item, dimensions, row)
+    return Records(
+        f"{row.__qualname__}[{dimensions}]", array(item, dimensions).llvm, item, dimensions, row
+    )
 
 
 @cache
@@ -119,7 +121,9 @@ def constant(number: Any) -> Value:
         signed = int(number) - (1 << 64) if number >> 63 == 1 else int(number)
         return Value(INT, str(signed), int(number))
     if isinstance(number, float):
-        return Value(FLOAT, f"0x{struct.unpack('>Q', struct.pack('>d', number))[0]:016X}", float(number))
+        return Value(
+            FLOAT, f"0x{struct.unpack('>Q', struct.pack('>d', number))[0]:016X}", float(number)
+        )
     raise Mistake(f"{number!r} is no number that a processor knows")
 
 

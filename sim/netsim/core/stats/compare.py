@@ -41,12 +41,16 @@ def change(a: Samples, b: Samples, paired: bool) -> Change:
         left, right = [x for x in a if x is not None], [y for y in b if y is not None]
     if not left or not right:
         known = [math.fsum(side) / len(side) if side else None for side in (left, right)]
-        return Change(known[0], known[1], Estimate(reason=ONE_PAIR), Estimate(reason=ONE_PAIR), None, paired)
+        return Change(
+            known[0], known[1], Estimate(reason=ONE_PAIR), Estimate(reason=ONE_PAIR), None, paired
+        )
     mean_a, mean_b = math.fsum(left) / len(left), math.fsum(right) / len(right)
     difference, p = _compared(left, right, 1.0, paired)
     if mean_a == 0:
         relative = (
-            Estimate(0.0, 0.0, 0.0) if difference == Estimate(0.0, 0.0, 0.0) else Estimate(reason=NO_BASE)
+            Estimate(0.0, 0.0, 0.0)
+            if difference == Estimate(0.0, 0.0, 0.0)
+            else Estimate(reason=NO_BASE)
         )
         return Change(mean_a, mean_b, difference, relative, p, paired)
     ratio = mean_b / mean_a
@@ -64,13 +68,18 @@ def _compared(
 ) -> tuple[Estimate, float | None]:
     """Mean of b less ``factor`` times mean of a, with its interval and its two-sided p."""
     if min(len(a), len(b)) < 2:
-        return Estimate(math.fsum(b) / len(b) - factor * math.fsum(a) / len(a), reason=ONE_PAIR), None
+        return Estimate(
+            math.fsum(b) / len(b) - factor * math.fsum(a) / len(a), reason=ONE_PAIR
+        ), None
     if paired:
         mean, variance = _moments([y - factor * x for x, y in zip(a, b, strict=True)])
         variance, degrees = variance / len(a), len(a) - 1.0
     else:
         (mean_a, variance_a), (mean_b, variance_b) = _moments(a), _moments(b)
-        mean, parts = mean_b - factor * mean_a, (factor**2 * variance_a / len(a), variance_b / len(b))
+        mean, parts = (
+            mean_b - factor * mean_a,
+            (factor**2 * variance_a / len(a), variance_b / len(b)),
+        )
         variance = sum(parts)
         weights = parts[0] ** 2 / (len(a) - 1) + parts[1] ** 2 / (len(b) - 1)
         degrees = variance**2 / weights if weights > 0 else 1.0

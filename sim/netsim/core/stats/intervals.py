@@ -18,7 +18,9 @@ DEPENDENCE_LEVEL = 0.1
 #: Why a number or its ends are unknown.
 NOTHING = "nothing was observed"
 ALONE = "known in one replication only, which has no spread: run at least 2"
-FEW_BATCHES = f"one replication, and too little in it for {MIN_BATCHES} batches: run several, or longer"
+FEW_BATCHES = (
+    f"one replication, and too little in it for {MIN_BATCHES} batches: run several, or longer"
+)
 DEPENDENT = "one replication whose parts depend on each other for too long: run several, or longer"
 #: How the names of an estimate's columns end, in all tables.
 ENDINGS = {"value": "", "low": "_low", "high": "_high"}
@@ -47,7 +49,9 @@ class Estimate:
 
     def falling(self, function: Callable[[float], float]) -> Estimate:
         """A strictly falling function of the number, and so of the ends, which change places."""
-        value, low, high = (None if x is None else function(x) for x in (self.value, self.high, self.low))
+        value, low, high = (
+            None if x is None else function(x) for x in (self.value, self.high, self.low)
+        )
         return Estimate(value, low, high, self.reason)
 
 
@@ -98,7 +102,9 @@ def independent_batches(batches: Sequence[float]) -> list[float] | None:
     """The batches, or the means of neighbours if they depend on each other, or None if those do too."""
     if not dependent(batches):
         return list(batches)
-    joined = [math.fsum(batches[some]) / (some.stop - some.start) for some in neighbours(len(batches))]
+    joined = [
+        math.fsum(batches[some]) / (some.stop - some.start) for some in neighbours(len(batches))
+    ]
     return None if dependent(joined) else joined
 
 
@@ -150,7 +156,9 @@ def quantile_over(samples: Iterable[float | None], p: float) -> Estimate:
 
     shift = float(ndtri(p)) * math.sqrt(n)
     tail = (1 - LEVEL) / 2
-    low, high = (mean + spread * float(nctdtrit(n - 1, shift, q)) / math.sqrt(n) for q in (tail, 1 - tail))
+    low, high = (
+        mean + spread * float(nctdtrit(n - 1, shift, q)) / math.sqrt(n) for q in (tail, 1 - tail)
+    )
     return Estimate(value, min(low, value), max(high, value))
 
 

@@ -69,7 +69,9 @@ def _error_within(series: Sequence[float], cut: int) -> float:
     squares = math.fsum((x - mean) ** 2 for x in rest)
     if squares == 0:
         return 0.0
-    alike = math.fsum((a - mean) * (b - mean) for a, b in zip(rest, rest[1:], strict=False)) / squares
+    alike = (
+        math.fsum((a - mean) * (b - mean) for a, b in zip(rest, rest[1:], strict=False)) / squares
+    )
     alike = min(max(alike, 0.0), 0.9)
     spread = squares / (len(rest) - 1) * (1 + alike) / (1 - alike)
     return math.sqrt(spread * (1 / cut + 1 / len(rest)))

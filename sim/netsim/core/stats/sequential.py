@@ -25,14 +25,21 @@ Samples = Mapping[str, Sequence[float | None]]
 def half_width(samples: Sequence[float | None]) -> float | None:
     """Half the 95 % interval as a share of the mean; None where nothing is known, or the mean is 0."""
     estimate = across(samples)
-    if estimate.value is None or estimate.low is None or estimate.high is None or estimate.value == 0:
+    if (
+        estimate.value is None
+        or estimate.low is None
+        or estimate.high is None
+        or estimate.value == 0
+    ):
         return None
     return (estimate.high - estimate.low) / 2 / abs(estimate.value)
 
 
 def widest(samples: Samples) -> tuple[str, float] | None:
     """The number that is known least, and half its interval as a share of it; None if nothing can be known."""
-    halves = {path: half for path, values in samples.items() if (half := half_width(values)) is not None}
+    halves = {
+        path: half for path, values in samples.items() if (half := half_width(values)) is not None
+    }
     return max(halves.items(), key=lambda item: item[1]) if halves else None
 
 

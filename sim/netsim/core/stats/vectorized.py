@@ -66,7 +66,9 @@ def unknown(count: int, reason: str | None = None) -> Estimates:
 def _sum(rows: Floats) -> Floats:
     """Over the first axis, as ``math.fsum``: what each addition loses is added in the end (Knuth's TwoSum)."""
     total, lost, new, added, kept = np.zeros((5, *rows.shape[1:]))
-    for row in np.ascontiguousarray(rows):  # in place: rows of thousands of stations stay in the cache
+    for row in np.ascontiguousarray(
+        rows
+    ):  # in place: rows of thousands of stations stay in the cache
         np.subtract(np.add(total, row, out=new), total, out=added)
         total -= np.subtract(new, added, out=kept)
         total += np.subtract(row, added, out=added)
@@ -105,7 +107,9 @@ def batch_means(values: Floats, batches: Floats) -> Estimates:
         # As `netsim.core.stats.intervals.dependent`.
         dependent = _sum(np.diff(rows, axis=0) ** 2) < squares * fewest_steps(len(rows))
         alone = columns[~dependent]
-        estimates = _with(estimates, alone, values[alone], _half_width(squares[~dependent], len(rows)), None)
+        estimates = _with(
+            estimates, alone, values[alone], _half_width(squares[~dependent], len(rows)), None
+        )
         columns, rows = columns[dependent], rows[:, dependent]
     return estimates
 

@@ -29,7 +29,9 @@ def hide_names(swarm: Swarm) -> Swarm:
     names = _Names()
     services = {full: names.of("service", full) for full in swarm.services}
     hosts = {full.lower(): new for full, new in services.items()}
-    hosts |= {short.lower(): services[full] for full, short in short_names(swarm, list(services)).items()}
+    hosts |= {
+        short.lower(): services[full] for full, short in short_names(swarm, list(services)).items()
+    }
     for full, words in swarm.services.items():
         for settings in words.get("networks", {}).values():
             for alias in (settings or {}).get("aliases", ()):
@@ -55,7 +57,9 @@ def hide_names(swarm: Swarm) -> Swarm:
 
 def hide_routes(traffic: Traffic) -> Traffic:
     """The same for the paths of requests."""
-    return replace(traffic, routes={f"/route-{k}": one for k, one in enumerate(traffic.routes.values(), 1)})
+    return replace(
+        traffic, routes={f"/route-{k}": one for k, one in enumerate(traffic.routes.values(), 1)}
+    )
 
 
 def _node(node: Node, names: _Names) -> Node:
@@ -63,7 +67,9 @@ def _node(node: Node, names: _Names) -> Node:
         {names.of("label", key): names.of("value", value) for key, value in said.items()}
         for said in (node.labels, node.engine_labels)
     )
-    return replace(node, hostname=names.of("node", node.hostname), labels=labels, engine_labels=engine_labels)
+    return replace(
+        node, hostname=names.of("node", node.hostname), labels=labels, engine_labels=engine_labels
+    )
 
 
 def _network(name: str, names: _Names) -> str:
@@ -80,7 +86,8 @@ def _service(words: Mapping[str, Any], names: _Names, hosts: Mapping[str, str]) 
     renamed["image"] = known_image(image) or names.of("image", image)
     renamed["networks"] = {_network(name, names): None for name in words.get("networks", {})}
     renamed["environment"] = {
-        names.of("VARIABLE", key): _address(text, hosts) for key, text in words.get("environment", {}).items()
+        names.of("VARIABLE", key): _address(text, hosts)
+        for key, text in words.get("environment", {}).items()
     }
     renamed["command"] = [_address(text, hosts) for text in words.get("command", ())]
     renamed["volumes"] = [
@@ -89,14 +96,19 @@ def _service(words: Mapping[str, Any], names: _Names, hosts: Mapping[str, str]) 
     ]
     deploy = dict(words.get("deploy", {}))
     deploy["labels"] = {
-        re.sub(r"(routers|services)\.[^.]+", r"\1.hidden", key): "hidden" if key.endswith(".rule") else value
+        re.sub(r"(routers|services)\.[^.]+", r"\1.hidden", key): "hidden"
+        if key.endswith(".rule")
+        else value
         for key, value in deploy.get("labels", {}).items()
     }
     if "placement" in deploy:
         placement = dict(deploy["placement"])
-        placement["constraints"] = [_constraint(one, names) for one in placement.get("constraints", ())]
+        placement["constraints"] = [
+            _constraint(one, names) for one in placement.get("constraints", ())
+        ]
         placement["preferences"] = [
-            {"spread": _constraint(one["spread"], names)} for one in placement.get("preferences", ())
+            {"spread": _constraint(one["spread"], names)}
+            for one in placement.get("preferences", ())
         ]
         deploy["placement"] = {key: value for key, value in placement.items() if value}
     renamed["deploy"] = deploy

@@ -81,7 +81,9 @@ class Swarm:
         swarm = cls(**{**data, "nodes": [], "containers": []})
         swarm.nodes = [Node(**one) for one in data["nodes"]]
         for one in data["containers"]:
-            swarm.containers.append(Container(**{**one, "looks": [Look(**look) for look in one["looks"]]}))
+            swarm.containers.append(
+                Container(**{**one, "looks": [Look(**look) for look in one["looks"]]})
+            )
         return swarm
 
 
@@ -119,12 +121,17 @@ def read_networks(answer: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str, d
             words["driver"] = one["Driver"]
         options = one.get("Options") or {}
         kept = {
-            key: str(options[key]) for key in ("encrypted", "com.docker.network.driver.mtu") if key in options
+            key: str(options[key])
+            for key in ("encrypted", "com.docker.network.driver.mtu")
+            if key in options
         }
         if words.get("external") is None:
             words |= {key.lower(): True for key in ("Internal", "Attachable") if one.get(key)}
             words |= {"driver_opts": kept} if kept else {}
-            subnets = [{"subnet": config["Subnet"]} for config in (one.get("IPAM") or {}).get("Config") or ()]
+            subnets = [
+                {"subnet": config["Subnet"]}
+                for config in (one.get("IPAM") or {}).get("Config") or ()
+            ]
             words |= {"ipam": {"config": subnets[:1]}} if subnets else {}
         networks[one["Id"]] = (one["Name"], words)
     return networks
@@ -136,18 +143,26 @@ def read_services(
     """``/services``: words of a stack file, by full name."""
     names = {one["Spec"]["Name"].lower() for one in answer}
     for one in answer:
-        names |= {alias.lower() for net in _networks(one["Spec"]) for alias in net.get("Aliases") or ()}
+        names |= {
+            alias.lower() for net in _networks(one["Spec"]) for alias in net.get("Aliases") or ()
+        }
         names.add(_short(one["Spec"]).lower())
-    by_name = {one["Spec"]["Name"]: _service(one["Spec"], networks, frozenset(names)) for one in answer}
+    by_name = {
+        one["Spec"]["Name"]: _service(one["Spec"], networks, frozenset(names)) for one in answer
+    }
     return dict(sorted(by_name.items()))
 
 
 def read_namespaces(answer: Iterable[Mapping[str, Any]]) -> list[str]:
     """The stacks that services belong to."""
-    return sorted({name for one in answer if (name := (one["Spec"].get("Labels") or {}).get(_NAMESPACE))})
+    return sorted(
+        {name for one in answer if (name := (one["Spec"].get("Labels") or {}).get(_NAMESPACE))}
+    )
 
 
-def read_running(tasks: Iterable[Mapping[str, Any]], services: Iterable[Mapping[str, Any]]) -> dict[str, int]:
+def read_running(
+    tasks: Iterable[Mapping[str, Any]], services: Iterable[Mapping[str, Any]]
+) -> dict[str, int]:
     """Tasks that run, by the full names of services; old tasks stay in the list for a while."""
     names = {one["ID"]: one["Spec"]["Name"] for one in services}
     counts = dict.fromkeys(sorted(names.values()), 0)
@@ -169,7 +184,9 @@ def read_look(answer: Mapping[str, Any]) -> Look | None:
     usage = answer.get("cpu_stats", {}).get("cpu_usage", {}).get("total_usage")
     if not usage or read.startswith("0001"):
         return None
-    at = datetime.fromisoformat(re.sub(r"(\.\d{1,6})\d*", r"\1", read.replace("Z", "+00:00"))).timestamp()
+    at = datetime.fromisoformat(
+        re.sub(r"(\.\d{1,6})\d*", r"\1", read.replace("Z", "+00:00"))
+    ).timestamp()
     cards = (answer.get("networks") or {}).values()
     received, sent = (
         sum(max(0, card[f"{way}_bytes"] - HEADERS * card[f"{way}_packets"]) for card in cards)
@@ -192,7 +209,9 @@ def _short(spec: Mapping[str, Any]) -> str:
 
 
 def _service(
-    spec: Mapping[str, Any], networks: Mapping[str, tuple[str, Mapping[str, Any]]], names: frozenset[str]
+    spec: Mapping[str, Any],
+    networks: Mapping[str, tuple[str, Mapping[str, Any]]],
+    names: frozenset[str],
 ) -> dict[str, Any]:
     task = spec["TaskTemplate"]
     container = task.get("ContainerSpec") or {}
@@ -238,7 +257,9 @@ def _deploy(spec: Mapping[str, Any], task: Mapping[str, Any]) -> dict[str, Any]:
     return {
         "mode": modes.get(mode, mode.lower()),
         "replicas": (settings or {}).get("Replicas", (settings or {}).get("TotalCompletions")),
-        "endpoint_mode": "dnsrr" if (spec.get("EndpointSpec") or {}).get("Mode") == "dnsrr" else None,
+        "endpoint_mode": "dnsrr"
+        if (spec.get("EndpointSpec") or {}).get("Mode") == "dnsrr"
+        else None,
         "labels": routing_labels(spec.get("Labels")),
         "placement": _filled(
             {
@@ -315,5 +336,7 @@ def _duration(nanoseconds: int | None) -> str | None:
 def _filled(words: Mapping[str, Any]) -> dict[str, Any]:
     """Without what says nothing; 0 replicas say something."""
     return {
-        key: one for key, one in words.items() if one or (key in ("replicas", "parallelism") and one == 0)
+        key: one
+        for key, one in words.items()
+        if one or (key in ("replicas", "parallelism") and one == 0)
     }

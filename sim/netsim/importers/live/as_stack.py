@@ -27,11 +27,17 @@ def as_stack(swarm: Swarm) -> Stack:
     """Its services and networks, called as in their stacks."""
     services = short_names(swarm, list(swarm.services))
     networks = short_names(swarm, list(swarm.networks))
-    away = [node.hostname for node in swarm.nodes if node.availability == "drain" and node.state == "ready"]
+    away = [
+        node.hostname
+        for node in swarm.nodes
+        if node.availability == "drain" and node.state == "ready"
+    ]
     tree: dict[str, Any] = {"version": "3.8", "services": {}, "networks": {}, "volumes": {}}
     for name, words in swarm.services.items():
         own = {
-            networks[net]: settings for net, settings in words.get("networks", {}).items() if net in networks
+            networks[net]: settings
+            for net, settings in words.get("networks", {}).items()
+            if net in networks
         }
         said = {**words, "networks": own}
         if away:

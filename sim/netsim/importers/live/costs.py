@@ -108,7 +108,9 @@ def put_costs(
     """Replace guessed costs of requests by measured ones. ``uses``: by the services' names in the scenario, with their full names."""
     rates = requests_at(sketch)
     total = sum(
-        parse_per_second(words["arrivals"]) for words in sketch.load.values() if words["from"] == "outside"
+        parse_per_second(words["arrivals"])
+        for words in sketch.load.values()
+        if words["from"] == "outside"
     )
     during = rate_during(swarm, traffic)
     alone = []
@@ -135,18 +137,29 @@ def put_costs(
             if known_load or during is not None:
                 sketch.measured[path] = f"measured: {said} at {rate:.4g} requests/s"
             else:
-                known = "came at another time" if traffic is not None and traffic.counts else "are guessed"
+                known = (
+                    "came at another time"
+                    if traffic is not None and traffic.counts
+                    else "are guessed"
+                )
                 why = f"{said}, shared among {rate:.4g} requests/s, which {known}"
                 sketch.guesses.append(Guess(path, value, value, value, why))
         words["work"] = {"cpu": {"exponential": {"mean": value}}}
     if alone:
-        sketch.remarks.append(f"cores used without requests, which are not simulated: {', '.join(alone)}")
+        sketch.remarks.append(
+            f"cores used without requests, which are not simulated: {', '.join(alone)}"
+        )
 
 
 def rate_during(swarm: Swarm, traffic: Traffic | None) -> float | None:
     """Requests per second while the swarm was looked at; None if the log does not cover that."""
     looks = [look.at for box in swarm.containers for look in box.looks]
-    if traffic is None or not looks or max(looks) <= min(looks) or not traffic.covers(min(looks), max(looks)):
+    if (
+        traffic is None
+        or not looks
+        or max(looks) <= min(looks)
+        or not traffic.covers(min(looks), max(looks))
+    ):
         return None
     before, after = traffic.before([min(looks), max(looks)])
     return float(after - before) / (max(looks) - min(looks)) or None

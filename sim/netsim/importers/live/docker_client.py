@@ -76,7 +76,9 @@ def ask(
         swarm.containers += one.containers
         if one.lost:
             looks = max((len(box.looks) for box in one.containers), default=0)
-            had = f"after {looks} looks, which are used" if looks > 1 else "before its use was known"
+            had = (
+                f"after {looks} looks, which are used" if looks > 1 else "before its use was known"
+            )
             swarm.missing.append(f"no answer from {one.called} {had}: {one.lost}")
         if one.client is not None:
             one.client.close()
@@ -101,7 +103,9 @@ def _connect(engine: Engine, patience: float) -> None:
         from docker.context import ContextAPI
         from docker.utils import kwargs_from_env
     except ImportError:
-        raise LiveError("asking engines needs the package docker: pip install 'swarm-netsim[live]'") from None
+        raise LiveError(
+            "asking engines needs the package docker: pip install 'swarm-netsim[live]'"
+        ) from None
     settings: dict[str, Any]
     if "://" in engine.host:
         settings = kwargs_from_env({**os.environ, "DOCKER_HOST": engine.host})
@@ -152,7 +156,9 @@ def _ask_manager(client: Any, swarm: Swarm) -> None:
     swarm.services = read_services(services, known)
     used = {name for one in swarm.services.values() for name in one.get("networks", ())}
     swarm.networks = {
-        name: words for name, words in sorted(known.values(), key=lambda pair: pair[0]) if name in used
+        name: words
+        for name, words in sorted(known.values(), key=lambda pair: pair[0])
+        if name in used
     }
     swarm.namespaces = read_namespaces(services)
     swarm.running = read_running(client.tasks(), services)
@@ -205,14 +211,21 @@ def _why(error: BaseException) -> str:
         status = getattr(getattr(one, "response", None), "status_code", None)
         if status is not None:
             return f"it refused with HTTP status {status}"
-    if isinstance(chain[0], (KeyError, TypeError, ValueError)) and not isinstance(chain[0], OSError):
+    if isinstance(chain[0], (KeyError, TypeError, ValueError)) and not isinstance(
+        chain[0], OSError
+    ):
         return "its answer is none of a Docker Engine"
     return "the connection was closed"
 
 
 def _causes(error: BaseException, depth: int = 0) -> Iterable[BaseException]:
     if depth < 8:
-        for inner in (*error.args, getattr(error, "reason", None), error.__cause__, error.__context__):
+        for inner in (
+            *error.args,
+            getattr(error, "reason", None),
+            error.__cause__,
+            error.__context__,
+        ):
             if isinstance(inner, BaseException):
                 yield from _causes(inner, depth + 1)
     yield error

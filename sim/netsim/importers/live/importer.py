@@ -28,7 +28,9 @@ class ImportedSwarm(Imported):
 
     def to_dict(self) -> dict[str, Any]:
         """As ``netsim import --format json`` prints it."""
-        services, nodes = ({name: use.to_dict() for name, use in uses.items()} for uses in self.uses)
+        services, nodes = (
+            {name: use.to_dict() for name, use in uses.items()} for uses in self.uses
+        )
         measured = {"services": services, "nodes": nodes, "missing": list(self.missing)}
         return {**Imported.to_dict(self), "measured": measured}
 
@@ -53,7 +55,9 @@ def import_swarm(
         for guess in sketch.guesses
         if not guess.path.startswith("nodes.")
     ]
-    plain.notes = [note for note in plain.notes if note.code != "NEEDS_LABEL"]  # the nodes' labels are known
+    plain.notes = [
+        note for note in plain.notes if note.code != "NEEDS_LABEL"
+    ]  # the nodes' labels are known
     sketch.remarks = [*swarm.missing, *remarks, *sketch.remarks]
     engine = engine_of(swarm)
     if is_known(engine):
@@ -64,13 +68,17 @@ def import_swarm(
         full: plain.names.get(short, short)
         for full, short in short_names(swarm, list(swarm.services)).items()
     }
-    uses = {names[full]: (full, use) for full, use in use_of_services(swarm).items() if full in names}
+    uses = {
+        names[full]: (full, use) for full, use in use_of_services(swarm).items() if full in names
+    }
     if traffic is not None:
         put_traffic(sketch, traffic, load)
     put_costs(sketch, swarm, uses, load is not None, traffic)
     if traffic is not None:
         put_times(
-            sketch, traffic, {names[full]: cores for full, cores in _limits(swarm).items() if full in names}
+            sketch,
+            traffic,
+            {names[full]: cores for full, cores in _limits(swarm).items() if full in names},
         )
     for full, count in swarm.running.items():
         deployed = swarm.services[full].get("deploy", {}).get("replicas")
@@ -79,10 +87,13 @@ def import_swarm(
             sketch.remarks.append(f"no task of {names[full]} ran, so it has none here")
     if not sources:
         sketch.services = {
-            name: {**plain.services[name], **sketch.services.get(name, {})} for name in plain.services
+            name: {**plain.services[name], **sketch.services.get(name, {})}
+            for name in plain.services
         } | {name: words for name, words in sketch.services.items() if name not in plain.services}
         sketch.networks = dict(plain.networks)
-        sketch.calls = {name: [replace(one, line=0) for one in calls] for name, calls in sketch.calls.items()}
+        sketch.calls = {
+            name: [replace(one, line=0) for one in calls] for name, calls in sketch.calls.items()
+        }
         plain.notes = [replace(note, line=0) for note in plain.notes]
     return ImportedSwarm(
         stack,

@@ -35,12 +35,16 @@ def add_from_prometheus(swarm: Swarm, url: str, seconds: float, patience: float 
     seen = {box.name for box in swarm.containers if len(box.looks) > 1}
     hosts = {node.id: node.hostname for node in swarm.nodes}
     labels: dict[str, dict[str, str]] = {}
-    series = {kind: _asked(url, metric, seconds, patience, labels) for kind, metric in _METRICS.items()}
+    series = {
+        kind: _asked(url, metric, seconds, patience, labels) for kind, metric in _METRICS.items()
+    }
     if not series["cpu"]:
         raise LiveError(
             f"{url} has no {_METRICS['cpu']} of any service: does it scrape cAdvisor on the nodes?"
         )
-    swarm.containers = [box for box in swarm.containers if box.name in seen or box.name not in series["cpu"]]
+    swarm.containers = [
+        box for box in swarm.containers if box.name in seen or box.name not in series["cpu"]
+    ]
     added = 0
     for name, cpu in sorted(series["cpu"].items()):
         said = labels[name]
@@ -49,7 +53,8 @@ def add_from_prometheus(swarm: Swarm, url: str, seconds: float, patience: float 
         times = sorted(cpu)
         rest = {kind: _at(samples.get(name, {}), times) for kind, samples in series.items()}
         received, sent = (
-            np.maximum(0, rest[way] - HEADERS * rest[f"{way} packets"]) for way in ("received", "sent")
+            np.maximum(0, rest[way] - HEADERS * rest[f"{way} packets"])
+            for way in ("received", "sent")
         )
         looks = [
             Look(at, cpu[at], int(received[k]), int(sent[k]), int(rest["memory"][k]))
@@ -57,7 +62,9 @@ def add_from_prometheus(swarm: Swarm, url: str, seconds: float, patience: float 
         ]
         host = hosts.get(said.get(f"{_LABEL}node_id", ""), "")
         identity = said.get("id", name).rpartition("/")[2]
-        swarm.containers.append(Container(identity, name, said[f"{_LABEL}service_name"], host, looks))
+        swarm.containers.append(
+            Container(identity, name, said[f"{_LABEL}service_name"], host, looks)
+        )
         added += 1
     return added
 
@@ -66,17 +73,23 @@ def requests_counted(url: str, counter: str, seconds: float, patience: float = 3
     """The requests of the last ``seconds`` by a counter like ``traefik_entrypoint_requests_total{entrypoint="web"}``, all of its series together.
     Raises `LiveError`."""
     series = _series(url, counter, seconds, patience)
-    samples = [np.array([(float(at), float(value)) for at, value in one["values"]]) for one in series]
+    samples = [
+        np.array([(float(at), float(value)) for at, value in one["values"]]) for one in series
+    ]
     series = [one for one, its in zip(series, samples, strict=True) if len(its) > 1]
     samples = [one for one in samples if len(one) > 1]
     if not samples:
         raise LiveError(f"{url} has no two samples of {counter} within {seconds:.0f} s")
     step = float(np.median(np.concatenate([np.diff(one[:, 0]) for one in samples])))
-    edges = np.arange(min(one[0, 0] for one in samples), max(one[-1, 0] for one in samples) + step / 2, step)
+    edges = np.arange(
+        min(one[0, 0] for one in samples), max(one[-1, 0] for one in samples) + step / 2, step
+    )
     counts, errors = np.zeros(len(edges) - 1), 0.0
     for about, (times, values) in zip(series, (one.T for one in samples), strict=True):
         # A counter that falls began again at 0.
-        risen = np.concatenate([[0.0], np.cumsum(np.where(np.diff(values) < 0, values[1:], np.diff(values)))])
+        risen = np.concatenate(
+            [[0.0], np.cumsum(np.where(np.diff(values) < 0, values[1:], np.diff(values)))]
+        )
         counts += np.diff(np.interp(edges, times, risen))
         if any(about["metric"].get(label, "").startswith("5") for label in _STATUS):
             errors += float(risen[-1])
@@ -122,7 +135,9 @@ def _series(url: str, selector: str, seconds: float, patience: float) -> list[di
     except (requests.RequestException, ValueError):
         raise LiveError(f"{url} does not answer as a Prometheus does") from None
     if data.get("status") != "success":
-        raise LiveError(f"{url} refuses the question for {selector}: {data.get('error', answer.status_code)}")
+        raise LiveError(
+            f"{url} refuses the question for {selector}: {data.get('error', answer.status_code)}"
+        )
     return list(data["data"]["result"])
 
 

@@ -8,7 +8,8 @@ from collections.abc import Iterable, Mapping
 from netsim.importers.stack.addresses import hosts_in
 
 _SECRET = re.compile(
-    r"pass|secret|token|credential|auth|private|api.?key|access.?key|\bkey\b|cert|dsn", re.IGNORECASE
+    r"pass|secret|token|credential|auth|private|api.?key|access.?key|\bkey\b|cert|dsn",
+    re.IGNORECASE,
 )
 _PLAIN = re.compile(r"[\w.:/-]{0,40}")
 _RANDOM = re.compile(r"(?=\w*\d)(?=\w*[A-Za-z])[\w-]{16,}")
@@ -28,7 +29,9 @@ def harmless_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
 
 def routing_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
     """Traefik's labels that tell where requests go; its others may hold users and passwords."""
-    return {name: value for name, value in sorted((labels or {}).items()) if _TRAEFIK.fullmatch(name)}
+    return {
+        name: value for name, value in sorted((labels or {}).items()) if _TRAEFIK.fullmatch(name)
+    }
 
 
 def addresses(pairs: Iterable[tuple[str, str]], known: frozenset[str]) -> list[tuple[str, str]]:

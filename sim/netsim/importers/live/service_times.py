@@ -42,7 +42,10 @@ def put_times(sketch: Sketch, traffic: Traffic, limits: Mapping[str, float]) -> 
             means[name] = work["cpu"]["exponential"]["mean"]
     if entrance not in means:
         return
-    costs = [parse_duration(mean) / PS_PER_S * rates[name] / rates[entrance] for name, mean in means.items()]
+    costs = [
+        parse_duration(mean) / PS_PER_S * rates[name] / rates[entrance]
+        for name, mean in means.items()
+    ]
     differ, waits_s, waits_differ = fit(costs, times, [limits.get(name, 1.0) for name in means])
     for name, mean in means.items():
         sketch.services[name]["work"] = {"cpu": {"lognormal": {"mean": mean, "cv": differ}}}
@@ -64,7 +67,10 @@ def fit(
     from scipy.optimize import minimize
 
     rng = np.random.default_rng(1)
-    normal, begins = rng.standard_normal((len(costs) + 1, DRAWN)), PERIOD_S * rng.random((len(costs), DRAWN))
+    normal, begins = (
+        rng.standard_normal((len(costs) + 1, DRAWN)),
+        PERIOD_S * rng.random((len(costs), DRAWN)),
+    )
     wanted = np.log([times[name] for name in TOLD])
     free_s = max(times["p50"] - sum(costs), times["p50"] / 100)
 
@@ -85,7 +91,9 @@ def fit(
 
     first = np.log([0.4, 1.0, 1.0])
     around = first + np.vstack([np.zeros(3), np.diag([0.5, 0.5, 0.5])])
-    best = minimize(off, first, method="Nelder-Mead", options={"initial_simplex": around, "xatol": 0.01})
+    best = minimize(
+        off, first, method="Nelder-Mead", options={"initial_simplex": around, "xatol": 0.01}
+    )
     differ, waits_s, waits_differ = said(best.x)
     return (
         float(f"{differ:.2g}"),

@@ -76,7 +76,8 @@ def use_of_services(swarm: Swarm) -> dict[str, Use]:
     """By full name; where only some tasks were seen, the others are taken to use as much."""
     groups = _grouped(swarm, lambda box: box.service)
     return {
-        name: use.times(max(1.0, swarm.running.get(name, 0) / use.containers)) for name, use in groups.items()
+        name: use.times(max(1.0, swarm.running.get(name, 0) / use.containers))
+        for name, use in groups.items()
     }
 
 

@@ -15,7 +15,9 @@ from netsim.importers.logs.fast_reader import each
 from netsim.importers.logs.formats import Format
 
 _UNITS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
-_MONTHS = {name: k for k, name in enumerate(b"Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(), 1)}
+_MONTHS = {
+    name: k for k, name in enumerate(b"Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(), 1)
+}
 _OWN = re.compile(r"\d+|[0-9a-fA-F-]{16,}|(?=[^/]*\d)[\w.~=%-]{12,}|.*[@%:].*|.{40,}")
 #: Routes that are told apart (count); others count as the last one.
 MAX_ROUTES = 20_000
@@ -53,7 +55,9 @@ class _Seconds(dict[bytes, float]):
             year, month, day, clock = int(text[:4]), int(text[5:7]), int(text[8:10]), text[11:19]
         zone = text[20:].strip().replace(b":", b"")
         ahead = (
-            0 if len(zone) != 5 else (int(zone[1:3]) * 60 + int(zone[3:])) * (-60 if zone[:1] == b"-" else 60)
+            0
+            if len(zone) != 5
+            else (int(zone[1:3]) * 60 + int(zone[3:])) * (-60 if zone[:1] == b"-" else 60)
         )
         hour, minute, second = int(clock[:2]), int(clock[3:5]), int(clock[6:8])
         seconds = self[text] = float(timegm((year, month, day, hour, minute, second)) - ahead)
@@ -71,7 +75,9 @@ class Routes(dict[bytes, int]):
         text = path.decode("utf-8", "replace")
         text = re.sub(r"^[a-z]+://[^/]*", "", text) or "/"
         name = "/".join("*" if _OWN.fullmatch(part) else part for part in text.split("/")[:6])
-        number = self.names.setdefault(name if len(self.names) < MAX_ROUTES else "/*", len(self.names))
+        number = self.names.setdefault(
+            name if len(self.names) < MAX_ROUTES else "/*", len(self.names)
+        )
         if len(self) < 50 * MAX_ROUTES:
             self[path] = number
         return number
@@ -93,7 +99,10 @@ class Reader:
         total, backend = self._times(fields, "total", count), self._times(fields, "backend", count)
         queue = self._times(fields, "queue", count)
         if "connect" in fields:
-            read, connect = self._times(fields, "read", count), self._times(fields, "connect", count)
+            read, connect = (
+                self._times(fields, "read", count),
+                self._times(fields, "connect", count),
+            )
             backend = total - read - queue - connect
         if self.facts.get("works"):
             backend = total
@@ -118,7 +127,9 @@ class Reader:
         first = float(self.form.units.get("nth") or 0)  # programs count from 0 or from 1
         opened = numbers(fields["nth"]) <= first if "nth" in fields else np.zeros(count, np.bool_)
         arrival = self._arrival(fields, total, count)
-        columns = Columns(arrival, total, backend, queue, size, status, routes, left, stream, opened)
+        columns = Columns(
+            arrival, total, backend, queue, size, status, routes, left, stream, opened
+        )
         asked = each(fields["path"], bool, np.bool_)
         if self.form.program == "squid":  # a connection without a request
             asked &= np.array(fields["method"], dtype="S8") != b"-"

@@ -56,7 +56,9 @@ def _places(program: str, text: str) -> tuple[int, dict[str, int]] | None:
     count, places = 0, dict[str, int]()
     for part in re.findall(r'"[^"]*"|\S+', text):
         kind = facts["fields"].get(part.strip('[]"'), "")
-        if kind in _OTHERS or (not kind and any(one in facts["fields"] for one in token.findall(part))):
+        if kind in _OTHERS or (
+            not kind and any(one in facts["fields"] for one in token.findall(part))
+        ):
             return None
         if kind:
             places.setdefault(kind, count)
@@ -99,7 +101,8 @@ def split(block: bytes, form: Format) -> dict[str, Any] | None:
             if len(zones) != 1:
                 return None
             texts = Repeated(
-                [one and one.strip(b"[") + b" " + zones[0].strip(b"]") for one in texts.texts], texts.codes
+                [one and one.strip(b"[") + b" " + zones[0].strip(b"]") for one in texts.texts],
+                texts.codes,
             )
         elif kind == "request":
             asked = [_ASKED.match(one) for one in texts.texts]

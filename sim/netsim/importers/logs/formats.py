@@ -57,7 +57,9 @@ def read_format(program: str, text: str) -> Format:
     """The pattern of a program's own format, like ``$msec $request_time "$request"`` of nginx. Raises `LogError`."""
     facts = programs().get(program)
     if facts is None or "token" not in facts:
-        known = ", ".join(name for name, one in programs().items() if "token" in one and name != "any")
+        known = ", ".join(
+            name for name, one in programs().items() if "token" in one and name != "any"
+        )
         raise LogError(f"expected one of {known}, got {program}")
     text = facts["formats"].get(text, text)
     several = [re.escape(one) for one in facts["fields"] if not re.fullmatch(facts["token"], one)]
@@ -65,7 +67,9 @@ def read_format(program: str, text: str) -> Format:
     given = [facts["fields"].get(one, "") for one in tokens.findall(text)]
     kinds = _chosen(given)
     if not any(kinds):
-        raise LogError(f"{text} has no field that {program} fills, like {next(iter(facts['fields']))}")
+        raise LogError(
+            f"{text} has no field that {program} fills, like {next(iter(facts['fields']))}"
+        )
     literals = [" +".join(re.escape(part) for part in one.split(" ")) for one in tokens.split(text)]
     last = max(k for k, kind in enumerate(kinds) if kind)
     units: dict[str, str] = {}
@@ -73,7 +77,9 @@ def read_format(program: str, text: str) -> Format:
     for said, kind, literal in zip(given[: last + 1], kinds, literals[1:], strict=False):
         name, _, unit = kind.partition(" ")
         if said.startswith("at ") and not kind:
-            pieces.append(re.sub(r"\?P<[^>]*>", "?:", _TEXTS.get(said, _NUMBER).format("other")) + literal)
+            pieces.append(
+                re.sub(r"\?P<[^>]*>", "?:", _TEXTS.get(said, _NUMBER).format("other")) + literal
+            )
         elif not kind:
             pieces.append(_up_to(literal))
         elif name == "request":
@@ -82,7 +88,9 @@ def read_format(program: str, text: str) -> Format:
         else:
             pieces.append(_TEXTS.get(kind, _NUMBER).format(name) + literal)
             units[name] = unit
-    return Format(program, text, units, re.compile("".join(pieces).encode() + rb"[^\n]*", re.MULTILINE))
+    return Format(
+        program, text, units, re.compile("".join(pieces).encode() + rb"[^\n]*", re.MULTILINE)
+    )
 
 
 def _up_to(literal: str) -> str:
@@ -123,10 +131,14 @@ def usual_formats() -> tuple[Format, ...]:
     ]
     alike = {"at", "method", "path", "status", "size"}
     formats = [
-        one for one in formats if one.program == "any" or "at" not in one.units or set(one.units) - alike
+        one
+        for one in formats
+        if one.program == "any" or "at" not in one.units or set(one.units) - alike
     ]
     formats += [
-        by_paths(program) for program, facts in programs().items() if "json" in facts and "file" not in facts
+        by_paths(program)
+        for program, facts in programs().items()
+        if "json" in facts and "file" not in facts
     ]
     return tuple(sorted(formats, key=lambda one: -len(one.units)))
 

@@ -77,7 +77,9 @@ def locust(path: Path) -> Traffic:
     if told:
         traffic.start, traffic.step, traffic.counts = _over_time(told)
     else:
-        traffic.hints.append(f"when requests came is told by {stem}_history.csv, which is not beside it")
+        traffic.hints.append(
+            f"when requests came is told by {stem}_history.csv, which is not beside it"
+        )
     if whole is None:
         traffic.hints.append(f"p90, p99 and routes are told by {stem}.csv, which is not beside it")
     traffic.routes = _routes([one for one in stats if one is not whole], names, count)
@@ -93,7 +95,11 @@ def _routes(
     told = without_rare_parts(list(routes.names), np.bincount(numbers, asked, len(routes.names)))
     by_route: dict[str, dict[str, Any]] = {}
     for one, number, times in zip(rows, numbers, asked, strict=True):
-        share, errors, size = times / count, int(one["Failure Count"]), float(one["Average Content Size"])
+        share, errors, size = (
+            times / count,
+            int(one["Failure Count"]),
+            float(one["Average Content Size"]),
+        )
         route = {
             "share": round(share, 5),
             "size": _digits(size),
@@ -124,7 +130,8 @@ def _rows(path: Path) -> list[dict[str, str]]:
 def _over_time(told: Sequence[Mapping[str, str]]) -> tuple[float, float, list[int]]:
     """When the first second began, a second, and the arrivals in each. The table has how many there were by some seconds."""
     times, sums = (
-        np.array([float(one[name]) for one in told]) for name in ("Timestamp", "Total Request Count")
+        np.array([float(one[name]) for one in told])
+        for name in ("Timestamp", "Total Request Count")
     )
     by = np.interp(np.arange(times[0], times[-1] + 1), times, sums).round()
     return float(times[0]), 1.0, np.diff(by).astype(int).tolist()
@@ -135,18 +142,34 @@ def _summary(
 ) -> Traffic:
     """All that such files have in common: a number of requests in some time, it is not known when."""
     return Traffic(
-        program, count, 0, 0, failed, 0, 0, step=seconds or 1.0, counts=[count], latency=latency, clients=True,
+        program,
+        count,
+        0,
+        0,
+        failed,
+        0,
+        0,
+        step=seconds or 1.0,
+        counts=[count],
+        latency=latency,
+        clients=True,
         hints=[
             "arrivals over a day are not known from a test: its own rate is taken as the load",
             "failed requests are those that the test calls so, also answers like 404; those given up are among them",
         ],
-    )  # fmt: skip
+    )
 
 
-def _latency(told: Mapping[str, Any], names: Mapping[str, Sequence[str]]) -> dict[str, float] | None:
+def _latency(
+    told: Mapping[str, Any], names: Mapping[str, Sequence[str]]
+) -> dict[str, float] | None:
     """What is known of mean and quantiles (s)."""
-    values = {name: next((told[one] for one in said if one in told), None) for name, said in names.items()}
-    return {name: _digits(float(ms) / 1000) for name, ms in values.items() if ms not in (None, "N/A")} or None
+    values = {
+        name: next((told[one] for one in said if one in told), None) for name, said in names.items()
+    }
+    return {
+        name: _digits(float(ms) / 1000) for name, ms in values.items() if ms not in (None, "N/A")
+    } or None
 
 
 def _digits(value: float) -> float:

@@ -68,7 +68,9 @@ def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
             for part in _parts(chain([first], blocks), forms, usable_cores() if large else 1):
                 lines, matched = lines + part.lines, matched + part.matched
                 if part.columns is not None:
-                    own = np.array([names.setdefault(name, len(names)) for name in part.routes], np.int64)
+                    own = np.array(
+                        [names.setdefault(name, len(names)) for name in part.routes], np.int64
+                    )
                     part.columns.route = own[part.columns.route]
                     parts.append(part.columns)
     except (OSError, EOFError) as error:
@@ -77,7 +79,9 @@ def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
         ) from None
     if not parts:
         raise LogError(f"{path}: none of {lines} lines is one of {forms.program}: {forms.name}")
-    joined = Columns(*(np.concatenate([getattr(one, name) for one in parts]) for name in Columns.__slots__))
+    joined = Columns(
+        *(np.concatenate([getattr(one, name) for one in parts]) for name in Columns.__slots__)
+    )
     return Log(forms, joined, legible_lines(list(names)), lines, lines - matched)
 
 
@@ -127,7 +131,9 @@ def _asked(form: str, first: bytes) -> Format:
     if text or not facts.get("formats"):
         return read_format(program, text)
     formats = [read_format(program, name) for name in facts["formats"]]
-    return max(formats, key=lambda one: len(next(iter(_fields(first[:FIRST], one)[0].values()), ())))
+    return max(
+        formats, key=lambda one: len(next(iter(_fields(first[:FIRST], one)[0].values()), ()))
+    )
 
 
 def _opened(path: str | os.PathLike[str]) -> BinaryIO | gzip.GzipFile:
@@ -150,7 +156,9 @@ def _blocks(file: Any) -> Iterator[bytes]:
         yield rest
 
 
-def _fields(block: bytes, form: Format, quick: bool = False) -> tuple[dict[str, Sequence[bytes]], int]:
+def _fields(
+    block: bytes, form: Format, quick: bool = False
+) -> tuple[dict[str, Sequence[bytes]], int]:
     """The fields of all lines that fit, one sequence for each; and how many lines there are. ``quick``: by columns, where all lines are as usual."""
     if b"\x1b[" in block:
         block = _COLOURS.sub(b"", block)

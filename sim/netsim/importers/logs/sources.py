@@ -62,7 +62,9 @@ def _har(path: Path) -> Traffic:
     """One visit: what a page asks for, without what other hosts or the browser's own memory answered."""
     entries = json.loads(path.read_text(encoding="utf-8-sig"))["log"]["entries"]
     hosts = [_host(one) for one in entries]
-    own = [one for one, host in zip(entries, hosts, strict=True) if host == hosts[0] and not _kept(one)]
+    own = [
+        one for one, host in zip(entries, hosts, strict=True) if host == hosts[0] and not _kept(one)
+    ]
     log = _requests("har", map(_with_size, own), len(own))
     if len(own) < len(entries):
         log.hints.append(f"{len(entries) - len(own)} requests are left out, which others answered")
@@ -111,12 +113,24 @@ def _requests(program: str, objects: Iterable[Any], count: int | None = None) ->
     reader = Reader(form)
     columns = reader.read(fields)
     lines = len(columns.status) if count is None else count
-    return traffic_of(Log(form, columns, list(reader.routes.names), lines, lines - len(columns.status)))
+    return traffic_of(
+        Log(form, columns, list(reader.routes.names), lines, lines - len(columns.status))
+    )
 
 
 SOURCES = (
-    Source("a summary of k6", re.compile(rb'\s*\{\s*"(?:root_group|metrics|options|state|setup_data|config|metadata|results)"\s*:'), k6_summary),
+    Source(
+        "a summary of k6",
+        re.compile(
+            rb'\s*\{\s*"(?:root_group|metrics|options|state|setup_data|config|metadata|results)"\s*:'
+        ),
+        k6_summary,
+    ),
     Source("k6's --out csv", re.compile(rb"metric_name,timestamp,metric_value"), _k6_csv),
-    Source("a table of Locust's --csv", re.compile(rb"Type,Name,Request Count,|Timestamp,User Count,Type,Name,"), locust),
+    Source(
+        "a table of Locust's --csv",
+        re.compile(rb"Type,Name,Request Count,|Timestamp,User Count,Type,Name,"),
+        locust,
+    ),
     Source("a HAR file", re.compile(rb'\s*\{\s*"log"\s*:\s*\{'), _har),
-)  # fmt: skip
+)

@@ -70,7 +70,9 @@ class Traffic:
             return self.requests / self.seconds if self.counts else 0.0, f"{self.seconds:.0f} s"
         steps = max(1, round(HOUR / self.step))
         total = np.concatenate([[0], np.cumsum(self.counts)])
-        return float((total[steps:] - total[:-steps]).max()) / (steps * self.step), "the busiest hour"
+        return float((total[steps:] - total[:-steps]).max()) / (
+            steps * self.step
+        ), "the busiest hour"
 
     def before(self, times: Any) -> Any:
         """How many requests had arrived by some times (s since 1970)."""
@@ -79,7 +81,9 @@ class Traffic:
 
     def covers(self, begin: float, end: float) -> bool:
         """Whether it was written all the time between; a few seconds may be missing, since some programs write late."""
-        return bool(self.counts) and self.start <= begin + 5 and self.start + self.seconds >= end - 15
+        return (
+            bool(self.counts) and self.start <= begin + 5 and self.start + self.seconds >= end - 15
+        )
 
     def to_dict(self) -> dict[str, Any]:
         """As plain data."""
@@ -125,7 +129,9 @@ def traffic_of(log: Log) -> Traffic:
 
 def _in_quiet(arrival: Any, first: float, step: float, counts: Any) -> Any:
     """Whether a request came in one of the steps with fewest others, as many as have half of all."""
-    beside = counts[((np.where(np.isnan(arrival), first, arrival) - first) // step).astype(np.int64)]
+    beside = counts[
+        ((np.where(np.isnan(arrival), first, arrival) - first) // step).astype(np.int64)
+    ]
     return (beside <= np.median(beside)) & ~np.isnan(arrival)
 
 
@@ -168,16 +174,25 @@ def hints(form: Format) -> list[str]:
         missing.append(("arrival", "when exactly a request arrived"))
     if "total" not in units and not form.facts.get("works"):
         missing.append(("total", "how long it took"))
-    if "backend" not in units and "connect" not in units and "total" in units and not form.facts.get("works"):
+    if (
+        "backend" not in units
+        and "connect" not in units
+        and "total" in units
+        and not form.facts.get("works")
+    ):
         missing.append(("backend", "how much of that was the back end"))
     if "left" in on:
         missing.append(("left", "whether the client gave up"))
-    told = [f"this log does not tell {what}: switch on {on[key]}" for key, what in missing if key in on]
+    told = [
+        f"this log does not tell {what}: switch on {on[key]}" for key, what in missing if key in on
+    ]
     told += [f"this does not tell {what}" for what in form.facts.get("unknown", ())]
     if units.get("at") == "haproxy":
         told.append("its stamps have no time zone, and are taken as UTC")
     if {"backend", "total"} & set(units) and "queue" not in units and "seen_by" not in form.facts:
-        told.append("times of a busy back end hold the wait for it: go by quiet moments, or by haproxy's Tw")
+        told.append(
+            "times of a busy back end hold the wait for it: go by quiet moments, or by haproxy's Tw"
+        )
     return told
 
 

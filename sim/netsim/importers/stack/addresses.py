@@ -9,7 +9,9 @@ _HOST = r"[A-Za-z0-9][A-Za-z0-9_.-]*"
 _URL = re.compile(r"[a-z][a-z0-9+.-]*:(?://)+(?:[^/@\s,]*@)?([^/?#\s\"'`;|)]+)", re.IGNORECASE)
 _AT = re.compile(rf"@(?:[a-z]+)?\(?({_HOST}(?::\d+)?)\)?")
 _PORT = re.compile(rf"(?<![\w.@/:-])({_HOST}):(\d{{2,5}})(?![\w.])")
-_OPTION = re.compile(rf"(?:^|\s)(?:-h|-H|--host|--hostname|--server)[= ]\s*({_HOST})(?::(\d+))?(?=\s|$)")
+_OPTION = re.compile(
+    rf"(?:^|\s)(?:-h|-H|--host|--hostname|--server)[= ]\s*({_HOST})(?::(\d+))?(?=\s|$)"
+)
 _PROBE = re.compile(rf"\bnc (?:-\w+ )*({_HOST}) (\d{{2,5}})")
 _BACKWARDS = re.compile(rf"(?<![\w.:-])\d{{1,2}}:({_HOST})(?![\w:])")
 _KEYED = re.compile(

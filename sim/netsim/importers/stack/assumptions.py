@@ -18,7 +18,9 @@ from netsim.scenario.yaml_tree import Node
 ASSUMED = "ASSUMED"
 
 
-def assumed(tree: Node, guesses: Sequence[Guessed], files: Sequence[str], source: str) -> Iterator[Note]:
+def assumed(
+    tree: Node, guesses: Sequence[Guessed], files: Sequence[str], source: str
+) -> Iterator[Note]:
     """One note for all guesses about machines, load and processor time; none where all of them are replaced.
 
     ``files``: of the stack; ``source``: of the scenario, which is the stack file itself where there is no other."""
@@ -26,7 +28,8 @@ def assumed(tree: Node, guesses: Sequence[Guessed], files: Sequence[str], source
     load = [one for one in guesses if one.path[0] == "load"]
     users = [one for one in load if said(tree, (*one.path[:2], "from")) == "outside"] or load
     told = [
-        f"{said(tree, (*one.path[:2], 'count')) or 1} {one.path[1]}s with {one.value} cores" for one in nodes
+        f"{said(tree, (*one.path[:2], 'count')) or 1} {one.path[1]}s with {one.value} cores"
+        for one in nodes
     ]
     rate = sum(_per_s(one.value) for one in users)
     if users:
@@ -39,9 +42,7 @@ def assumed(tree: Node, guesses: Sequence[Guessed], files: Sequence[str], source
     text = f"the file does not say, so this is assumed: {', '.join(told)}"
     if os.path.abspath(source) in map(os.path.abspath, files):
         names = " ".join(shlex.quote(os.path.basename(file)) for file in files)
-        help = (
-            f"say what you have: `netsim import {names} --nodes 3x4 --load {rate or 50:.4g}/s -o swarm.yaml`"
-        )
+        help = f"say what you have: `netsim import {names} --nodes 3x4 --load {rate or 50:.4g}/s -o swarm.yaml`"
     else:
         help = f"replace what is marked as a guess in {os.path.basename(source)}"
     yield Note(ASSUMED, source, 0, text, help)

@@ -15,7 +15,14 @@ from netsim.importers.stack.addresses import hosts_in
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import listed
 from netsim.importers.stack.service import StackService
-from netsim.scenario.images import STORES, WATCHERS, asks_what_it_waits_for, product_of, role_of, usually_asks
+from netsim.scenario.images import (
+    STORES,
+    WATCHERS,
+    asks_what_it_waits_for,
+    product_of,
+    role_of,
+    usually_asks,
+)
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.yaml_tree import Node, read_text
 
@@ -29,7 +36,9 @@ _SETTINGS = re.compile(
 _OPTION = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
 _USED = re.compile(r"\$\{?(\w+)")
 _STORES = re.compile(r"set-config|config set|\becho\b|\bsed\b|envsubst|\btee\b|printf")
-_TRAEFIK = re.compile(r"traefik\.(enable$|http\.|tcp\.|udp\.|frontend|port|backend|\w+\.frontend|\w+\.port)")
+_TRAEFIK = re.compile(
+    r"traefik\.(enable$|http\.|tcp\.|udp\.|frontend|port|backend|\w+\.frontend|\w+\.port)"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +65,13 @@ class Graph:
     found: dict[tuple[str, str], StackCall] = field(default_factory=dict)
 
     def add(
-        self, source: str, to: str, node: Node | tuple[str, int], why: str, sure: str, port: int | None = None
+        self,
+        source: str,
+        to: str,
+        node: Node | tuple[str, int],
+        why: str,
+        sure: str,
+        port: int | None = None,
     ) -> None:
         """One call, unless it is known, or the two have no network in common and cannot reach each other."""
         if source == to or (source, to) in self.found:
@@ -70,7 +85,10 @@ class Graph:
     def _kind(self, source: str, to: str) -> str:
         if self.roles[to] == "queue":
             return "queue"
-        watching = self.roles[source] in WATCHERS and self.roles[source] not in ("dashboard", "tool")
+        watching = self.roles[source] in WATCHERS and self.roles[source] not in (
+            "dashboard",
+            "tool",
+        )
         background = watching or self.roles[to] in (
             "tracing",
             "exporter",
@@ -109,7 +127,9 @@ def names_of(stack: Stack) -> dict[str, str]:
             aliases = network.value.child("aliases")
             names += [
                 str(one.value)
-                for one in (aliases.value if aliases is not None and isinstance(aliases.value, list) else ())
+                for one in (
+                    aliases.value if aliases is not None and isinstance(aliases.value, list) else ()
+                )
             ]
         for one in names:
             if one and "{{" not in one:
@@ -145,7 +165,9 @@ def _stored(service: StackService) -> set[str]:
     """Variables that its script only writes into settings, for others."""
     lines = re.split(
         r"[;\n]|&&",
-        " ".join(str(node.value) for word in ("entrypoint", "command") for node in service.texts(word)),
+        " ".join(
+            str(node.value) for word in ("entrypoint", "command") for node in service.texts(word)
+        ),
     )
     used = [line for line in lines if "$" in line]
     stores = {name for line in used for name in _USED.findall(line) if _STORES.search(line)}
@@ -201,16 +223,31 @@ def _settings(stack: Stack, service: StackService) -> Iterator[tuple[str, Node]]
 
 def _labels(graph: Graph) -> None:
     """Traefik asks every service whose labels name it, on a network that both are on."""
-    proxies = [name for name, service in graph.stack.services.items() if product_of(service) == "traefik"]
+    proxies = [
+        name for name, service in graph.stack.services.items() if product_of(service) == "traefik"
+    ]
     for name, service in graph.stack.services.items():
-        labels = {key: node for key, node in service.pairs("deploy", "labels").items() if _TRAEFIK.match(key)}
+        labels = {
+            key: node
+            for key, node in service.pairs("deploy", "labels").items()
+            if _TRAEFIK.match(key)
+        }
         routed = next(
-            (node for key, node in labels.items() if "rule" in key), next(iter(labels.values()), None)
+            (node for key, node in labels.items() if "rule" in key),
+            next(iter(labels.values()), None),
         )
-        if routed is None or str(getattr(labels.get("traefik.enable"), "value", "true")).lower() == "false":
+        if (
+            routed is None
+            or str(getattr(labels.get("traefik.enable"), "value", "true")).lower() == "false"
+        ):
             continue
         port = next(
-            (str(n.value) for k, n in labels.items() if k.endswith(("server.port", "traefik.port"))), ""
+            (
+                str(n.value)
+                for k, n in labels.items()
+                if k.endswith(("server.port", "traefik.port"))
+            ),
+            "",
         )
         for proxy in proxies:
             if proxy != name and graph.stack.shared_networks(proxy, name):
@@ -263,10 +300,14 @@ def _waits_to_ask(graph: Graph, name: str, target: str, all_of_them: Iterable[st
         return other in ("metrics", "search", "database", "app")
     if other in STORES:
         product = product_of(graph.stack.services[target])
-        if any(product and product_of(graph.stack.services[one]) == product for one in graph.asks(name)):
+        if any(
+            product and product_of(graph.stack.services[one]) == product for one in graph.asks(name)
+        ):
             return False  # it asks another one of the same kind
         # Behind a service of one's own that asks the store, the store is only waited for.
-        return role != "proxy" and not any(target in graph.asks(one) for one in all_of_them if one != target)
+        return role != "proxy" and not any(
+            target in graph.asks(one) for one in all_of_them if one != target
+        )
     if role == "proxy":
         return other not in ("tunnel", *WATCHERS) or other == "dashboard"
     return role in ("tracing", "app") and (
@@ -280,7 +321,9 @@ def _by_purpose(graph: Graph, service: StackService) -> None:
         there = [
             name
             for name, other in graph.roles.items()
-            if other == role and name != service.name and graph.stack.shared_networks(name, service.name)
+            if other == role
+            and name != service.name
+            and graph.stack.shared_networks(name, service.name)
         ]
         if any(graph.roles[one] == role for one in graph.asks(service.name)) or (
             len(there) > 1 and role != "exporter"
@@ -339,4 +382,6 @@ def _behind(graph: Graph, proxy: str) -> None:
         callers = [one for one in graph.asked_by(name) if graph.roles[one] == "proxy"]
         if free and not callers and graph.stack.shared_networks(proxy, name) and service.count:
             node = graph.stack.services[proxy].place
-            graph.add(proxy, name, node, f"{proxy} is a proxy, and nobody else calls {name}", JUDGED)
+            graph.add(
+                proxy, name, node, f"{proxy} is a proxy, and nobody else calls {name}", JUDGED
+            )

@@ -100,7 +100,9 @@ class _Check:
         if kind.name == "strings":
             return isinstance(node.value, list)
         if kind.name == "pairs":
-            if isinstance(node.value, list):  # a list of mappings alone is taken for a mapping gone wrong
+            if isinstance(
+                node.value, list
+            ):  # a list of mappings alone is taken for a mapping gone wrong
                 return not node.value or not all(isinstance(one.value, dict) for one in node.value)
             return isinstance(node.value, dict)
         if kind.name in ("duration", "order", "port"):
@@ -108,11 +110,15 @@ class _Check:
         if kind.name in facts()["kinds"]:
             words = facts()["kinds"][kind.name]
             if isinstance(words, str):
-                return any(self._fits(node, one) for one in kinds(words) if one.since <= self.version)
+                return any(
+                    self._fits(node, one) for one in kinds(words) if one.since <= self.version
+                )
             return isinstance(node.value, dict)
         return any(_is(node, one) for one in kind.name.replace(",", " or").split(" or "))
 
-    def _inside(self, node: Node, kind: Kind, path: PathTuple, place: tuple[str, int]) -> Iterator[Wrong]:
+    def _inside(
+        self, node: Node, kind: Kind, path: PathTuple, place: tuple[str, int]
+    ) -> Iterator[Wrong]:
         value = node.value
         if (
             kind.many == "list"
@@ -145,11 +151,17 @@ class _Check:
                     help = "put it in quotes" if _is(entry.value, "boolean") else ""
                     yield Wrong((*path, name), "must be a string, number or null", at, True, help)
         elif kind.name == "duration" and not is_duration(str(value)):
-            yield Wrong(path, "Does not match format 'duration'", place, help="write a unit, like 10s")
+            yield Wrong(
+                path, "Does not match format 'duration'", place, help="write a unit, like 10s"
+            )
         elif kind.name == "order" and f'"{value}"' not in _ORDERS:
             yield Wrong(path, f"must be one of the following: {', '.join(_ORDERS)}", place)
         elif kind.name == "port" and isinstance(parse_ports(str(value)), str):
-            unset = "variables in it are empty" if not str(value).strip(":") else str(parse_ports(str(value)))
+            unset = (
+                "variables in it are empty"
+                if not str(value).strip(":")
+                else str(parse_ports(str(value)))
+            )
             yield Wrong(path, "Does not match format 'ports'", place, help=unset)
         elif kind.name in facts()["kinds"]:
             words = facts()["kinds"][kind.name]
@@ -158,7 +170,9 @@ class _Check:
             else:
                 yield from self._words(node, kind.name, words, path)
 
-    def _words(self, node: Node, kind: str, words: dict[str, str], path: PathTuple) -> Iterator[Wrong]:
+    def _words(
+        self, node: Node, kind: str, words: dict[str, str], path: PathTuple
+    ) -> Iterator[Wrong]:
         assert isinstance(node.value, dict)
         for word in facts()["needed"].get(kind, ()):
             if word not in node.value:
@@ -180,7 +194,10 @@ def _repeated(values: list[Node], path: PathTuple, place: tuple[str, int]) -> It
         before = first.setdefault(repr(one.plain()), k)
         if before != k:
             yield Wrong(
-                path, f"array items[{before},{k}] must be unique", place, help="leave out the second one"
+                path,
+                f"array items[{before},{k}] must be unique",
+                place,
+                help="leave out the second one",
             )
 
 

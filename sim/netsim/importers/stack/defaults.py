@@ -43,7 +43,13 @@ class Guess:
 
     def to_dict(self) -> dict[str, str]:
         """As JSON has it."""
-        return {"path": self.path, "value": self.value, "low": self.low, "high": self.high, "why": self.why}
+        return {
+            "path": self.path,
+            "value": self.value,
+            "low": self.low,
+            "high": self.high,
+            "why": self.why,
+        }
 
 
 @dataclass(slots=True)
@@ -76,7 +82,9 @@ def sketch(
     for group, words in machines.groups.items() if size is None else ():
         count, cores = str(words["count"]), str(words["cores"])
         draft.guesses.append(Guess(f"nodes.{group}.count", count, count, count, why))
-        draft.guesses.append(Guess(f"nodes.{group}.cores", cores, "2", str(max(16, int(cores))), why))
+        draft.guesses.append(
+            Guess(f"nodes.{group}.cores", cores, "2", str(max(16, int(cores))), why)
+        )
     ways = call_tree(stack, graph)
     _services(draft, stack, translation, ways)
     for name in machines.lost:
@@ -95,7 +103,9 @@ def _services(draft: Sketch, stack: Stack, translation: Translation, ways: CallT
     """What requests cost at each service that gets some, and whom it calls for them."""
     for name, service in stack.services.items():
         words = draft.services.setdefault(translation.names[name], {})
-        if name in ways.calls and not any(one.alone and one.service == name for one in ways.entrances):
+        if name in ways.calls and not any(
+            one.alone and one.service == name for one in ways.entrances
+        ):
             role = role_of(service)
             low, value, high = facts()["roles"][role]["cpu"]
             words["work"] = {"cpu": {"exponential": {"mean": value}}}
@@ -114,7 +124,12 @@ def _services(draft: Sketch, stack: Stack, translation: Translation, ways: CallT
 
 
 def _load(
-    draft: Sketch, stack: Stack, translation: Translation, ways: CallTree, load: float | None, usual: float
+    draft: Sketch,
+    stack: Stack,
+    translation: Translation,
+    ways: CallTree,
+    load: float | None,
+    usual: float,
 ) -> None:
     """Users at each entrance."""
     if not ways.entrances:
@@ -133,7 +148,14 @@ def _load(
     for entrance in entrances:
         name = "users" if len(entrances) == 1 else f"users-of-{translation.names[entrance.service]}"
         target = translation.names.get(entrance.service, entrance.service)
-        _workload(draft, name, "outside", f"{target}:{entrance.port}", rate, why and f"{why}; {entrance.why}")
+        _workload(
+            draft,
+            name,
+            "outside",
+            f"{target}:{entrance.port}",
+            rate,
+            why and f"{why}; {entrance.why}",
+        )
 
 
 def _routes(draft: Sketch, proxy: str, targets: Sequence[str]) -> dict[str, object]:
@@ -186,7 +208,9 @@ def _outer_proxy(
             service.networks
         )
         networks += (
-            [network_name(shared[0])] if not set(map(network_name, service.networks)) & set(networks) else []
+            [network_name(shared[0])]
+            if not set(map(network_name, service.networks)) & set(networks)
+            else []
         )
     low, value, high = facts()["roles"]["proxy"]["cpu"]
     words: dict[str, object] = {
@@ -195,7 +219,9 @@ def _outer_proxy(
         "work": {"cpu": {"exponential": {"mean": value}}},
     }
     if len(entrances) > 1:
-        words["routes"] = _routes(draft, OUTER, [translation.names[one.service] for one in entrances])
+        words["routes"] = _routes(
+            draft, OUTER, [translation.names[one.service] for one in entrances]
+        )
     draft.services[OUTER] = words
     path = f"services.{OUTER}.work.cpu.exponential.mean"
     draft.guesses.append(Guess(path, value, low, high, "processor time of a request at a proxy"))
@@ -218,7 +244,9 @@ def _remarks(draft: Sketch, stack: Stack, ways: CallTree) -> None:
         draft.remarks.append(
             f"{call.source} also calls {call.to} ({place_of(call.file, call.line)}), a circle that is left out here"
         )
-    idle = [name for name, service in stack.services.items() if name not in ways.calls and service.count]
+    idle = [
+        name for name, service in stack.services.items() if name not in ways.calls and service.count
+    ]
     if idle and ways.entrances:
         names = ", ".join(idle[:8]) + (" ..." if len(idle) > 8 else "")
         draft.remarks.append(

@@ -41,7 +41,11 @@ def will_not_deploy(stack: Stack, notes: Sequence[Note]) -> Iterator[Note]:
     refused = [note for note in notes if note.code == REFUSED]
     if not refused:
         return
-    images = {name for service in stack.services for name in _unset_at(stack, ("services", service, "image"))}
+    images = {
+        name
+        for service in stack.services
+        for name in _unset_at(stack, ("services", service, "image"))
+    }
     needed = [*stack.required, *(name for name in stack.unset if name in images)]
     told = [note for note in refused if note.help.startswith("run ")]
     missing = [note for note in refused if note.help == "create it first"]
@@ -61,7 +65,11 @@ def empty_secrets(stack: Stack) -> Iterator[Note]:
     names = [name for name in stack.unset if _SECRET.search(name)]
     if names:
         node = stack.unset[names[0]]
-        users = [name for name in stack.services if set(names) & set(_unset_at(stack, ("services", name)))]
+        users = [
+            name
+            for name in stack.services
+            if set(names) & set(_unset_at(stack, ("services", name)))
+        ]
         many = "secrets are" if len(names) > 1 else "secret is"
         text = f"{len(names)} {many} empty, so {several(users)} may not start"
         yield Note(EMPTY_SECRET, node.file, node.line, text, f"run {export(stack, names)} first")
@@ -80,5 +88,7 @@ def export(stack: Stack, names: Sequence[str]) -> str:
 def _unset_at(stack: Stack, path: tuple[str, ...]) -> list[str]:
     """Variables without a value at a place, or below it."""
     return [
-        name for name, places in stack.unset_at.items() if any(place[: len(path)] == path for place in places)
+        name
+        for name, places in stack.unset_at.items()
+        if any(place[: len(path)] == path for place in places)
     ]

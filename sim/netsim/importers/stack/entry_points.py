@@ -44,7 +44,11 @@ class CallTree:
 
 def call_tree(stack: Stack, graph: Sequence[StackCall]) -> CallTree:
     """Entrances and calls of a stack."""
-    running = {name for name, service in stack.services.items() if service.count or "global" in service.mode}
+    running = {
+        name
+        for name, service in stack.services.items()
+        if service.count or "global" in service.mode
+    }
     calls = [
         call
         for call in graph
@@ -85,7 +89,9 @@ def _entrances(stack: Stack, calls: Sequence[StackCall], running: set[str]) -> l
         return first
     for reach in (_labelled, _shown):
         entrances = [
-            one for name, service in services.items() if (one := reach(stack, name, service)) is not None
+            one
+            for name, service in services.items()
+            if (one := reach(stack, name, service)) is not None
         ]
         outer = [one for one in entrances if one.service not in called] or entrances
         if outer:
@@ -94,7 +100,8 @@ def _entrances(stack: Stack, calls: Sequence[StackCall], running: set[str]) -> l
     working = [one for one in workers if any(call.source == one for call in calls)]
     if working:
         return [
-            Entrance(one, None, services[one].entry.line, "it asks others by itself", True) for one in working
+            Entrance(one, None, services[one].entry.line, "it asks others by itself", True)
+            for one in working
         ]
     return [
         Entrance(name, port.published, port.node.line, f"port {port.published} is published")
@@ -106,7 +113,11 @@ def _entrances(stack: Stack, calls: Sequence[StackCall], running: set[str]) -> l
 def users_port(service: StackService) -> Port | None:
     """The published port that users ask; TLS and plain ones lead to the same."""
     ports = [port for port in service.ports if port.published and port.protocol == "tcp"]
-    return min(ports, key=lambda p: _USUAL.index(p.published) if p.published in _USUAL else 99, default=None)
+    return min(
+        ports,
+        key=lambda p: _USUAL.index(p.published) if p.published in _USUAL else 99,
+        default=None,
+    )
 
 
 def _labelled(stack: Stack, name: str, service: StackService) -> Entrance | None:
@@ -120,8 +131,12 @@ def _labelled(stack: Stack, name: str, service: StackService) -> Entrance | None
 def _shown(stack: Stack, name: str, service: StackService) -> Entrance | None:
     """On a network of other stacks, where a proxy finds it."""
     outer = [
-        entry.line for network, entry in service.networks.items() if stack.is_external("networks", network)
+        entry.line
+        for network, entry in service.networks.items()
+        if stack.is_external("networks", network)
     ]
     if role_of(service) not in _ANSWERING or not outer:
         return None
-    return Entrance(name, None, outer[0], "it is on a network of other stacks, where a proxy may find it")
+    return Entrance(
+        name, None, outer[0], "it is on a network of other stacks, where a proxy may find it"
+    )

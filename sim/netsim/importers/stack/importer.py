@@ -54,7 +54,11 @@ class Imported:
                 for call in self.graph
                 if call.source == name
             ]
-            services[name] = {"image": service.image or None, "replicas": service.replicas, "calls": calls}
+            services[name] = {
+                "image": service.image or None,
+                "replicas": service.replicas,
+                "calls": calls,
+            }
         return {
             "services": services,
             "findings": [note.to_dict() for note in self.notes],
@@ -96,7 +100,9 @@ def import_read(
     )
     sketched = sketch(stack, translation, graph, size, load)
     told = all_notes(stack, graph, notes.found)
-    return Imported(stack, graph, sketched, told, tuple(env_files), translation.names, services, networks)
+    return Imported(
+        stack, graph, sketched, told, tuple(env_files), translation.names, services, networks
+    )
 
 
 def guessed(path: str) -> str:

@@ -85,7 +85,8 @@ def stack_of(scenario: Scenario) -> Stack | None:
         return None
     folder = os.path.dirname(scenario.source)
     files, env = (
-        [os.path.join(folder, name) for name in names] for names in (scenario.stack, scenario.env_file)
+        [os.path.join(folder, name) for name in names]
+        for names in (scenario.stack, scenario.env_file)
     )
     return read_beside(files, env)
 

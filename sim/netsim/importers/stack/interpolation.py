@@ -48,7 +48,9 @@ class Variables:
             }
             return replace(node, value=below)
         if isinstance(node.value, list):
-            return replace(node, value=[self.replaced(one, (*path, k)) for k, one in enumerate(node.value)])
+            return replace(
+                node, value=[self.replaced(one, (*path, k)) for k, one in enumerate(node.value)]
+            )
         if not isinstance(node.value, str) or "$" not in node.value:
             return node
         text = self._text(node, path)
@@ -65,7 +67,9 @@ class Variables:
             self.notes.ignore(self.unset[there[0]], text, help)
         if others:
             text = f"not set in the environment: {several(others)}, so {_empty(others)} stand{'s' if len(others) == 1 else ''} there"
-            self.notes.add("UNSET", self.unset[others[0]], text, "export what is missing, or give defaults")
+            self.notes.add(
+                "UNSET", self.unset[others[0]], text, "export what is missing, or give defaults"
+            )
 
     def _text(self, node: Node, path: PathTuple) -> str:
         """One text. Of several wrong variables the client tells the last, and none if a good one follows."""
@@ -117,10 +121,16 @@ class Variables:
             return text
         value = _as_kind(text, kind)
         if value is None:
-            expected = {"integer": "a whole number", "number": "a number", "boolean": "true or false"}[kind]
+            expected = {
+                "integer": "a whole number",
+                "number": "a number",
+                "boolean": "true or false",
+            }[kind]
             found = repr(text) if text else "an empty text"
             self.notes.refuse(
-                node, f"{dotted(path)}: failed to cast to expected type", f"write {expected}, not {found}"
+                node,
+                f"{dotted(path)}: failed to cast to expected type",
+                f"write {expected}, not {found}",
             )
         return value
 
@@ -157,7 +167,9 @@ def _kind_at(path: tuple[str, ...]) -> str | None:
     for kind, ways in facts()["after_variables"].items():
         for way in ways:
             parts = way.split(".")
-            if len(parts) == len(path) and all(a in ("*", b) for a, b in zip(parts, path, strict=True)):
+            if len(parts) == len(path) and all(
+                a in ("*", b) for a, b in zip(parts, path, strict=True)
+            ):
                 return str(kind)
     return None
 

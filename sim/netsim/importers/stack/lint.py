@@ -8,7 +8,12 @@ from collections.abc import Iterator, Sequence
 from netsim.core.units import UnitError
 from netsim.importers.stack.addresses import hosts_in
 from netsim.importers.stack.call_graph import StackCall, names_of
-from netsim.importers.stack.deploy_checks import EMPTY_SECRET, empty_secrets, refused_later, will_not_deploy
+from netsim.importers.stack.deploy_checks import (
+    EMPTY_SECRET,
+    empty_secrets,
+    refused_later,
+    will_not_deploy,
+)
 from netsim.importers.stack.interpolation import several
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.notes import REFUSED, Note
@@ -53,7 +58,10 @@ def all_notes(stack: Stack, calls: Sequence[StackCall], notes: Sequence[Note]) -
     """What was noted while a stack was read, and what can go wrong; what keeps it from being deployed comes first."""
     every = list(dict.fromkeys([*notes, *refused_later(stack), *findings(stack, calls)]))
     first = {REFUSED: 0, EMPTY_SECRET: 1, "NEEDED_BEFORE": 2}
-    return [*will_not_deploy(stack, every), *sorted(every, key=lambda note: first.get(note.code, 3))]
+    return [
+        *will_not_deploy(stack, every),
+        *sorted(every, key=lambda note: first.get(note.code, 3)),
+    ]
 
 
 def findings(stack: Stack, calls: Sequence[StackCall]) -> list[Note]:
@@ -138,7 +146,11 @@ def _unmet(stack: Stack) -> Iterator[Note]:
         names = several([service.name for service, _ in askers])
         text = f"{names} stay{'s' if len(askers) == 1 else ''} pending until a node has {key} == {value}"
         label = key.partition("labels.")[2]
-        help = f"run docker node update --label-add {label}={value} NODE" if key.startswith("node.") else ""
+        help = (
+            f"run docker node update --label-add {label}={value} NODE"
+            if key.startswith("node.")
+            else ""
+        )
         yield _note("NEEDS_LABEL", *askers[0], text, help)
 
 
@@ -146,8 +158,12 @@ def _cut_off(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Note]:
     for call in calls:
         if call.sure == "written" and not stack.shared_networks(call.source, call.to):
             mine = ", ".join(stack.services[call.source].networks)
-            text = f"{call.source} asks {call.to}, but cannot reach it: they have no network in common"
-            yield Note("NO_COMMON_NETWORK", call.file, call.line, text, f"put {call.to} on {mine}, too")
+            text = (
+                f"{call.source} asks {call.to}, but cannot reach it: they have no network in common"
+            )
+            yield Note(
+                "NO_COMMON_NETWORK", call.file, call.line, text, f"put {call.to} on {mine}, too"
+            )
 
 
 def _local_data(stack: Stack) -> Iterator[Note]:
@@ -172,10 +188,10 @@ def _local_data(stack: Stack) -> Iterator[Note]:
                 if "labels" in key and op == "=="
             ]
             other = f"another node with {labels[0]}" if labels else "another node"
-            text = (
-                f"{name} has its data on one node's disk ({where}): started on {other}, it comes back EMPTY"
+            text = f"{name} has its data on one node's disk ({where}): started on {other}, it comes back EMPTY"
+            help = (
+                "pin it (constraints: [node.hostname == NODE]), or use storage that all nodes reach"
             )
-            help = "pin it (constraints: [node.hostname == NODE]), or use storage that all nodes reach"
             yield _note("LOCAL_DATA", service, mount.node.line, text, help)
 
 
@@ -218,7 +234,11 @@ def _updates(stack: Stack) -> Iterator[Note]:
     if early:
         text = f"after an update {several([one.name for one in early], 6)} may get requests before being ready: start-first without a health check"
         yield _note(
-            "NOT_READY", early[0], early[0].entry.line, text, "add a healthcheck, if the image has none"
+            "NOT_READY",
+            early[0],
+            early[0].entry.line,
+            text,
+            "add a healthcheck, if the image has none",
         )
 
 
@@ -236,7 +256,9 @@ def _slow_starts(stack: Stack) -> Iterator[Note]:
             and not service.text("healthcheck", "start_period")
         ):
             text = f"{name} is killed if it is not healthy soon after its start, and it begins with {work[0]}"
-            yield _note("SLOW_START", service, check.line, text, "add start_period to its healthcheck")
+            yield _note(
+                "SLOW_START", service, check.line, text, "add start_period to its healthcheck"
+            )
 
 
 def _traefik_networks(stack: Stack) -> Iterator[Note]:
@@ -306,18 +328,30 @@ def _copies(stack: Stack) -> Iterator[Note]:
         elif mount is not None:
             text = f"{count}, but {mount.source} is another disk on each node: what one replica writes there, the others do not see"
             yield _note(
-                "COPIED_DATA", service, line, text, "use storage that all nodes reach, or replicas: 1"
+                "COPIED_DATA",
+                service,
+                line,
+                text,
+                "use storage that all nodes reach, or replicas: 1",
             )
 
 
 def _finds_its_own(stack: Stack, service: StackService) -> bool:
     """Whether its replicas are told of each other, as those of a cluster are: by tasks.NAME, or their own name."""
     names = names_of(stack)
-    said = [*service.pairs("environment").values(), *service.texts("command"), *service.texts("entrypoint")]
+    said = [
+        *service.pairs("environment").values(),
+        *service.texts("command"),
+        *service.texts("entrypoint"),
+    ]
     text = " ".join(str(node.value) for node in said)
     named = {names.get(host.lower().removeprefix("tasks.")) for host, _ in hosts_in(text)}
     own = re.compile(rf"(?<![\w.-]){re.escape(service.name)}(?![\w-])")
-    members = [str(node.value) for key, node in service.pairs("environment").items() if _MEMBERS.search(key)]
+    members = [
+        str(node.value)
+        for key, node in service.pairs("environment").items()
+        if _MEMBERS.search(key)
+    ]
     return service.name in named or f"tasks.{service.name}" in text or any(map(own.search, members))
 
 
@@ -340,7 +374,11 @@ def _single(stack: Stack) -> Iterator[Note]:
     help = f"set replicas: 2 for {several(free, 6)}" if free else ""
     if kept:
         never = "each replica would have its own data"
-        help = f"{help}, not for {several(kept, 6)}: {never}" if free else f"more would not help: {never}"
+        help = (
+            f"{help}, not for {several(kept, 6)}: {never}"
+            if free
+            else f"more would not help: {never}"
+        )
     yield _note("SINGLE_TASK", alone[0], alone[0].entry.line, text, help)
 
 
@@ -359,7 +397,9 @@ def _sockets(stack: Stack) -> Iterator[Note]:
     """The swarm's own API answers on managers alone."""
     for name, service in stack.services.items():
         socket = next((mount for mount in service.mounts if mount.source == _SOCKET), None)
-        manages = product_of(service) in _MANAGING or any(part in service.image for part in _MANAGING)
+        manages = product_of(service) in _MANAGING or any(
+            part in service.image for part in _MANAGING
+        )
         if socket is None or not manages or "agent" in service.image:
             continue
         on_managers = any(
@@ -412,5 +452,7 @@ def _outer(stack: Stack) -> Iterator[Note]:
             text = f"needed before: the {what}{'s' if len(outer) > 1 else ''} {several(names)}"
             options = "-d overlay --attachable " if section == "networks" else ""
             file = "" if section == "networks" else " FILE"
-            help = f"`docker {what} create {options}{names[0]}{file}`, unless docker {what} ls has it"
+            help = (
+                f"`docker {what} create {options}{names[0]}{file}`, unless docker {what} ls has it"
+            )
             yield Note("NEEDED_BEFORE", entry.value.file, entry.line, text, help)

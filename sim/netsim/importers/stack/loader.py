@@ -91,7 +91,9 @@ class Stack:
     def _network(self, name: str) -> dict[str, Any]:
         said: Any = self.sections["networks"][name].value.plain()
         said = said if isinstance(said, dict) else {}
-        words = {key: value for key, value in said.items() if key not in ("external", "labels") and value}
+        words = {
+            key: value for key, value in said.items() if key not in ("external", "labels") and value
+        }
         if self.is_external("networks", name):
             words |= {"name": self.outer_name("networks", name), "external": True}
         return words
@@ -105,7 +107,9 @@ def read_stack(paths: Sequence[str], variables: Mapping[str, str] | None = None)
     return read_texts([(path, read_text(path)) for path in paths], variables)
 
 
-def read_texts(texts: Sequence[tuple[str, str]], variables: Mapping[str, str] | None = None) -> Stack:
+def read_texts(
+    texts: Sequence[tuple[str, str]], variables: Mapping[str, str] | None = None
+) -> Stack:
     """The same from texts, each with the name of its file."""
     notes = Notes()
     known = Variables(dict(os.environ) if variables is None else variables, notes)
@@ -119,7 +123,9 @@ def read_texts(texts: Sequence[tuple[str, str]], variables: Mapping[str, str] | 
         written = written or ("" if said is None else as_text(said.value))
         declared = _version(tree)
         if version not in (None, declared):
-            notes.refuse(tree, f"version mismatched between two composefiles : {version} and {declared}")
+            notes.refuse(
+                tree, f"version mismatched between two composefiles : {version} and {declared}"
+            )
         version = version or declared
         _forbidden(tree, notes)
         tree = known.replaced(tree)
@@ -136,14 +142,22 @@ def read_texts(texts: Sequence[tuple[str, str]], variables: Mapping[str, str] | 
     known.tell_unset(normal.folder)
     by_name = {name: StackService(name, entry) for name, entry in services.items()}
     return Stack(
-        tuple(file for file, _ in texts), by_name, sections, tuple(notes.found), known.unset, written,
-        known.unset_at, known.required,
-    )  # fmt: skip
+        tuple(file for file, _ in texts),
+        by_name,
+        sections,
+        tuple(notes.found),
+        known.unset,
+        written,
+        known.unset_at,
+        known.required,
+    )
 
 
 def _tree(file: str, text: str, notes: Notes) -> Node:
     problems: list[Problem] = []
-    tree = parse(decode(text.encode("utf-8", "surrogatepass"), file), file, problems, dialect=DIALECT)
+    tree = parse(
+        decode(text.encode("utf-8", "surrogatepass"), file), file, problems, dialect=DIALECT
+    )
     for problem in problems:
         said = f"expected {problem.expected}, got {problem.found}"
         notes.refuse((problem.file, problem.line), said, problem.help or "")
@@ -192,12 +206,18 @@ def _left_out(tree: Node, notes: Notes) -> None:
             entry = items(service.value).get(word)
             if entry is not None and entry.value.value not in (None, False):
                 notes.ignore(
-                    (entry.value.file, entry.line), f"{word} of {name} is left out by docker stack", help
+                    (entry.value.file, entry.line),
+                    f"{word} of {name} is left out by docker stack",
+                    help,
                 )
         outer = pairs(service.value.child("labels") or Node("", 0, 0, {}))
-        traefik = next((entry for key, entry in items(outer).items() if key.startswith("traefik.")), None)
+        traefik = next(
+            (entry for key, entry in items(outer).items() if key.startswith("traefik.")), None
+        )
         if traefik is not None:
-            text = f"Traefik does not see the labels of {name}: on a swarm it reads those under deploy"
+            text = (
+                f"Traefik does not see the labels of {name}: on a swarm it reads those under deploy"
+            )
             notes.ignore((traefik.value.file, traefik.line), text, "move them to deploy.labels")
 
 
@@ -206,5 +226,7 @@ def _has_profile(name: str, entry: Entry, notes: Notes) -> bool:
     if not listed(profiles):
         return False
     assert profiles is not None
-    notes.ignore(profiles, f"{name} is left out here, as docker compose leaves it out without --profile")
+    notes.ignore(
+        profiles, f"{name} is left out here, as docker compose leaves it out without --profile"
+    )
     return True

@@ -30,7 +30,9 @@ def merged_services(base: dict[str, Entry], over: dict[str, Entry]) -> dict[str,
     services = dict(base)
     for name, entry in over.items():
         first = base.get(name)
-        services[name] = entry if first is None else replace(entry, value=_service(first.value, entry.value))
+        services[name] = (
+            entry if first is None else replace(entry, value=_service(first.value, entry.value))
+        )
     return dict(sorted(services.items()))
 
 
@@ -43,7 +45,9 @@ def _words(base: Node, over: Node, name: str = "") -> dict[str, Entry]:
     for key, entry in items(over).items():
         first = words.get(key)
         words[key] = (
-            entry if first is None else replace(entry, value=_value(key, first.value, entry.value, name))
+            entry
+            if first is None
+            else replace(entry, value=_value(key, first.value, entry.value, name))
         )
         if first is not None and words[key].value is first.value:
             words[key] = first
@@ -62,7 +66,9 @@ def _value(key: str, base: Node, over: Node, inside: str) -> Node:
             return over if over.value or key == "aliases" else base
         return at(over, [*listed(base), *over.value])
     if isinstance(over.value, dict):
-        if not isinstance(base.value, dict) or (key == "logging" and _driver(base) != _driver(over)):
+        if not isinstance(base.value, dict) or (
+            key == "logging" and _driver(base) != _driver(over)
+        ):
             return over
         return at(over, _words(base, over, key))
     if inside in _EMPTY_TOO or key in _COUNTS:
@@ -81,5 +87,7 @@ def _joined(base: Node, over: Node, word: str) -> Node:
     for one in (*listed(base), *listed(over)):
         key = one.child(word)
         by_key[str((key.value if key is not None else None) or 0)] = one
-    order = sorted(by_key, key=lambda key: (int(key) if word == "published" and key.isdigit() else 0, key))
+    order = sorted(
+        by_key, key=lambda key: (int(key) if word == "published" and key.isdigit() else 0, key)
+    )
     return at(over if over.value else base, [by_key[key] for key in order])

@@ -28,7 +28,11 @@ class Machines:
 def parse_nodes(text: str) -> tuple[int, int] | None:
     """``3x4``: three nodes with four cores each; None for anything else."""
     match = _SIZE.fullmatch(text.strip().lower())
-    return (int(match[1]), int(match[2])) if match is not None and int(match[1]) and int(match[2]) else None
+    return (
+        (int(match[1]), int(match[2]))
+        if match is not None and int(match[1]) and int(match[2])
+        else None
+    )
 
 
 def machines_for(stack: Stack, size: tuple[int, int] | None) -> Machines:
@@ -39,7 +43,10 @@ def machines_for(stack: Stack, size: tuple[int, int] | None) -> Machines:
     why = [] if size else ["a small swarm"]
     hosts = list(
         dict.fromkeys(
-            v for wants in rules.values() for k, op, v, _ in wants if (k, op) == ("node.hostname", "==")
+            v
+            for wants in rules.values()
+            for k, op, v, _ in wants
+            if (k, op) == ("node.hostname", "==")
         )
     )
     if size is None:
@@ -51,7 +58,9 @@ def machines_for(stack: Stack, size: tuple[int, int] | None) -> Machines:
             cores = math.ceil(most)
             why.append(f"a task reserves {most:g} cores")
     workers = any(
-        (k, op, v) == ("node.role", "==", "worker") for wants in rules.values() for k, op, v, _ in wants
+        (k, op, v) == ("node.role", "==", "worker")
+        for wants in rules.values()
+        for k, op, v, _ in wants
     )
     if workers and size is None and count < 5:
         count, why = 5, [*why, "the stack wants workers beside managers"]
@@ -78,8 +87,13 @@ def _needs(services: list[StackService], hosts: list[str], cores: int) -> list[t
     for one in services:
         most = one.text("deploy", "placement", "max_replicas_per_node")
         if most.isdigit() and int(most):
-            needs.append((f"{one.name} has at most {most} tasks on a node", math.ceil(one.count / int(most))))
-        if any(port.mode == "host" and port.published for port in one.ports) and "global" not in one.mode:
+            needs.append(
+                (f"{one.name} has at most {most} tasks on a node", math.ceil(one.count / int(most)))
+            )
+        if (
+            any(port.mode == "host" and port.published for port in one.ports)
+            and "global" not in one.mode
+        ):
             needs.append((f"each task of {one.name} takes a port of its node", one.count))
     reserved = sum(_reserved(one) * one.count for one in services)
     return [*needs, (f"tasks reserve {reserved:g} cores", math.ceil(reserved / cores * 1.25))]
@@ -91,7 +105,11 @@ def _reserved(service: StackService) -> float:
 
 
 def _groups(
-    count: int, cores: int, workers: bool, hosts: list[str], rules: dict[str, list[tuple[str, str, str, int]]]
+    count: int,
+    cores: int,
+    workers: bool,
+    hosts: list[str],
+    rules: dict[str, list[tuple[str, str, str, int]]],
 ) -> dict[str, dict[str, object]]:
     """All are managers, as in most small swarms, unless the stack wants workers."""
     managers = (1 if count < 5 else 3) if workers else min(count, 7)
@@ -111,7 +129,9 @@ def _groups(
         if size:
             named = [one for one in hosts if (one not in working) == managing or not workers][:size]
             hosts = [one for one in hosts if one not in named]
-            groups[name] = {"count": size} | ({"role": "manager"} if managing else {}) | {"cores": cores}
+            groups[name] = (
+                {"count": size} | ({"role": "manager"} if managing else {}) | {"cores": cores}
+            )
             if named:
                 groups[name]["hostnames"] = named
     return groups
@@ -135,7 +155,9 @@ def _labels(
         if len(said) > 1:
             labels[label] = said[:count]
         else:
-            labels[label] = [said[0], *["other"] * (count - 1)] if stores[label] and count > 1 else said[0]
+            labels[label] = (
+                [said[0], *["other"] * (count - 1)] if stores[label] and count > 1 else said[0]
+            )
     return labels
 
 

@@ -25,7 +25,9 @@ def at(node: Node, value: Scalar | list[Node] | dict[str, Entry]) -> Node:
 
 def mapping(node: Node, values: Mapping[str, Scalar]) -> Node:
     """A mapping whose values all stand at one place."""
-    return at(node, {key: Entry(node.line, node.col, at(node, value)) for key, value in values.items()})
+    return at(
+        node, {key: Entry(node.line, node.col, at(node, value)) for key, value in values.items()}
+    )
 
 
 def items(node: Node | None) -> dict[str, Entry]:
@@ -78,7 +80,11 @@ class Normal:
         for one in listed(node):
             if isinstance(one.value, dict):
                 given = one.value.get("published")
-                if given is not None and isinstance(given.value.value, str) and given.value.value.isdigit():
+                if (
+                    given is not None
+                    and isinstance(given.value.value, str)
+                    and given.value.value.isdigit()
+                ):
                     given = replace(given, value=at(given.value, int(given.value.value)))
                     one = at(one, {**one.value, "published": given})
                 entries.append(one)
@@ -89,12 +95,19 @@ class Normal:
             if ports.address and ports.address.strip("[]") not in ("0.0.0.0", "::"):
                 text = f"the address of {as_text(one.value)} is left out: the port is open on every address of every node"
                 self.notes.ignore(
-                    one, text, "a firewall can close it, or a port in mode host on a node of its own"
+                    one,
+                    text,
+                    "a firewall can close it, or a port in mode host on a node of its own",
                 )
             entries += [
                 mapping(
                     one,
-                    {"mode": "ingress", "target": p.target, "published": p.published, "protocol": p.protocol},
+                    {
+                        "mode": "ingress",
+                        "target": p.target,
+                        "published": p.published,
+                        "protocol": p.protocol,
+                    },
                 )
                 for p in ports.ports
             ]
@@ -107,7 +120,9 @@ class Normal:
                 parts = _parts(one.value)
                 if not all(parts) or len(parts) > 3:
                     why = "too many colons" if all(parts) else "empty section between colons"
-                    self.notes.refuse(one, f"invalid volume {one.value!r}: {why}", "write SOURCE:TARGET:ro")
+                    self.notes.refuse(
+                        one, f"invalid volume {one.value!r}: {why}", "write SOURCE:TARGET:ro"
+                    )
                     continue
                 one = _volume(one, parts)
             volumes.append(one)
@@ -135,7 +150,9 @@ class Normal:
             if given is not None:
                 resources[part] = replace(resources[part], value=self._amount(given))
         if resources:
-            words["resources"] = replace(words["resources"], value=at(words["resources"].value, resources))
+            words["resources"] = replace(
+                words["resources"], value=at(words["resources"].value, resources)
+            )
         return at(node, words)
 
     def _amount(self, node: Node) -> Node:
@@ -172,7 +189,9 @@ class Normal:
         try:
             text = read_text(path)
         except ScenarioError:
-            self.notes.refuse(name, f"env_file {name.value}: no such file", "its variables are missing here")
+            self.notes.refuse(
+                name, f"env_file {name.value}: no such file", "its variables are missing here"
+            )
             return {}
         entries = {}
         for line, said in enumerate(text.splitlines(), 1):
@@ -208,14 +227,20 @@ def pairs(node: Node) -> Node:
 def _labels(node: Node) -> Node:
     """One without a value has an empty one."""
     entries = pairs(node)
-    empty = {k: replace(e, value=at(e.value, "")) for k, e in items(entries).items() if e.value.value is None}
+    empty = {
+        k: replace(e, value=at(e.value, ""))
+        for k, e in items(entries).items()
+        if e.value.value is None
+    }
     return at(entries, {**items(entries), **empty})
 
 
 def _networks(node: Node) -> Node:
     if isinstance(node.value, dict):
         return node
-    return at(node, {str(one.value): Entry(one.line, one.col, at(one, None)) for one in listed(node)})
+    return at(
+        node, {str(one.value): Entry(one.line, one.col, at(one, None)) for one in listed(node)}
+    )
 
 
 def _names(node: Node) -> Node:
@@ -228,7 +253,10 @@ def _names(node: Node) -> Node:
 def _references(node: Node) -> Node:
     return at(
         node,
-        [mapping(one, {"source": one.value}) if isinstance(one.value, str) else one for one in listed(node)],
+        [
+            mapping(one, {"source": one.value}) if isinstance(one.value, str) else one
+            for one in listed(node)
+        ],
     )
 
 
@@ -241,7 +269,9 @@ def _healthcheck(node: Node) -> Node:
     if test is None or not isinstance(test.value.value, str):
         return node
     said = test.value
-    return at(node, {**items(node), "test": replace(test, value=at(said, [at(said, "CMD-SHELL"), said]))})
+    return at(
+        node, {**items(node), "test": replace(test, value=at(said, [at(said, "CMD-SHELL"), said]))}
+    )
 
 
 def _parts(text: str) -> list[str]:
@@ -257,7 +287,11 @@ def _volume(node: Node, parts: Sequence[str]) -> Node:
     if len(parts) == 1:
         return mapping(node, {"type": "volume", "target": parts[0]})
     source, target = parts[0], parts[1]
-    kind = "bind" if source[:1] in (".", "/", "~") or source[1:2] == ":" or source[:2] == "\\\\" else "volume"
+    kind = (
+        "bind"
+        if source[:1] in (".", "/", "~") or source[1:2] == ":" or source[:2] == "\\\\"
+        else "volume"
+    )
     values: dict[str, Scalar] = {"type": kind, "source": source, "target": target}
     options = parts[2].split(",") if len(parts) > 2 else []
     if "ro" in options:

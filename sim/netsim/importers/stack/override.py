@@ -58,7 +58,9 @@ def override_of(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> Override:
     head = [
         f"# docker stack deploy -c {' -c '.join(_shown(file) for file in stack.files)} -c THIS_FILE STACK",
         *(f"# Tried: {text}" for text in why),
-        *([f'version: "{stack.version}"'] if stack.version else []),  # two files of one stack need the same
+        *(
+            [f'version: "{stack.version}"'] if stack.version else []
+        ),  # two files of one stack need the same
     ]
     body = yaml.safe_dump(
         {"services": override}, sort_keys=False, default_flow_style=False, allow_unicode=True

@@ -54,7 +54,9 @@ def parse_ports(text: str) -> Ports | str:
 
 def _range(text: str) -> range | None:
     first, dash, last = text.partition("-")
-    if not (first.isascii() and first.isdigit() and (not dash or (last.isascii() and last.isdigit()))):
+    if not (
+        first.isascii() and first.isdigit() and (not dash or (last.isascii() and last.isdigit()))
+    ):
         return None
     low, high = int(first), int(last or first)
     return range(low, high + 1) if low <= high <= 65535 else None

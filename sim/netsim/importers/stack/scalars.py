@@ -108,7 +108,11 @@ def _float(value: float) -> str:
 def memory(text: str) -> int | None:
     """Bytes of 512M, 1.5g or 1GiB, powers of 1024 in any case; None for what the client refuses."""
     match = _MEMORY.fullmatch(text)
-    return None if match is None else int(float(match[1]) * 1024 ** " kmgtp".index((match[2] or " ").lower()))
+    return (
+        None
+        if match is None
+        else int(float(match[1]) * 1024 ** " kmgtp".index((match[2] or " ").lower()))
+    )
 
 
 def is_duration(text: str) -> bool:

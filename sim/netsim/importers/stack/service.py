@@ -80,7 +80,9 @@ class StackService:
         value = None if node is None else node.value
         if isinstance(value, str) and value.isdigit():
             return int(value)
-        return int(value) if isinstance(value, (int, float)) and not isinstance(value, bool) else None
+        return (
+            int(value) if isinstance(value, (int, float)) and not isinstance(value, bool) else None
+        )
 
     @property
     def count(self) -> int:
@@ -96,7 +98,10 @@ class StackService:
             target, published = words.get("target"), words.get("published")
             if isinstance(target, int):
                 outer = published if isinstance(published, int) and published else None
-                mode, protocol = str(words.get("mode") or "ingress"), str(words.get("protocol") or "tcp")
+                mode, protocol = (
+                    str(words.get("mode") or "ingress"),
+                    str(words.get("protocol") or "tcp"),
+                )
                 parsed.append(Port(target, outer, protocol, mode, node))
         return tuple(parsed)
 
@@ -107,7 +112,12 @@ class StackService:
         for node in listed(self.at("volumes")):
             words = {key: str(entry.value.value or "") for key, entry in items(node).items()}
             parsed.append(
-                Mount(words.get("type", "volume"), words.get("source", ""), words.get("target", ""), node)
+                Mount(
+                    words.get("type", "volume"),
+                    words.get("source", ""),
+                    words.get("target", ""),
+                    node,
+                )
             )
         return tuple(parsed)
 
@@ -138,7 +148,9 @@ class StackService:
             ],
             "limits": _plain(self.at("deploy", "resources", "limits")),
             "reservations": _plain(self.at("deploy", "resources", "reservations")),
-            "constraints": [node.value for node in self.texts("deploy", "placement", "constraints")],
+            "constraints": [
+                node.value for node in self.texts("deploy", "placement", "constraints")
+            ],
             "networks": sorted(items(self.at("networks"))),
             "environment": _plain(self.at("environment")),
             "deploy_labels": _plain(self.at("deploy", "labels")),

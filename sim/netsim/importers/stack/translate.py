@@ -42,7 +42,9 @@ class Translation:
         for name in self.stack.services:
             self.names[name] = self._name(name)
         return {
-            self.names[name]: replace(service.entry, value=at(service.node, dict(self._service(service))))
+            self.names[name]: replace(
+                service.entry, value=at(service.node, dict(self._service(service)))
+            )
             for name, service in self.stack.services.items()
         }
 
@@ -80,7 +82,9 @@ class Translation:
         if dnsrr is not None and dnsrr.value == "dnsrr":
             if meshed:
                 text = f"the engines refuse {service.name}: endpoint_mode dnsrr has no virtual address for ports in the mesh"
-                self.notes.refuse(dnsrr, text, "publish them with mode: host, or leave out endpoint_mode")
+                self.notes.refuse(
+                    dnsrr, text, "publish them with mode: host, or leave out endpoint_mode"
+                )
             else:
                 yield "endpoint_mode", entry(dnsrr, "dnsrr")
         ports = list(self._ports(service))
@@ -111,9 +115,13 @@ class Translation:
                 self.notes.refuse(
                     (given.value.file, given.line), text, f"declare it: networks: {{{name}: {{}}}}"
                 )
-            aliases = [one for one in listed(given.value.child("aliases")) if isinstance(one.value, str)]
+            aliases = [
+                one for one in listed(given.value.child("aliases")) if isinstance(one.value, str)
+            ]
             settings = (
-                {"aliases": Entry(given.line, given.col, at(given.value, list(aliases)))} if aliases else None
+                {"aliases": Entry(given.line, given.col, at(given.value, list(aliases)))}
+                if aliases
+                else None
             )
             yield network_name(name), replace(given, value=at(given.value, settings))
 
@@ -133,7 +141,11 @@ class Translation:
             words["mode"] = port.mode
             yield at(
                 port.node,
-                {k: Entry(port.node.line, port.node.col, at(port.node, v)) for k, v in words.items() if v},
+                {
+                    k: Entry(port.node.line, port.node.col, at(port.node, v))
+                    for k, v in words.items()
+                    if v
+                },
             )
 
     def _placement(self, service: StackService) -> Iterator[tuple[str, Entry]]:
@@ -149,7 +161,9 @@ class Translation:
         if constraints:
             yield (
                 "constraints",
-                Entry(constraints[0].line, constraints[0].col, at(constraints[0], list(constraints))),
+                Entry(
+                    constraints[0].line, constraints[0].col, at(constraints[0], list(constraints))
+                ),
             )
         preferences = [
             node
@@ -157,7 +171,10 @@ class Translation:
             if re.match(r"(node|engine)\.labels\.", as_text((node.child("spread") or node).value))
         ]
         if preferences:
-            yield "preferences", Entry(preferences[0].line, 1, at(preferences[0], list(preferences)))
+            yield (
+                "preferences",
+                Entry(preferences[0].line, 1, at(preferences[0], list(preferences))),
+            )
         most = service.at(*path, "max_replicas_per_node")
         if most is not None and most.value:
             yield "max_replicas_per_node", Entry(most.line, most.col, most)

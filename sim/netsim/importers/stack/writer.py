@@ -73,7 +73,9 @@ def blocks(draft: Sketch, files: Sequence[str], env_files: Sequence[str]) -> lis
     if draft.load:
         lines = ["load:"]
         for name, words in draft.load.items():
-            lines.append(_line(f"  {flow(name)}: {flow(words)}", guesses.get(f"load.{name}.arrivals")))
+            lines.append(
+                _line(f"  {flow(name)}: {flow(words)}", guesses.get(f"load.{name}.arrivals"))
+            )
         parts.append(Block("load", tuple(lines)))
     return parts
 
@@ -98,7 +100,8 @@ def _service(
     yield f"  {flow(name)}:"
     for word, value in words.items():
         guess = next(
-            (one for path, one in guesses.items() if path.startswith(f"services.{name}.{word}.")), None
+            (one for path, one in guesses.items() if path.startswith(f"services.{name}.{word}.")),
+            None,
         )
         yield _line(f"    {word}: {flow(value)}", guess)
     if calls:
@@ -141,7 +144,9 @@ def read_blocks(text: str) -> tuple[list[Block], dict[str, str]]:
     marks: dict[str, str] = {}
     for line in text.splitlines():
         if line.startswith(_TRACE):
-            marks |= dict(one.rsplit("=", 1) for one in line.removeprefix(_TRACE).split() if "=" in one)
+            marks |= dict(
+                one.rsplit("=", 1) for one in line.removeprefix(_TRACE).split() if "=" in one
+            )
             continue
         if line.startswith("# What import wrote"):
             continue
@@ -164,7 +169,9 @@ def read_blocks(text: str) -> tuple[list[Block], dict[str, str]]:
         else:
             parts[-1][1].append(line)
     return [
-        Block(name, tuple(lines)) for name, lines in parts if name != "services" or any(map(str.strip, lines))
+        Block(name, tuple(lines))
+        for name, lines in parts
+        if name != "services" or any(map(str.strip, lines))
     ], marks
 
 
@@ -181,7 +188,11 @@ def again(new: Sequence[Block], text: str) -> tuple[str, list[str]]:
         else:
             merged.append(before)
             kept.append(part.name or "head")
-    gone = {name: mark for name, mark in marks.items() if name not in {part.name or "head" for part in new}}
+    gone = {
+        name: mark
+        for name, mark in marks.items()
+        if name not in {part.name or "head" for part in new}
+    }
     mine = [
         part
         for part in there.values()

@@ -33,8 +33,16 @@ def check_members(facts: DriverFacts) -> None:
                 fixed_address(network),
                 gateway_priority(network),
             ):
-                expected = f"the address and gw_priority that {name} has on {network} at other times"
-                add(path, "BAD_VALUE", expected, "others", "the addresses of a run are given out once")
+                expected = (
+                    f"the address and gw_priority that {name} has on {network} at other times"
+                )
+                add(
+                    path,
+                    "BAD_VALUE",
+                    expected,
+                    "others",
+                    "the addresses of a run are given out once",
+                )
             alone = joined[name] & {"host", "none"}
             if here:
                 add(path, "ALREADY_CONNECTED", f"a network that {name} is not on then", network)

@@ -25,15 +25,22 @@ class Bridge(Driver):
     name = "bridge"
     publishes = True
     words = frozenset({"icc"})
-    options = frozenset({MTU_OPTION, ICC, MASQUERADE, GATEWAY_MODE, "com.docker.network.bridge.name"})
+    options = frozenset(
+        {MTU_OPTION, ICC, MASQUERADE, GATEWAY_MODE, "com.docker.network.bridge.name"}
+    )
 
     def refuses(self, network: Network) -> Iterator[Refusal]:
         mode = gateway_mode(network)
         if mode not in GATEWAY_MODES:
-            yield Refusal(("options", GATEWAY_MODE), "BAD_VALUE", f"one of {', '.join(GATEWAY_MODES)}", mode)
+            yield Refusal(
+                ("options", GATEWAY_MODE), "BAD_VALUE", f"one of {', '.join(GATEWAY_MODES)}", mode
+            )
         if mode == "isolated" and not network.internal:
             yield Refusal(
-                ("options", GATEWAY_MODE), "BAD_VALUE", "internal: true with the mode isolated", mode
+                ("options", GATEWAY_MODE),
+                "BAD_VALUE",
+                "internal: true with the mode isolated",
+                mode,
             )
 
     def gives_gateway(self, network: Network) -> bool:

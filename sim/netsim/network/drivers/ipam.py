@@ -56,7 +56,10 @@ class Pool:
         self.serial = serial
         self.taken = set(taken)
         self.left = (
-            self.last - self.first + 1 - sum(self.first <= number <= self.last for number in self.taken)
+            self.last
+            - self.first
+            + 1
+            - sum(self.first <= number <= self.last for number in self.taken)
         )
 
     def copy(self) -> Pool:

@@ -32,4 +32,8 @@ class Ipvlan(OnParent):
         mode = (network.mode or "l2").partition("-")[0]
         if mode == "l2":
             return ("ipvlan",)
-        return ("ipvlan", "ipvlan.route") if mode == "l3" else ("ipvlan", "ipvlan.route", conntrack(False))
+        return (
+            ("ipvlan", "ipvlan.route")
+            if mode == "l3"
+            else ("ipvlan", "ipvlan.route", conntrack(False))
+        )

@@ -53,20 +53,26 @@ class Overlay(Driver):
     def refuses(self, network: Network) -> Iterator[Refusal]:
         kind = encapsulation(network)
         if kind not in ENCAPSULATIONS:
-            yield Refusal(("options", ENCAPSULATION), "BAD_VALUE", " or ".join(ENCAPSULATIONS), kind)
+            yield Refusal(
+                ("options", ENCAPSULATION), "BAD_VALUE", " or ".join(ENCAPSULATIONS), kind
+            )
         if network.ingress and network.internal:
             yield Refusal(
-                ("internal",), "BAD_VALUE", "an ingress network with a way to the outside", "internal: true"
+                ("internal",),
+                "BAD_VALUE",
+                "an ingress network with a way to the outside",
+                "internal: true",
             )
         if network.ingress and network.attachable:
             yield Refusal(
-                ("attachable",), "BAD_VALUE", "an ingress network that is not attachable", "attachable: true"
+                ("attachable",),
+                "BAD_VALUE",
+                "an ingress network that is not attachable",
+                "attachable: true",
             )
 
         if network.ingress and flag(network, DSR):
-            expected = (
-                "an ingress network whose answers pass the node that was asked, which alone has the port"
-            )
+            expected = "an ingress network whose answers pass the node that was asked, which alone has the port"
             yield Refusal(("options", DSR), "BAD_VALUE", expected, "dsr")
 
     def wants_gateway(self, network: Network) -> bool:

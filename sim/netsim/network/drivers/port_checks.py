@@ -26,21 +26,37 @@ def check_publishing(facts: DriverFacts) -> None:
                 _carried(facts, path, name, service.networks, port)
             elif HOST in service.networks:
                 help = "a container on host joins no other network, so a swarm rejects every task: say mode: host"
-                add(path, "HOST_INGRESS", "mode: host for ports of what runs on the network host", "mode ingress", help)  # fmt: skip
+                add(
+                    path,
+                    "HOST_INGRESS",
+                    "mode: host for ports of what runs on the network host",
+                    "mode ingress",
+                    help,
+                )
     for name, container in scenario.containers.items():
         for i, port in enumerate(container.ports):
             path = ("containers", name, "ports", i)
             if port.mode == "ingress" and "mode" in port.model_fields_set:
                 help = "the routing mesh is for services; a container publishes on its node"
-                add((*path, "mode"), "BAD_VALUE", "mode: host for a port of a container", "ingress", help)
+                add(
+                    (*path, "mode"),
+                    "BAD_VALUE",
+                    "mode: host for a port of a container",
+                    "ingress",
+                    help,
+                )
             _carried(facts, path, name, scenario.container_networks(name), port)
 
 
-def _carried(facts: DriverFacts, path: PathTuple, name: str, networks: tuple[str, ...], port: Port) -> None:
+def _carried(
+    facts: DriverFacts, path: PathTuple, name: str, networks: tuple[str, ...], port: Port
+) -> None:
     """Published on the node: the network of the default route has to carry it (``updateExternalConnectivity`` in
     daemon/libnetwork/sandbox.go); on host, macvlan and ipvlan nothing is rewritten, and Docker drops what is asked for."""
     mine = [(n, facts.networks.get(n)) for n in networks or (DEFAULT_BRIDGE,)]
-    known = [(n, spec, gateway_priority(n)) for n, spec in mine if spec is not None and facts.driver(n)]
+    known = [
+        (n, spec, gateway_priority(n)) for n, spec in mine if spec is not None and facts.driver(n)
+    ]
     if len(known) < len(mine):
         return  # told where names are checked
     door = gateway_network(known)
@@ -49,8 +65,12 @@ def _carried(facts: DriverFacts, path: PathTuple, name: str, networks: tuple[str
         return
     if driver is None or not driver.exposed:
         help = f"attach {name} to a network that is not internal"
-        facts.finder.add(path, "NOT_CARRIED", "a network that carries published ports", ", ".join(networks), help)  # fmt: skip
+        facts.finder.add(
+            path, "NOT_CARRIED", "a network that carries published ports", ", ".join(networks), help
+        )
     elif port.published not in (None, port.target):
         found = f"{port.published} for the port {port.target}"
         help = f"nothing rewrites ports there, and Docker drops them: publish {port.target}"
-        facts.finder.add(path, "NOT_CARRIED", f"the process's own port on the network {door}", found, help)
+        facts.finder.add(
+            path, "NOT_CARRIED", f"the process's own port on the network {door}", found, help
+        )

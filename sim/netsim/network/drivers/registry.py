@@ -72,7 +72,9 @@ def _installed() -> dict[str, Driver]:
                 f"the network driver {point.name} ({point.value}) cannot be loaded: {error}"
             ) from error
         if not isinstance(driver, Driver):
-            raise DriverError(f"{point.value} is no network driver: see netsim.network.drivers.base")
+            raise DriverError(
+                f"{point.value} is no network driver: see netsim.network.drivers.base"
+            )
         by_name[point.name] = driver
     return by_name
 
@@ -99,4 +101,6 @@ def every_driver() -> list[Driver]:
 @cache
 def stage_bytes() -> dict[str, int]:
     """Bytes per packet that the drivers' stages add (or take off)."""
-    return {stage: count for driver in every_driver() for stage, count in driver.stage_bytes.items()}
+    return {
+        stage: count for driver in every_driver() for stage, count in driver.stage_bytes.items()
+    }

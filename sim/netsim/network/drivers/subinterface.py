@@ -34,12 +34,18 @@ class OnParent(Driver):
             if not network.internal:
                 help = "Docker would make an isolated one on a dummy interface: write internal: true if that is meant"
                 yield Refusal(
-                    ("parent",), "MISSING", "a parent interface, like eth0 or eth0.50", "nothing", help
+                    ("parent",),
+                    "MISSING",
+                    "a parent interface, like eth0 or eth0.50",
+                    "nothing",
+                    help,
                 )
             return
         match = _PARENT.fullmatch(parent)
         if match is None or int(match[2] or 1) > 4094:
-            yield Refusal(("parent",), "BAD_VALUE", "an interface, like eth0, or eth0.50 for VLAN 50", parent)
+            yield Refusal(
+                ("parent",), "BAD_VALUE", "an interface, like eth0, or eth0.50 for VLAN 50", parent
+            )
 
     def gives_gateway(self, network: Network) -> bool:
         return not isolated(network)

@@ -15,7 +15,13 @@ from netsim.network.drivers.ipvlan import Ipvlan
 from netsim.network.drivers.macvlan import Macvlan
 from netsim.network.drivers.overlay import DSR
 from netsim.network.drivers.port_checks import check_publishing
-from netsim.network.drivers.registry import DEFAULT_BRIDGE, GWBRIDGE, OWN_NETWORKS, driver_of, drivers
+from netsim.network.drivers.registry import (
+    DEFAULT_BRIDGE,
+    GWBRIDGE,
+    OWN_NETWORKS,
+    driver_of,
+    drivers,
+)
 from netsim.network.drivers.subinterface import interface
 from netsim.scenario.engine_versions import fact
 from netsim.scenario.problems import PathTuple, suggest
@@ -105,23 +111,50 @@ class DriverFacts:
         for word in _WORDS:
             value = getattr(network, word)
             if value != Network.model_fields[word].default and word not in driver.words:
-                able = " or ".join(other.name for other in self.known.values() if word in other.words)
+                able = " or ".join(
+                    other.name for other in self.known.values() if word in other.words
+                )
                 found = f"{word} with the driver {network.driver}"
-                add((*path, word), "NOT_FOR_DRIVER", f"{word} on a network of the driver {able}", found)
+                add(
+                    (*path, word),
+                    "NOT_FOR_DRIVER",
+                    f"{word} on a network of the driver {able}",
+                    found,
+                )
         if network.mode is not None and network.mode not in driver.modes:
             modes = ", ".join(driver.modes)
             expected = f"one of {modes}" if modes else f"no mode with the driver {network.driver}"
-            add((*path, "mode"), "BAD_VALUE", expected, network.mode, suggest(network.mode, driver.modes))
+            add(
+                (*path, "mode"),
+                "BAD_VALUE",
+                expected,
+                network.mode,
+                suggest(network.mode, driver.modes),
+            )
         for key in network.options:
             if key not in driver.options:
                 expected = f"an option of the driver {network.driver}"
-                add((*path, "options", key), "UNKNOWN_OPTION", expected, key, self._option_help(key, driver))
+                add(
+                    (*path, "options", key),
+                    "UNKNOWN_OPTION",
+                    expected,
+                    key,
+                    self._option_help(key, driver),
+                )
         if MTU_OPTION in network.options and network.mtu is not None:
             help = "mtu is what containers see; the option of an overlay is what its packets between nodes may have"
-            add((*path, "options", MTU_OPTION), "BAD_VALUE", "mtu or the option, not both", "both", help)
+            add(
+                (*path, "options", MTU_OPTION),
+                "BAD_VALUE",
+                "mtu or the option, not both",
+                "both",
+                help,
+            )
         if MTU_OPTION in network.options and not 576 <= (mtu_option(network) or 0) <= 65_535:
             value = network.options[MTU_OPTION]
-            add((*path, "options", MTU_OPTION), "BAD_VALUE", "an MTU from 576 to 65535 bytes", value)
+            add(
+                (*path, "options", MTU_OPTION), "BAD_VALUE", "an MTU from 576 to 65535 bytes", value
+            )
         for key in sorted(FLAGS & set(network.options)):
             bare = key in BARE and network.options[key] == ""
             if not bare and str(network.options[key]).lower() not in ("true", "false", "1", "0"):
@@ -155,17 +188,26 @@ class DriverFacts:
         """Networks of a node share its address space with docker0, and in a swarm with docker_gwbridge."""
         if driver.scope != "node" or network.subnet is None:
             return
-        for own in (DEFAULT_BRIDGE, *((GWBRIDGE,) if self.finder.scenario.cluster_store is None else ())):
+        for own in (
+            DEFAULT_BRIDGE,
+            *((GWBRIDGE,) if self.finder.scenario.cluster_store is None else ()),
+        ):
             theirs = OWN_NETWORKS[own].subnet
             if theirs is not None and IPv4Network(theirs).overlaps(IPv4Network(network.subnet)):
                 expected = f"a subnet apart from {theirs}, which Docker gives to {own}"
-                self.finder.add(("networks", name, "subnet"), "SUBNET_OVERLAP", expected, network.subnet)
+                self.finder.add(
+                    ("networks", name, "subnet"), "SUBNET_OVERLAP", expected, network.subnet
+                )
 
     def _meshes(self) -> None:
-        meshes = [name for name, network in self.finder.scenario.networks.items() if network.ingress]
+        meshes = [
+            name for name, network in self.finder.scenario.networks.items() if network.ingress
+        ]
         for name in meshes[1:]:
             help = f"{meshes[0]} is the swarm's ingress network"
-            self.finder.add(("networks", name, "ingress"), "INGRESS_TWICE", "one ingress network", name, help)
+            self.finder.add(
+                ("networks", name, "ingress"), "INGRESS_TWICE", "one ingress network", name, help
+            )
 
     def _parents(self) -> None:
         """A parent is a card of some nodes, carries one kind of interface, and with ipvlan or passthru one network."""
@@ -174,12 +216,22 @@ class DriverFacts:
         users: dict[str, tuple[str, Network]] = {}
         for name, network in scenario.networks.items():
             driver = self.driver(name)
-            if driver is None or not driver.on_parent or network.parent is None or interface(network) is None:
+            if (
+                driver is None
+                or not driver.on_parent
+                or network.parent is None
+                or interface(network) is None
+            ):
                 continue
             path: PathTuple = ("networks", name, "parent")
             if interface(network) not in cards:
-                self.finder.add(path, "UNKNOWN_INTERFACE", "a card of the nodes", network.parent,
-                                suggest(network.parent, sorted(cards), "cards"))  # fmt: skip
+                self.finder.add(
+                    path,
+                    "UNKNOWN_INTERFACE",
+                    "a card of the nodes",
+                    network.parent,
+                    suggest(network.parent, sorted(cards), "cards"),
+                )
             other = users.setdefault(network.parent, (name, network))
             if other[0] == name:
                 continue
@@ -189,8 +241,14 @@ class DriverFacts:
                 network.driver == other[1].driver and network.driver in kinds
             )
             if other[1].driver != network.driver or alone:
-                what = "a parent without another network" if alone else f"a parent without {other[1].driver}"
-                self.finder.add(path, "PARENT_CLASH", what, network.parent, f"{other[0]} stands on it")
+                what = (
+                    "a parent without another network"
+                    if alone
+                    else f"a parent without {other[1].driver}"
+                )
+                self.finder.add(
+                    path, "PARENT_CLASH", what, network.parent, f"{other[0]} stands on it"
+                )
 
     def _attachments(self) -> Iterator[tuple[PathTuple, str]]:
         scenario = self.finder.scenario
@@ -281,11 +339,18 @@ class DriverFacts:
                     continue
                 driver = self.driver(name)
                 where = container.node if driver is not None and driver.per_node else ""
-                until, held = self._leaves(party, name, since), taken.setdefault((name, where, address), [])
+                until, held = (
+                    self._leaves(party, name, since),
+                    taken.setdefault((name, where, address), []),
+                )
                 for begin, end, other in held:
                     if other != party and begin < until and since < end:
                         self.finder.add(
-                            path, "STATIC_ADDRESS", "an address that is free", address, f"{other} has it"
+                            path,
+                            "STATIC_ADDRESS",
+                            "an address that is free",
+                            address,
+                            f"{other} has it",
                         )
                         break
                 held.append((since, until, party))

@@ -21,8 +21,16 @@ def addresses(model: Model) -> Iterator[Limit]:
             continue  # gateways only: nobody uses it
         node, used = max(plan.wanted.items(), key=lambda item: item[1])
         where = f"{plan.name} on {node}" if node else plan.name
-        yield Limit("addresses", where, used, room(plan.subnet), _path(model, plan), True, _detail(plan, used),
-                    _help(model, plan, used))  # fmt: skip
+        yield Limit(
+            "addresses",
+            where,
+            used,
+            room(plan.subnet),
+            _path(model, plan),
+            True,
+            _detail(plan, used),
+            _help(model, plan, used),
+        )
 
 
 @rule
@@ -39,8 +47,16 @@ def addresses_in_updates(model: Model) -> Iterator[Limit]:
         if extra and plan.subnet and not plan.driver.per_node:
             path: PathTuple = ("services", next(iter(extra)), "update_config")
             detail = f"{sum(extra.values())} more while {', '.join(extra)} start new tasks first"
-            yield Limit("addresses.update", plan.name, used, room(plan.subnet), path, False, detail,
-                        _help(model, plan, used))  # fmt: skip
+            yield Limit(
+                "addresses.update",
+                plan.name,
+                used,
+                room(plan.subnet),
+                path,
+                False,
+                detail,
+                _help(model, plan, used),
+            )
 
 
 @rule
@@ -58,14 +74,24 @@ def addresses_when_scaled(model: Model) -> Iterator[Limit]:
             and (name in rules or any(step.get(name) for step in steps))
         ]
         asked = max(sum(step.get(name, 0) for name in here) for step in steps)
-        tasks = max(sum(max(step.get(name, 0), rules.get(name, 0)) for name in here) for step in steps)
+        tasks = max(
+            sum(max(step.get(name, 0), rules.get(name, 0)) for name in here) for step in steps
+        )
         if tasks > 0:
             nodes = min(tasks, len(model.nodes) - len(plan.balancers)) if plan.balancers else 0
             used = plan.wanted.get("", 0) + tasks + nodes
             certain = plan.wanted.get("", 0) + asked > room(plan.subnet)
-            yield Limit("addresses.scale", plan.name, used, room(plan.subnet), _reason(model, here[0]), certain,
-                        f"{tasks} more when {', '.join(here)} run most tasks, at most {nodes} load balancers more",
-                        _help(model, plan, used), later=True)  # fmt: skip
+            yield Limit(
+                "addresses.scale",
+                plan.name,
+                used,
+                room(plan.subnet),
+                _reason(model, here[0]),
+                certain,
+                f"{tasks} more when {', '.join(here)} run most tasks, at most {nodes} load balancers more",
+                _help(model, plan, used),
+                later=True,
+            )
 
 
 @rule
@@ -83,15 +109,27 @@ def addresses_of_lost_nodes(model: Model) -> Iterator[Limit]:
             used = plan.wanted.get("", 0) + more
             path: PathTuple = ("faults", next(iter(lost.values())))
             detail = f"{more} more as tasks of {', '.join(lost)} are replaced, which keep theirs"
-            yield Limit("addresses.lost", plan.name, used, room(plan.subnet), path, forever, detail,
-                        _help(model, plan, used), later=True)  # fmt: skip
+            yield Limit(
+                "addresses.lost",
+                plan.name,
+                used,
+                room(plan.subnet),
+                path,
+                forever,
+                detail,
+                _help(model, plan, used),
+                later=True,
+            )
 
 
 def _lost(model: Model) -> tuple[dict[str, int], bool]:
     """Nodes that faults take away for so long that the managers replace their tasks, with the number of the fault; and whether
     none of them comes back."""
     counts: dict[str, int] = {}
-    forever, missed_ps = True, swarm_table().grace_multiplier * model.scenario.swarm.dispatcher_heartbeat
+    forever, missed_ps = (
+        True,
+        swarm_table().grace_multiplier * model.scenario.swarm.dispatcher_heartbeat,
+    )
     for number, fault in enumerate(model.scenario.faults):
         target = fault.kind.away
         if target is None or (fault.for_ is not None and fault.for_ <= missed_ps):
@@ -111,7 +149,11 @@ def _steps(model: Model) -> list[dict[str, int]]:
     """How many tasks more than at first services are to have, from the beginning and after each operation."""
     steps: list[dict[str, int]] = [{}]
     for operation in sorted(model.scenario.operations, key=lambda operation: operation.at):
-        words = {name: new["replicas"] for name, new in (operation.update or {}).items() if "replicas" in new}
+        words = {
+            name: new["replicas"]
+            for name, new in (operation.update or {}).items()
+            if "replicas" in new
+        }
         sizes = {**(operation.scale or {}), **words}
         more = {name: max(0, int(size) - len(model.services[name])) for name, size in sizes.items()}
         steps.append({**steps[-1], **more})
@@ -121,7 +163,11 @@ def _steps(model: Model) -> list[dict[str, int]]:
 def _rules(model: Model) -> dict[str, int]:
     """How many tasks more than at first services may have by their own rules."""
     rules = {name: spec.autoscale for name, spec in model.scenario.services.items()}
-    more = {name: rule.max - len(model.services[name]) for name, rule in rules.items() if rule is not None}
+    more = {
+        name: rule.max - len(model.services[name])
+        for name, rule in rules.items()
+        if rule is not None
+    }
     return {name: tasks for name, tasks in more.items() if tasks > 0}
 
 
@@ -137,7 +183,9 @@ def _reason(model: Model, service: str) -> PathTuple:
 
 
 def _meshed(model: Model, plan: NetworkPlan, service: str) -> bool:
-    return plan.name == model.mesh and any(port.mode == "ingress" for port in model.ports_of(service))
+    return plan.name == model.mesh and any(
+        port.mode == "ingress" for port in model.ports_of(service)
+    )
 
 
 def _path(model: Model, plan: NetworkPlan) -> PathTuple:

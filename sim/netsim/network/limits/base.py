@@ -80,7 +80,9 @@ def cause(model: Model, network: str) -> PathTuple:
     for name, spec in scenario.services.items():
         if any(task.egress == network for task in model.services[name][:1]):
             return ("services", name, "networks") if spec.networks else ("services", name)
-    users = [name for name, task in model.containers.items() if network in (task.egress, *task.networks)]
+    users = [
+        name for name, task in model.containers.items() if network in (task.egress, *task.networks)
+    ]
     return ("containers", users[0]) if users else ("nodes",)
 
 

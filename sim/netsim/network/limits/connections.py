@@ -51,18 +51,27 @@ def openings(model: Model) -> list[Opening]:
         if load.bulk is not None:
             continue
         rate = rate_per_s(load)
-        clients = scenario.outside.clients if load.from_ == OUTSIDE else len(_tasks(model, load.from_))
+        clients = (
+            scenario.outside.clients if load.from_ == OUTSIDE else len(_tasks(model, load.from_))
+        )
         if load.datagram is not None:  # a socket is one flow for as long as it sends
             clients = max(1, min(clients, load.flows))
             opened.append(Opening(load.from_, load.to, 0.0, load.flows, clients, ("load", name)))
         else:
-            opened.append(_opening(load.from_, load.to, rate, load.connection, clients, 1, ("load", name)))
+            opened.append(
+                _opening(load.from_, load.to, rate, load.connection, clients, 1, ("load", name))
+            )
         for made in Course(scenario, load.to, load.from_, load.route).made():
             _, before = asked.get((made.party, made.path), (made.call, 0.0))
             asked[made.party, made.path] = made.call, before + rate * made.times
     for (name, path), (call, rate) in asked.items():
-        room, count = "services" if name in scenario.services else "containers", len(_tasks(model, name))
-        opened.append(_opening(name, call.to, rate, call.connection, count, count, (room, name, *path)))
+        room, count = (
+            "services" if name in scenario.services else "containers",
+            len(_tasks(model, name)),
+        )
+        opened.append(
+            _opening(name, call.to, rate, call.connection, count, count, (room, name, *path))
+        )
     return opened
 
 
@@ -75,7 +84,13 @@ def rate_per_s(load: Load) -> float:
 
 
 def _opening(
-    source: str, to: str, rate: float, connection: Connection, clients: int, pools: int, path: PathTuple
+    source: str,
+    to: str,
+    rate: float,
+    connection: Connection,
+    clients: int,
+    pools: int,
+    path: PathTuple,
 ) -> Opening:
     per_s = rate / connection.requests if connection.requests is not None else 0.0
     kept = 0 if connection.kind == "new" else connection.pool * pools
@@ -108,13 +123,19 @@ def used_up(model: Model) -> Limit | None:
     queue explains."""
     scenario, times = model.scenario, timeouts_ps()
     span_ps = scenario.duration + scenario.warmup_ps
-    for one, held in ((tracked, "time_wait"), (translated, "time_wait"), (client_ports, "client_time_wait")):
+    for one, held in (
+        (tracked, "time_wait"),
+        (translated, "time_wait"),
+        (client_ports, "client_time_wait"),
+    ):
         share = min(1.0, span_ps / times[held])  # what a shorter run fills of it
         for limit in one(model):
             if limit.most is not None and limit.used * share > SURELY * limit.most:
                 return limit
     rests = resting(model) if span_ps > times["idle"] else ()
-    return next((limit for limit in rests if limit.most is not None and limit.used > limit.most), None)
+    return next(
+        (limit for limit in rests if limit.most is not None and limit.used > limit.most), None
+    )
 
 
 @rule
@@ -132,10 +153,20 @@ def tracked(model: Model) -> Iterator[Limit]:
     biggest = max(mine, key=lambda o: o.per_s * held_s + o.kept)
     mebibytes = used * entry_bytes() / 2**20
     help = (
-        "a larger nf_conntrack_max, more entry nodes, or connections that are kept" if used > most else None
+        "a larger nf_conntrack_max, more entry nodes, or connections that are kept"
+        if used > most
+        else None
     )
-    yield Limit("conntrack", node, round(used), round(most), biggest.path, False,
-                f"entries: new connections from outside stay for {held_s:g} s, and take {mebibytes:.3g} MiB", help)  # fmt: skip
+    yield Limit(
+        "conntrack",
+        node,
+        round(used),
+        round(most),
+        biggest.path,
+        False,
+        f"entries: new connections from outside stay for {held_s:g} s, and take {mebibytes:.3g} MiB",
+        help,
+    )
 
 
 @rule
@@ -149,10 +180,20 @@ def translated(model: Model) -> Iterator[Limit]:
             continue
         used = opening.per_s * held_s / len(doors) / len(model.services[service])
         help = (
-            "more entry nodes, more tasks, or connections that are kept" if used > TRANSLATED_PORTS else None
+            "more entry nodes, more tasks, or connections that are kept"
+            if used > TRANSLATED_PORTS
+            else None
         )
-        yield Limit("snat-ports", f"{doors[0]} to a task of {service}", round(used), TRANSLATED_PORTS, opening.path, False,
-                    f"source ports: each is taken for {held_s:g} s", help)  # fmt: skip
+        yield Limit(
+            "snat-ports",
+            f"{doors[0]} to a task of {service}",
+            round(used),
+            TRANSLATED_PORTS,
+            opening.path,
+            False,
+            f"source ports: each is taken for {held_s:g} s",
+            help,
+        )
 
 
 @rule
@@ -167,7 +208,9 @@ def client_ports(model: Model) -> Iterator[Limit]:
         if opening.source != OUTSIDE:
             first = _tasks(model, opening.source)[:1]
             kernel = (
-                model.tasks[first[0]].node.profile.kernel if first and first[0] in model.tasks else kernel
+                model.tasks[first[0]].node.profile.kernel
+                if first and first[0] in model.tasks
+                else kernel
             )
         most = round(kernel["ip_local_port_last"] - kernel["ip_local_port_first"] + 1)
         used = opening.per_s * held_s / opening.clients + kept
@@ -177,8 +220,16 @@ def client_ports(model: Model) -> Iterator[Limit]:
                 "one for each connection that is kept",
                 "a smaller pool, or more local ports (net.ipv4.ip_local_port_range)",
             )
-        yield Limit("client-ports", f"{opening.source} to {opening.to}", round(used), most, opening.path, False,
-                    f"ports of one client: {why}", help if used > most else None)  # fmt: skip
+        yield Limit(
+            "client-ports",
+            f"{opening.source} to {opening.to}",
+            round(used),
+            most,
+            opening.path,
+            False,
+            f"ports of one client: {why}",
+            help if used > most else None,
+        )
 
 
 @rule
@@ -201,8 +252,16 @@ def masqueraded(model: Model) -> Iterator[Limit]:
             if count > TRANSLATED_PORTS
             else None
         )
-        yield Limit("masqueraded-ports", f"{node} to {to}", round(count), TRANSLATED_PORTS, paths[node, to], False,
-                    "ports of a node's address, by which all of its containers go out", help)  # fmt: skip
+        yield Limit(
+            "masqueraded-ports",
+            f"{node} to {to}",
+            round(count),
+            TRANSLATED_PORTS,
+            paths[node, to],
+            False,
+            "ports of a node's address, by which all of its containers go out",
+            help,
+        )
 
 
 def _goes_out(model: Model, task: str, to: str) -> bool:
@@ -219,7 +278,12 @@ def resting(model: Model) -> Iterator[Limit]:
     for name, load in model.scenario.load.items():
         connection, party = load.connection, party_of(model.scenario, load.to, load.from_)
         rate = rate_per_s(load)
-        if connection.kind == "new" or load.bulk is not None or rate == 0 or not _balanced(model, load):
+        if (
+            connection.kind == "new"
+            or load.bulk is not None
+            or rate == 0
+            or not _balanced(model, load)
+        ):
             continue
         rests_s = connection.pool / rate
         if connection.idle is not None and connection.idle < max_s * PS_PER_S:
@@ -228,8 +292,16 @@ def resting(model: Model) -> Iterator[Limit]:
             "clients that close connections before (idle: 10min), TCP keep-alives, endpoint_mode: dnsrr or "
             "ports in mode host"
         )
-        yield Limit("ipvs-idle", f"{load.from_} to {party}", round(rests_s, 1), max_s, ("load", name), False,
-                    "seconds that a kept connection rests", help if rests_s > max_s else None)  # fmt: skip
+        yield Limit(
+            "ipvs-idle",
+            f"{load.from_} to {party}",
+            round(rests_s, 1),
+            max_s,
+            ("load", name),
+            False,
+            "seconds that a kept connection rests",
+            help if rests_s > max_s else None,
+        )
 
 
 @rule
@@ -243,13 +315,24 @@ def same_first_back_ends(model: Model) -> Iterator[Limit]:
             continue
         tasks = len(model.services[service])
         spec = model.scenario.services[service]
-        if spec.ipvs.scheduler not in ("rr", "wrr") or tasks < 2 or load.connection.requests is not None:
+        if (
+            spec.ipvs.scheduler not in ("rr", "wrr")
+            or tasks < 2
+            or load.connection.requests is not None
+        ):
             continue
         met = min(tasks, -(-load.connection.pool // doors))
         if met < tasks:
-            yield Limit("balance.first-tasks", f"{service} by {name}", tasks, met, ("load", name), False,
-                        f"tasks, of which {load.connection.pool} kept connections by {doors} entries meet the first",
-                        "more kept connections, some that end (requests: 100), or fewer entries")  # fmt: skip
+            yield Limit(
+                "balance.first-tasks",
+                f"{service} by {name}",
+                tasks,
+                met,
+                ("load", name),
+                False,
+                f"tasks, of which {load.connection.pool} kept connections by {doors} entries meet the first",
+                "more kept connections, some that end (requests: 100), or fewer entries",
+            )
 
 
 def _balanced(model: Model, load: Load) -> bool:

@@ -38,8 +38,16 @@ def bridge_ports(model: Model) -> Iterator[Limit]:
             node, count = nodes.most_common(1)[0]
             used = count + (plan.driver.scope == "swarm" and len(nodes) > 1)
             help = "spread the tasks over more nodes" if used > MAX_PORTS else None
-            yield Limit("bridge-ports", f"{name} on {node}", used, MAX_PORTS, cause(model, name), True,
-                        "endpoints of one bridge", help)  # fmt: skip
+            yield Limit(
+                "bridge-ports",
+                f"{name} on {node}",
+                used,
+                MAX_PORTS,
+                cause(model, name),
+                True,
+                "endpoints of one bridge",
+                help,
+            )
 
 
 @rule
@@ -56,9 +64,17 @@ def uncut(model: Model) -> Iterator[Limit]:
             if cuts_no_tunnel(node.profile.kernel["version"])
         ]
         if wrong:
-            yield Limit("encrypted-gso", f"{name} from {wrong[0].name}", len(wrong), 0, cause(model, name), False,
-                        f"nodes on which Linux {wrong[0].profile.kernel['version']} loses what TCP sends in large units: about a hundredth of the throughput is left, "
-                        "which is not simulated", "Linux 4.14 or newer, or a network that is not encrypted")  # fmt: skip
+            yield Limit(
+                "encrypted-gso",
+                f"{name} from {wrong[0].name}",
+                len(wrong),
+                0,
+                cause(model, name),
+                False,
+                f"nodes on which Linux {wrong[0].profile.kernel['version']} loses what TCP sends in large units: about a hundredth of the throughput is left, "
+                "which is not simulated",
+                "Linux 4.14 or newer, or a network that is not encrypted",
+            )
 
 
 @rule
@@ -72,8 +88,16 @@ def broadcasts(model: Model) -> Iterator[Limit]:
             if count > NEAR * most:
                 help = "a larger net.core.netdev_max_backlog, or networks with fewer containers"
                 deaf = f": the oldest {count - most} never hear it" if count > most else ""
-                yield Limit("arp", f"{name} on {node}", count, most, cause(model, name), False,
-                            f"ports that an ARP request is copied to, into the backlog of one core{deaf}", help)  # fmt: skip
+                yield Limit(
+                    "arp",
+                    f"{name} on {node}",
+                    count,
+                    most,
+                    cause(model, name),
+                    False,
+                    f"ports that an ARP request is copied to, into the backlog of one core{deaf}",
+                    help,
+                )
 
 
 @rule
@@ -88,11 +112,26 @@ def tunnel_tables(model: Model) -> Iterator[Limit]:
         far = {node: total - here for node, here in nodes.items()}
         fdb.update(far)
         node = max(far, key=lambda key: far[key])
-        yield Limit("neighbours", f"{name} on {node}", far[node], NEIGHBOURS, cause(model, name), False,
-                    "permanent neighbours of the tunnel")  # fmt: skip
+        yield Limit(
+            "neighbours",
+            f"{name} on {node}",
+            far[node],
+            NEIGHBOURS,
+            cause(model, name),
+            False,
+            "permanent neighbours of the tunnel",
+        )
     if fdb:
         node, used = fdb.most_common(1)[0]
-        yield Limit("fdb", node, used, FDB_ENTRIES, ("networks",), False, "forwarding entries of all tunnels")
+        yield Limit(
+            "fdb",
+            node,
+            used,
+            FDB_ENTRIES,
+            ("networks",),
+            False,
+            "forwarding entries of all tunnels",
+        )
 
 
 @rule
@@ -101,17 +140,34 @@ def packet_sizes(model: Model) -> Iterator[Limit]:
     for sent in largest_sent(model):
         detail = "largest packet between nodes (bytes)"
         help = mtu_help(sent) if sent.oversize else None
-        yield Limit("mtu", f"{sent.plan.name} on {sent.node.name}", sent.bytes, sent.node.takes_bytes,
-                    cause(model, sent.plan.name), True, detail, help, near=1)  # fmt: skip
+        yield Limit(
+            "mtu",
+            f"{sent.plan.name} on {sent.node.name}",
+            sent.bytes,
+            sent.node.takes_bytes,
+            cause(model, sent.plan.name),
+            True,
+            detail,
+            help,
+            near=1,
+        )
 
 
 @rule
 def fragments(model: Model) -> Iterator[Limit]:
     """Packets of a tunnel that are not cut by the sender's kernel."""
     for sent in cut_by_kernels(model):
-        yield Limit("fragments", f"{sent.plan.name} on {sent.node.name}", sent.bytes, sent.node.nic.mtu,
-                    cause(model, sent.plan.name), False, "full packets are cut into fragments (bytes)",
-                    mtu_help(sent), near=1)  # fmt: skip
+        yield Limit(
+            "fragments",
+            f"{sent.plan.name} on {sent.node.name}",
+            sent.bytes,
+            sent.node.nic.mtu,
+            cause(model, sent.plan.name),
+            False,
+            "full packets are cut into fragments (bytes)",
+            mtu_help(sent),
+            near=1,
+        )
 
 
 @rule

@@ -34,10 +34,20 @@ def lookups(model: Model) -> Iterator[Limit]:
             continue
         used = opening.per_s * rtt_s / opening.clients
         help = (
-            "connections that are kept, a resolver in the container, or more tasks" if used > most else None
+            "connections that are kept, a resolver in the container, or more tasks"
+            if used > most
+            else None
         )
-        yield Limit("dns-lookups", f"a task of {opening.source}", round(used), most, opening.path, False,
-                    f"look-ups of names outside in flight, each for {rtt_s:g} s; the others wait for up to 4 s, then they are refused", help)  # fmt: skip
+        yield Limit(
+            "dns-lookups",
+            f"a task of {opening.source}",
+            round(used),
+            most,
+            opening.path,
+            False,
+            f"look-ups of names outside in flight, each for {rtt_s:g} s; the others wait for up to 4 s, then they are refused",
+            help,
+        )
 
 
 @rule
@@ -48,9 +58,16 @@ def early_senders(model: Model) -> Iterator[Limit]:
         if service is None or model.services[service]:
             continue
         port = as_asked(load.to).partition(":")[2] or str(model.ports_of(service)[0].published)
-        yield Limit("udp-before-service", f"{name} to {service}", 0, None, ("load", name), False,
-                    "sockets that send before the service is there never reach it, as long as they go on: conntrack knows them already",
-                    f"once it runs, conntrack -D -p udp --orig-port-dst {port} on the nodes by which they enter, or senders that open a new socket")  # fmt: skip
+        yield Limit(
+            "udp-before-service",
+            f"{name} to {service}",
+            0,
+            None,
+            ("load", name),
+            False,
+            "sockets that send before the service is there never reach it, as long as they go on: conntrack knows them already",
+            f"once it runs, conntrack -D -p udp --orig-port-dst {port} on the nodes by which they enter, or senders that open a new socket",
+        )
 
 
 @rule
@@ -72,9 +89,23 @@ def late_packets(model: Model) -> Iterator[Limit]:
         if not translated:
             continue
         if not refuses_late(kernel):
-            yield Limit("invalid-packets", f"{name} on {task.node.name}", 0, 1, ("load", name), False,
-                        f"Linux {kernel} lets packets pass that come late; before 6.1 they are INVALID and reset the connection")  # fmt: skip
+            yield Limit(
+                "invalid-packets",
+                f"{name} on {task.node.name}",
+                0,
+                1,
+                ("load", name),
+                False,
+                f"Linux {kernel} lets packets pass that come late; before 6.1 they are INVALID and reset the connection",
+            )
             continue
-        yield Limit("invalid-packets", f"{name} on {task.node.name}", 0, None, ("load", name), False,
-                    "packets that come late from outside are INVALID for conntrack, so they are not translated, and the node resets the connection",
-                    "Linux 6.1 or newer, net.netfilter.nf_conntrack_tcp_be_liberal=1, or a rule that drops INVALID packets; outside: {late: 0.01%} simulates it")  # fmt: skip
+        yield Limit(
+            "invalid-packets",
+            f"{name} on {task.node.name}",
+            0,
+            None,
+            ("load", name),
+            False,
+            "packets that come late from outside are INVALID for conntrack, so they are not translated, and the node resets the connection",
+            "Linux 6.1 or newer, net.netfilter.nf_conntrack_tcp_be_liberal=1, or a rule that drops INVALID packets; outside: {late: 0.01%} simulates it",
+        )

@@ -18,7 +18,9 @@ def heartbeats(model: Model) -> Iterator[Limit]:
     for task in model.tasks.values():
         if task.spec.work.busy and task.spec.image.run is None:
             limit = task.spec.resources.limits.cpus
-            wanted[task.node.name] += min(task.spec.work.busy, task.node.cores, limit or task.node.cores)
+            wanted[task.node.name] += min(
+                task.spec.work.busy, task.node.cores, limit or task.node.cores
+            )
     told = set()
     for name, cores in sorted(wanted.items(), key=lambda item: -item[1]):
         node = model.nodes[name]
@@ -26,7 +28,14 @@ def heartbeats(model: Model) -> Iterator[Limit]:
             continue
         told.add(node.group)
         where = "started again" if len(model.nodes) == 1 else "replaced"
-        yield Limit("heartbeats", name, round(cores, 1), None, ("nodes", node.group, "cores"), False,
-                    f"cores are wanted by threads that compute, of {node.cores}: operators report such nodes that missed three heartbeats and had all "
-                    f"containers {where}. A dockerd that was measured sent them in time, as here; what delays them is memory or disks that are short as well",
-                    "leave dockerd a core by limits of cpus, or a longer dispatcher_heartbeat")  # fmt: skip
+        yield Limit(
+            "heartbeats",
+            name,
+            round(cores, 1),
+            None,
+            ("nodes", node.group, "cores"),
+            False,
+            f"cores are wanted by threads that compute, of {node.cores}: operators report such nodes that missed three heartbeats and had all "
+            f"containers {where}. A dockerd that was measured sent them in time, as here; what delays them is memory or disks that are short as well",
+            "leave dockerd a core by limits of cpus, or a longer dispatcher_heartbeat",
+        )

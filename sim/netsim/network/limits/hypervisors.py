@@ -35,8 +35,17 @@ def shared_card(model: Model) -> Iterator[Limit]:
         guests = [node for node in model.nodes.values() if node.machine == name and node.shared]
         cards, most = sum(node.nic.rate for node in guests) / GBIT, spec.nic.rate / GBIT
         help = "a faster card, or fewer nodes on the machine" if cards > most else None
-        yield Limit("hypervisor.card", name, round(cards, 3), round(most, 3), ("hypervisors", name, "nic"), False,
-                    f"Gbit/s of {len(guests)} virtual cards: {cards / most:.3g} to 1", help, near=1.0)  # fmt: skip
+        yield Limit(
+            "hypervisor.card",
+            name,
+            round(cards, 3),
+            round(most, 3),
+            ("hypervisors", name, "nic"),
+            False,
+            f"Gbit/s of {len(guests)} virtual cards: {cards / most:.3g} to 1",
+            help,
+            near=1.0,
+        )
 
 
 @rule
@@ -49,8 +58,17 @@ def quorum_on_one_machine(model: Model) -> Iterator[Limit]:
     for name, count in Counter(node.machine for node in managers if node.shared).items():
         detail = f"{count} of {len(managers)} managers, of which {spare} can be lost"
         path = ("hypervisors", name, "nodes")
-        yield Limit("single-point.hypervisor-quorum", name, count, spare, path, False, detail,
-                    "spread the managers over machines", near=1.0)  # fmt: skip
+        yield Limit(
+            "single-point.hypervisor-quorum",
+            name,
+            count,
+            spare,
+            path,
+            False,
+            detail,
+            "spread the managers over machines",
+            near=1.0,
+        )
 
 
 @rule
@@ -62,6 +80,13 @@ def replicas_on_one_machine(model: Model) -> Iterator[Limit]:
         for name, count in Counter(task.node.machine for task in tasks if task.node.shared).items():
             if count > 1:
                 detail = f"{count} of {len(tasks)} replicas"
-                yield Limit("single-point.hypervisor-replicas", f"{service} on {name}", count, 1,
-                            ("services", service), False, detail,
-                            "label the nodes with their machine and spread over it")  # fmt: skip
+                yield Limit(
+                    "single-point.hypervisor-replicas",
+                    f"{service} on {name}",
+                    count,
+                    1,
+                    ("services", service),
+                    False,
+                    detail,
+                    "label the nodes with their machine and spread over it",
+                )

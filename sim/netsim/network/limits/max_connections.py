@@ -35,8 +35,12 @@ def program_connections(model: Model) -> Iterator[Limit]:
             continue
         kept, asking, written = 0, 0, True
         for name, caller in callers.items():
-            calls = [call for _, call in written_calls(caller) if party_of(scenario, call.to) == party]
-            pools = [call.connection.pool for call in calls if "connection" in call.model_fields_set]
+            calls = [
+                call for _, call in written_calls(caller) if party_of(scenario, call.to) == party
+            ]
+            pools = [
+                call.connection.pool for call in calls if "connection" in call.model_fields_set
+            ]
             if calls:
                 count = len(model.party_tasks(name))
                 written &= len(pools) == len(calls)
@@ -54,8 +58,16 @@ def program_connections(model: Model) -> Iterator[Limit]:
         if not written:
             help = f"calls: [{{to: {party}, connection: {{pool: N}}}}] says what is kept; beyond {most * tasks // asking} for each the next one is refused"
         room = "services" if party in scenario.services else "containers"
-        yield Limit("connections", f"a task of {party}", used, most, (room, party), False,
-                    f"connections that its callers keep open{guess}", help)  # fmt: skip
+        yield Limit(
+            "connections",
+            f"a task of {party}",
+            used,
+            most,
+            (room, party),
+            False,
+            f"connections that its callers keep open{guess}",
+            help,
+        )
 
 
 def binding(model: Model) -> Iterator[Limit]:

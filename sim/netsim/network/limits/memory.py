@@ -16,7 +16,10 @@ MIB = 2**20
 @rule
 def limits(model: Model) -> Iterator[Limit]:
     """Of each container, in MiB."""
-    for room, parties in (("services", model.scenario.services), ("containers", model.scenario.containers)):
+    for room, parties in (
+        ("services", model.scenario.services),
+        ("containers", model.scenario.containers),
+    ):
         for name, spec in parties.items():
             base, most = spec.memory.base, spec.resources.limits.memory
             if base and most:
@@ -27,8 +30,17 @@ def limits(model: Model) -> Iterator[Limit]:
                     if base > most
                     else None
                 )
-                yield Limit("memory.limit", name, round(base / MIB), round(most / MIB), path, True, detail, help,
-                            later=True)  # fmt: skip
+                yield Limit(
+                    "memory.limit",
+                    name,
+                    round(base / MIB),
+                    round(most / MIB),
+                    path,
+                    True,
+                    detail,
+                    help,
+                    later=True,
+                )
 
 
 @rule
@@ -48,8 +60,17 @@ def nodes(model: Model) -> Iterator[Limit]:
             if taken > node.memory
             else None
         )
-        yield Limit("memory.node", name, round(taken / MIB), round(node.memory / MIB), ("nodes", node.group, "memory"), True,
-                    "MiB that the processes on it take, without requests", help, later=True)  # fmt: skip
+        yield Limit(
+            "memory.node",
+            name,
+            round(taken / MIB),
+            round(node.memory / MIB),
+            ("nodes", node.group, "memory"),
+            True,
+            "MiB that the processes on it take, without requests",
+            help,
+            later=True,
+        )
 
 
 @rule
@@ -63,6 +84,13 @@ def unknown(model: Model) -> Iterator[Limit]:
         node = model.nodes[name]
         if node.memory is None and taken and node.group not in told:
             told.add(node.group)
-            yield Limit("memory.unknown", name, round(taken / MIB), None, ("nodes", node.group), False,
-                        "MiB of memory are reserved on a node of which the scenario does not say how much it has: here all tasks find room, on a real one some may not",
-                        f"nodes.{node.group}.memory")  # fmt: skip
+            yield Limit(
+                "memory.unknown",
+                name,
+                round(taken / MIB),
+                None,
+                ("nodes", node.group),
+                False,
+                "MiB of memory are reserved on a node of which the scenario does not say how much it has: here all tasks find room, on a real one some may not",
+                f"nodes.{node.group}.memory",
+            )

@@ -52,7 +52,9 @@ class Needs:
         """One node's."""
         return self.nodes.setdefault(node, Need())
 
-    def move(self, source: dict[str, float], target: dict[str, float], rate: float, size: int) -> None:
+    def move(
+        self, source: dict[str, float], target: dict[str, float], rate: float, size: int
+    ) -> None:
         """Messages between nodes; a share of the sources and targets each. What stays on a node meets no card."""
         for name, share in source.items():
             if name != OUTSIDE:
@@ -62,7 +64,11 @@ class Needs:
                 self.of(name).into.add(rate * share * (1 - source.get(name, 0.0)), size)
 
     def ask(
-        self, source: dict[str, float], target: dict[str, float], rate: float, sizes: tuple[int, int]
+        self,
+        source: dict[str, float],
+        target: dict[str, float],
+        rate: float,
+        sizes: tuple[int, int],
     ) -> None:
         """Requests one way and answers back."""
         self.move(source, target, rate, sizes[0])
@@ -106,7 +112,9 @@ def _where(model: Model, party: str) -> dict[str, float]:
 @rule
 def capped_cards(model: Model) -> Iterator[Limit]:
     """The node of each group that needs most of its card's packets per second, and of its baseline, in either direction."""
-    if all(group.nic.burst is None and group.nic.pps is None for group in model.scenario.nodes.values()):
+    if all(
+        group.nic.burst is None and group.nic.pps is None for group in model.scenario.nodes.values()
+    ):
         return
     needed = needs(model)
     for group, spec in model.scenario.nodes.items():
@@ -118,17 +126,39 @@ def capped_cards(model: Model) -> Iterator[Limit]:
         if not mine:
             continue
         if spec.nic.pps is not None:
-            used, name = max((max(need.out.packets, need.into.packets), name) for need, name in mine)
-            help = "a larger instance, more nodes, or larger messages" if used > spec.nic.pps else None
-            yield Limit("card.packets", name, round(used), round(spec.nic.pps), ("nodes", group, "nic", "pps"), False,
-                        "packets a second, at least, in the busier direction", help)  # fmt: skip
+            used, name = max(
+                (max(need.out.packets, need.into.packets), name) for need, name in mine
+            )
+            help = (
+                "a larger instance, more nodes, or larger messages" if used > spec.nic.pps else None
+            )
+            yield Limit(
+                "card.packets",
+                name,
+                round(used),
+                round(spec.nic.pps),
+                ("nodes", group, "nic", "pps"),
+                False,
+                "packets a second, at least, in the busier direction",
+                help,
+            )
         if spec.nic.burst is not None:
-            used, name = max((max(need.out.bytes, need.into.bytes) * 8 / MBIT, name) for need, name in mine)
+            used, name = max(
+                (max(need.out.bytes, need.into.bytes) * 8 / MBIT, name) for need, name in mine
+            )
             most = spec.nic.burst.baseline / MBIT
             help = (
                 "a larger instance or more nodes: above the baseline the burst credit shrinks"
                 if used > most
                 else None
             )
-            yield Limit("card.baseline", name, round(used, 1), round(most, 1), ("nodes", group, "nic"), False,
-                        "Mbit/s, at least, in the busier direction", help)  # fmt: skip
+            yield Limit(
+                "card.baseline",
+                name,
+                round(used, 1),
+                round(most, 1),
+                ("nodes", group, "nic"),
+                False,
+                "Mbit/s, at least, in the busier direction",
+                help,
+            )

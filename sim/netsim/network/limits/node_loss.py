@@ -26,7 +26,9 @@ def stranding(model: Model) -> set[str]:
 
 def _without_a_place(model: Model) -> Iterator[tuple[list[Node], dict[str, tuple[int, int, str]]]]:
     """Nodes with the same fate, and `_left_over` of each of them."""
-    placed = {name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()}
+    placed = {
+        name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()
+    }
     for alike in _alike(model)[:MAX_NODES]:
         yield alike, _left_over(model, placed, alike[0])
 
@@ -42,8 +44,16 @@ def places(model: Model) -> Iterator[Limit]:
             told.setdefault((service, left, text), []).extend(node.name for node in alike)
     for (service, left, text), names in told.items():
         where = names[0] if len(names) == 1 else f"{names[0]} (and {len(names) - 1} like it)"
-        yield Limit("single-point.place", where, left, None, ("services", service), False, text,
-                    "a node more that has room and meets the constraints")  # fmt: skip
+        yield Limit(
+            "single-point.place",
+            where,
+            left,
+            None,
+            ("services", service),
+            False,
+            text,
+            "a node more that has room and meets the constraints",
+        )
 
 
 @rule
@@ -60,8 +70,16 @@ def addresses(model: Model) -> Iterator[Limit]:
         used = plan.wanted.get("", 0) + more
         if plan.wanted.get("", 0) <= room < used:
             prefix = 32 - (used + 1).bit_length()
-            yield Limit("single-point.addresses", f"{plan.name} without {node}", used, room, cause(model, plan.name), False,
-                        f"{more} more if {node} dies: its tasks are replaced and keep theirs", f"a /{prefix} is large enough")  # fmt: skip
+            yield Limit(
+                "single-point.addresses",
+                f"{plan.name} without {node}",
+                used,
+                room,
+                cause(model, plan.name),
+                False,
+                f"{more} more if {node} dies: its tasks are replaced and keep theirs",
+                f"a /{prefix} is large enough",
+            )
 
 
 def _moving(model: Model) -> Iterator[Task]:
@@ -76,7 +94,9 @@ def _moving(model: Model) -> Iterator[Task]:
 def _alike(model: Model) -> list[list[Node]]:
     """Nodes that differ in their names alone, those with most tasks first."""
     tasks: dict[str, Counter[str]] = {}
-    for (name, party), count in Counter((task.node.name, task.party) for task in _moving(model)).items():
+    for (name, party), count in Counter(
+        (task.node.name, task.party) for task in _moving(model)
+    ).items():
         tasks.setdefault(name, Counter())[party] = count
     named = " ".join(
         rule
@@ -113,6 +133,8 @@ def _left_over(
         service = model.scenario.services[name]
         left = count - len(rest.spread(service, here[name], count))
         if left:
-            why = rest.explained(service, here[name], model.nodes.values(), lambda node: node is not lost)
+            why = rest.explained(
+                service, here[name], model.nodes.values(), lambda node: node is not lost
+            )
             unplaced[name] = left, count, why
     return unplaced

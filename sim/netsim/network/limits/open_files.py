@@ -42,6 +42,13 @@ def open_files(model: Model) -> Iterator[Limit]:
         room_for = most(model, party, set(map(model.scenario.release, groups)))
         if used > NEAR * room_for > 0:
             room = "services" if party in model.scenario.services else "containers"
-            yield Limit("open-files", f"a task of {party}", round(used), room_for, (room, party), False,
-                        "connections, each an open file: the soft limit of processes in containers",
-                        "ulimits: {nofile: 65536}, or a server that raises its limit itself (nginx: worker_rlimit_nofile)")  # fmt: skip
+            yield Limit(
+                "open-files",
+                f"a task of {party}",
+                round(used),
+                room_for,
+                (room, party),
+                False,
+                "connections, each an open file: the soft limit of processes in containers",
+                "ulimits: {nofile: 65536}, or a server that raises its limit itself (nginx: worker_rlimit_nofile)",
+            )

@@ -30,11 +30,19 @@ def published(model: Model) -> Iterator[Limit]:
                 where = f"{node}:{port.published}/{port.protocol}"
                 detail = f"owners: {other.party} and {port.party}"
                 path = _path(model, port)
-                yield Limit("published-port", where, 2, 1, path, True, detail, "publish another port")
+                yield Limit(
+                    "published-port", where, 2, 1, path, True, detail, "publish another port"
+                )
     if on_node:
         node, used = on_node.most_common(1)[0]
         yield Limit(
-            "published-ports", node, used, MAX_PORT, _path(model, model.ports[0]), True, "published ports"
+            "published-ports",
+            node,
+            used,
+            MAX_PORT,
+            _path(model, model.ports[0]),
+            True,
+            "published ports",
         )
 
 
@@ -47,7 +55,9 @@ def reserved(model: Model) -> Iterator[Limit]:
         what = own.get((port.published, port.protocol))
         if what is not None:
             where = f"{port.published}/{port.protocol}"
-            yield Limit("reserved-port", where, 2, 1, _path(model, port), True, f"{what} and {port.party}")
+            yield Limit(
+                "reserved-port", where, 2, 1, _path(model, port), True, f"{what} and {port.party}"
+            )
 
 
 @rule

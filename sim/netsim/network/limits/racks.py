@@ -19,11 +19,27 @@ def oversubscription(model: Model) -> Iterator[Limit]:
     leaves = model.fabric.leaf_spine
     for rack, nodes in racks(model).items():
         assert leaves is not None
-        cards, uplinks = sum(node.nic.rate for node in nodes) / GBIT, leaves.spines * leaves.uplink / GBIT
-        detail = f"Gbit/s of {len(nodes)} cards on {leaves.spines} uplinks: {cards / uplinks:.3g} to 1"
-        help = "more spines, faster uplinks, or fewer nodes in the rack" if cards > uplinks else None
-        yield Limit("oversubscription", f"rack {rack}", round(cards, 3), round(uplinks, 3), ("fabric", "leaf_spine"), False,
-                    detail, help, near=1.0)  # fmt: skip
+        cards, uplinks = (
+            sum(node.nic.rate for node in nodes) / GBIT,
+            leaves.spines * leaves.uplink / GBIT,
+        )
+        detail = (
+            f"Gbit/s of {len(nodes)} cards on {leaves.spines} uplinks: {cards / uplinks:.3g} to 1"
+        )
+        help = (
+            "more spines, faster uplinks, or fewer nodes in the rack" if cards > uplinks else None
+        )
+        yield Limit(
+            "oversubscription",
+            f"rack {rack}",
+            round(cards, 3),
+            round(uplinks, 3),
+            ("fabric", "leaf_spine"),
+            False,
+            detail,
+            help,
+            near=1.0,
+        )
 
 
 @rule
@@ -36,8 +52,17 @@ def quorum_at_one_place(model: Model) -> Iterator[Limit]:
     for kind, place_of in _kinds(model):
         for place, count in Counter(place_of(model, node) for node in managers).items():
             detail = f"{count} of {len(managers)} managers, of which {spare} can be lost"
-            yield Limit(f"single-point.{kind}-quorum", f"{kind} {place}", count, spare, ("nodes",), False, detail,
-                        f"spread the managers over more {kind}s" if count > spare else None, near=1.0)  # fmt: skip
+            yield Limit(
+                f"single-point.{kind}-quorum",
+                f"{kind} {place}",
+                count,
+                spare,
+                ("nodes",),
+                False,
+                detail,
+                f"spread the managers over more {kind}s" if count > spare else None,
+                near=1.0,
+            )
 
 
 @rule
@@ -51,9 +76,17 @@ def replicas_at_one_place(model: Model) -> Iterator[Limit]:
             place, most = counts.most_common(1)[0] if counts else ("", 0)
             if len(tasks) > 1:
                 help = f"spread {service} over {kind}s: a preference, or a constraint that more of them meet"
-                yield Limit(f"single-point.{kind}-replicas", f"{service} in {kind} {place}", most, len(tasks) - 1,
-                            ("services", service), False, f"{most} of {len(tasks)} replicas in one {kind}",
-                            help if most == len(tasks) else None, near=1.0)  # fmt: skip
+                yield Limit(
+                    f"single-point.{kind}-replicas",
+                    f"{service} in {kind} {place}",
+                    most,
+                    len(tasks) - 1,
+                    ("services", service),
+                    False,
+                    f"{most} of {len(tasks)} replicas in one {kind}",
+                    help if most == len(tasks) else None,
+                    near=1.0,
+                )
 
 
 def _kinds(model: Model) -> list[tuple[str, Callable[[Model, Node], str]]]:

@@ -71,7 +71,10 @@ def of_generation(profile: HostProfile, generation: str) -> HostProfile:
     speed = speeds()[generation]
     if speed == 1:
         return profile
-    stages = {name: cost if name in WAITS else _slower(cost, speed) for name, cost in profile.stages.items()}
+    stages = {
+        name: cost if name in WAITS else _slower(cost, speed)
+        for name, cost in profile.stages.items()
+    }
     return replace(profile, stages=stages, speed=speed)
 
 
@@ -99,7 +102,9 @@ def on_sockets(profile: HostProfile, sockets: int) -> HostProfile:
         return profile
     factor = 1 + (remote_copy() - 1) * (sockets - 1) / sockets
     copies = {
-        name: replace(profile.stages[name], per_byte_fs=round(profile.stages[name].per_byte_fs * factor))
+        name: replace(
+            profile.stages[name], per_byte_fs=round(profile.stages[name].per_byte_fs * factor)
+        )
         for name in COPIES
     }
     return replace(profile, stages={**profile.stages, **copies})

@@ -93,7 +93,18 @@ def load_profile(name: str, base_dir: str | os.PathLike[str] = ".") -> HostProfi
     if not name.endswith((".yaml", ".yml")) and "/" not in name and not os.path.exists(path):
         help = suggest(name, SHIPPED, "profiles")
         raise ScenarioError(
-            [Problem(path, 0, 0, "UNKNOWN_PROFILE", "", "stock, tuned, lab or a YAML file", show(name), help)]
+            [
+                Problem(
+                    path,
+                    0,
+                    0,
+                    "UNKNOWN_PROFILE",
+                    "",
+                    "stock, tuned, lab or a YAML file",
+                    show(name),
+                    help,
+                )
+            ]
         )
     return _read(read_text(path), path)
 
@@ -107,7 +118,9 @@ def _shipped(name: str) -> HostProfile:
 def zero_profile() -> HostProfile:
     """Nothing costs anything: what is left is links, queues and application work."""
     nothing = StageCost(source="by definition", confidence="high")
-    return HostProfile("zero", "Nothing costs anything", DEFAULT_QUANTUM_PS, dict.fromkeys(STAGES, nothing))
+    return HostProfile(
+        "zero", "Nothing costs anything", DEFAULT_QUANTUM_PS, dict.fromkeys(STAGES, nothing)
+    )
 
 
 def _read(text: str, file: str) -> HostProfile:
@@ -128,11 +141,18 @@ class _Reader:
         self.problems = problems
 
     def wrong(
-        self, path: tuple[str, ...], code: str, expected: str, found: object, help: str | None = None,
+        self,
+        path: tuple[str, ...],
+        code: str,
+        expected: str,
+        found: object,
+        help: str | None = None,
         of_key: bool = False,
-    ) -> None:  # fmt: skip
+    ) -> None:
         file, line, col = self.tree.place(path, of_key=of_key)
-        self.problems.append(Problem(file, line, col, code, ".".join(path), expected, show(found), help))
+        self.problems.append(
+            Problem(file, line, col, code, ".".join(path), expected, show(found), help)
+        )
 
     def known(self, path: tuple[str, ...], keys: object, valid: tuple[str, ...]) -> bool:
         """Whether it is a mapping; unknown keys of it are problems."""
@@ -141,7 +161,14 @@ class _Reader:
             return False
         for key in keys:
             if key not in valid:
-                self.wrong((*path, key), "UNKNOWN_KEY", "a known key", key, suggest(key, valid, "keys"), True)
+                self.wrong(
+                    (*path, key),
+                    "UNKNOWN_KEY",
+                    "a known key",
+                    key,
+                    suggest(key, valid, "keys"),
+                    True,
+                )
         return True
 
     def profile(self) -> HostProfile:
@@ -189,7 +216,10 @@ class _Reader:
                     number = self.number(("kernel", name), value, most)
                     if number < low:
                         self.wrong(
-                            ("kernel", name), "OUT_OF_RANGE", f"a number from {low:g} to {most:g}", value
+                            ("kernel", name),
+                            "OUT_OF_RANGE",
+                            f"a number from {low:g} to {most:g}",
+                            value,
                         )
                     values[name] = number
         return values
@@ -215,11 +245,16 @@ class _Reader:
         unit = self.unit(path, value)
         if "value" not in value:
             self.wrong(path, "MISSING", "the key value", None)
-        return max(1, round(self.number((*path, "value"), value.get("value", 1), 1e18 / unit) * unit))
+        return max(
+            1, round(self.number((*path, "value"), value.get("value", 1), 1e18 / unit) * unit)
+        )
 
     def stage(self, name: str, value: object) -> StageCost:
         path = ("stages", name)
-        times, shares = ("fixed", "per_packet", "per_byte", "chain", "poll", "held"), ("per_core", "cross")
+        times, shares = (
+            ("fixed", "per_packet", "per_byte", "chain", "poll", "held"),
+            ("per_core", "cross"),
+        )
         keys = (*times, *shares, "unit", "source", "confidence")
         if not self.known(path, value, keys):
             return StageCost()
@@ -232,10 +267,14 @@ class _Reader:
         fixed, packet, byte, chain, poll, held = (
             self.number((*path, key), value.get(key, 0), 1e15 / unit) * unit for key in times
         )
-        core, cross = (round(self.number((*path, key), value.get(key, 0), 10) * 1000) for key in shares)
+        core, cross = (
+            round(self.number((*path, key), value.get(key, 0), 10) * 1000) for key in shares
+        )
         source = str(value.get("source", "user"))
         costs = (round(fixed), round(packet), round(byte * FS_PER_PS))
-        return StageCost(*costs, source, str(confidence), core, round(chain), cross, round(poll), round(held))
+        return StageCost(
+            *costs, source, str(confidence), core, round(chain), cross, round(poll), round(held)
+        )
 
     def unit(self, path: tuple[str, ...], value: dict[str, object]) -> int:
         """Picoseconds of the unit that a value names; ns without one."""

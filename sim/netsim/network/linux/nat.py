@@ -50,7 +50,9 @@ def choose_port(tables, space, port, evicts):
         for i in range(attempts):
             candidate = low + (start + i) % size
             flow_id = flow_of_tuple(tables, space, candidate)
-            if flow_id < 0 or (evicts and attempts - i <= HARDER and evict(tables, flow_id, candidate)):
+            if flow_id < 0 or (
+                evicts and attempts - i <= HARDER and evict(tables, flow_id, candidate)
+            ):
                 return candidate
         if attempts >= size or attempts < MIN_ATTEMPTS:
             return 0

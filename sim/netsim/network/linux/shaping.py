@@ -20,7 +20,9 @@ THOUSAND = 1000
 LONGEST_NS = 10**7  # 10 ms: with any rate the product stays within 64 bits
 
 
-def credit_now(credit: int, since_ps: int, now_ps: int, baseline: int, most: int) -> tuple[int, int]:
+def credit_now(
+    credit: int, since_ps: int, now_ps: int, baseline: int, most: int
+) -> tuple[int, int]:
     """Credit after the whole microseconds that have passed since a time, and the time up to which that counts them.
 
     ``credit`` and ``most`` in millionths of a byte, ``baseline`` in bytes/s.
@@ -28,7 +30,9 @@ def credit_now(credit: int, since_ps: int, now_ps: int, baseline: int, most: int
     passed = max(0, now_ps - since_ps) // US
     missing = max(0, most - credit)
     # No more microseconds than fill it: the product stays within 64 bits.
-    return credit + min(missing, min(passed, missing // baseline + 1) * baseline), since_ps + passed * US
+    return credit + min(
+        missing, min(passed, missing // baseline + 1) * baseline
+    ), since_ps + passed * US
 
 
 def spend(credit: int, since_ps: int, wire_bytes: int, baseline: int) -> tuple[int, int, int]:

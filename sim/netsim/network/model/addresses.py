@@ -48,9 +48,15 @@ def plan_networks(scenario: Scenario, problems: Problems) -> dict[str, NetworkPl
         if not plan.subnet:
             subnet_found = next(pools[plan.driver.scope], None)
             if subnet_found is None:
-                path = ("networks", name) if name in scenario.networks else ("swarm", "default_addr_pool")
+                path = (
+                    ("networks", name)
+                    if name in scenario.networks
+                    else ("swarm", "default_addr_pool")
+                )
                 help = "give it, or others, a subnet of its own" if path[0] == "networks" else None
-                problems.add(path, "POOL_EMPTY", f"a free subnet for {name}", "none left in the pool", help)
+                problems.add(
+                    path, "POOL_EMPTY", f"a free subnet for {name}", "none left in the pool", help
+                )
                 continue
             plan.subnet = str(subnet_found)
         plan.gateway = dotted(usable(IPv4Network(plan.subnet))[0])
@@ -121,7 +127,9 @@ class AddressPlan:
     def give(self, tasks: Iterable[Task]) -> None:
         """Fill in VIPs, balancers and the tasks' addresses."""
         members: dict[str, list[Task]] = {name: [] for name in self.plans}
-        alike: dict[tuple[Collection[str], str | None, bool], set[str]] = {}  # tasks of a service mostly are
+        alike: dict[
+            tuple[Collection[str], str | None, bool], set[str]
+        ] = {}  # tasks of a service mostly are
         for task in tasks:
             key = (task.networks, task.egress, task.service in self.meshed)
             if key not in alike:
@@ -140,7 +148,9 @@ class AddressPlan:
             own = name in problems.scenario.networks
             path = ("networks", name) if own else ("swarm", "default_addr_pool_mask_length")
             help = (
-                "give the network a larger subnet" if own else "set swarm.default_addr_pool_mask_length: 20"
+                "give the network a larger subnet"
+                if own
+                else "set swarm.default_addr_pool_mask_length: 20"
             )
             space = f"room for {room(self.plans[name].subnet)}"
             problems.add(path, "SUBNET_FULL", f"room for all addresses of {where}", space, help)
@@ -165,16 +175,22 @@ class AddressPlan:
                 without.add(key)
             else:
                 into[key] = address
-        cut_off = {task.name for task in members if task.service in without or task.node.name in without}
+        cut_off = {
+            task.name for task in members if task.service in without or task.node.name in without
+        }
         giver.give(len(cut_off - giver.fixed.keys()))  # they count as wanted; none is left
         self.starved |= cut_off
         self._tasks(giver, [task for task in members if task.name not in cut_off], plan.name)
 
-    def _infrastructure(self, plan: NetworkPlan, members: list[Task]) -> Iterator[tuple[dict[str, str], str]]:
+    def _infrastructure(
+        self, plan: NetworkPlan, members: list[Task]
+    ) -> Iterator[tuple[dict[str, str], str]]:
         """Virtual addresses of services and load balancers of nodes: where to put them, and for whom."""
         if not plan.driver.balanced or not self.balanced:
             return
-        for service in dict.fromkeys(task.service for task in members if task.service and _virtual(task)):
+        for service in dict.fromkeys(
+            task.service for task in members if task.service and _virtual(task)
+        ):
             yield plan.vips, service
         present = {task.node.name for task in members}
         for node in self.nodes:
@@ -201,7 +217,9 @@ def attachments(networks: Iterable[str], egress: str | None, mesh: str | None) -
 
 def _fixed(container: Task, network: str) -> str | None:
     """The address that a container asks for on a network, as tasks of services cannot."""
-    return next(filter(None, (fixed_address(name) for name in container.networks if name == network)), None)
+    return next(
+        filter(None, (fixed_address(name) for name in container.networks if name == network)), None
+    )
 
 
 def _virtual(task: Task) -> bool:

@@ -118,7 +118,9 @@ def check_labels(scenario: Scenario, problems: Problems) -> None:
     leaves, wan = scenario.fabric.leaf_spine, scenario.fabric.wan
     for spec in (leaves, wan):
         for group, nodes in scenario.nodes.items():
-            if spec is not None and any(nodes.label(spec.label, i) is None for i in range(nodes.count)):
+            if spec is not None and any(
+                nodes.label(spec.label, i) is None for i in range(nodes.count)
+            ):
                 expected = f"a label {spec.label} for each node, which the fabric goes by"
                 problems.add(("nodes", group, "labels"), "MISSING", expected, "none")
     if wan is not None:
@@ -136,5 +138,7 @@ def check_labels(scenario: Scenario, problems: Problems) -> None:
             rack, site = nodes.label(leaves.label, i) or "", nodes.label(wan.label, i) or ""
             if sites.setdefault(rack, site) != site:
                 expected = f"{leaves.label} {rack} on one {wan.label}"
-                problems.add(("nodes", group, "labels"), "BAD_VALUE", expected, f"{sites[rack]} and {site}")
+                problems.add(
+                    ("nodes", group, "labels"), "BAD_VALUE", expected, f"{sites[rack]} and {site}"
+                )
                 return

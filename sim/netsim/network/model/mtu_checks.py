@@ -77,7 +77,10 @@ def largest_sent(model: Model) -> Iterator[Sent]:
     for plan, nodes in _senders(model):
         sizes = [(plan.driver.underlay_mtu(plan.spec, node.nic.mtu), node) for node in nodes]
         if sizes and (plan.driver.tells(plan.spec) or plan.driver.fragments(plan.spec)):
-            most = max(size if told_in_vain(plan, node) else min(size, node.nic.mtu) for size, node in sizes)
+            most = max(
+                size if told_in_vain(plan, node) else min(size, node.nic.mtu)
+                for size, node in sizes
+            )
             sizes = [(most, node) for _, node in sizes]
         sent = [Sent(plan, node, size) for size, node in sizes if size]
         if sent:
@@ -116,6 +119,8 @@ def mtu_help(sent: Sent) -> str:
     help = f"set networks.{sent.plan.name}.mtu: {fitting_mtu(sent)}"
     if told_in_vain(sent.plan, sent.node) is None:
         return help
-    mended = ", ".join(f"{major}.{minor}.{release}" for (major, minor), release in RIGHT_CHECKSUM.items())
+    mended = ", ".join(
+        f"{major}.{minor}.{release}" for (major, minor), release in RIGHT_CHECKSUM.items()
+    )
     version = sent.node.profile.kernel["version"]
     return f"{help}; Linux {version} tells senders with a wrong checksum, {mended} and from 6.5 on rightly"

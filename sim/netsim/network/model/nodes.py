@@ -36,7 +36,9 @@ def build_nodes(scenario: Scenario, problems: Problems) -> dict[str, Node]:
         if spec.kernel is not None:
             profile = replace(profile, kernel=in_version(profile.kernel, Version(spec.kernel)))
         for i in range(spec.count):
-            labels = {key: value for key in spec.labels if (value := spec.label(key, i)) is not None}
+            labels = {
+                key: value for key in spec.labels if (value := spec.label(key, i)) is not None
+            }
             name = f"{group}-{i + 1}"
             machine = placed.get(name, name)
             node = Node(
@@ -68,7 +70,9 @@ def _virtual(nic: Nic) -> Nic:
     Linux 6.17 and without its host (VIRTIO_NET_F_HOST_UDP_TUNNEL_GSO), and moby#37214 measured 3.25 of 19.3 Gbit/s over an overlay."""
     if "offloads" in nic.model_fields_set:
         return nic
-    return nic.model_copy(update={"offloads": tuple(one for one in nic.offloads if one != TUNNEL_TSO)})
+    return nic.model_copy(
+        update={"offloads": tuple(one for one in nic.offloads if one != TUNNEL_TSO)}
+    )
 
 
 def _profile(name: str, base_dir: str, group: str, problems: Problems) -> HostProfile | None:
@@ -83,7 +87,11 @@ def _profile(name: str, base_dir: str, group: str, problems: Problems) -> HostPr
             if problem.line:
                 problems.found.append(problem)
             else:
-                shown = show(name) if problem.found == show(name) else f"{show(name)} ({problem.found})"
+                shown = (
+                    show(name) if problem.found == show(name) else f"{show(name)} ({problem.found})"
+                )
                 expected = "a profile: stock, tuned, lab or a YAML file that can be read"
-                problems.add(("nodes", group, "profile"), problem.code, expected, shown, problem.help)
+                problems.add(
+                    ("nodes", group, "profile"), problem.code, expected, shown, problem.help
+                )
         return None

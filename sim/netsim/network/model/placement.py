@@ -43,7 +43,9 @@ class Placer(Ranking):
         self, name: str, service: Service, slot: int, candidates: list[Node], here: Counter[str]
     ) -> None:
         """One problem in the swarm's own words: how many nodes, and why not."""
-        told = self.explained(service, here, candidates if service.is_global and candidates else None)
+        told = self.explained(
+            service, here, candidates if service.is_global and candidates else None
+        )
         path: tuple[str, ...] = ("services", name)
         help = None
         if not candidates and service.placement.constraints:

@@ -17,7 +17,9 @@ class Problems:
         self.scenario = scenario
         self.found: list[Problem] = []
 
-    def add(self, path: PathTuple, code: str, expected: str, found: str, help: str | None = None) -> None:
+    def add(
+        self, path: PathTuple, code: str, expected: str, found: str, help: str | None = None
+    ) -> None:
         """One problem with the value at ``path``; ``found`` is told as it is."""
         line, col = self.scenario.line_of(path)
         file = self.scenario.source or "<scenario>"

@@ -109,7 +109,11 @@ class Ranking:
         cpus, memory, _ = self._wanted(service)
         if cpus and self.reserved[node.name] + cpus > node.cores * NANO:
             return "cpus"
-        if memory and node.memory is not None and self.reserved_bytes[node.name] + memory > node.memory:
+        if (
+            memory
+            and node.memory is not None
+            and self.reserved_bytes[node.name] + memory > node.memory
+        ):
             return "memory"
         return None
 
@@ -130,7 +134,8 @@ class Ranking:
             if reason is not None:
                 refusals[reason] += 1
         told = "; ".join(
-            reason.on(refusals[reason]) for reason in sorted(refusals, key=lambda r: (-refusals[r], ORDER[r]))
+            reason.on(refusals[reason])
+            for reason in sorted(refusals, key=lambda r: (-refusals[r], ORDER[r]))
         )
         return f"no suitable node ({told})" if told else "no suitable node"
 

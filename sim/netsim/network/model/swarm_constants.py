@@ -134,7 +134,10 @@ class Engine:
 @cache
 def engine(release: str) -> Engine:
     """That of a release."""
-    work = [round(fact(f"{name}_work_s", release) * PS_PER_S) for name in ("start", "network", "service")]
+    work = [
+        round(fact(f"{name}_work_s", release) * PS_PER_S)
+        for name in ("start", "network", "service")
+    ]
     rest = ("start_interval", "remembers_failed", "cuts_at_stop")
     return Engine(*work, *(bool(fact(name, release)) for name in rest))
 

@@ -65,14 +65,18 @@ class Walk:
         self.header_bytes = UDP_BYTES if udp else TCP_BYTES
         self.mss_bytes = mtu_bytes - self.header_bytes  # payload of a full packet
         self.plan = plan
-        self.vanish = -1  # above which payload packets vanish in the tunnel that was passed last; none: -1
+        self.vanish = (
+            -1
+        )  # above which payload packets vanish in the tunnel that was passed last; none: -1
         self.fits = -1  # up to which payload packets stay whole,
         self.fragments = 1  # and into how many the others are cut
         self.sent_mtu = 0  # of the card where they were cut
         self.stages: list[PathStage] = []
         self.lro = False  # the card has merged its packets
         self.cut = False  # from here on every wire packet is an skb of its own
-        self.neighbour: Units | None = None  # what a virtual switch hands on from a guest of the same machine
+        self.neighbour: Units | None = (
+            None  # what a virtual switch hands on from a guest of the same machine
+        )
         self.pieces = 0
         self.queue_bytes = 0
 
@@ -104,13 +108,26 @@ class Walk:
             crowd = (cost.per_core_ppt, cost.chain_ps) if context == Context.SOFTIRQ else (0, 0)
             self.stages.append(
                 PathStage(
-                    name, node.name, context, node.cpu_station, cost.fixed_ps, cost.per_packet_ps, cost.per_byte_fs,
-                    added_bytes(name), name == "ipvs.new" or (self.udp and name == "ipvs.hit"), most, 1, *crowd, cost.poll_ps,
+                    name,
+                    node.name,
+                    context,
+                    node.cpu_station,
+                    cost.fixed_ps,
+                    cost.per_packet_ps,
+                    cost.per_byte_fs,
+                    added_bytes(name),
+                    name == "ipvs.new" or (self.udp and name == "ipvs.hit"),
+                    most,
+                    1,
+                    *crowd,
+                    cost.poll_ps,
                     cost.held_ps,
                 )
-            )  # fmt: skip
+            )
             if name == "nic.rx":
-                self.cut = not self.udp and (not set(node.nic.offloads) >= GRO or self.fragments > 1)
+                self.cut = not self.udp and (
+                    not set(node.nic.offloads) >= GRO or self.fragments > 1
+                )
                 self.pieces = UNMERGED if self.cut else 0
                 self._reassemble(node, context)
             if name in MERGE:
@@ -132,10 +149,17 @@ class Walk:
             cost = self._cost(node, name, False)
             self.stages.append(
                 PathStage(
-                    name, node.name, context, node.cpu_station, cost.fixed_ps, cost.per_packet_ps, cost.per_byte_fs,
-                    poll_ps=cost.poll_ps, steered=1 + self.cut if name == "rps.backlog" else 0,
+                    name,
+                    node.name,
+                    context,
+                    node.cpu_station,
+                    cost.fixed_ps,
+                    cost.per_packet_ps,
+                    cost.per_byte_fs,
+                    poll_ps=cost.poll_ps,
+                    steered=1 + self.cut if name == "rps.backlog" else 0,
                 )
-            )  # fmt: skip
+            )
 
     def _fragment(self, node: Node, context: Context) -> None:
         """The kernel cuts what is put into a tunnel and then is larger than the card's MTU: a unit into packets first, since
@@ -149,7 +173,11 @@ class Walk:
         if takes is not None:
             most_bytes = self.vanish = min(most_bytes, takes - self.header_bytes)
         room = (node.nic.mtu - IP_BYTES) // 8 * 8
-        if not plan.driver.fragments(plan.spec) or most_bytes + headers <= node.nic.mtu or room <= 0:
+        if (
+            not plan.driver.fragments(plan.spec)
+            or most_bytes + headers <= node.nic.mtu
+            or room <= 0
+        ):
             return
         self._segment(node, context)
         self.fits, self.sent_mtu = node.nic.mtu - headers, node.nic.mtu
@@ -167,10 +195,16 @@ class Walk:
         cost = node.profile.cost(name)
         self.stages.append(
             PathStage(
-                name, node.name, context, node.cpu_station, 0, cost.per_packet_ps * self.fragments, cost.per_byte_fs,
+                name,
+                node.name,
+                context,
+                node.cpu_station,
+                0,
+                cost.per_packet_ps * self.fragments,
+                cost.per_byte_fs,
                 over_bytes=self.fits,
             )
-        )  # fmt: skip
+        )
 
     def _cost(self, node: Node, name: str, ends: bool) -> StageCost:
         """What a stage costs here: for each wire packet where these are skbs of their own, and more where a flow's packets
@@ -222,21 +256,30 @@ class Walk:
         # Of n packets the first one is there already: it is the unit itself.
         self.stages.append(
             PathStage(
-                "gso.segment", node.name, context, node.cpu_station, -cost.per_packet_ps, cost.per_packet_ps,
+                "gso.segment",
+                node.name,
+                context,
+                node.cpu_station,
+                -cost.per_packet_ps,
+                cost.per_packet_ps,
                 cost.per_byte_fs,
             )
-        )  # fmt: skip
+        )
         self.cut = True
 
     def _headers(self) -> int:
         """Bytes of a packet that stand around TCP's payload here. A card's MTU does not count frames and VLAN tags."""
-        added = sum(stage.bytes_added for stage in self.stages if not stage.stage.startswith("vlan."))
+        added = sum(
+            stage.bytes_added for stage in self.stages if not stage.stage.startswith("vlan.")
+        )
         return added - ETHERNET_BYTES
 
     def send(self, node: Node, *names: str) -> Walk:
         """The sending thread: socket, then the stages that its system call goes through."""
         socket = (SOCKET,) if self.opens and node.profile.cost(SOCKET).takes else ()
-        return self.run(node, Context.THREAD, "udp.send" if self.udp else "tcp.send", *socket, *names)
+        return self.run(
+            node, Context.THREAD, "udp.send" if self.udp else "tcp.send", *socket, *names
+        )
 
     def receive(self, node: Node, *names: str) -> Walk:
         """Softirq up to the socket, and the acknowledgement that TCP sends from there."""
@@ -256,7 +299,13 @@ class Walk:
             fixed, packet = 0, packet + fixed // UNMERGED
         self.stages.append(
             PathStage(
-                ACK, node.name, Context.SOFTIRQ, node.cpu_station, fixed, packet, over_bytes=self.mss_bytes
+                ACK,
+                node.name,
+                Context.SOFTIRQ,
+                node.cpu_station,
+                fixed,
+                packet,
+                over_bytes=self.mss_bytes,
             )
         )
         return self
@@ -280,9 +329,16 @@ class Walk:
         most = self.fits if self.fragments > 1 else None
         self.stages.append(
             PathStage(
-                name, node, Context.LINK, station, bytes_added=added, most_bytes=most, lanes=lanes, fragments=self.fragments
+                name,
+                node,
+                Context.LINK,
+                station,
+                bytes_added=added,
+                most_bytes=most,
+                lanes=lanes,
+                fragments=self.fragments,
             )
-        )  # fmt: skip
+        )
         return self
 
     def depart(self, node: Node) -> Walk:
@@ -315,7 +371,12 @@ class Walk:
     def between(self, source: Node | None, target: Node | None) -> Walk:
         """From the switch of one node to that of another, or from and to the edge, which stands at the spines."""
         model, fabric = self.model, self.model.fabric
-        if source is not None and target is not None and source.uplink and source.machine == target.machine:
+        if (
+            source is not None
+            and target is not None
+            and source.uplink
+            and source.machine == target.machine
+        ):
             self.neighbour = Units.CUT if self.cut else Units.WHOLE
             return self  # the virtual switch joins them
         self.neighbour = None
@@ -330,7 +391,9 @@ class Walk:
         if fabric.wan is not None and source is not None and target is not None:
             site = site_of(model, source)
             if site != site_of(model, target):
-                self._port(site, WAN, 1).delay(site, "wire", fabric.wan.one_way(site, site_of(model, target)))
+                self._port(site, WAN, 1).delay(
+                    site, "wire", fabric.wan.one_way(site, site_of(model, target))
+                )
         if climbs and there is not None:
             self._port(there, DOWN, fabric.leaf_spine.spines if fabric.leaf_spine else 1)
         if target is not None and target.uplink is not None:
@@ -345,7 +408,9 @@ class Walk:
 
     def from_outside(self, node: Node) -> Walk:
         """From an outside host to a node: half a round trip, then the switch."""
-        self.delay(OUTSIDE, OUTSIDE, self.model.outside.rtt // 2, self.header_bytes + ETHERNET_BYTES)
+        self.delay(
+            OUTSIDE, OUTSIDE, self.model.outside.rtt // 2, self.header_bytes + ETHERNET_BYTES
+        )
         return self.between(None, node).arrive(node)
 
     def to_outside(self, node: Node) -> Walk:
@@ -360,7 +425,9 @@ def forwards(model: Model, node: Node) -> bool:
     mesh has a door, or something runs on another network than its node's own."""
     if any(port.mode == "ingress" for port in model.ports):
         return True
-    return any(task.node is node and set(task.networks) - {"host", "none"} for task in model.tasks.values())
+    return any(
+        task.node is node and set(task.networks) - {"host", "none"} for task in model.tasks.values()
+    )
 
 
 def _with_beside(node: Node, names: tuple[str, ...]) -> list[str]:
@@ -371,7 +438,9 @@ def _with_beside(node: Node, names: tuple[str, ...]) -> list[str]:
         if (node.uplink is not None if guests else node.profile.cost(stage).takes)
     }
     return [
-        step for name in names for step in (name, *(stage for stage, after in there.items() if name in after))
+        step
+        for name in names
+        for step in (name, *(stage for stage, after in there.items() if name in after))
     ]
 
 

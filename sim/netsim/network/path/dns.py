@@ -92,7 +92,9 @@ def asking(model: Model, reached: Reach, src: str, target: str) -> Asking | None
     name = target.partition(":")[0]
     if src == OUTSIDE or name in model.nodes or AT in target or reached.kind in UNNAMED:
         return None
-    if reached.kind in ("nat", "routed") and name != OUTSIDE:  # a node's process, at an address of its node
+    if (
+        reached.kind in ("nat", "routed") and name != OUTSIDE
+    ):  # a node's process, at an address of its node
         return None
     upstream = model.outside.rtt if name == OUTSIDE else 0
     if src not in model.tasks:

@@ -28,7 +28,9 @@ def deciding(model: Model, src: str, target: str) -> Deciding:
     """What decides for this pair."""
     name = target.partition(":")[0]
     if src == OUTSIDE:
-        return Deciding.PORT if name in model.containers and model.ports_of(name) else Deciding.FIXED
+        return (
+            Deciding.PORT if name in model.containers and model.ports_of(name) else Deciding.FIXED
+        )
     if src not in model.tasks or name == src:
         return Deciding.FIXED
     party = party_of(model, name)
@@ -51,11 +53,15 @@ def choices(model: Model, src: str, target: str) -> tuple[str, ...]:
     elif what == Deciding.ROUTE:
         networks = _default_routes(model, src)
     elif what == Deciding.PORT and model.addresses[first].driver.publishes:
-        networks = (n for n in _default_routes(model, target.partition(":")[0]) if carries_ports(model, n))
+        networks = (
+            n for n in _default_routes(model, target.partition(":")[0]) if carries_ports(model, n)
+        )
     else:
         return (first,)
     return tuple(
-        dict.fromkeys((first, *(network for network in networks if _leads(model, src, target, network))))
+        dict.fromkeys(
+            (first, *(network for network in networks if _leads(model, src, target, network)))
+        )
     )
 
 
@@ -68,7 +74,9 @@ def carries_ports(model: Model, network: str) -> bool:
 def default_route(model: Model, container: str, networks: Iterable[str]) -> str | None:
     """The network of a container's default route while it is on these."""
     mine = model.tasks[container].networks
-    known = (network for network in mine if network in set(networks))  # with what is said of the attachment
+    known = (
+        network for network in mine if network in set(networks)
+    )  # with what is said of the attachment
     return gateway_network((n, model.addresses[n].spec, gateway_priority(n)) for n in known)
 
 
@@ -84,7 +92,9 @@ def _default_routes(model: Model, container: str) -> list[str]:
     routes = [default_route(model, container, on)]
     for operation in sorted(model.scenario.operations, key=lambda o: o.at):
         on |= {network for name, network in (operation.connect or {}).items() if name == container}
-        on -= {network for name, network in (operation.disconnect or {}).items() if name == container}
+        on -= {
+            network for name, network in (operation.disconnect or {}).items() if name == container
+        }
         routes.append(default_route(model, container, on))
     return [network for network in dict.fromkeys(routes) if network is not None]
 

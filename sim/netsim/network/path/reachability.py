@@ -6,7 +6,14 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from netsim.network.drivers.gateway import name_order
-from netsim.network.model.entities import OUTSIDE, Model, NetworkPlan, PublishedPort, Task, once_per_model
+from netsim.network.model.entities import (
+    OUTSIDE,
+    Model,
+    NetworkPlan,
+    PublishedPort,
+    Task,
+    once_per_model,
+)
 from netsim.scenario.call_graph import at_node
 from netsim.scenario.problems import nearest
 from netsim.scenario.schema.attachments import gateway_priority
@@ -94,7 +101,10 @@ def _at_node(model: Model, src: str, name: str, port: str, node: str, by: str | 
         assert model.mesh is not None
         kind, vias = ("vip", ()) if own else ("ingress", (node,))
         return Reach(kind, "ipvs", _newest_first(tasks), vias, model.mesh, leaves=leaves)
-    network, names = _door(model, here, by if src == OUTSIDE else None), tuple(task.name for task in here)
+    network, names = (
+        _door(model, here, by if src == OUTSIDE else None),
+        tuple(task.name for task in here),
+    )
     if network is None:
         raise ReachError(f"{name} has no network that carries published ports of its node")
     if own and network == HOST:
@@ -117,19 +127,26 @@ def _from_outside(model: Model, name: str, port: str, by: str | None = None) -> 
     network = _door(model, tasks, by) if reached is not None else _exposed(model, tasks)
     if reached is None and network is None:
         known = ", ".join(f"{name}:{p.published}" for p in model.ports_of(name))
-        raise ReachError(f"{name} publishes {known or 'no port'}, so it cannot be reached from outside so")
+        raise ReachError(
+            f"{name} publishes {known or 'no port'}, so it cannot be reached from outside so"
+        )
     if network is None:
         raise ReachError(f"{name} has no network that carries published ports of its node")
     plan = model.addresses[network]
     # What has an address of the underlay is asked there; a published port is asked at a node.
     entries = set(model.nodes if plan.driver.exposed and network != HOST else model.entry_nodes())
-    here = Reach("host", None, tuple(task.name for task in tasks if task.node.name in entries), (), network)
+    here = Reach(
+        "host", None, tuple(task.name for task in tasks if task.node.name in entries), (), network
+    )
     if not stands_for_node(model, here):
         return here
     # Of the tasks that a node has one after the other, the later ones stand with the first.
     order = {node: i for i, node in enumerate(dict.fromkeys(task.node.name for task in tasks))}
     return replace(
-        here, candidates=tuple(sorted(here.candidates, key=lambda name: order[model.tasks[name].node.name]))
+        here,
+        candidates=tuple(
+            sorted(here.candidates, key=lambda name: order[model.tasks[name].node.name])
+        ),
     )
 
 
@@ -189,13 +206,17 @@ def _from_node(model: Model, src: str, name: str, port: str) -> Reach:
     if reached is not None and reached.mode == "ingress":
         return _node_to_mesh(model, tasks)
     if here:
-        return _node_to_own(model, src, here) if reached is None else _node_to_published(model, here)
+        return (
+            _node_to_own(model, src, here) if reached is None else _node_to_published(model, here)
+        )
     network = _door(model, tasks) if reached is not None else _exposed(model, tasks)
     if network is not None:
         return Reach("host", None, tuple(task.name for task in tasks), (), network)
     where = tasks[0].node.name if tasks else "no node"
     known = ", ".join(f"{name}:{p.published}" for p in model.ports_of(name))
-    raise ReachError(f"{name} is on {where} and publishes {known or 'no port'}, so {src} cannot reach it so")
+    raise ReachError(
+        f"{name} is on {where} and publishes {known or 'no port'}, so {src} cannot reach it so"
+    )
 
 
 def _node_to_mesh(model: Model, tasks: list[Task]) -> Reach:
@@ -225,7 +246,11 @@ def _node_to_own(model: Model, src: str, tasks: list[Task]) -> Reach:
         why = plan.driver.host_barrier(plan.spec) or why
         if plan.driver.publishes and plan.driver.host_barrier(plan.spec) is None:
             return Reach("node", None, names, (), network)
-    reason = f"{tasks[0].networks[0]} {why}" if why else "none of its networks has an interface on the node"
+    reason = (
+        f"{tasks[0].networks[0]} {why}"
+        if why
+        else "none of its networks has an interface on the node"
+    )
     raise ReachError(f"{src} cannot reach {names[0]}: {reason}")
 
 
@@ -262,7 +287,9 @@ def _to_underlay(model: Model, source: Task, name: str, by: str | None = None) -
             return Reach("loopback", None, (name,))
     elif not _routed(model, plan):
         number = plan.driver.vlan(plan.spec)
-        raise ReachError(f"{source.name} cannot reach {name}: the switch does not route VLAN {number}")
+        raise ReachError(
+            f"{source.name} cannot reach {name}: the switch does not route VLAN {number}"
+        )
     nat = name != source.node.name and "nat.snat" in plan.driver.egress(plan.spec, False)
     return Reach("nat" if nat else "routed", None, (name,), (), gateway)
 
@@ -280,7 +307,9 @@ def _bridge_of(model: Model, source: Task) -> str | None:
 def _to_hosted(model: Model, source: Task, name: str, tasks: list[Task], by: str | None) -> Reach:
     """To a process in a node's own namespace, at an address of its node."""
     if len(tasks) > 1:
-        raise ReachError(f"{name} runs on {len(tasks)} nodes, each with an address of its own: name one task")
+        raise ReachError(
+            f"{name} runs on {len(tasks)} nodes, each with an address of its own: name one task"
+        )
     (task,) = tasks
     reached = _to_underlay(model, source, task.node.name, by)
     return Reach(reached.kind, None, (task.name,), (), reached.network)
@@ -299,11 +328,16 @@ def _inside(model: Model, source: Task, name: str, by_vip: bool, by: str | None)
         plan = model.addresses[network]
         # Mostly it does not matter where the source is: thousands of tasks then get the same answer, made once.
         near, far = _barrier(model, plan, True), _barrier(model, plan, False)
-        known, key = _reached(model), (name, network, by_vip, source.node.name if near != far else "")
+        known, key = (
+            _reached(model),
+            (name, network, by_vip, source.node.name if near != far else ""),
+        )
         if key in known:
             return known[key]
         there = [
-            (task, near if task.node is source.node else far) for task in tasks if network in task.networks
+            (task, near if task.node is source.node else far)
+            for task in tasks
+            if network in task.networks
         ]
         able = [task for task, why in there if why is None]
         if able or not tasks:
@@ -346,7 +380,12 @@ def _on(model: Model, plan: NetworkPlan, name: str, tasks: list[Task], by_vip: b
 def _barrier(model: Model, plan: NetworkPlan, same: bool) -> str | None:
     """Why two endpoints of a network do not reach each other, on the ``same`` node or on two."""
     why = plan.driver.barrier(plan.spec, same)
-    if why is None and same and plan.driver.hairpin(plan.spec) and not model.fabric.reflective_relay:
+    if (
+        why is None
+        and same
+        and plan.driver.hairpin(plan.spec)
+        and not model.fabric.reflective_relay
+    ):
         return "needs a switch that sends frames back (fabric: {reflective_relay: true})"
     if why is None and not same and model.fabric.vlans:
         number = plan.driver.vlan(plan.spec)
@@ -365,7 +404,10 @@ def _networks_of(model: Model, name: str) -> set[str]:
 @once_per_model
 def _networks_of_services(model: Model) -> dict[str, set[str]]:
     return {
-        name: {*spec.networks, *(network for task in model.party_tasks(name) for network in task.networks)}
+        name: {
+            *spec.networks,
+            *(network for task in model.party_tasks(name) for network in task.networks),
+        }
         for name, spec in model.scenario.services.items()
     }
 
@@ -383,4 +425,6 @@ def _exists(model: Model, name: str) -> None:
 def _unknown(model: Model, name: str) -> str:
     names = [OUTSIDE, *model.services, *model.tasks, *model.nodes]
     close = nearest(name, names)
-    return f"{name} is no task, service, container or node" + (f"; did you mean {close}?" if close else "")
+    return f"{name} is no task, service, container or node" + (
+        f"; did you mean {close}?" if close else ""
+    )

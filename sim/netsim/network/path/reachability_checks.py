@@ -21,14 +21,19 @@ def check_ways(model: Model, problems: Problems) -> None:
             try:
                 reach(model, name, target)
             except ReachError as error:
-                problems.add(path, "NO_WAY", f"a way from {source} to {as_asked(target)}", str(error))
+                problems.add(
+                    path, "NO_WAY", f"a way from {source} to {as_asked(target)}", str(error)
+                )
                 break
 
 
 def _asked(model: Model) -> Iterator[tuple[PathTuple, str, str]]:
     for name, load in model.scenario.load.items():
         yield ("load", name, "to"), load.from_, load.to
-    for room, parties in (("services", model.scenario.services), ("containers", model.scenario.containers)):
+    for room, parties in (
+        ("services", model.scenario.services),
+        ("containers", model.scenario.containers),
+    ):
         for name, party in parties.items():
             for way, call in written_calls(party):
                 if not (_balanced(model, name) and _balanced(model, call.to.partition(":")[0])):

@@ -9,7 +9,14 @@ from netsim.network.drivers.ingress import Ingress
 from netsim.network.linux.qdisc import queues
 from netsim.network.linux.sysctl import tunnels_tell
 from netsim.network.linux.tcp import tcp_table
-from netsim.network.model.entities import OUTSIDE, Model, NetworkPlan, Node, card_station, once_per_model
+from netsim.network.model.entities import (
+    OUTSIDE,
+    Model,
+    NetworkPlan,
+    Node,
+    card_station,
+    once_per_model,
+)
 from netsim.network.model.fabric import fabric_ports
 from netsim.network.model.mtu_checks import told_in_vain
 from netsim.network.path.builder import TCP_BYTES, Walk
@@ -35,19 +42,28 @@ def request_path(
     mtu = _mtu(model, reached, plan, source, target, model.nodes[via] if via else None, udp)
     walk = Walk(model, mtu, plan, udp, new)
     if reached.kind == "ingress":
-        assert via is not None and target is not None
-        _mesh_request(walk, plan, source, _leaving(model, reached, False, new), model.nodes[via], target, new)
+        assert via is not None
+        assert target is not None
+        _mesh_request(
+            walk, plan, source, _leaving(model, reached, False, new), model.nodes[via], target, new
+        )
     elif reached.kind == "host":
-        _across(walk, source, target, _leaving(model, reached, False, new), driver.publish(network, new))
+        _across(
+            walk, source, target, _leaving(model, reached, False, new), driver.publish(network, new)
+        )
     elif reached.kind == "vip" and isinstance(driver, Ingress):
-        assert source is not None and target is not None
+        assert source is not None
+        assert target is not None
         _own_mesh_request(walk, plan, source, _leaving(model, reached, True, new), target, new)
     elif reached.kind in ("vip", "direct"):
         before = driver.balance(network, new) if reached.kind == "vip" else ()
         _inside(walk, plan, source, target, before, ())
     elif source is not None and source is target:
         walk.send(
-            source, *_leaving(model, reached, True, new), *_own_node(plan, reached.kind, new), "ip.recv"
+            source,
+            *_leaving(model, reached, True, new),
+            *_own_node(plan, reached.kind, new),
+            "ip.recv",
         ).deliver(source)
     else:
         _across(walk, source, target, driver.egress(network, new), ())
@@ -62,12 +78,14 @@ def reply_path(model: Model, reached: Reach, src: str, dst: str, via: str | None
     mtu = _mtu(model, reached, plan, target, source, model.nodes[via] if via else None)
     walk = Walk(model, mtu, plan)
     if reached.kind == "ingress":
-        assert via is not None and target is not None
+        assert via is not None
+        assert target is not None
         _mesh_reply(walk, plan, source, _back(model, reached, False), model.nodes[via], target)
     elif reached.kind == "host":
         _across(walk, target, source, driver.publish_reply(network), _back(model, reached, False))
     elif reached.kind == "vip" and isinstance(driver, Ingress):
-        assert source is not None and target is not None
+        assert source is not None
+        assert target is not None
         _own_mesh_reply(walk, plan, source, _back(model, reached, True), target)
     elif reached.kind in ("vip", "direct"):
         after = driver.balance_reply(network) if reached.kind == "vip" else ()
@@ -132,17 +150,31 @@ def _own_mesh_request(
     if source is target:
         walk.send(source, *before, *driver.local(network), *after, "ip.recv").deliver(target)
     else:
-        _across(walk, source, target, (*before, *driver.leave(network)), (*driver.enter(network), *after))
+        _across(
+            walk,
+            source,
+            target,
+            (*before, *driver.leave(network)),
+            (*driver.enter(network), *after),
+        )
 
 
-def _own_mesh_reply(walk: Walk, plan: NetworkPlan, source: Node, back: tuple[str, ...], target: Node) -> None:
+def _own_mesh_reply(
+    walk: Walk, plan: NetworkPlan, source: Node, back: tuple[str, ...], target: Node
+) -> None:
     driver, network = plan.driver, plan.spec
     assert isinstance(driver, Ingress)
     before, after = driver.from_task(), (*_unrouted(driver.door_reply(network)), *back)
     if source is target:
         walk.send(target, *before, *driver.local(network), *after, "ip.recv").deliver(source)
     else:
-        _across(walk, target, source, (*before, *driver.leave(network)), (*driver.enter(network), *after))
+        _across(
+            walk,
+            target,
+            source,
+            (*before, *driver.leave(network)),
+            (*driver.enter(network), *after),
+        )
 
 
 def _inside(
@@ -160,11 +192,21 @@ def _inside(
         local = driver.local(network)
         walk.send(sender, *before, *local, *after, "ip.recv").deliver(receiver)
     else:
-        _across(walk, sender, receiver, (*before, *driver.leave(network)), (*driver.enter(network), *after))
+        _across(
+            walk,
+            sender,
+            receiver,
+            (*before, *driver.leave(network)),
+            (*driver.enter(network), *after),
+        )
 
 
 def _across(
-    walk: Walk, sender: Node | None, receiver: Node | None, before: tuple[str, ...], after: tuple[str, ...]
+    walk: Walk,
+    sender: Node | None,
+    receiver: Node | None,
+    before: tuple[str, ...],
+    after: tuple[str, ...],
 ) -> None:
     """Over the wire, from a node or the outside (None) to another; ``before`` the sender's card, ``after`` the
     receiver's."""
@@ -194,7 +236,9 @@ def _mesh_request(
         walk.from_outside(via)
     else:
         walk.send(source, *leaving, "nic.xmit").hop(source, via)
-    walk.run(via, Context.SOFTIRQ, "nic.rx", *driver.door(network, new))  # who reads is not chosen yet
+    walk.run(
+        via, Context.SOFTIRQ, "nic.rx", *driver.door(network, new)
+    )  # who reads is not chosen yet
     if via is target:
         walk.receive(target, *driver.local(network), *driver.to_task(new)).deliver(target)
         return
@@ -203,7 +247,12 @@ def _mesh_request(
 
 
 def _mesh_reply(
-    walk: Walk, plan: NetworkPlan, source: Node | None, back: tuple[str, ...], via: Node, target: Node
+    walk: Walk,
+    plan: NetworkPlan,
+    source: Node | None,
+    back: tuple[str, ...],
+    via: Node,
+    target: Node,
 ) -> None:
     driver, network = plan.driver, plan.spec
     assert isinstance(driver, Ingress)
@@ -241,7 +290,9 @@ def _mtu(
     is put into a tunnel that tells its senders: then it is the card of the node where the tunnel begins.
     """
     own = reached.kind == "direct" and plan.driver.name == HOST and sender is receiver
-    if reached.kind == "loopback" or own:  # lo takes 65,536 bytes, which is more than a unit of TCP has
+    if (
+        reached.kind == "loopback" or own
+    ):  # lo takes 65,536 bytes, which is more than a unit of TCP has
         return tcp_table().unit_bytes + TCP_BYTES
     driver, network = plan.driver, plan.spec
     nodes = [node for node in (sender, receiver, via) if node is not None]
@@ -276,9 +327,13 @@ def link_specs(model: Model) -> Mapping[str, LinkSpec]:
             )
         sends, receives = cards[id(node.nic)]
         # One after the other, as who spreads over them counts on.
-        specs |= dict.fromkeys(node.tx_stations, sends) | dict.fromkeys(node.switch_stations, receives)
+        specs |= dict.fromkeys(node.tx_stations, sends) | dict.fromkeys(
+            node.switch_stations, receives
+        )
         for names in (node.tx_stations, node.switch_stations) if node.nic.bond is not None else ():
-            specs |= {name: replace(specs[name], cable=cable) for cable, name in enumerate(names, 1)}
+            specs |= {
+                name: replace(specs[name], cable=cable) for cable, name in enumerate(names, 1)
+            }
     for name, spec in model.scenario.hypervisors.items():
         if spec.nic is not None:
             specs[card_station(name, spec.nic)] = _sending(spec.nic)

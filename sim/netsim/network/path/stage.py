@@ -72,14 +72,18 @@ class PathStage:
     #: TCP payload of the largest packet that a card takes, or that goes over a link as it is; None: any.
     most_bytes: int | None = None
     lanes: int = 1  # of LINK: so many transmitters side by side, STATION1 on; a flow keeps to one
-    per_core_ppt: int = 0  # of SOFTIRQ: what it costs beside others (netsim.network.linux.contention)
+    per_core_ppt: int = (
+        0  # of SOFTIRQ: what it costs beside others (netsim.network.linux.contention)
+    )
     chain_ps: int = 0
     #: What begins anew: of receive work when the core was quiet, a card's interrupt first of all; of a sending thread with each message.
     poll_ps: int = 0
     held_ps: int = 0  # of a sender: what the end of a write costs more that TCP cuts in two
     fragments: int = 1  # of LINK: into so many a larger packet has been cut
     steered: int = 0  # of SOFTIRQ: it runs on the core of the flow, in whose backlog a unit is one skb (1) or one for each packet (2)
-    over_bytes: int = -1  # it costs nothing for units of at most so many bytes, whose packets need not be cut
+    over_bytes: int = (
+        -1
+    )  # it costs nothing for units of at most so many bytes, whose packets need not be cut
 
     @property
     def crowded(self) -> bool:

@@ -7,7 +7,14 @@ from typing import Any
 
 from netsim.network.model.entities import Model
 from netsim.network.path.dns import asking, lookup_cost
-from netsim.network.path.routes import Reach, ReachError, link_specs, reach, reply_path, request_path
+from netsim.network.path.routes import (
+    Reach,
+    ReachError,
+    link_specs,
+    reach,
+    reply_path,
+    request_path,
+)
 from netsim.network.path.stage import Context, LinkSpec, Path
 
 PAYLOAD_BYTES = 100
@@ -63,7 +70,13 @@ def _lookup(model: Model, reached: Reach, src: str, dst: str) -> list[dict[str, 
         ("outside", "-", cost.upstream_ps),
     )
     return [
-        {"stage": stage, "node": asked.node, "station": where, "ns": ps / PS_PER_NS, "bytes_added": 0}
+        {
+            "stage": stage,
+            "node": asked.node,
+            "station": where,
+            "ns": ps / PS_PER_NS,
+            "bytes_added": 0,
+        }
         for stage, where, ps in parts
         if ps
     ]

@@ -16,15 +16,20 @@ def check_datagrams(model: Model, problems: Problems) -> None:
         room = largest_datagram(model, load.from_, load.to)
         if room is not None and load.datagram > room:
             problems.add(
-                ("load", name, "datagram"), "UNSUPPORTED", f"datagrams of at most {room} bytes, which fit into one packet",
-                f"{load.datagram} bytes: fragments", f"set load.{name}.datagram: {room}B, or a larger mtu",
-            )  # fmt: skip
+                ("load", name, "datagram"),
+                "UNSUPPORTED",
+                f"datagrams of at most {room} bytes, which fit into one packet",
+                f"{load.datagram} bytes: fragments",
+                f"set load.{name}.datagram: {room}B, or a larger mtu",
+            )
 
 
 def largest_datagram(model: Model, source: str, target: str) -> int | None:
     """Bytes of the largest datagram that is one packet on every way between two parties (B); None without any way."""
     paths: list[int] = []
-    sources = [task.name for task in model.services[source]] if source in model.services else [source]
+    sources = (
+        [task.name for task in model.services[source]] if source in model.services else [source]
+    )
     met = set()
     for src in sources:
         try:
@@ -33,8 +38,12 @@ def largest_datagram(model: Model, source: str, target: str) -> int | None:
             continue  # told elsewhere
         for via in ways.vias or (None,):
             for dst in ways.candidates:
-                nodes = tuple(model.tasks[end].node.name if end in model.tasks else end for end in (src, dst))
+                nodes = tuple(
+                    model.tasks[end].node.name if end in model.tasks else end for end in (src, dst)
+                )
                 if (nodes, via) not in met:
                     met.add((nodes, via))
-                    paths.append(request_path(model, ways, src, dst, via, False, udp=True).mss_bytes)
+                    paths.append(
+                        request_path(model, ways, src, dst, via, False, udp=True).mss_bytes
+                    )
     return min(paths, default=None)

@@ -15,7 +15,9 @@ _NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 def junit_xml(result: Result) -> str:
     """A violated expectation is a failure; one that cannot be decided is a skipped test that says so."""
     verdicts = result.data["expectations"]
-    count = {status: sum(e["status"] == status for e in verdicts) for status in ("fail", "inconclusive")}
+    count = {
+        status: sum(e["status"] == status for e in verdicts) for status in ("fail", "inconclusive")
+    }
     suite = ElementTree.Element(
         "testsuite",
         name=_clean(result.name),
@@ -27,7 +29,10 @@ def junit_xml(result: Result) -> str:
     )
     for expectation in verdicts:
         case = ElementTree.SubElement(
-            suite, "testcase", classname=_clean(f"netsim.{result.name}"), name=_clean(expectation["text"])
+            suite,
+            "testcase",
+            classname=_clean(f"netsim.{result.name}"),
+            name=_clean(expectation["text"]),
         )
         if result.source is not None and expectation.get("line"):
             case.set("file", _clean(relative(result.source)))

@@ -31,7 +31,8 @@ class Chart:
     def csv_uri(self) -> str:
         """All rows as CSV in a ``data:`` URI."""
         return (
-            "data:text/csv;base64," + base64.b64encode(csv_text(self.columns, self.rows, 6).encode()).decode()
+            "data:text/csv;base64,"
+            + base64.b64encode(csv_text(self.columns, self.rows, 6).encode()).decode()
         )
 
 
@@ -39,4 +40,6 @@ def cell_text(cell: Cell) -> str:
     """A cell as people read it."""
     if cell is None:
         return "-"
-    return f"{cell:.4g}" if isinstance(cell, float) else f"{cell:,}" if isinstance(cell, int) else cell
+    return (
+        f"{cell:.4g}" if isinstance(cell, float) else f"{cell:,}" if isinstance(cell, int) else cell
+    )

@@ -21,9 +21,12 @@ from netsim.results.result import Result
 MAX_BARS, MAX_WORKLOADS = 25, 6
 #: Verdict -> colour and sign.
 _LOOKS = {
-    "worse": (1, "triangle-up"), "better": (2, "triangle-down"), "changed": (6, "diamond"), "unclear": (4, "circle-open"),
+    "worse": (1, "triangle-up"),
+    "better": (2, "triangle-down"),
+    "changed": (6, "diamond"),
+    "unclear": (4, "circle-open"),
     "same": (0, "circle"),
-}  # fmt: skip
+}
 _BOTH = (
     ("latency_s", "p50", "s"),
     ("latency_s", "p99", "s"),
@@ -48,10 +51,14 @@ def render(comparison: Comparison) -> str:
         "compare.html.j2",
         comparison=comparison,
         verdict=verdict_text(comparison),
-        counts={word: sum(one.verdict == word for one in comparison.differences) for word in _LOOKS},
+        counts={
+            word: sum(one.verdict == word for one in comparison.differences) for word in _LOOKS
+        },
         inputs=input_rows(comparison),
         both=list(both(comparison)),
-        workloads=[(name, f"spread-{k}", f"stages-{k}") for k, name in enumerate(names[:MAX_WORKLOADS])],
+        workloads=[
+            (name, f"spread-{k}", f"stages-{k}") for k, name in enumerate(names[:MAX_WORKLOADS])
+        ],
         left_out=max(0, len(names) - MAX_WORKLOADS),
         charts=charts,
         figures=embedded({key: figure for key, (_, figure) in drawn.items()}),
@@ -67,10 +74,19 @@ def both(comparison: Comparison) -> Iterator[tuple[str, ...]]:
             sides = [data["workloads"][name] for data in (a, b)]
             for room, key, unit in _BOTH:
                 label = f"{name} {key or room.rpartition('_')[0].removesuffix('_per')}"
-                yield label, *(with_interval(side[room][key] if key else side[room], unit) for side in sides)
+                yield (
+                    label,
+                    *(
+                        with_interval(side[room][key] if key else side[room], unit)
+                        for side in sides
+                    ),
+                )
             yield f"{name} failed", *(_failed(side) for side in sides)
     yield "busiest place", *(_busiest(result) for result in comparison.results)
-    yield "its utilisation", *(with_interval(data["bottleneck"]["utilisation"], "share") for data in (a, b))
+    yield (
+        "its utilisation",
+        *(with_interval(data["bottleneck"]["utilisation"], "share") for data in (a, b)),
+    )
 
 
 def _busiest(result: Result) -> str:
@@ -89,13 +105,19 @@ def changes_chart(comparison: Comparison) -> Chart:
         sum(one.verdict == word for one in comparison.differences) for word in ("worse", "better")
     )
     told = f"{len(comparison.differences)} numbers: {worse} worse and {better} better beyond doubt and by over 1 %"
-    return Chart("What changed", f"{told}; the rest is the same, unclear, or no matter of better and worse.", columns,
-                 [row_text(one) for one in comparison.differences])  # fmt: skip
+    return Chart(
+        "What changed",
+        f"{told}; the rest is the same, unclear, or no matter of better and worse.",
+        columns,
+        [row_text(one) for one in comparison.differences],
+    )
 
 
 def shown(comparison: Comparison) -> list[Difference]:
     """The most important differences that have a share to draw."""
-    return [one for one in comparison.differences if one.change.relative.value is not None][:MAX_BARS]
+    return [one for one in comparison.differences if one.change.relative.value is not None][
+        :MAX_BARS
+    ]
 
 
 def changes_figure(comparison: Comparison) -> Drawing:
@@ -108,19 +130,36 @@ def changes_figure(comparison: Comparison) -> Drawing:
             continue
         middle = [100 * (one.change.relative.value or 0.0) for one in some]
         ends = [
-            [0.0 if end is None else abs(100 * end - value) for end, value in zip(side, middle, strict=True)]
+            [
+                0.0 if end is None else abs(100 * end - value)
+                for end, value in zip(side, middle, strict=True)
+            ]
             for side in (
                 [one.change.relative.high for one in some],
                 [one.change.relative.low for one in some],
             )
         ]
-        drawn.add("scatter",
-            x=middle, y=[escape(shortened(one.what, 34)) for one in some], mode="markers", name=verdict,
+        drawn.add(
+            "scatter",
+            x=middle,
+            y=[escape(shortened(one.what, 34)) for one in some],
+            mode="markers",
+            name=verdict,
             marker={"symbol": symbol, "size": 11, "color": series_colour(colour)},
-            error_x={"type": "data", "array": ends[0], "arrayminus": ends[1], "color": WHISKER, "thickness": 1.4, "width": 4},
-            customdata=[f"{quantity(one.change.a, one.unit)} to {quantity(one.change.b, one.unit)}" for one in some],
+            error_x={
+                "type": "data",
+                "array": ends[0],
+                "arrayminus": ends[1],
+                "color": WHISKER,
+                "thickness": 1.4,
+                "width": 4,
+            },
+            customdata=[
+                f"{quantity(one.change.a, one.unit)} to {quantity(one.change.b, one.unit)}"
+                for one in some
+            ],
             hovertemplate="%{y}: %{x:+.3g} % (%{customdata})<extra></extra>",
-        )  # fmt: skip
+        )
     drawn.add_vline(x=0, line={"color": WHISKER, "width": 1})
     order = list(dict.fromkeys(escape(shortened(one.what, 34)) for one in rows))
     drawn.update_yaxes(categoryorder="array", categoryarray=order)
@@ -148,13 +187,19 @@ def spread_figure(comparison: Comparison, name: str) -> Drawing:
     for k, (side, result) in enumerate(zip("AB", comparison.results, strict=True)):
         steps = [step for step in spread(result.data["workloads"][name]) if step.slower > 0]
         if steps:
-            drawn.add("scatter",
-                x=[step.high_s * 1000 for step in steps], y=[step.slower for step in steps], mode="lines", name=side,
+            drawn.add(
+                "scatter",
+                x=[step.high_s * 1000 for step in steps],
+                y=[step.slower for step in steps],
+                mode="lines",
+                name=side,
                 line={"color": series_colour(k), "width": 2, "dash": ("solid", "dash")[k]},
                 hovertemplate="%{y:.3%} take longer than %{x:.3g} ms",
-            )  # fmt: skip
+            )
     drawn.update_xaxes(type="log", title={"text": "latency (ms, logarithmic)"})
-    drawn.update_yaxes(type="log", title={"text": "share that takes longer"}, dtick=1, tickformat="~%")
+    drawn.update_yaxes(
+        type="log", title={"text": "share that takes longer"}, dtick=1, tickformat="~%"
+    )
     return styled(drawn, 300)
 
 
@@ -174,12 +219,16 @@ def _stages(comparison: Comparison, name: str) -> list[tuple[str, float, float]]
 
 def stages_chart(comparison: Comparison, name: str) -> Chart:
     """p99 by stage in both."""
-    rows = [(stage, a * 1000, b * 1000, (b - a) * 1000) for stage, a, b in _stages(comparison, name)]
+    rows = [
+        (stage, a * 1000, b * 1000, (b - a) * 1000) for stage, a, b in _stages(comparison, name)
+    ]
     reading = "Nothing is known of the stages."
     if rows:
         stage, a, b, more = max(rows, key=lambda row: abs(row[3]))
         reading = f"{stage} changes most: {quantity(a / 1000, 's')} of the p99 in A, {quantity(b / 1000, 's')} in B."
-    return Chart(f"{name}: p99 by stage", reading, ("stage", "A (ms)", "B (ms)", "change (ms)"), rows)
+    return Chart(
+        f"{name}: p99 by stage", reading, ("stage", "A (ms)", "B (ms)", "change (ms)"), rows
+    )
 
 
 def stages_figure(comparison: Comparison, name: str) -> Drawing:
@@ -189,10 +238,15 @@ def stages_figure(comparison: Comparison, name: str) -> Drawing:
     if not rows:
         return drawn
     for k, side in enumerate("AB"):
-        drawn.add("bar",
-            y=list(range(len(rows))), x=[row[k + 1] * 1000 for row in rows], name=side, orientation="h",
-            marker={"color": series_colour(k), "pattern": {"shape": ("", "/")[k]}}, hovertemplate="%{x:.3g} ms",
-        )  # fmt: skip
+        drawn.add(
+            "bar",
+            y=list(range(len(rows))),
+            x=[row[k + 1] * 1000 for row in rows],
+            name=side,
+            orientation="h",
+            marker={"color": series_colour(k), "pattern": {"shape": ("", "/")[k]}},
+            hovertemplate="%{x:.3g} ms",
+        )
     drawn.update_xaxes(title={"text": "part of the p99 (ms)"})
     drawn.update_layout(barmode="group")
     texts = [row[0] for row in rows]

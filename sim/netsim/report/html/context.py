@@ -11,12 +11,23 @@ from netsim.report.html.curve import curve_chart
 from netsim.report.html.data import error_share
 from netsim.report.html.glossary import error_text
 from netsim.report.html.infrastructure import credit_table, place_table
-from netsim.report.html.latencies import MAX_WORKLOADS, percentiles_chart, spread_chart, waterfall_chart
+from netsim.report.html.latencies import (
+    MAX_WORKLOADS,
+    percentiles_chart,
+    spread_chart,
+    waterfall_chart,
+)
 from netsim.report.html.limits import kept_text, risks
 from netsim.report.html.palette import workload_colours
 from netsim.report.html.request_path import way_chart, ways
 from netsim.report.html.summary import MAX_SHOWN, answer
-from netsim.report.html.timeline import MAX_MARKS, clock_chart, errors_chart, marks, throughput_chart
+from netsim.report.html.timeline import (
+    MAX_MARKS,
+    clock_chart,
+    errors_chart,
+    marks,
+    throughput_chart,
+)
 from netsim.report.html.topology import BANDS, groups, networks, topology_chart
 from netsim.report.html.utilization import busiest_node, heatmap_chart, places_chart
 from netsim.results.command_line import command_line
@@ -26,9 +37,14 @@ from netsim.results.result import Result
 from netsim.simulation.runner.cross_check import check_table
 
 QUANTILES = (
-    ("mean", "mean"), ("p50", "p50 (half)"), ("p90", "p90"), ("p95", "p95"), ("p99", "p99 (1 in 100 above)"),
-    ("p999", "p99.9"), ("max", "max"),
-)  # fmt: skip
+    ("mean", "mean"),
+    ("p50", "p50 (half)"),
+    ("p90", "p90"),
+    ("p95", "p95"),
+    ("p99", "p99 (1 in 100 above)"),
+    ("p999", "p99.9"),
+    ("max", "max"),
+)
 _MAX_TOLD = 3
 _ORDER = ("fail", "inconclusive", "pass")
 
@@ -81,7 +97,10 @@ def page(result: Result) -> dict[str, Any]:
         "expectations": judged,
         "marks": [f"{duration(mark.t_s)}: {mark.text}" for mark in happened[:MAX_MARKS]],
         "marks_left_out": max(0, len(happened) - MAX_MARKS),
-        "services": [*service_lines(data.get("services", {})), *queue_lines(data.get("queues", {}))],
+        "services": [
+            *service_lines(data.get("services", {})),
+            *queue_lines(data.get("queues", {})),
+        ],
         "groups": groups(result),
         "ways": [f"way-{k}" for k in range(len(ways(result)))],
         "places": place_table(result),
@@ -104,7 +123,9 @@ def felt_text(workloads: Mapping[str, Any]) -> str:
     told = []
     for name, numbers in workloads.items():
         half = numbers["latency_s"]["p50"]["value"]
-        done = "nothing is answered" if half is None else f"half is answered within {duration(half)}"
+        done = (
+            "nothing is answered" if half is None else f"half is answered within {duration(half)}"
+        )
         if "speed_bps" in numbers:
             done = with_interval(numbers["speed_bps"], "bit/s")
         told.append(f"{name}: {done}, {error_share(numbers) if numbers['failed'] else 'none'} fail")
@@ -115,9 +136,7 @@ def felt_text(workloads: Mapping[str, Any]) -> str:
 def _risk_text(count: int) -> str:
     if not count:
         return "All limits that can be counted are kept."
-    return (
-        f"{count} {'thing deserves' if count == 1 else 'things deserve'} a look; all other limits are kept."
-    )
+    return f"{count} {'thing deserves' if count == 1 else 'things deserve'} a look; all other limits are kept."
 
 
 def _ends(estimate: Mapping[str, float | None], unit: str) -> tuple[str, str]:
@@ -138,13 +157,25 @@ def _card(name: str, numbers: Mapping[str, Any], colour: str) -> dict[str, Any]:
         "name": name,
         "colour": colour,
         "offered": quantity(numbers["offered_per_s"]["value"], "/s"),
-        "numbers": [_ends(numbers["speed_bps"], "bit/s") if "speed_bps" in numbers else _ends(numbers["throughput_per_s"], "/s"), _ends(latency["p50"], "s"), _ends(latency["p99"], "s")],
+        "numbers": [
+            _ends(numbers["speed_bps"], "bit/s")
+            if "speed_bps" in numbers
+            else _ends(numbers["throughput_per_s"], "/s"),
+            _ends(latency["p50"], "s"),
+            _ends(latency["p99"], "s"),
+        ],
         "goodput": _ends(numbers["goodput_bps"], "bit/s"),
         "error_share": error_share(numbers),
         "outage": _ends(numbers["outage_s"], "s"),
-        "quantiles": [{"label": label, "number": _ends(latency[key], "s")} for key, label in QUANTILES],
+        "quantiles": [
+            {"label": label, "number": _ends(latency[key], "s")} for key, label in QUANTILES
+        ],
         "errors": [
-            {"meaning": error_text(cause) or cause, "count": f"{n:,}", "share": quantity(n / ended, "share")}
+            {
+                "meaning": error_text(cause) or cause,
+                "count": f"{n:,}",
+                "share": quantity(n / ended, "share"),
+            }
             for cause, n in sorted(numbers["errors"].items(), key=lambda item: (-item[1], item[0]))
         ],
-    }  # fmt: skip
+    }

@@ -22,7 +22,9 @@ _WIDE = 6
 
 def points(result: Result) -> list[dict[str, Any]]:
     """The points of ``answer.curve``, from small to large load; none in results of earlier versions."""
-    return sorted((result.data.get("answer") or {}).get("curve", []), key=lambda point: point["factor"])
+    return sorted(
+        (result.data.get("answer") or {}).get("curve", []), key=lambda point: point["factor"]
+    )
 
 
 def limit(result: Result) -> dict[str, float | None]:
@@ -41,9 +43,16 @@ def curve_chart(result: Result) -> Chart:
     """Every load that was tried."""
     load = axis(result)
     rows = [
-        (p["factor"] * load.per_factor, p["offered_per_s"], p["throughput_per_s"], _ms(p["p50_s"]), _ms(p["p99_s"]), _percent(p["errors"]))
+        (
+            p["factor"] * load.per_factor,
+            p["offered_per_s"],
+            p["throughput_per_s"],
+            _ms(p["p50_s"]),
+            _ms(p["p99_s"]),
+            _percent(p["errors"]),
+        )
         for p in points(result)
-    ]  # fmt: skip
+    ]
     columns = (load.title, "asked (1/s)", "answered (1/s)", "p50 (ms)", "p99 (ms)", "failing (%)")
     return Chart("Latency, throughput and errors over load", _reading(result), columns, rows)
 
@@ -80,7 +89,9 @@ def curve(result: Result) -> Drawing:
         return styled(Drawing(), 120)
     drawn = stacked(_HEIGHTS, 0.09, _TITLES)
     x = [p["factor"] * load.per_factor for p in dots]
-    colour = workload_colours(result.data["workloads"]).get(result.data["answer"].get("workload"), SUM)
+    colour = workload_colours(result.data["workloads"]).get(
+        result.data["answer"].get("workload"), SUM
+    )
     looks = (
         (1, "p50", [_ms(p["p50_s"]) for p in dots], colour, "dot", "%{y:.3g} ms"),
         (1, "p99", [_ms(p["p99_s"]) for p in dots], colour, "solid", "%{y:.3g} ms"),
@@ -89,10 +100,17 @@ def curve(result: Result) -> Drawing:
         (3, "failing", [_percent(p["errors"]) for p in dots], FAILS, "solid", "%{y:.3g} %"),
     )
     for row, name, y, ink, dash, shown in looks:
-        drawn.add("scatter",
-            x=x, y=y, name=name, mode="lines+markers", line={"color": ink, "dash": dash, "width": 2}, marker={"size": 5},
-            hovertemplate=f"{name}: {shown} at %{{x:.3g}} {load.title}<extra></extra>", row=row,
-        )  # fmt: skip
+        drawn.add(
+            "scatter",
+            x=x,
+            y=y,
+            name=name,
+            mode="lines+markers",
+            line={"color": ink, "dash": dash, "width": 2},
+            marker={"size": 5},
+            hovertemplate=f"{name}: {shown} at %{{x:.3g}} {load.title}<extra></extra>",
+            row=row,
+        )
     late = [_ms(p[key]) or 0.0 for p in dots for key in ("p50_s", "p99_s") if p[key]]
     _add_expected(drawn, result, late)
     wide = x[-1] > _WIDE * x[0] > 0
@@ -102,7 +120,10 @@ def curve(result: Result) -> Drawing:
     drawn.update_yaxes(row=1, **time_axis([one / 1000 for one in late], 1000, 5))
     drawn.update_yaxes(row=2, rangemode="tozero", nticks=4)
     drawn.update_yaxes(
-        row=3, range=[0, max(2.0, 110 * max(p["errors"] or 0 for p in dots))], ticksuffix=" %", nticks=3
+        row=3,
+        range=[0, max(2.0, 110 * max(p["errors"] or 0 for p in dots))],
+        ticksuffix=" %",
+        nticks=3,
     )
     styled(drawn, sum(_HEIGHTS) + 110)
     drawn.update_layout(showlegend=False, margin={"t": 44, "b": 44})
@@ -123,9 +144,15 @@ def _add_expected(drawn: Drawing, result: Result, late: list[float]) -> None:
         if late and min(late) < limit < max(late):
             drawn.add_hline(limit, line={"color": LIMIT, "width": 1, "dash": "dash"})
             drawn.add_annotation(
-                x=0, xref="x domain", xanchor="left", y=math.log10(limit), yanchor="bottom", text=escape(rest),
-                showarrow=False, font={"size": 11, "color": LIMIT},
-            )  # fmt: skip
+                x=0,
+                xref="x domain",
+                xanchor="left",
+                y=math.log10(limit),
+                yanchor="bottom",
+                text=escape(rest),
+                showarrow=False,
+                font={"size": 11, "color": LIMIT},
+            )
 
 
 def _axis(x: list[float], wide: bool, load: LoadAxis) -> dict[str, Any]:
@@ -135,9 +162,11 @@ def _axis(x: list[float], wide: bool, load: LoadAxis) -> dict[str, Any]:
         return {"range": [x[0] - room, x[-1] + room], "ticksuffix": "/s" if load.guessed else " ×"}
     ticks = [tick for tick in ROUND if x[0] <= tick <= x[-1]]
     return {
-        "type": "log", "range": [math.log10(x[0]) - 0.04, math.log10(x[-1]) + 0.04],
-        "tickvals": ticks, "ticktext": [load.text(tick) for tick in ticks],
-    }  # fmt: skip
+        "type": "log",
+        "range": [math.log10(x[0]) - 0.04, math.log10(x[-1]) + 0.04],
+        "tickvals": ticks,
+        "ticktext": [load.text(tick) for tick in ticks],
+    }
 
 
 def _mark(drawn: Drawing, result: Result, least: float | None) -> None:
@@ -149,14 +178,26 @@ def _mark(drawn: Drawing, result: Result, least: float | None) -> None:
     if least is not None and value == 0:
         value = None
     if value is not None:
-        low, high = (value if ends.get(end) is None else ends[end] or 0.0 for end in ("low", "high"))
+        low, high = (
+            value if ends.get(end) is None else ends[end] or 0.0 for end in ("low", "high")
+        )
         low = max(low, least or 0.0)
         drawn.add_band(low, high, fillcolor=LIMIT, opacity=0.18, line={"width": 0})
-    for x, text, colour in ((None if load.guessed else 1.0, "now", WHISKER), (value, "limit", LIMIT)):
+    for x, text, colour in (
+        (None if load.guessed else 1.0, "now", WHISKER),
+        (value, "limit", LIMIT),
+    ):
         if x is None:
             continue
         drawn.add_band(x, x, line={"color": colour, "width": 2})
         drawn.add_annotation(
-            x=x if least is None else math.log10(x), xref="x", y=1, yref="paper", yanchor="bottom", yshift=20, text=f"<b>{text}</b>",
-            showarrow=False, font={"color": colour},
-        )  # fmt: skip
+            x=x if least is None else math.log10(x),
+            xref="x",
+            y=1,
+            yref="paper",
+            yanchor="bottom",
+            yshift=20,
+            text=f"<b>{text}</b>",
+            showarrow=False,
+            font={"color": colour},
+        )

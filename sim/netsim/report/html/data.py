@@ -32,7 +32,10 @@ def parts(attribution: Mapping[str, Ends]) -> list[Part]:
         return []
     large = {stage: s for stage, s in seconds.items() if s / total >= SMALL and stage != OTHER}
     ordered = sorted(large.items(), key=lambda item: (-item[1], item[0]))
-    shown = [Part(stage, stage_text(stage), s, s / total, stage.startswith("queue:")) for stage, s in ordered]
+    shown = [
+        Part(stage, stage_text(stage), s, s / total, stage.startswith("queue:"))
+        for stage, s in ordered
+    ]
     rest = total - sum(large.values())
     if rest > total * 1e-9:
         shown.append(Part(OTHER, stage_text(OTHER), rest, rest / total, False))

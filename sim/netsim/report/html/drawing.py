@@ -28,7 +28,9 @@ class Drawing:
     def add(self, kind: str, row: int = 1, **trace: Any) -> None:
         """A trace of that kind (``scatter``, ``bar``, ``heatmap``) in a row of subplots."""
         place = (
-            {} if "anchor" not in self.layout["xaxis"] else {"xaxis": _nth("x", row), "yaxis": _nth("y", row)}
+            {}
+            if "anchor" not in self.layout["xaxis"]
+            else {"xaxis": _nth("x", row), "yaxis": _nth("y", row)}
         )
         self.data.append({"type": kind, **trace, **place})
 
@@ -45,7 +47,15 @@ class Drawing:
         for key in [key for key in self.layout if key.startswith("yaxis")]:
             x, y = (_nth(axis, int(key.removeprefix("yaxis") or 1)) for axis in "xy")
             self._shape(
-                type="rect", x0=x0, x1=x1, xref=x, y0=0, y1=1, yref=f"{y} domain", layer="below", **look
+                type="rect",
+                x0=x0,
+                x1=x1,
+                xref=x,
+                y0=0,
+                y1=1,
+                yref=f"{y} domain",
+                layer="below",
+                **look,
             )
 
     def zoom_in_time(self, end_s: float) -> None:
@@ -107,9 +117,16 @@ def stacked(heights: Sequence[float], spacing: float, titles: Sequence[str] = ()
         drawn.layout[f"yaxis{number}"] = {"anchor": _nth("x", row), "domain": [bottom, top]}
         if titles:
             drawn.add_annotation(
-                text=titles[row - 1], x=0, xanchor="left", xref="paper", y=top, yanchor="bottom", yref="paper",
-                showarrow=False, font={"size": 14},
-            )  # fmt: skip
+                text=titles[row - 1],
+                x=0,
+                xanchor="left",
+                xref="paper",
+                y=top,
+                yanchor="bottom",
+                yref="paper",
+                showarrow=False,
+                font={"size": 14},
+            )
         top = bottom - spacing
     return drawn
 

@@ -23,16 +23,25 @@ def stations(result: Result) -> Drawing:
     texts = [_text(place) for place in shown]
     drawn = Drawing()
     if shown:
-        drawn.add("bar",
-            y=list(range(len(shown))), x=[place.utilisation * 100 for place in shown], orientation="h",
+        drawn.add(
+            "bar",
+            y=list(range(len(shown))),
+            x=[place.utilisation * 100 for place in shown],
+            orientation="h",
             error_x={
-                "type": "data", "color": WHISKER, "thickness": 1.4, "width": 4,
+                "type": "data",
+                "color": WHISKER,
+                "thickness": 1.4,
+                "width": 4,
                 "array": [(place.high - place.utilisation) * 100 for place in shown],
                 "arrayminus": [(place.utilisation - place.low) * 100 for place in shown],
             },
-            marker={"color": [_heat(place.utilisation) for place in shown], "line": {"color": WHISKER, "width": 0.6}},
+            marker={
+                "color": [_heat(place.utilisation) for place in shown],
+                "line": {"color": WHISKER, "width": 0.6},
+            },
             hovertemplate="%{x:.3g} %<extra></extra>",
-        )  # fmt: skip
+        )
     drawn.update_xaxes(
         title={"text": "busy share of the time (%)"}, range=[0, 104], tickvals=[0, 25, 50, 75, 100]
     )

@@ -36,10 +36,17 @@ def clock(result: Result) -> Drawing:
     height = bars_px(texts) + 100 + (_FELT_PX if felt else 0)
     drawn = stacked([*([_FELT_PX] if felt else []), bars_px(texts)], 24 / height)
     if felt:
-        drawn.add("scatter",
-            x=[t for t, _ in felt], y=[100 * share for _, share in felt], mode="lines", line={"color": FAILS, "width": 2, "shape": "hv"},
-            fill="tozeroy", fillcolor="rgba(192,57,43,0.25)", name="failing", hovertemplate="%{y:.3g} % at %{x} s<extra></extra>",
-        )  # fmt: skip
+        drawn.add(
+            "scatter",
+            x=[t for t, _ in felt],
+            y=[100 * share for _, share in felt],
+            mode="lines",
+            line={"color": FAILS, "width": 2, "shape": "hv"},
+            fill="tozeroy",
+            fillcolor="rgba(192,57,43,0.25)",
+            name="failing",
+            hovertemplate="%{y:.3g} % at %{x} s<extra></extra>",
+        )
         drawn.update_yaxes(title={"text": "failing (%)"}, rangemode="tozero", row=1)
     below = 2 if felt else 1
     _add_bars(drawn, bars, below)
@@ -76,9 +83,16 @@ def _add_bars(drawn: Drawing, bars: Mapping[int, Phase], below: int) -> None:
 
 def _add_ticks(drawn: Drawing, ticks: Mapping[int, View], below: int) -> None:
     for row, view in ticks.items():
-        drawn.add("scatter",
-            x=[view.at_s + seconds for seconds in view.seconds.values()], y=[row] * len(view.seconds), mode="markers",
+        drawn.add(
+            "scatter",
+            x=[view.at_s + seconds for seconds in view.seconds.values()],
+            y=[row] * len(view.seconds),
+            mode="markers",
             marker={"symbol": "line-ns", "size": 12, "line": {"width": 2, "color": SUM}},
-            customdata=[f"{escape(node)} after {duration(seconds)}" for node, seconds in view.seconds.items()],
-            hovertemplate="%{customdata}<extra></extra>", row=below,
-        )  # fmt: skip
+            customdata=[
+                f"{escape(node)} after {duration(seconds)}"
+                for node, seconds in view.seconds.items()
+            ],
+            hovertemplate="%{customdata}<extra></extra>",
+            row=below,
+        )

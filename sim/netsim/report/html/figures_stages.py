@@ -58,7 +58,9 @@ def spread(result: Result) -> Drawing:
         if step.slower > 0
     ]
     drawn.update_xaxes(title={"text": "latency (logarithmic)"}, **time_axis(late, 1000))
-    drawn.update_yaxes(type="log", title={"text": "share that takes longer"}, dtick=1, tickformat="~%")
+    drawn.update_yaxes(
+        type="log", title={"text": "share that takes longer"}, dtick=1, tickformat="~%"
+    )
     return styled(drawn, 330)
 
 
@@ -66,13 +68,16 @@ def attribution(result: Result, workload: str | None = None) -> Drawing:
     """p99 and p50 of a workload (the one with most completed requests) as waterfalls (ms); hatched is waiting."""
     workloads = result.data["workloads"]
     name = workload or max(workloads, key=lambda one: workloads[one]["completed"], default=None)
-    falls = {key: waterfall(workloads[name], key) for key in ("p99", "p50")} if name is not None else {}
+    falls = (
+        {key: waterfall(workloads[name], key) for key in ("p99", "p50")} if name is not None else {}
+    )
     colour = workload_colours(workloads).get(name or "", OTHER)
     falls = {key: shown for key, shown in falls.items() if shown}
     if not falls:
         return styled(Drawing(), 120)
     titles = [
-        f"<b>{key}: {duration(sum(fall.part.seconds for fall in shown))}</b>" for key, shown in falls.items()
+        f"<b>{key}: {duration(sum(fall.part.seconds for fall in shown))}</b>"
+        for key, shown in falls.items()
     ]
     texts = [[_text(fall.part) for fall in shown] for shown in falls.values()]
     rows = [bars_px(some) for some in texts]
@@ -113,15 +118,18 @@ def way(result: Result, path: Mapping[str, Any]) -> Drawing:
     drawn = Drawing()
     if not shown:
         return styled(drawn, 100)
-    drawn.add("bar",
-        y=list(range(len(shown))), x=[step.ns / 1000 for step in shown], orientation="h",
+    drawn.add(
+        "bar",
+        y=list(range(len(shown))),
+        x=[step.ns / 1000 for step in shown],
+        orientation="h",
         marker={
             "color": workload_colours(result.data["workloads"]).get(path["workload"], OTHER),
             "pattern": {"shape": ["/" if step.way == "back" else "" for step in shown]},
         },
         customdata=[", ".join(step.stages) for step in shown],
         hovertemplate="%{customdata}: %{x:.3g} us<extra></extra>",
-    )  # fmt: skip
+    )
     texts = [
         f"{duration(step.ns / NS_PER_S)}: {'back, ' if step.way == 'back' else ''}{step_text(result, step)}"
         for step in shown

@@ -46,7 +46,10 @@ def credit_table(result: Result) -> list[list[str]]:
         ]
         for row in credit
     ]
-    return [["card and direction", "baseline", "credit", "left at the end", "lasts at this load"], *rows]
+    return [
+        ["card and direction", "baseline", "credit", "left at the end", "lasts at this load"],
+        *rows,
+    ]
 
 
 def _end(row: Mapping[str, Any]) -> str:

@@ -37,7 +37,9 @@ def spread(numbers: Mapping[str, Any]) -> list[Step]:
     histogram = numbers.get("latency_histogram") or {"low_s": [], "high_s": [], "counts": []}
     left = total = sum(histogram["counts"])
     steps = []
-    for low, high, count in zip(histogram["low_s"], histogram["high_s"], histogram["counts"], strict=True):
+    for low, high, count in zip(
+        histogram["low_s"], histogram["high_s"], histogram["counts"], strict=True
+    ):
         left -= count
         steps.append(Step(low, high, count, left / total))
     return steps
@@ -95,7 +97,9 @@ def percentiles_chart(result: Result) -> Chart:
         )
     else:
         reading = "No request completed, or the table timeseries.csv is not beside the result."
-    return Chart("Latency over time", reading, ("time (s)", "workload", "p50 (ms)", "p99 (ms)"), rows)
+    return Chart(
+        "Latency over time", reading, ("time (s)", "workload", "p50 (ms)", "p99 (ms)"), rows
+    )
 
 
 def waterfall_chart(name: str, numbers: Mapping[str, Any]) -> Chart:
@@ -124,8 +128,12 @@ def waterfall_reading(numbers: Mapping[str, Any]) -> str:
         if not shown:
             continue
         first = shown[0]
-        told.append(f"{quantity(first.share, 'share')} of the {key} is {first.meaning or first.stage}")
+        told.append(
+            f"{quantity(first.share, 'share')} of the {key} is {first.meaning or first.stage}"
+        )
     if not told:
         return "No request completed, so there is nothing to take apart."
     waiting = sum(fall.part.share for fall in waterfall(numbers, "p99") if fall.part.waiting)
-    return f"{'; '.join(told)}. Waiting of all kinds makes up {quantity(waiting, 'share')} of the p99."
+    return (
+        f"{'; '.join(told)}. Waiting of all kinds makes up {quantity(waiting, 'share')} of the p99."
+    )

@@ -19,7 +19,11 @@ class LoadAxis(NamedTuple):
     @classmethod
     def of(cls, answer: Mapping[str, Any]) -> LoadAxis:
         """For ``answer`` of a result."""
-        known = [point for point in answer.get("curve", ()) if point["factor"] and point.get("offered_per_s")]
+        known = [
+            point
+            for point in answer.get("curve", ())
+            if point["factor"] and point.get("offered_per_s")
+        ]
         if not answer.get("load_guessed") or not known:
             return cls()
         nearest = min(known, key=lambda point: abs(point["factor"] - 1))

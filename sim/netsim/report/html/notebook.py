@@ -31,7 +31,9 @@ def html(result: Result) -> str:
         f"<tr>{''.join(f'<td>{escape(cell)}</td>' for cell in _row(name, numbers))}</tr>"
         for name, numbers in loads
     )
-    head = "".join(f"<th>{word}</th>" for word in ("workload", "throughput", "p50", "p99", "failed"))
+    head = "".join(
+        f"<th>{word}</th>" for word in ("workload", "throughput", "p50", "p99", "failed")
+    )
     table = f"<table><thead><tr>{head}</tr></thead><tbody>{rows}</tbody></table>" if rows else ""
     return f"<div><b>{escape(result.name)}</b><p>{told}</p>{table}{curve_svg(data.get('answer') or {})}</div>"
 
@@ -71,7 +73,9 @@ def curve_svg(answer: Mapping[str, Any]) -> str:
         )
         parts.append(_text(line[0][0] + 4, line[0][1] - 5, key.removesuffix("_s"), "start", colour))
     for tick in _ticks([factor * load.per_factor for factor in factors]):
-        parts.append(_text(x(tick / load.per_factor), HEIGHT - BOTTOM + 15, load.text(tick), "middle"))
+        parts.append(
+            _text(x(tick / load.per_factor), HEIGHT - BOTTOM + 15, load.text(tick), "middle")
+        )
     for tick in _ticks(seconds):
         parts.append(_text(LEFT - 6, y(tick) + 4, duration(tick), "end"))
         parts.append(

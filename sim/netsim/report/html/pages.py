@@ -50,7 +50,9 @@ def rendered(template: str, version: str | None = None, **shown: Any) -> str:
     return made.render(**shown, version=version or netsim.__version__, plotly_js=plotly_js())
 
 
-def write_report(directory: str | os.PathLike[str], out: str | os.PathLike[str] | None = None) -> list[str]:
+def write_report(
+    directory: str | os.PathLike[str], out: str | os.PathLike[str] | None = None
+) -> list[str]:
     """Render the result in ``directory`` again: ``report.html`` and ``latency.svg``, there or in ``out``.
 
     Returns the paths. Raises `ResultError` or ``OSError``.
@@ -96,7 +98,9 @@ def plotly_js() -> str:
 def environment() -> Environment:
     """Where the pages' templates are."""
     # Jinja tells changed templates apart by itself, but not its own options, which stand here.
-    known = hashlib.blake2b(Path(__file__).read_bytes() + jinja2.__version__.encode(), digest_size=8)
+    known = hashlib.blake2b(
+        Path(__file__).read_bytes() + jinja2.__version__.encode(), digest_size=8
+    )
     folder = kept(f"pages-{known.hexdigest()}")
     made = Environment(
         loader=PackageLoader("netsim.report"),

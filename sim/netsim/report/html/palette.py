@@ -16,16 +16,39 @@ PLAIN = "#c3d0dc"
 _SERIES = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#56b4e9", "#e69f00", "#5c4d9a", "#7a5230")
 #: Waiting is always in warm colours, service in cool ones.
 _WAITING = ("#d55e00", "#e69f00", "#c2185b", "#a65628", "#f28e6b", "#b07aa1")
-_SERVICE = ("#0072b2", "#56b4e9", "#009e73", "#5c4d9a", "#76b7b2", "#4e79a7", "#8cd17d", "#86868b", "#2f6f4f")
+_SERVICE = (
+    "#0072b2",
+    "#56b4e9",
+    "#009e73",
+    "#5c4d9a",
+    "#76b7b2",
+    "#4e79a7",
+    "#8cd17d",
+    "#86868b",
+    "#2f6f4f",
+)
 #: What all workloads do together, what fails, and where a limit is.
 SUM, FAILS, LIMIT = "#3d6d99", "#c0392b", "#c0392b"
 #: Workloads have cool colours; warm ones are for what goes wrong.
-_WORKLOADS = ("#0072b2", "#009e73", "#5c4d9a", "#56b4e9", "#7a5230", "#cc79a7", "#5f7a1f", "#86868b")
+_WORKLOADS = (
+    "#0072b2",
+    "#009e73",
+    "#5c4d9a",
+    "#56b4e9",
+    "#7a5230",
+    "#cc79a7",
+    "#5f7a1f",
+    "#86868b",
+)
 _CAUSES = ("#c0392b", "#e69f00", "#7b241c", "#d98880", "#a04000", "#b7950b")
 #: Bands of utilisation (from, to, colour), apart for the colour-blind too.
 HEAT = (
-    (0.0, 0.3, "#e8f1f8"), (0.3, 0.5, "#9ecae1"), (0.5, 0.7, "#2f7ab5"), (0.7, 0.9, "#e69f00"), (0.9, 1.0, "#9c2a00"),
-)  # fmt: skip
+    (0.0, 0.3, "#e8f1f8"),
+    (0.3, 0.5, "#9ecae1"),
+    (0.5, 0.7, "#2f7ab5"),
+    (0.7, 0.9, "#e69f00"),
+    (0.9, 1.0, "#9c2a00"),
+)
 
 
 def workload_colours(names: Iterable[str]) -> dict[str, str]:

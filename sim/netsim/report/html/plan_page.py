@@ -17,7 +17,11 @@ from netsim.report.text import plan as words
 if TYPE_CHECKING:
     from netsim.analysis.plan.search import Plan, Point
 
-_SIDES = {"good": ("holds", "circle"), "bad": ("fails", "x"), "open": ("cannot be decided", "diamond")}
+_SIDES = {
+    "good": ("holds", "circle"),
+    "bad": ("fails", "x"),
+    "open": ("cannot be decided", "diamond"),
+}
 
 
 def render(plan: Plan) -> str:
@@ -35,7 +39,10 @@ def render(plan: Plan) -> str:
         limited=words.limited_text(plan),
         numbers=numbers(plan),
         kept=list(kept),
-        charts={"points": points_chart(plan), **{key: kept_chart(plan, k) for key, k in kept.items()}},
+        charts={
+            "points": points_chart(plan),
+            **{key: kept_chart(plan, k) for key, k in kept.items()},
+        },
         figures=embedded({key: kept_figure(plan, k) for key, k in kept.items()}),
         warnings=[],
     )
@@ -75,7 +82,9 @@ def numbers(plan: Plan) -> list[dict[str, Any]]:
     if plan.growth is not None and plan.growth["value"] is not None:
         g = plan.growth
         ends = (
-            "" if g["low"] is None or g["high"] is None else f"{g['low']:.3g} to {g['high']:.3g} {g['per']}s"
+            ""
+            if g["low"] is None or g["high"] is None
+            else f"{g['low']:.3g} to {g['high']:.3g} {g['per']}s"
         )
         add(
             "Time left",
@@ -84,7 +93,12 @@ def numbers(plan: Plan) -> list[dict[str, Any]]:
             f"with {100 * g['share']:.3g} % more each {g['per']}",
         )
     if plan.price is not None:
-        add("Price", f"{plan.price['per_h']:.4g}/h", "", words.price_text(plan).removeprefix("Price: "))
+        add(
+            "Price",
+            f"{plan.price['per_h']:.4g}/h",
+            "",
+            words.price_text(plan).removeprefix("Price: "),
+        )
     return rows
 
 
@@ -109,7 +123,9 @@ def kept_chart(plan: Plan, k: int) -> Chart:
     good = [at for at, e, _ in rows if e["status"] == "pass"]
     bad = [at for at, e, _ in rows if e["status"] == "fail"]
     told = [
-        f"surely met up to {words.amount_text(plan, max(good))}" if good and words.is_load(plan) else "",
+        f"surely met up to {words.amount_text(plan, max(good))}"
+        if good and words.is_load(plan)
+        else "",
         f"surely met from {words.amount_text(plan, min(good))} on"
         if good and not words.is_load(plan)
         else "",
@@ -133,15 +149,29 @@ def kept_figure(plan: Plan, k: int) -> Drawing:
         some = [(at, e) for at, e, where in rows if where == side]
         if some:
             ends = [
-                [abs((e["value"] if e[end] is None else e[end]) - e["value"]) * factor for _, e in some]
+                [
+                    abs((e["value"] if e[end] is None else e[end]) - e["value"]) * factor
+                    for _, e in some
+                ]
                 for end in ("high", "low")
             ]
-            drawn.add("scatter",
-                x=[at for at, _ in some], y=[e["value"] * factor for _, e in some], mode="markers", name=name,
+            drawn.add(
+                "scatter",
+                x=[at for at, _ in some],
+                y=[e["value"] * factor for _, e in some],
+                mode="markers",
+                name=name,
                 marker={"symbol": symbol, "size": 9, "color": series_colour(n)},
-                error_y={"type": "data", "array": ends[0], "arrayminus": ends[1], "color": WHISKER, "thickness": 1.4, "width": 4},
+                error_y={
+                    "type": "data",
+                    "array": ends[0],
+                    "arrayminus": ends[1],
+                    "color": WHISKER,
+                    "thickness": 1.4,
+                    "width": 4,
+                },
                 hovertemplate="%{x:g}: %{y:.4g}<extra></extra>",
-            )  # fmt: skip
+            )
     limit = rows[0][1]["limit"] * factor
     drawn.add_hline(limit, line={"color": WHISKER, "width": 1.5, "dash": "dash"})
     drawn.add_annotation(
@@ -158,10 +188,13 @@ def kept_figure(plan: Plan, k: int) -> Drawing:
         drawn.add_vline(x=plan.value, line={"color": WHISKER, "width": 1.5, "dash": "dot"})
     unit_text = plan.unit if words.is_load(plan) else "nodes"
     drawn.update_xaxes(
-        title={"text": f"{'load' if words.is_load(plan) else 'number'} ({unit_text}); dotted: the answer"}
+        title={
+            "text": f"{'load' if words.is_load(plan) else 'number'} ({unit_text}); dotted: the answer"
+        }
     )
     drawn.update_yaxes(
-        title={"text": f"{escape(plan.kept.texts[k])}{f' ({shown})' if shown else ''}"}, rangemode="tozero"
+        title={"text": f"{escape(plan.kept.texts[k])}{f' ({shown})' if shown else ''}"},
+        rangemode="tozero",
     )
     return styled(drawn, 320)
 
@@ -171,13 +204,17 @@ def points_chart(plan: Plan) -> Chart:
     rows = [_row(plan, point) for point in plan.points]
     columns = ("at", "gone", "replications", "point", "nearest to failing", "busiest place")
     sure = sum(point.outcome.side != "open" for point in plan.points)
-    return Chart("Where the search looked", f"{sure} of {len(rows)} points are decided.", columns, rows)
+    return Chart(
+        "Where the search looked", f"{sure} of {len(rows)} points are decided.", columns, rows
+    )
 
 
 def _row(plan: Plan, point: Point) -> list[Cell]:
     o = point.outcome
     told = o.expectations[o.worst] if o.worst is not None else None
-    worst = o.reason or (f"{told['text']}: {quantity(told['value'], told['unit'])}" if told else "-")
+    worst = o.reason or (
+        f"{told['text']}: {quantity(told['value'], told['unit'])}" if told else "-"
+    )
     at = "as it is" if point.at is None else words.amount_text(plan, point.at)
     return [
         at,

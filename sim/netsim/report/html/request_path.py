@@ -51,7 +51,13 @@ def ways(result: Result) -> list[Mapping[str, Any]]:
 def way_chart(result: Result, path: Mapping[str, Any]) -> Chart:
     """Every stage of one way."""
     rows = [
-        (way, node if station == "-" else station_text(result, station), ns / 1000, stage, stage_text(stage))
+        (
+            way,
+            node if station == "-" else station_text(result, station),
+            ns / 1000,
+            stage,
+            stage_text(stage),
+        )
         for key, way in (("request", "there"), ("reply", "back"))
         for stage, node, station, ns in path[key]
     ]

@@ -21,7 +21,11 @@ _MAX_LETTERS = 44
 _UNITS = re.compile(r"(?<=\d) (?=(?:%|×|[nµm]?s|min|h|times|[kMGT]?i?B|[kMGT]?bit/s)(?!\w))")
 #: Round numbers for logarithmic axes.
 ROUND = [float(f"{m}e{e}") for e in range(-13, 8) for m in (1, 2, 5)]
-_FONT = {"family": "system-ui, -apple-system, 'Segoe UI', Roboto, sans-serif", "size": 13, "color": INK}
+_FONT = {
+    "family": "system-ui, -apple-system, 'Segoe UI', Roboto, sans-serif",
+    "size": 13,
+    "color": INK,
+}
 
 
 def styled(drawn: Drawing, height: int) -> Drawing:
@@ -38,10 +42,18 @@ def styled(drawn: Drawing, height: int) -> Drawing:
         plot_bgcolor="white",
     )
     drawn.update_xaxes(
-        gridcolor=GRID, linecolor=GRID, zerolinecolor=GRID, automargin=True, title={"font": {"size": 13}}
+        gridcolor=GRID,
+        linecolor=GRID,
+        zerolinecolor=GRID,
+        automargin=True,
+        title={"font": {"size": 13}},
     )
     drawn.update_yaxes(
-        gridcolor=GRID, linecolor=GRID, zerolinecolor=GRID, automargin=True, title={"font": {"size": 13}}
+        gridcolor=GRID,
+        linecolor=GRID,
+        zerolinecolor=GRID,
+        automargin=True,
+        title={"font": {"size": 13}},
     )
     return drawn
 
@@ -54,13 +66,25 @@ def shortened(text: str, most: int = 26) -> str:
 def label_bars(drawn: Drawing, texts: Sequence[str], row: int = 1, left: float = 0) -> None:
     """Horizontal bars at 0, 1, ... from the top, each with its text above it: there it has the whole width of a narrow
     screen. ``left``: where the x axis begins. `bars_px` tells the height that they need. Call it when all else is styled."""
-    drawn.add("scatter",
-        row=row, mode="text", x=[left] * len(texts), y=[k - 0.18 for k in range(len(texts))],
-        text=["<br>".join(map(escape, _lines(text))) for text in texts], textposition="top right", textfont={"size": 12},
-        cliponaxis=False, hoverinfo="skip", showlegend=False,
-    )  # fmt: skip
+    drawn.add(
+        "scatter",
+        row=row,
+        mode="text",
+        x=[left] * len(texts),
+        y=[k - 0.18 for k in range(len(texts))],
+        text=["<br>".join(map(escape, _lines(text))) for text in texts],
+        textposition="top right",
+        textfont={"size": 12},
+        cliponaxis=False,
+        hoverinfo="skip",
+        showlegend=False,
+    )
     drawn.update_yaxes(
-        row=row, showticklabels=False, showgrid=False, zeroline=False, range=[len(texts) - 0.7, -0.95]
+        row=row,
+        showticklabels=False,
+        showgrid=False,
+        zeroline=False,
+        range=[len(texts) - 0.7, -0.95],
     )
     drawn.update_layout(bargap=0.7, margin={"l": 14, "r": 14})
 
@@ -89,7 +113,11 @@ def time_axis(seconds: Sequence[float], factor: float = 1, most: int = 6) -> dic
     low = max(tick for tick in ROUND if tick < 0.9 * min(known))
     high = min(tick for tick in ROUND if tick > 1.02 * max(known))
     inside = [tick for tick in ROUND if low <= tick <= high]
-    ticks = inside if len(inside) <= most else [tick for tick in inside if f"{tick:e}".startswith("1.0")]
+    ticks = (
+        inside
+        if len(inside) <= most
+        else [tick for tick in inside if f"{tick:e}".startswith("1.0")]
+    )
     return {
         "type": "log",
         "range": [math.log10(factor * low), math.log10(factor * high)],

@@ -42,9 +42,7 @@ OUTCOMES = {
     "recovered": ("recovers", "good"),
 }
 _WORST = list(OUTCOMES)
-UNSEARCHED = (
-    "Nothing was searched for this result: how much more fits, what limits it and what to change are unknown."
-)
+UNSEARCHED = "Nothing was searched for this result: how much more fits, what limits it and what to change are unknown."
 #: What users feel from a fault until so shortly before the end of the measured time was not over then.
 _AT_THE_END_S = 1.0
 _LOSS_ENDS_S = DIES_S + WATCHED_S
@@ -109,7 +107,9 @@ def answer(result: Result) -> Answer:
     looks = {"refused": ("Will not deploy", "bad"), "assumed": ("Assumed", "plain")}
     return replace(
         _answer(result),
-        blocking=[(*looks.get(word, ("First", "care")), text) for word, text in finding_lines(before)],
+        blocking=[
+            (*looks.get(word, ("First", "care")), text) for word, text in finding_lines(before)
+        ],
         stack=[text for _, text in finding_lines(others)],
         risks=unseen_risks(result),
     )
@@ -140,15 +140,22 @@ def _answer(result: Result) -> Answer:
     for row in result.data["failovers"]:
         effects.pop((row.get("cause") or {}).get("text"), None)  # told with the fault
     changes = tuple(f"with {one['text'].partition(': ')[0]} " for one in said["advice"])
-    effects = {text: "" if effect.startswith(changes) else effect for text, effect in effects.items()}
+    effects = {
+        text: "" if effect.startswith(changes) else effect for text, effect in effects.items()
+    }
     return Answer(
-        word, look, headline(said), more, between, limit,
+        word,
+        look,
+        headline(said),
+        more,
+        between,
+        limit,
         relieved=effects.pop(limit, ""),
         wrong=list(effects.items()),
         advice=advised,
         faults=faults,
         guesses=[one["text"] for one in said.get("guesses", ())],
-    )  # fmt: skip
+    )
 
 
 def capacity(limit: Mapping[str, Any] | None) -> tuple[str, str]:
@@ -165,7 +172,11 @@ def capacity(limit: Mapping[str, Any] | None) -> tuple[str, str]:
 
 def advice(result: Result, proposal: Mapping[str, Any]) -> Advice:
     """One tried change in words, with the numbers that it moves."""
-    calm = " in normal times" if result.data["failovers"] and "outcome" not in proposal["before"] else ""
+    calm = (
+        " in normal times"
+        if result.data["failovers"] and "outcome" not in proposal["before"]
+        else ""
+    )
     before = _numbers(proposal["before"], result.price_per_h, calm)
     after = _numbers(proposal["after"], proposal.get("price_per_h"), calm)
     effects = [
@@ -219,8 +230,12 @@ def fault(row: Mapping[str, Any], replications: int, ends_s: float = math.inf) -
     if cause.get("code") == "unserved":
         word, look = "users still suffer", "bad"
     return Fault(
-        f"{row['fault']} at {duration(row['at_s'])}", word, look, _cost(row, replications, ends_s), cause.get("text", "")
-    )  # fmt: skip
+        f"{row['fault']} at {duration(row['at_s'])}",
+        word,
+        look,
+        _cost(row, replications, ends_s),
+        cause.get("text", ""),
+    )
 
 
 def _against_its_death(result: Result, row: Mapping[str, Any]) -> Advice:

@@ -44,8 +44,17 @@ def _svg(context: dict[str, Any]) -> str:
 
 
 def _empty(name: str, why: str) -> dict[str, Any]:
-    return {"height": 80, "title": name, "subtitle": why, "rows": [], "ticks": [],
-            "legend": [], "top": TOP, "axis_y": TOP, "left": LEFT}  # fmt: skip
+    return {
+        "height": 80,
+        "title": name,
+        "subtitle": why,
+        "rows": [],
+        "ticks": [],
+        "legend": [],
+        "top": TOP,
+        "axis_y": TOP,
+        "left": LEFT,
+    }
 
 
 def _picture(result: Result, workload: str, numbers: dict[str, Any]) -> dict[str, Any]:
@@ -53,7 +62,9 @@ def _picture(result: Result, workload: str, numbers: dict[str, Any]) -> dict[str
     apart = {key: parts(numbers["attribution"][key]) for key in TAKEN_APART}
     colours = stage_colours(part.stage for key in reversed(TAKEN_APART) for part in apart[key])
     known = [key for key in SHOWN if latency[key]["value"] is not None]
-    most = max(x for key in known for x in (latency[key]["value"], latency[key]["high"]) if x is not None)
+    most = max(
+        x for key in known for x in (latency[key]["value"], latency[key]["high"]) if x is not None
+    )
     step = _step(most)
     scale = (WIDTH - LEFT - RIGHT) / (math.ceil(most / step) * step)
     rows = []
@@ -65,7 +76,9 @@ def _picture(result: Result, workload: str, numbers: dict[str, Any]) -> dict[str
                 "label": key,
                 "y": TOP + 8 + k * ROW,
                 "parts": _boxes(apart.get(key, []), value, scale, colours),
-                "whisker": None if low is None else (_px(LEFT + low * scale), _px(LEFT + high * scale)),
+                "whisker": None
+                if low is None
+                else (_px(LEFT + low * scale), _px(LEFT + high * scale)),
                 "text_x": _px(LEFT + reach * scale + 8),
                 "value": duration(value),
             }
@@ -96,7 +109,9 @@ def _picture(result: Result, workload: str, numbers: dict[str, Any]) -> dict[str
     }
 
 
-def _boxes(shown: list[Part], value: float, scale: float, colours: dict[str, str]) -> list[dict[str, Any]]:
+def _boxes(
+    shown: list[Part], value: float, scale: float, colours: dict[str, str]
+) -> list[dict[str, Any]]:
     """The parts of a bar one after the other; a bar that is not taken apart is one grey part."""
     if not shown:
         return [{"x": LEFT, "width": _px(value * scale), "colour": PLAIN, "waiting": False}]
@@ -105,7 +120,12 @@ def _boxes(shown: list[Part], value: float, scale: float, colours: dict[str, str
     for part in sorted(shown, key=lambda part: order.index(part.stage)):
         width = part.seconds * scale
         boxes.append(
-            {"x": _px(at), "width": _px(width), "colour": colours[part.stage], "waiting": part.waiting}
+            {
+                "x": _px(at),
+                "width": _px(width),
+                "colour": colours[part.stage],
+                "waiting": part.waiting,
+            }
         )
         at += width
     return boxes

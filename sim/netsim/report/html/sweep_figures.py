@@ -34,13 +34,20 @@ _MAX_NUMBERED = 150
 #: Of parallel coordinates.
 MAX_LINES, MAX_METRICS = 300, 5
 _SIGNS = {"pass": "circle", "fail": "x", "inconclusive": "diamond", "": "circle"}
-_WORDS = {"pass": "meets all", "fail": "fails one", "inconclusive": "cannot be decided", "": "point"}
+_WORDS = {
+    "pass": "meets all",
+    "fail": "fails one",
+    "inconclusive": "cannot be decided",
+    "": "point",
+}
 
 
 def _scaled(metric: str) -> tuple[float, str]:
     """What a metric is multiplied by for an axis, and the axis' unit."""
     unit = unit_of(metric)
-    return {"s": (1000.0, " (ms)"), "share": (100.0, " (%)"), "": (1.0, "")}.get(unit, (1.0, f" ({unit})"))
+    return {"s": (1000.0, " (ms)"), "share": (100.0, " (%)"), "": (1.0, "")}.get(
+        unit, (1.0, f" ({unit})")
+    )
 
 
 def _times(values: Sequence[float | None], factor: float) -> list[float | None]:
@@ -54,13 +61,25 @@ def response(series: Response) -> Drawing:
     plain = all(number is not None for number in numbers)
     x: list[Any] = [escape(value) for value in series.values]
     drawn = Drawing()
-    edges: dict[str, Any] = {"mode": "lines", "line": {"width": 0}, "hoverinfo": "skip", "showlegend": False}
+    edges: dict[str, Any] = {
+        "mode": "lines",
+        "line": {"width": 0},
+        "hoverinfo": "skip",
+        "showlegend": False,
+    }
     drawn.add("scatter", x=x, y=_times(series.greatest, factor), **edges)
-    drawn.add("scatter", x=x, y=_times(series.least, factor), fill="tonexty", fillcolor=_BAND, **edges)
-    drawn.add("scatter",
-        x=x, y=_times(series.mean, factor), mode="lines+markers" if plain else "markers", name="mean",
-        line={"color": series_colour(0), "width": 2}, hovertemplate="%{x}: %{y:.4g}<extra></extra>",
-    )  # fmt: skip
+    drawn.add(
+        "scatter", x=x, y=_times(series.least, factor), fill="tonexty", fillcolor=_BAND, **edges
+    )
+    drawn.add(
+        "scatter",
+        x=x,
+        y=_times(series.mean, factor),
+        mode="lines+markers" if plain else "markers",
+        name="mean",
+        line={"color": series_colour(0), "width": 2},
+        hovertemplate="%{x}: %{y:.4g}<extra></extra>",
+    )
     drawn.update_xaxes(title={"text": escape(series.path)}, type="category")
     drawn.update_yaxes(title={"text": escape(series.metric) + unit}, rangemode="tozero")
     drawn.update_layout(showlegend=False)
@@ -74,26 +93,56 @@ def load_curves(curves: Sequence[Curve]) -> Drawing:
         colour, name = series_colour(k), escape(shortened(curve.fixed or curve.workload, 40))
         line = {"color": colour, "width": 2}
         ends = [
-            {"array": [0.0 if a is None or b is None else 1000 * abs(a - b) for a, b in zip(side, curve.p99, strict=True)]}
+            {
+                "array": [
+                    0.0 if a is None or b is None else 1000 * abs(a - b)
+                    for a, b in zip(side, curve.p99, strict=True)
+                ]
+            }
             for side in (curve.high, curve.low)
-        ]  # fmt: skip
-        drawn.add("scatter",
-            x=curve.loads, y=_times(curve.p99, 1000), name=f"{name} p99", line=line, mode="lines+markers",
-            error_y={"type": "data", "array": ends[0]["array"], "arrayminus": ends[1]["array"], "color": WHISKER,
-                     "thickness": 1.4, "width": 4},
+        ]
+        drawn.add(
+            "scatter",
+            x=curve.loads,
+            y=_times(curve.p99, 1000),
+            name=f"{name} p99",
+            line=line,
+            mode="lines+markers",
+            error_y={
+                "type": "data",
+                "array": ends[0]["array"],
+                "arrayminus": ends[1]["array"],
+                "color": WHISKER,
+                "thickness": 1.4,
+                "width": 4,
+            },
             hovertemplate="%{x:g}: p99 %{y:.3g} ms<extra></extra>",
-        )  # fmt: skip
-        drawn.add("scatter",
-            x=curve.loads, y=_times(curve.p50, 1000), name=f"{name} p50", line={**line, "dash": "dot"}, mode="lines",
+        )
+        drawn.add(
+            "scatter",
+            x=curve.loads,
+            y=_times(curve.p50, 1000),
+            name=f"{name} p50",
+            line={**line, "dash": "dot"},
+            mode="lines",
             hovertemplate="%{x:g}: p50 %{y:.3g} ms<extra></extra>",
-        )  # fmt: skip
+        )
         if curve.knee is not None:
             knee = curve.p99[curve.knee]
-            drawn.add("scatter",
-                x=[curve.loads[curve.knee]], y=_times([knee], 1000), name=f"{name} knee", mode="markers",
-                marker={"symbol": "x", "size": 14, "color": colour, "line": {"width": 1, "color": "white"}},
+            drawn.add(
+                "scatter",
+                x=[curve.loads[curve.knee]],
+                y=_times([knee], 1000),
+                name=f"{name} knee",
+                mode="markers",
+                marker={
+                    "symbol": "x",
+                    "size": 14,
+                    "color": colour,
+                    "line": {"width": 1, "color": "white"},
+                },
                 hovertemplate="knee at %{x:g}<extra></extra>",
-            )  # fmt: skip
+            )
     units = dict.fromkeys(curve.unit for curve in curves)
     drawn.update_xaxes(title={"text": f"load ({', '.join(units)})"}, rangemode="tozero")
     drawn.update_yaxes(title={"text": "latency (ms, log)"}, type="log", dtick="D2")
@@ -107,10 +156,17 @@ def heat(grid: Map) -> Drawing:
     numbered = len(grid.xs) * len(grid.ys) <= _MAX_NUMBERED
     drawn = Drawing()
     drawn.add(
-        "heatmap", z=rows, x=[escape(x) for x in grid.xs], y=[escape(y) for y in grid.ys], colorscale=_SCALE, xgap=2, ygap=2,
-            colorbar={"title": {"text": unit.strip(" ()") or "value"}, "thickness": 12},
-            texttemplate="%{z:,.3~r}" if numbered else "", hovertemplate="%{x}, %{y}: %{z:.4g}<extra></extra>",
-    )  # fmt: skip
+        "heatmap",
+        z=rows,
+        x=[escape(x) for x in grid.xs],
+        y=[escape(y) for y in grid.ys],
+        colorscale=_SCALE,
+        xgap=2,
+        ygap=2,
+        colorbar={"title": {"text": unit.strip(" ()") or "value"}, "thickness": 12},
+        texttemplate="%{z:,.3~r}" if numbered else "",
+        hovertemplate="%{x}, %{y}: %{z:.4g}<extra></extra>",
+    )
     drawn.update_xaxes(title={"text": escape(grid.x)}, type="category")
     drawn.update_yaxes(title={"text": escape(grid.y)}, type="category")
     return styled(drawn, 150 + 30 * len(grid.ys))
@@ -122,18 +178,33 @@ def pareto(front: Front) -> Drawing:
     drawn = Drawing()
     for met in dict.fromkeys(c.met for c in front.candidates):
         some = [c for c in front.candidates if c.met == met]
-        drawn.add("scatter",
-            x=[c.cost * fx for c in some], y=[c.gain * fy for c in some], mode="markers", name=_WORDS[met],
-            marker={"symbol": _SIGNS[met], "size": 10, "color": series_colour(list(_SIGNS).index(met))},
+        drawn.add(
+            "scatter",
+            x=[c.cost * fx for c in some],
+            y=[c.gain * fy for c in some],
+            mode="markers",
+            name=_WORDS[met],
+            marker={
+                "symbol": _SIGNS[met],
+                "size": 10,
+                "color": series_colour(list(_SIGNS).index(met)),
+            },
             customdata=[c.number for c in some],
             hovertemplate="point %{customdata}: %{x:.4g}, %{y:.4g}<extra></extra>",
-        )  # fmt: skip
+        )
     best = sorted((c for c in front.candidates if c.best), key=lambda c: c.cost)
-    drawn.add("scatter",
-        x=[c.cost * fx for c in best], y=[c.gain * fy for c in best], mode="lines", name="cannot be beaten",
-        line={"color": WHISKER, "width": 2, "shape": "hv" if not front.more else "vh"}, hoverinfo="skip",
-    )  # fmt: skip
-    drawn.update_xaxes(title={"text": escape(front.cost.replace("price_per_h", "price per hour")) + ux})
+    drawn.add(
+        "scatter",
+        x=[c.cost * fx for c in best],
+        y=[c.gain * fy for c in best],
+        mode="lines",
+        name="cannot be beaten",
+        line={"color": WHISKER, "width": 2, "shape": "hv" if not front.more else "vh"},
+        hoverinfo="skip",
+    )
+    drawn.update_xaxes(
+        title={"text": escape(front.cost.replace("price_per_h", "price per hour")) + ux}
+    )
     drawn.update_yaxes(title={"text": escape(front.gain) + uy}, rangemode="tozero")
     return styled(drawn, 340)
 
@@ -144,23 +215,41 @@ def parallel(sweep: Sweep) -> Drawing:
     drawn = Drawing()
     if len(points) < 2:
         return drawn
-    axes = [axis for axis in (*_fields(sweep, points), *_metrics(sweep, points)) if axis.low != axis.high]
+    axes = [
+        axis
+        for axis in (*_fields(sweep, points), *_metrics(sweep, points))
+        if axis.low != axis.high
+    ]
     if len(axes) < 3:
         return drawn
     labels = [f"{axis.label}<br>{axis.top}" for axis in axes]
     for k, met in enumerate(_SIGNS):
         some = [i for i, point in enumerate(points) if verdict(point) == met]
         if some:
-            drawn.add("scatter",
+            drawn.add(
+                "scatter",
                 x=[x for _ in some for x in (*labels, None)],
                 y=[y for i in some for y in (*(axis.share(i) for axis in axes), None)],
-                mode="lines+markers", name=_WORDS[met], opacity=0.6, line={"color": series_colour(k), "width": 1.5},
-                marker={"symbol": _SIGNS[met], "size": 7}, connectgaps=False,
-                customdata=[text for i in some for text in (*(f"point {points[i].number}: {axis.texts[i]}" for axis in axes), "")],
+                mode="lines+markers",
+                name=_WORDS[met],
+                opacity=0.6,
+                line={"color": series_colour(k), "width": 1.5},
+                marker={"symbol": _SIGNS[met], "size": 7},
+                connectgaps=False,
+                customdata=[
+                    text
+                    for i in some
+                    for text in (
+                        *(f"point {points[i].number}: {axis.texts[i]}" for axis in axes),
+                        "",
+                    )
+                ],
                 hovertemplate="%{customdata}<extra></extra>",
-            )  # fmt: skip
+            )
     for label, axis in zip(labels, axes, strict=True):
-        drawn.add_annotation(x=label, y=0, yshift=-6, yanchor="top", text=axis.bottom, showarrow=False)
+        drawn.add_annotation(
+            x=label, y=0, yshift=-6, yanchor="top", text=axis.bottom, showarrow=False
+        )
     drawn.update_xaxes(side="top", type="category", showgrid=True, range=[-0.3, len(axes) - 0.7])
     drawn.update_yaxes(visible=False, range=[-0.1, 1.05])
     styled(drawn, 380)
@@ -231,11 +320,23 @@ def influence(analysis: Mapping[str, Any]) -> Drawing:
         else ("mean change over the field's range", "mu_star")
     )
     drawn = Drawing()
-    drawn.add("bar",
-        y=[escape(shortened(row["path"], 34)) for row in rows], x=[row[key] for row in rows], orientation="h", name=main,
-        marker={"color": series_colour(0)}, text=[shown("", row[key]) for row in rows], textposition="auto",
-        error_x={"type": "data", "array": [row[f"{key}_half"] for row in rows], "color": WHISKER, "thickness": 1.4, "width": 4},
-    )  # fmt: skip
+    drawn.add(
+        "bar",
+        y=[escape(shortened(row["path"], 34)) for row in rows],
+        x=[row[key] for row in rows],
+        orientation="h",
+        name=main,
+        marker={"color": series_colour(0)},
+        text=[shown("", row[key]) for row in rows],
+        textposition="auto",
+        error_x={
+            "type": "data",
+            "array": [row[f"{key}_half"] for row in rows],
+            "color": WHISKER,
+            "thickness": 1.4,
+            "width": 4,
+        },
+    )
     drawn.update_xaxes(title={"text": main}, rangemode="tozero")
     drawn.update_layout(showlegend=False)
     return styled(drawn, 100 + 34 * len(rows))

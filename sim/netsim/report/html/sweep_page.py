@@ -26,7 +26,9 @@ def render(sweep: Sweep) -> str:
         "trade": list(_trade(sweep)),
         "responses": list(_responses(sweep)),
     }
-    numbered = {room: {f"{room}-{i}": pair for i, pair in enumerate(drawn)} for room, drawn in rooms.items()}
+    numbered = {
+        room: {f"{room}-{i}": pair for i, pair in enumerate(drawn)} for room, drawn in rooms.items()
+    }
     all_of_them = {key: pair for room in numbered.values() for key, pair in room.items()}
     return rendered(
         "sweep.html.j2",
@@ -35,7 +37,10 @@ def render(sweep: Sweep) -> str:
         answer=data.answer(sweep),
         rooms={room: list(drawn) for room, drawn in numbered.items()},
         sizes=_sizes(sweep),
-        charts={"points": _points(sweep), **{key: chart for key, (chart, _) in all_of_them.items()}},
+        charts={
+            "points": _points(sweep),
+            **{key: chart for key, (chart, _) in all_of_them.items()},
+        },
         figures=embedded({key: drawn for key, (_, drawn) in all_of_them.items()}),
         warnings=["Interrupted: not all points were run."] if sweep.interrupted else [],
     )
@@ -62,7 +67,15 @@ def _load(sweep: Sweep) -> Iterable[Drawn]:
                 zip(curve.loads, curve.p50, curve.p99, curve.low, curve.high, strict=True)
             )
         ]
-        columns = ("with", f"load ({some[0].unit})", "p50 (s)", "p99 (s)", "p99 from (s)", "p99 to (s)", "")
+        columns = (
+            "with",
+            f"load ({some[0].unit})",
+            "p50 (s)",
+            "p99 (s)",
+            "p99 from (s)",
+            "p99 to (s)",
+            "",
+        )
         title = f"Load and latency of {some[0].workload}"
         yield Chart(title, data.curve_reading(some), columns, rows), figures.load_curves(some)
 
@@ -74,9 +87,7 @@ def _influence(sweep: Sweep) -> Iterable[Drawn]:
         return
     rows: list[list[Cell]] = [list(row.values()) for row in told["fields"]]
     columns = tuple(key.replace("_", " ") for key in told["fields"][0])
-    reading = (
-        f"{told['fields'][0]['path']} does most to {told['of']} ({told['method'].capitalize()}'s method)."
-    )
+    reading = f"{told['fields'][0]['path']} does most to {told['of']} ({told['method'].capitalize()}'s method)."
     yield Chart(f"What explains {told['of']}", reading, columns, rows), figures.influence(told)
 
 
@@ -84,7 +95,10 @@ def _trade(sweep: Sweep) -> Iterable[Drawn]:
     """Fronts, maps over two fields, and all fields and metrics side by side."""
     front = data.front(sweep)
     if front is not None:
-        listed = [(c.number, c.cost, c.gain, c.met or "-", "yes" if c.best else "") for c in front.candidates]
+        listed = [
+            (c.number, c.cost, c.gain, c.met or "-", "yes" if c.best else "")
+            for c in front.candidates
+        ]
         columns = ("point", front.cost, front.gain, "expectations", "cannot be beaten")
         yield (
             Chart("Which points are worth a look", data.front_reading(front), columns, listed),

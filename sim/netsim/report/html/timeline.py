@@ -72,7 +72,13 @@ def phases(result: Result) -> list[Phase]:
     """All hands of the clock that moved, fault by fault."""
     return [
         Phase(
-            row["fault"], row["at_s"], what, key == FELT, row[key]["value"], row[key]["low"], row[key]["high"]
+            row["fault"],
+            row["at_s"],
+            what,
+            key == FELT,
+            row[key]["value"],
+            row[key]["low"],
+            row[key]["high"],
         )
         for row in result.data.get("failovers", [])
         for key, what in CLOCK.items()
@@ -83,7 +89,11 @@ def phases(result: Result) -> list[Phase]:
 def views(result: Result) -> list[View]:
     """Each node's own view, fault by fault; none of faults that took nothing away."""
     return [
-        View(row["fault"], row["at_s"], {node: s for node, s in row["views"].items() if s is not None})
+        View(
+            row["fault"],
+            row["at_s"],
+            {node: s for node, s in row["views"].items() if s is not None},
+        )
         for row in result.data.get("failovers", [])
         if row.get("views")
     ]
@@ -108,7 +118,9 @@ def errors(result: Result) -> list[tuple[float, str, str, float]]:
         by_time: Mapping[str, Any] = load.get("errors_over_time") or {"counts": {}}
         for cause, counts in by_time["counts"].items():
             width = by_time["slice_s"]
-            rows += [(k * width, name, cause, n / (width * replications)) for k, n in enumerate(counts)]
+            rows += [
+                (k * width, name, cause, n / (width * replications)) for k, n in enumerate(counts)
+            ]
     return rows
 
 
@@ -154,11 +166,25 @@ def clock_chart(result: Result) -> Chart:
         (p.fault, p.at_s, p.what, p.seconds, p.low, p.high) for p in phases(result)
     ]
     rows += [
-        (view.fault, view.at_s, f"{node} stops sending there (first replication)", seconds, None, None)
+        (
+            view.fault,
+            view.at_s,
+            f"{node} stops sending there (first replication)",
+            seconds,
+            None,
+            None,
+        )
         for view in views(result)
         for node, seconds in view.seconds.items()
     ]
-    columns = ("fault", "at (s)", "what follows", "after the fault (s)", "95 % from (s)", "95 % to (s)")
+    columns = (
+        "fault",
+        "at (s)",
+        "what follows",
+        "after the fault (s)",
+        "95 % from (s)",
+        "95 % to (s)",
+    )
     return Chart("What follows each fault, and when", _clock_reading(result), columns, rows)
 
 
@@ -170,11 +196,13 @@ def _clock_reading(result: Result) -> str:
     if not known:
         return "Nothing is whole again before the end of the run."
     seconds, row = max(known, key=lambda one: float(one[0]))
-    reading = f"It takes at most {duration(seconds)} until all is whole again, after {event_text(row)}."
-    seen = [view for view in views(result) if (view.fault, view.at_s) == (row["fault"], row["at_s"])]
+    reading = (
+        f"It takes at most {duration(seconds)} until all is whole again, after {event_text(row)}."
+    )
+    seen = [
+        view for view in views(result) if (view.fault, view.at_s) == (row["fault"], row["at_s"])
+    ]
     if seen:
         first, last = min(seen[0].seconds.values()), max(seen[0].seconds.values())
-        reading += (
-            f" The first node stops sending there after {duration(first)}, the last after {duration(last)}."
-        )
+        reading += f" The first node stops sending there after {duration(first)}, the last after {duration(last)}."
     return reading

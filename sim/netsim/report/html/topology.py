@@ -88,14 +88,24 @@ def _group(
         what = f"{spec['role']}, {cores}, {rate_text(spec['nic_bps'])}, MTU {spec['mtu']}"
     many = len(machines) > MAX_SINGLE
     counted = (
-        [(k, text, sum(m.band == k for m in machines)) for k, (_, text) in enumerate(BANDS)] if many else []
+        [(k, text, sum(m.band == k for m in machines)) for k, (_, text) in enumerate(BANDS)]
+        if many
+        else []
     )
     linked = max(machines, key=lambda m: m.link)
     return Group(
-        name, what, len(machines), [] if many else machines, [b for b in counted if b[2]],
-        max(machines, key=lambda m: m.cpu), linked.link, linked.name, band(linked.link),
-        [net["name"] for net in nets if name in net["groups"]], sorted(placed.items()),
-    )  # fmt: skip
+        name,
+        what,
+        len(machines),
+        [] if many else machines,
+        [b for b in counted if b[2]],
+        max(machines, key=lambda m: m.cpu),
+        linked.link,
+        linked.name,
+        band(linked.link),
+        [net["name"] for net in nets if name in net["groups"]],
+        sorted(placed.items()),
+    )
 
 
 def _services(result: Result, group_of: dict[str, str]) -> dict[str, dict[str, int]]:
@@ -103,10 +113,15 @@ def _services(result: Result, group_of: dict[str, str]) -> dict[str, dict[str, i
     by_group: dict[str, dict[str, int]] = {}
     services = {service["name"] for service in result.data.get("setup", {}).get("services", [])}
     pools = Counter(
-        (group_of.get(node, node), stem if (stem := name.rpartition(".")[0]) in services else name.removesuffix("/workers"))
+        (
+            group_of.get(node, node),
+            stem
+            if (stem := name.rpartition(".")[0]) in services
+            else name.removesuffix("/workers"),
+        )
         for name, kind, node in result.stations_all.each("station", "kind", "node")
         if kind == "workers"
-    )  # fmt: skip
+    )
     for (group, party), count in pools.items():
         by_group.setdefault(group, {})[party] = count
     return by_group
@@ -121,10 +136,18 @@ def topology_chart(result: Result) -> Chart:
     """Groups and their links."""
     node_groups = groups(result)
     rows = [
-        (g.name, g.what, g.count, None if g.busiest is None else g.busiest.cpu * 100, g.link * 100, g.link_node,
-         ", ".join(g.networks), ", ".join(f"{n} × {name}" for name, n in g.services))
+        (
+            g.name,
+            g.what,
+            g.count,
+            None if g.busiest is None else g.busiest.cpu * 100,
+            g.link * 100,
+            g.link_node,
+            ", ".join(g.networks),
+            ", ".join(f"{n} × {name}" for name, n in g.services),
+        )
         for g in node_groups
-    ]  # fmt: skip
+    ]
     columns = (
         "group",
         "machine",

@@ -49,11 +49,13 @@ def places(result: Result, most: int = MAX_PLACES) -> list[Place]:
     """The busiest place of each kind, service and group of nodes. Single cores are left out: their node stands for them."""
     groups, stations = group_names(result), result.stations_all
     alike: dict[tuple[str, str], list[int]] = defaultdict(list)
-    for row, (name, kind, node, use) in enumerate(stations.each("station", "kind", "node", "utilisation")):
+    for row, (name, kind, node, use) in enumerate(
+        stations.each("station", "kind", "node", "utilisation")
+    ):
         if kind != "cpu" and use is not None:
-            alike[kind, place_text(kind, name, node) if kind == "workers" else groups.get(node, node)].append(
-                row
-            )
+            alike[
+                kind, place_text(kind, name, node) if kind == "workers" else groups.get(node, node)
+            ].append(row)
     busiest = [_busiest_of(result, rows) for rows in alike.values()]
     busiest.sort(key=lambda place: (-place.utilisation, place.words))
     return [place for place in busiest[:most] if place.utilisation >= IDLE] or busiest[:1]
@@ -76,7 +78,9 @@ def busiest_node(result: Result) -> str:
     return max(nodes, key=lambda name: nodes[name]["cpu"]["value"] or 0.0, default="")
 
 
-def node_rows(result: Result) -> list[tuple[str, float | None, float | None, float | None, int, int]]:
+def node_rows(
+    result: Result,
+) -> list[tuple[str, float | None, float | None, float | None, int, int]]:
     """(node, cores, sending, receiving (%), tasks, peak of conntrack entries), in the order of the scenario."""
     rows = []
     for name, numbers in result.data["nodes"].items():
@@ -92,7 +96,10 @@ def _percent(share: float | None) -> float | None:
 def heatmap(result: Result, most: int = MAX_COLUMNS) -> list[Column]:
     """At most about ``most`` columns: nodes of one group, busiest first, share a column where there are too many."""
     nodes = result.data["nodes"]
-    values = {name: tuple(numbers[key]["value"] for key, _ in RESOURCES) for name, numbers in nodes.items()}
+    values = {
+        name: tuple(numbers[key]["value"] for key, _ in RESOURCES)
+        for name, numbers in nodes.items()
+    }
     if len(nodes) <= most:
         return [Column(name, 1, shares) for name, shares in values.items()]
     size = -(-len(nodes) // most)
@@ -108,7 +115,9 @@ def heatmap(result: Result, most: int = MAX_COLUMNS) -> list[Column]:
                 max((x for x in column if x is not None), default=None)
                 for column in zip(*(values[name] for name in some), strict=True)
             )
-            columns.append(Column(f"{group_name}, rank {k + 1} to {k + len(some)}", len(some), shares))
+            columns.append(
+                Column(f"{group_name}, rank {k + 1} to {k + len(some)}", len(some), shares)
+            )
     return columns
 
 
@@ -139,7 +148,8 @@ def places_chart(result: Result) -> Chart:
     """The busiest place of each kind."""
     shown = places(result)
     rows = [
-        (p.words, p.alike, p.utilisation * 100, p.low * 100, p.high * 100, p.wait, p.drops) for p in shown
+        (p.words, p.alike, p.utilisation * 100, p.low * 100, p.high * 100, p.wait, p.drops)
+        for p in shown
     ]
     columns = ("place", "busiest of", "busy (%)", "95 % from", "95 % to", "mean wait", "drops")
     title = "The busiest places"

@@ -22,7 +22,9 @@ def render(verified: Verification) -> str:
         "verify.html.j2",
         verified=verified,
         few=FEW_CORES,
-        both=[(row.what, row.texts[3], *row.texts[1:3], interval_text(row)) for row in verified.rows],
+        both=[
+            (row.what, row.texts[3], *row.texts[1:3], interval_text(row)) for row in verified.rows
+        ],
         charts={"errors": errors_chart(verified)},
         figures=embedded({"errors": errors_figure(verified)}),
         warnings=[verified.load] if verified.load_factor is None else [],
@@ -35,12 +37,11 @@ def errors_chart(verified: Verification) -> Chart:
     reading = "Nothing was large enough to be judged."
     if judged:
         most = max(judged, key=lambda row: abs(row.error))
-        reading = (
-            f"{most.what} is furthest off: the model says {most.texts[1]}, measured were {most.texts[2]}."
-        )
+        reading = f"{most.what} is furthest off: the model says {most.texts[1]}, measured were {most.texts[2]}."
     columns = ("number", "unit", "model", "measured", "error (%)", "explained best by")
     rows = [
-        (row.what, row.unit, row.model, row.measured, 100 * row.error, row.guess) for row in verified.rows
+        (row.what, row.unit, row.model, row.measured, 100 * row.error, row.guess)
+        for row in verified.rows
     ]
     return Chart("How far the model is off", reading, columns, rows)
 
@@ -55,16 +56,29 @@ def errors_figure(verified: Verification) -> Drawing:
     ):
         if some:
             ends = [[abs(end - _drawn(row.error)) for end in _ends(row)] for row in some]
-            drawn.add("scatter",
-                x=[100 * _drawn(row.error) for row in some], y=[escape(row.what) for row in some], mode="markers", name=name,
+            drawn.add(
+                "scatter",
+                x=[100 * _drawn(row.error) for row in some],
+                y=[escape(row.what) for row in some],
+                mode="markers",
+                name=name,
                 marker={"symbol": symbol, "size": 11, "color": colour},
-                error_x={"type": "data", "array": [100 * high for _, high in ends], "arrayminus": [100 * low for low, _ in ends],
-                         "color": WHISKER, "thickness": 1.4, "width": 4},
+                error_x={
+                    "type": "data",
+                    "array": [100 * high for _, high in ends],
+                    "arrayminus": [100 * low for low, _ in ends],
+                    "color": WHISKER,
+                    "thickness": 1.4,
+                    "width": 4,
+                },
                 customdata=[f"{row.texts[1]}, measured {row.texts[2]}" for row in some],
                 hovertemplate="%{y}: %{x:+.3g} % (%{customdata})<extra></extra>",
-            )  # fmt: skip
+            )
     drawn.add_band(
-        -100 * verified.within, 100 * verified.within, fillcolor="rgba(0,158,115,0.10)", line={"width": 0}
+        -100 * verified.within,
+        100 * verified.within,
+        fillcolor="rgba(0,158,115,0.10)",
+        line={"width": 0},
     )
     drawn.add_vline(x=0, line={"color": WHISKER, "width": 1})
     drawn.update_yaxes(categoryorder="array", categoryarray=[escape(row.what) for row in rows])
@@ -88,4 +102,6 @@ def interval_text(row: Row) -> str:
     """Of the model's number, where it has one."""
     if row.ends is None:
         return "-"
-    return " to ".join(f"{end:.3g}" if row.unit == "cores" else quantity(end, row.unit) for end in row.ends)
+    return " to ".join(
+        f"{end:.3g}" if row.unit == "cores" else quantity(end, row.unit) for end in row.ends
+    )

@@ -55,10 +55,17 @@ def result_markdown(result: Result) -> str:
 
 def comparison_markdown(comparison: Comparison) -> str:
     """The verdict and the differences, the most important first."""
-    lines = [f"## netsim: {_cell(comparison.a)} → {_cell(comparison.b)}", "", verdict_text(comparison), ""]
+    lines = [
+        f"## netsim: {_cell(comparison.a)} → {_cell(comparison.b)}",
+        "",
+        verdict_text(comparison),
+        "",
+    ]
     given = input_rows(comparison)[:MAX_ROWS]
     lines += _table(("input", "A", "B"), given) if given else []
-    lines += [*(f"- {_cell(line)}" for line in comparison.upgrade), ""] if comparison.upgrade else []
+    lines += (
+        [*(f"- {_cell(line)}" for line in comparison.upgrade), ""] if comparison.upgrade else []
+    )
     lines += _answers(comparison)
     rows = [row_text(one) for one in comparison.differences[:MAX_ROWS]]
     lines += _table(("", "number", "A", "B", "change", "95 %"), rows)
@@ -95,10 +102,18 @@ def _answers(comparison: Comparison) -> list[str]:
     ]
     if rows and points:
         head = ("requests", "of", "p50", "p99", "failed")
-        lines += _table(head, [
-            (quantity(rate, "/s"), side, *(quantity(point[key], "s") for key in ("p50_s", "p99_s")), quantity(point["errors"], "share"))
-            for rate, side, point in sorted(points, key=lambda one: one[:2])[:MAX_POINTS]
-        ])  # fmt: skip
+        lines += _table(
+            head,
+            [
+                (
+                    quantity(rate, "/s"),
+                    side,
+                    *(quantity(point[key], "s") for key in ("p50_s", "p99_s")),
+                    quantity(point["errors"], "share"),
+                )
+                for rate, side, point in sorted(points, key=lambda one: one[:2])[:MAX_POINTS]
+            ],
+        )
     return lines
 
 

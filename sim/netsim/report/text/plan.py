@@ -41,14 +41,20 @@ def amount_text(plan: Plan, value: float | None) -> str:
 
 def answer_text(plan: Plan) -> str:
     """The answer with its interval."""
-    words = {"holds": "Yes, it holds.", "fails": "No, it does not hold.", "impossible": "There is none."}
+    words = {
+        "holds": "Yes, it holds.",
+        "fails": "No, it does not hold.",
+        "impossible": "There is none.",
+    }
     if plan.status in words:
         return words[plan.status]
     if plan.value is None:
         if plan.low is None and plan.high is None:
             return "Inconclusive."
         ends = [
-            (word, end) for word, end in (("at least", plan.low), ("at most", plan.high)) if end is not None
+            (word, end)
+            for word, end in (("at least", plan.low), ("at most", plan.high))
+            if end is not None
         ]
         between = " and ".join(f"{word} {amount_text(plan, end)}" for word, end in ends)
         return f"{'Stopped early' if plan.interrupted else 'Inconclusive'}: {between}."

@@ -48,10 +48,16 @@ def _answer(lines: Sequence[tuple[str, str]]) -> str:
     width = min(max(shutil.get_terminal_size((100, 24)).columns, MIN_WIDTH), MAX_WIDTH)
     room = max(len(word) for word, _ in lines) + 2
     return "\n".join(
-        textwrap.fill(text, width, initial_indent=word.ljust(room), subsequent_indent=" " * room,
-                      break_long_words=False, break_on_hyphens=False)
+        textwrap.fill(
+            text,
+            width,
+            initial_indent=word.ljust(room),
+            subsequent_indent=" " * room,
+            break_long_words=False,
+            break_on_hyphens=False,
+        )
         for word, text in lines
-    )  # fmt: skip
+    )
 
 
 def table(rows: Sequence[Sequence[str]], right: Sequence[int] = ()) -> str:
@@ -142,7 +148,9 @@ def _failed(numbers: Mapping[str, Any]) -> str:
         return "0 %"
     causes = sorted(numbers["errors"].items(), key=lambda item: (-item[1], item[0]))
     rest = sum(n for _, n in causes[2:])
-    told = ", ".join([f"{cause} {n}" for cause, n in causes[:2]] + ([f"others {rest}"] if rest else []))
+    told = ", ".join(
+        [f"{cause} {n}" for cause, n in causes[:2]] + ([f"others {rest}"] if rest else [])
+    )
     return f"{quantity(numbers['error_share']['value'], 'share')} ({told})"
 
 

@@ -57,7 +57,11 @@ MAX_EVENTS = 3
 MAX_EXPECTATIONS = 3
 
 #: What did not end well, by outcome, the worst first.
-_ENDINGS = {"never": "never whole again", "degraded": "not as before", None: "not whole as the run ends"}
+_ENDINGS = {
+    "never": "never whole again",
+    "degraded": "not as before",
+    None: "not whole as the run ends",
+}
 
 #: What a line is about, and the line.
 Line = tuple[str, str]
@@ -109,7 +113,9 @@ def node_loss_text(result: Result) -> str:
     there = services_on(result, node)
     if there:
         text = text.replace(f"if {node} dies", f"if {node} dies ({', '.join(there)})", 1)
-    text = text.replace("s later not all tasks run again", "s later tasks are still starting elsewhere")
+    text = text.replace(
+        "s later not all tasks run again", "s later tasks are still starting elsewhere"
+    )
     empty = comes_back_empty(result, node)
     return f"{text.replace('all is whole again', 'all runs again')}; {empty}" if empty else text
 
@@ -187,12 +193,15 @@ def _causes(causes: Sequence[Mapping[str, Any]], told: str, advised: bool) -> It
         yield "cause", f"{cause['text']}: {effect}" if effect else cause["text"]
 
 
-def _advice(advice: Sequence[Mapping[str, Any]], price_per_h: float | None, eventful: bool) -> Iterator[Line]:
+def _advice(
+    advice: Sequence[Mapping[str, Any]], price_per_h: float | None, eventful: bool
+) -> Iterator[Line]:
     """What to change, with what that gave when it was tried, what it costs if that is not ``price_per_h`` as now, and how to try
     it again. ``eventful``: faults and operations have numbers of their own, so it is said which hold without them."""
     for one in advice[:MAX_ADVICE]:
         now, then = (
-            None if price is None else f"{price:.4g}/h" for price in (price_per_h, one.get("price_per_h"))
+            None if price is None else f"{price:.4g}/h"
+            for price in (price_per_h, one.get("price_per_h"))
         )
         cost = "" if then in (None, now) else f"; all nodes then cost {then}"
         again = " ".join(
@@ -215,7 +224,10 @@ def _ended_badly(rows: Sequence[Mapping[str, Any]], told: str) -> Iterator[Line]
         )
     if len(bad) > MAX_EVENTS:
         more = len(bad) - MAX_EVENTS
-        yield "", f"{more} more event{'s' if more > 1 else ''} did not end well: result.json, failovers"
+        yield (
+            "",
+            f"{more} more event{'s' if more > 1 else ''} did not end well: result.json, failovers",
+        )
 
 
 def _ended_well(rows: Sequence[Mapping[str, Any]]) -> Iterator[Line]:
@@ -233,9 +245,15 @@ def _ended_well(rows: Sequence[Mapping[str, Any]]) -> Iterator[Line]:
         if whole is not None and None in each:
             after += f", but in {each.count(None)} of {len(each)} replications not by the end"
         but = f", but {cause['text']}" if cause else ""
-        yield "event", f"{row['fault']} at {quantity(row['at_s'], 's')}: whole again{after}{but}{_lost(row)}"
+        yield (
+            "event",
+            f"{row['fault']} at {quantity(row['at_s'], 's')}: whole again{after}{but}{_lost(row)}",
+        )
     if rest:
-        slowest, other = max(row["whole_s"]["value"] or 0.0 for row in rest), "other " if told else ""
+        slowest, other = (
+            max(row["whole_s"]["value"] or 0.0 for row in rest),
+            "other " if told else "",
+        )
         lost = _lost({"lost": sum(row.get("lost") or 0.0 for row in rest)})
         yield (
             "events",
@@ -251,9 +269,14 @@ def _lost(row: Mapping[str, Any]) -> str:
 def expectation_lines(rows: Sequence[Mapping[str, Any]]) -> Iterator[Line]:
     """Those that do not hold, one by one; the others are a number."""
     held = [e for e in rows if e["status"] == "pass"]
-    open_ones = sorted((e for e in rows if e["status"] != "pass"), key=lambda e: e["status"] != "fail")
+    open_ones = sorted(
+        (e for e in rows if e["status"] != "pass"), key=lambda e: e["status"] != "fail"
+    )
     for e in open_ones[:MAX_EXPECTATIONS]:
-        yield {"fail": "fails", "inconclusive": "open"}[e["status"]], f"{e['text']}: {found_text(e)}"
+        yield (
+            {"fail": "fails", "inconclusive": "open"}[e["status"]],
+            f"{e['text']}: {found_text(e)}",
+        )
     if len(open_ones) > MAX_EXPECTATIONS:
         yield (
             "",
@@ -262,7 +285,9 @@ def expectation_lines(rows: Sequence[Mapping[str, Any]]) -> Iterator[Line]:
     if held and len(held) == len(rows):
         yield (
             "holds",
-            "; ".join(e["text"] for e in held) if len(held) <= 2 else f"all {len(held)} expectations",
+            "; ".join(e["text"] for e in held)
+            if len(held) <= 2
+            else f"all {len(held)} expectations",
         )
     elif held:
         yield "holds", f"{len(held)} of {len(rows)} expectations"

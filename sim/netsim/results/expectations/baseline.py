@@ -53,7 +53,9 @@ def path_of(expectation: Expectation, name: str) -> str:
         return f"workloads.{name}.{key}"
     if expectation.kind == "node":
         return f"nodes.{name}.{expectation.metric}"
-    return f"stations.{name}.{'wait_s.mean' if expectation.metric == 'wait' else expectation.metric}"
+    return (
+        f"stations.{name}.{'wait_s.mean' if expectation.metric == 'wait' else expectation.metric}"
+    )
 
 
 def judge_relative(
@@ -68,7 +70,9 @@ def judge_relative(
         moved = against.change(path)
         if moved is None:
             reason = f"the baseline or this run has no samples of {path}"
-            verdicts.append(Judged(expectation, Estimate(reason=reason), "inconclusive", name, None, reason))
+            verdicts.append(
+                Judged(expectation, Estimate(reason=reason), "inconclusive", name, None, reason)
+            )
         else:
             verdicts.append(_judged(expectation, moved, 1, replications, name))
     return together(expectation, verdicts)
@@ -93,7 +97,9 @@ def judge_everything(
     return together(expectation, verdicts)
 
 
-def _judged(expectation: Expectation, moved: Change, sign: int, replications: int, where: str) -> Judged:
+def _judged(
+    expectation: Expectation, moved: Change, sign: int, replications: int, where: str
+) -> Judged:
     if moved.relative.reason == NO_BASE:
         low = moved.difference.low
         status: Status = "fail" if low is not None and low > 0 and sign > 0 else "inconclusive"

@@ -18,13 +18,17 @@ from netsim.scenario.problems import Problem, ScenarioError, suggest
 from netsim.scenario.schema.root import Scenario
 
 
-def judge_all(scenario: Scenario, numbers: Numbers, against: Against, replications: int) -> list[Judged]:
+def judge_all(
+    scenario: Scenario, numbers: Numbers, against: Against, replications: int
+) -> list[Judged]:
     """All expectations of the scenario, in its order."""
     parsed = [parse(text, scenario.load, scenario.node_names()) for text in scenario.expect]
     return [_judge(expectation, numbers, against, replications) for expectation in parsed]
 
 
-def _judge(expectation: Expectation, numbers: Numbers, against: Against, replications: int) -> Judged:
+def _judge(
+    expectation: Expectation, numbers: Numbers, against: Against, replications: int
+) -> Judged:
     if expectation.kind == "baseline":
         return judge_everything(expectation, list(numbers.workloads), against, replications)
     rooms: dict[str, Mapping[str, object]] = {
@@ -49,7 +53,9 @@ def _judge(expectation: Expectation, numbers: Numbers, against: Against, replica
 
 def check_stations(scenario: Scenario, names: Iterable[str]) -> None:
     """Raises `ScenarioError` where an expectation reads a station that there is not."""
-    parsed = enumerate(parse(text, scenario.load, scenario.node_names()) for text in scenario.expect)
+    parsed = enumerate(
+        parse(text, scenario.load, scenario.node_names()) for text in scenario.expect
+    )
     asked = [(k, expectation) for k, expectation in parsed if expectation.kind == "station"]
     known, problems = list(names) if asked else [], []
     for k, expectation in asked:
@@ -58,10 +64,14 @@ def check_stations(scenario: Scenario, names: Iterable[str]) -> None:
         line, col = scenario.line_of(("expect", k))
         file, help = scenario.source or "<scenario>", suggest(expectation.name, known, "stations")
         expected = (
-            "a pattern that a station matches" if is_pattern(expectation.name) else "the name of a station"
+            "a pattern that a station matches"
+            if is_pattern(expectation.name)
+            else "the name of a station"
         )
         problems.append(
-            Problem(file, line, col, "UNKNOWN_STATION", f"expect[{k}]", expected, expectation.name, help)
+            Problem(
+                file, line, col, "UNKNOWN_STATION", f"expect[{k}]", expected, expectation.name, help
+            )
         )
     if problems:
         raise ScenarioError(problems)
@@ -79,7 +89,9 @@ def read(expectation: Expectation, numbers: Numbers) -> Estimate:
         return {"cpu": node.cpu, "nic_tx": node.nic_tx, "nic_rx": node.nic_rx}[expectation.metric]
     if expectation.kind == "bottleneck":
         bottleneck = numbers.bottleneck
-        return bottleneck.utilisation if expectation.metric == "utilisation" else bottleneck.headroom
+        return (
+            bottleneck.utilisation if expectation.metric == "utilisation" else bottleneck.headroom
+        )
     samples = numbers.failovers.get(expectation.metric, ())
     return quantile_over(samples, OVER_REPLICATIONS[expectation.detail]).within(0)
 
@@ -88,7 +100,9 @@ def _of_workload(expectation: Expectation, numbers: WorkloadNumbers) -> Estimate
     if expectation.metric == "latency":
         return numbers.latency_s[expectation.detail]
     if expectation.metric == "outage":
-        return quantile_over(numbers.samples["outage_s"], OVER_REPLICATIONS[expectation.detail]).within(0)
+        return quantile_over(
+            numbers.samples["outage_s"], OVER_REPLICATIONS[expectation.detail]
+        ).within(0)
     if expectation.metric == "completed":
         return across(numbers.samples["completed"]).within(0)
     if expectation.metric == "failed":

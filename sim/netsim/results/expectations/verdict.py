@@ -29,7 +29,9 @@ def over_replications(expectation: Expectation) -> float | None:
 class ExpectationError(ValueError):
     """A line that is no expectation: what was expected, what was found, and from which column (from 1)."""
 
-    def __init__(self, text: str, expected: str, found: str, column: int, help: str | None = None) -> None:
+    def __init__(
+        self, text: str, expected: str, found: str, column: int, help: str | None = None
+    ) -> None:
         hint = f" ({help})" if help else ""
         super().__init__(f"column {column} of '{text}': expected {expected}, got {found}{hint}")
         self.text = text
@@ -114,14 +116,21 @@ def parse(text: str, workloads: Iterable[str], nodes: Iterable[str] = ()) -> Exp
     try:
         return parse_expectation(text, workloads, nodes)
     except ExpectError as error:
-        raise ExpectationError(text, error.expected, error.found, error.column, error.help) from None
+        raise ExpectationError(
+            text, error.expected, error.found, error.column, error.help
+        ) from None
 
 
 def unit_of(expectation: Expectation) -> str:
     """The unit of its numbers: ``s``, ``share``, ``/s``, ``bit/s``, or nothing for counts and ratios."""
     if expectation.relative:
         return "share"
-    if expectation.kind == "failover" or expectation.metric in ("latency", "jitter", "outage", "wait"):
+    if expectation.kind == "failover" or expectation.metric in (
+        "latency",
+        "jitter",
+        "outage",
+        "wait",
+    ):
         return "s"
     if expectation.metric in ("errors", "utilisation", "cpu", "nic_tx", "nic_rx"):
         return "share"

@@ -32,15 +32,24 @@ def credit_rows(model: Model, records: Sequence[RunRecord]) -> list[dict[str, An
                 "node": told[0].node if told else "",
                 "credit_bytes": spec.credit_bytes,
                 "baseline_bps": spec.baseline_bps,
-                "left_bytes": across(one.credit_left_bytes for one in told).within(0, spec.credit_bytes).to_dict(),
+                "left_bytes": across(one.credit_left_bytes for one in told)
+                .within(0, spec.credit_bytes)
+                .to_dict(),
                 "out": len(outs),
                 "out_s": across(ps / PS_PER_S for ps in outs).to_dict(),
                 "lasts_s": _lasts(station, spec, records).to_dict(),
-                "sustained": across(_sustained(station, spec, record) for record in records).within(0).to_dict(),
+                "sustained": across(_sustained(station, spec, record) for record in records)
+                .within(0)
+                .to_dict(),
             }
-        )  # fmt: skip
+        )
     return sorted(
-        rows, key=lambda row: (-row["out"], row["out_s"]["value"] or 0.0, row["left_bytes"]["value"] or 0.0)
+        rows,
+        key=lambda row: (
+            -row["out"],
+            row["out_s"]["value"] or 0.0,
+            row["left_bytes"]["value"] or 0.0,
+        ),
     )
 
 

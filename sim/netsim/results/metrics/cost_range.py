@@ -22,7 +22,9 @@ def cost_ranges(model: Model, workloads: Mapping[str, WorkloadNumbers]) -> list[
     factors, ranges = _factors(model), []
     for name, numbers in workloads.items():
         median = numbers.latency_s["p50"].value
-        parts = {stage: each.value or 0.0 for stage, each in numbers.attribution.get("p50", {}).items()}
+        parts = {
+            stage: each.value or 0.0 for stage, each in numbers.attribution.get("p50", {}).items()
+        }
         own = {stage: seconds for stage, seconds in parts.items() if stage in factors}
         if not median or sum(own.values()) < WORTH * median:
             continue
@@ -41,7 +43,10 @@ def _factors(model: Model) -> dict[str, float]:
     """By stage, on the node whose profile is least sure of it."""
     ratios = values(table("confidence.yaml"))
     profiles = {node.profile.name: node.profile for node in model.nodes.values()}.values()
-    return {stage: ratios[_least(profile.cost(stage).confidence for profile in profiles)] for stage in STAGES}
+    return {
+        stage: ratios[_least(profile.cost(stage).confidence for profile in profiles)]
+        for stage in STAGES
+    }
 
 
 def _least(confidences: Iterable[str]) -> str:

@@ -33,7 +33,9 @@ def failover_rows(records: Sequence[RunRecord]) -> list[dict[str, object]]:
             if name not in first:  # takeover_s, without a virtual address
                 continue
             samples = [_number(one.get(name)) for one in same]
-            row[name] = across(samples).within(0).to_dict() | {"samples": [rounded(x) for x in samples]}
+            row[name] = across(samples).within(0).to_dict() | {
+                "samples": [rounded(x) for x in samples]
+            }
         row["lost"] = rounded(sum(lost(record, k) for record in with_it) / len(with_it))
         row |= merged([became(record, k) for record in with_it if k < len(record.outcomes)])
         if row["outcome"] == "recovered" and not row["lost"]:
@@ -41,7 +43,9 @@ def failover_rows(records: Sequence[RunRecord]) -> list[dict[str, object]]:
         felt = [_felt(record, k) for record in with_it]
         outages = [outage for outage, _, _ in felt]
         budgets = [budget for _, _, budget in felt]
-        row["outage_s"] = across(outages).within(0).to_dict() | {"samples": [rounded(x) for x in outages]}
+        row["outage_s"] = across(outages).within(0).to_dict() | {
+            "samples": [rounded(x) for x in outages]
+        }
         row["views"] = _thinned(records[0].views[k]) if k < len(records[0].views) else {}
         row["failed"] = sum(failed for _, failed, _ in felt)
         row["error_budget_min"] = across(budgets).within(0).to_dict() | {
@@ -83,9 +87,16 @@ def _felt(record: RunRecord, k: int) -> tuple[float | None, int, float | None]:
     return worst, failed, budget
 
 
-HEADS = {"exit_seen_s": "exit seen", "gossip_removed_s": "rows gone", "node_down_s": "node down",
-         "leader_elected_s": "new leader", "replaced_s": "replaced", "whole_s": "whole", "node_back_s": "node back",
-         "takeover_s": "address moved"}  # fmt: skip
+HEADS = {
+    "exit_seen_s": "exit seen",
+    "gossip_removed_s": "rows gone",
+    "node_down_s": "node down",
+    "leader_elected_s": "new leader",
+    "replaced_s": "replaced",
+    "whole_s": "whole",
+    "node_back_s": "node back",
+    "takeover_s": "address moved",
+}
 
 
 def failover_table(rows: Sequence[Mapping[str, Any]]) -> list[list[str]]:
@@ -108,7 +119,11 @@ def _end(row: Mapping[str, Any]) -> str | None:
     """The number of an event in whose place its cause stands; None if all is well."""
     if row.get("outcome", "recovered") == "recovered" or not row.get("cause"):
         return None
-    return "replaced_s" if row["outcome"] != "degraded" and None in _samples(row["replaced_s"]) else "whole_s"
+    return (
+        "replaced_s"
+        if row["outcome"] != "degraded" and None in _samples(row["replaced_s"])
+        else "whole_s"
+    )
 
 
 def _without(row: Mapping[str, Any], name: str) -> str:
@@ -144,7 +159,9 @@ def failover_numbers(records: Sequence[RunRecord]) -> dict[str, list[float | Non
     """
     numbers: dict[str, list[float | None]] = {}
     for name in FAILOVER_TIMES:
-        belongs = {f["fault"] for record in records for f in record.failovers if f.get(name) is not None}
+        belongs = {
+            f["fault"] for record in records for f in record.failovers if f.get(name) is not None
+        }
         numbers[name.removesuffix("_s")] = [
             _worst([_number(f.get(name)) for f in record.failovers if f["fault"] in belongs])
             for record in records
@@ -154,7 +171,10 @@ def failover_numbers(records: Sequence[RunRecord]) -> dict[str, list[float | Non
 
 def failover_misses(records: Sequence[RunRecord]) -> dict[str, list[list[Miss]]]:
     """By metric, for each replication the events after which it should have come and did not."""
-    return {name.removesuffix("_s"): [misses(record, name) for record in records] for name in FAILOVER_TIMES}
+    return {
+        name.removesuffix("_s"): [misses(record, name) for record in records]
+        for name in FAILOVER_TIMES
+    }
 
 
 def _worst(values: Sequence[float | None]) -> float | None:

@@ -37,9 +37,11 @@ def place_rows(
                 "nodes": [node.name for node in nodes],
                 "tasks": sum(tasks[node.name] for node in nodes),
                 "cpu": across(map(partial(_cores, nodes), records, busy)).within(0, 1).to_dict(),
-                "link": None if busiest is None else {"station": busiest.name, **busiest.utilisation.to_dict()},
+                "link": None
+                if busiest is None
+                else {"station": busiest.name, **busiest.utilisation.to_dict()},
             }
-        )  # fmt: skip
+        )
     return rows
 
 
@@ -50,7 +52,9 @@ def _places(model: Model) -> Iterator[tuple[str, str, list[Node]]]:
         if wan is not None:
             places.setdefault((wan.label, site_of(model, node)), []).append(node)
     if model.fabric.leaf_spine is not None:
-        places |= {(model.fabric.leaf_spine.label, rack): nodes for rack, nodes in racks(model).items()}
+        places |= {
+            (model.fabric.leaf_spine.label, rack): nodes for rack, nodes in racks(model).items()
+        }
     for node in model.nodes.values():
         if node.shared:
             places.setdefault(("hypervisor", node.machine), []).append(node)
@@ -72,4 +76,6 @@ def _links(model: Model, kind: str, name: str, known: Mapping[str, object]) -> l
 
 def _cores(nodes: Sequence[Node], record: RunRecord, busy: Mapping[str, int]) -> float:
     machines = {node.machine: node.machine_cores for node in nodes}
-    return sum(busy.get(machine, 0) for machine in machines) / (record.duration_ps * sum(machines.values()))
+    return sum(busy.get(machine, 0) for machine in machines) / (
+        record.duration_ps * sum(machines.values())
+    )

@@ -60,7 +60,8 @@ def forsaken(workload: WorkloadRecord, first: int, end: int | None) -> int:
     answered = np.flatnonzero(2 * waiting < asked)
     patience_ps = max(PATIENCE_PS, MEANS * (mean_ps(workload) or 0.0))
     last = min(
-        int(answered[-1]) if len(answered) else 0, len(asked) - math.ceil(patience_ps / workload.slice_ps)
+        int(answered[-1]) if len(answered) else 0,
+        len(asked) - math.ceil(patience_ps / workload.slice_ps),
     )
     return int(waiting[first : max(0, last if end is None else min(end, last))].sum())
 
@@ -79,16 +80,22 @@ def lost(record: RunRecord, k: int) -> float:
         here = ended[first:end].sum(axis=0)
         # What ends after the measured period began in it, and no later event is to blame.
         after = 0 if later else int(workload.fates[:, 1:-1].sum() - ended[:, 1].sum())
-        total += max(0.0, here[1] + after - usual * (here.sum() + after)) + forsaken(workload, first, end)
+        total += max(0.0, here[1] + after - usual * (here.sum() + after)) + forsaken(
+            workload, first, end
+        )
     return total
 
 
-def answered(record: RunRecord, since_s: float = 0.0, until_s: float | None = None) -> tuple[int, int]:
+def answered(
+    record: RunRecord, since_s: float = 0.0, until_s: float | None = None
+) -> tuple[int, int]:
     """Requests in a part of the measured period, with those that wait since before it for what is still there, and answers."""
     asked = answers = 0
     for workload in record.workloads.values():
         first = math.ceil(since_s * PS_PER_S / workload.slice_ps)
-        end = len(workload.fates) if until_s is None else int(until_s * PS_PER_S / workload.slice_ps)
+        end = (
+            len(workload.fates) if until_s is None else int(until_s * PS_PER_S / workload.slice_ps)
+        )
         asked += int(workload.fates[first:end].sum() + workload.fates[:first, -1].sum()) - forsaken(
             workload, 0, first
         )
@@ -110,10 +117,14 @@ def became(record: RunRecord, k: int) -> Outcome:
         return outcome
     times = [float(row["at_s"] or 0) for row in record.failovers]
     since = times[k] + float(whole_s)
-    until = min((at for at in times[k + 1 :] if at > times[k]), default=record.duration_ps / PS_PER_S)
+    until = min(
+        (at for at in times[k + 1 :] if at > times[k]), default=record.duration_ps / PS_PER_S
+    )
     before, served_before = answered(record, 0.0, min(times))
     asked, answers = answered(record, (since + until) / 2, until)
-    if since >= until or not unserved(asked, answers, min(1.0, served_before / before) if before else 1.0):
+    if since >= until or not unserved(
+        asked, answers, min(1.0, served_before / before) if before else 1.0
+    ):
         return outcome
     text = f"all tasks run again, but only {quantity(answers / asked, 'share')} of the requests are answered"
     where = str(record.failovers[k]["fault"]).rpartition(" ")[2]
@@ -158,7 +169,8 @@ def judge_missed(expectation: Expectation, each: Sequence[Sequence[Miss]]) -> Ju
     if sum(not missed for missed in each) > place:
         return None
     never = [
-        [miss for miss in missed if miss.stands or miss.watched_s >= expectation.limit] for missed in each
+        [miss for miss in missed if miss.stands or miss.watched_s >= expectation.limit]
+        for missed in each
     ]
     times = sum(bool(missed) for missed in never)
     if len(each) - times > place:
@@ -168,7 +180,9 @@ def judge_missed(expectation: Expectation, each: Sequence[Sequence[Miss]]) -> Ju
             f"a duration of {duration(last.at_s + expectation.limit)} would tell"
         )
         return Judged(expectation, Estimate(reason=reason), "inconclusive", reason=reason)
-    causes = Counter(miss.cause.text for missed in never for miss in missed if miss.cause is not None)
+    causes = Counter(
+        miss.cause.text for missed in never for miss in missed if miss.cause is not None
+    )
     first = next(missed[0] for missed in never if missed)
     why_not = f"not within the {duration(first.watched_s)} after {first.event}"
     reason = f"never: {causes.most_common(1)[0][0] if causes else why_not}"

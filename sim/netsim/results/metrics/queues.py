@@ -18,7 +18,10 @@ def queue_numbers(records: Sequence[RunRecord]) -> dict[str, dict[str, object]]:
     """``queues`` of ``result.json``."""
     numbers: dict[str, dict[str, object]] = {}
     for name in records[0].queues:
-        queues, stations = [one.queues[name] for one in records], [one.stations[name] for one in records]
+        queues, stations = (
+            [one.queues[name] for one in records],
+            [one.stations[name] for one in records],
+        )
         means = [one.wait_sum_ps / one.waits / PS_PER_S if one.waits else None for one in stations]
         numbers[name] = {
             "depth": {part: _across(queues, f"depth_{part}") for part in ("mean", "most", "end")},
@@ -42,5 +45,9 @@ def _line(name: str, row: Mapping[str, Any]) -> str:
     depth, most = (quantity(row["depth"][part]["value"], "") for part in ("mean", "most"))
     text = f"{name}: {quantity(row['published']['value'], '')} messages, {depth} waiting in the mean and {most} at the most"
     text += f", the oldest for {duration(row['oldest_s']['value'])}"
-    others = [f"{quantity(row[count]['value'], '')} {count}" for count in COUNTS[2:] if row[count]["value"]]
+    others = [
+        f"{quantity(row[count]['value'], '')} {count}"
+        for count in COUNTS[2:]
+        if row[count]["value"]
+    ]
     return f"{text}; {', '.join(others)}." if others else f"{text}."

@@ -27,7 +27,10 @@ def service_numbers(records: Sequence[RunRecord]) -> dict[str, dict[str, object]
 
 def service_lines(services: Mapping[str, Mapping[str, Any]]) -> list[str]:
     """A sentence for each of them."""
-    return [_job(name, row) if "completed" in row else _rule(name, row) for name, row in services.items()]
+    return [
+        _job(name, row) if "completed" in row else _rule(name, row)
+        for name, row in services.items()
+    ]
 
 
 def _job(name: str, row: Mapping[str, Any]) -> str:
@@ -39,7 +42,9 @@ def _job(name: str, row: Mapping[str, Any]) -> str:
     if not over:
         return f"{text}; the job is not over at the end."
     text += f"; the job was over at {with_interval(row['over_s'], 's')}"
-    return f"{text}." if over == len(samples) else f"{text}, in {over} of {len(samples)} replications."
+    return (
+        f"{text}." if over == len(samples) else f"{text}, in {over} of {len(samples)} replications."
+    )
 
 
 def _rule(name: str, row: Mapping[str, Any]) -> str:

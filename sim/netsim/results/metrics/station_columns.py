@@ -41,9 +41,12 @@ class StationColumns(Mapping[str, dict[str, Any]]):
             for estimate in ESTIMATES
         )
         return {
-            "kind": columns["kind"][row], "node": columns["node"][row], "utilisation": use, "wait_s": {"mean": mean, "p99": p99},
+            "kind": columns["kind"][row],
+            "node": columns["node"][row],
+            "utilisation": use,
+            "wait_s": {"mean": mean, "p99": p99},
             "drops": columns["drops"][row],
-        }  # fmt: skip
+        }
 
     def __iter__(self) -> Iterator[str]:
         return iter(self.columns["station"])

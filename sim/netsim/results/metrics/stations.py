@@ -108,7 +108,9 @@ def station_names(model: Model) -> Iterator[str]:
     for node in model.nodes.values():
         yield from (f"{node.name}/{node.nic.name}.rx{q}" for q in range(node.rx_queues))
         if node.rps:
-            yield from (f"{node.name}/backlog{k}" for k in range(min(node.cores, node.machine_cores)))
+            yield from (
+                f"{node.name}/backlog{k}" for k in range(min(node.cores, node.machine_cores))
+            )
     yield from (f"{task}/workers" for task in model.tasks)
 
 
@@ -123,10 +125,11 @@ class AllStations(Mapping[str, StationNumbers]):
             names = list(dict.fromkeys(name for table in tables for name in table.names))
         #: Of each replication, where the stations stand in its table; -1: it had no such one.
         self._rows = [
-            np.arange(len(names)) if table.names is names or table.names == names
+            np.arange(len(names))
+            if table.names is names or table.names == names
             else np.array([table.places.get(name, -1) for name in names], np.int64)
             for table in tables
-        ]  # fmt: skip
+        ]
         self._shares, self._waits = (
             np.array(rows)
             for rows in zip(*map(self._shares_and_waits, range(len(tables)), records), strict=True)
@@ -137,7 +140,9 @@ class AllStations(Mapping[str, StationNumbers]):
         self._busy, self._names = busy.tolist(), names
         by_name = np.array(sorted(range(len(names)), key=names.__getitem__), np.int64)
         self._order: list[int] = by_name[np.argsort(-busy[by_name], kind="stable")].tolist()
-        self._drops = np.array([self._column(replication, "drops") for replication in range(len(tables))])
+        self._drops = np.array(
+            [self._column(replication, "drops") for replication in range(len(tables))]
+        )
         self._places = dict(zip(names, range(len(names)), strict=True))
         drops = np.sum(self._drops, axis=0)
         self._dropped = {names[k]: int(drops[k]) for k in np.flatnonzero(drops)}
@@ -156,7 +161,9 @@ class AllStations(Mapping[str, StationNumbers]):
         )
         waits = self._column(replication, "waits")
         with np.errstate(invalid="ignore"):
-            mean = self._column(replication, "wait_sum_ps") / np.where(waits, waits, np.nan) / PS_PER_S
+            mean = (
+                self._column(replication, "wait_sum_ps") / np.where(waits, waits, np.nan) / PS_PER_S
+            )
         return busy / (float(record.duration_ps) * servers), mean
 
     def _utilisation(self, records: Sequence[RunRecord]) -> Estimates:
@@ -173,7 +180,9 @@ class AllStations(Mapping[str, StationNumbers]):
             short = batch_means_columns(self._shares[0], np.zeros((0, 0)))
             for name in ("low", "high", "reason"):
                 setattr(
-                    estimates, name, np.where(table.sliced, getattr(estimates, name), getattr(short, name))
+                    estimates,
+                    name,
+                    np.where(table.sliced, getattr(estimates, name), getattr(short, name)),
                 )
         return estimates
 
@@ -184,14 +193,20 @@ class AllStations(Mapping[str, StationNumbers]):
             table, row = stands[0]
             drops = self._drops[:, number].tolist()
             self._made[name] = StationNumbers(
-                name=name, kind=table.kinds[row], node=table.nodes[row], servers=int(table.column("servers")[row]),
-                utilisation=self.utilisation[number], wait_mean_s=self.wait_mean_s[number],
-                wait_p99_s=Estimate() if self._brief else _wait_p99(stands), drops=sum(drops), drops_each=drops,
+                name=name,
+                kind=table.kinds[row],
+                node=table.nodes[row],
+                servers=int(table.column("servers")[row]),
+                utilisation=self.utilisation[number],
+                wait_mean_s=self.wait_mean_s[number],
+                wait_p99_s=Estimate() if self._brief else _wait_p99(stands),
+                drops=sum(drops),
+                drops_each=drops,
                 samples={
                     "utilisation": self._shares[:, number].tolist(),
                     "wait_s.mean": [None if x != x else x for x in self._waits[:, number].tolist()],
                 },
-            )  # fmt: skip
+            )
         return self._made[name]
 
     def _stands(self, number: int) -> list[tuple[StationTable, int]]:
@@ -232,7 +247,9 @@ class AllStations(Mapping[str, StationNumbers]):
         told = self._told_p99()
         p99s = [_wait_p99(self._stands(k)) if told[k] else NO_P99 for k in order]
         words = {"station": self._names, "kind": self._first("kinds"), "node": self._first("nodes")}
-        columns: dict[str, list[Any]] = {name: [column[k] for k in order] for name, column in words.items()}
+        columns: dict[str, list[Any]] = {
+            name: [column[k] for k in order] for name, column in words.items()
+        }
         columns["drops"] = np.sum(self._drops, axis=0)[order].tolist()
         for end, ending in ENDINGS.items():
             columns[f"utilisation{ending}"] = self.utilisation.known(end, order)
@@ -253,7 +270,9 @@ class AllStations(Mapping[str, StationNumbers]):
 
     def _fewest_waits(self) -> Ints:
         """Of the replications in which anybody came to a station; 0: in none."""
-        waits = np.array([self._column(replication, "waits") for replication in range(len(self._tables))])
+        waits = np.array(
+            [self._column(replication, "waits") for replication in range(len(self._tables))]
+        )
         fewest = np.where(waits > 0, waits, np.iinfo(np.int64).max).min(axis=0)
         return np.where(waits.any(axis=0), fewest, 0)
 
@@ -273,7 +292,11 @@ class AllStations(Mapping[str, StationNumbers]):
             for reason in sorted({*column.reason.tolist()}):
                 if REASONS[reason] not in (None, NOTHING):
                     places = np.flatnonzero(column.reason[order] == reason)
-                    reasons[int(places[0]), number] = name, column[int(order[places[0]])], len(places)
+                    reasons[int(places[0]), number] = (
+                        name,
+                        column[int(order[places[0]])],
+                        len(places),
+                    )
         fewest, enough = self._fewest_waits()[order], np.array(self._told_p99(), np.bool_)[order]
         replications = sum(self._column(k, "waits") > 0 for k in range(len(self._tables)))
         alone = enough & (np.asarray(replications)[order] == 1)
@@ -306,10 +329,14 @@ def _with_nodes(table: StationTable, brief: bool) -> StationTable:
     np.add.at(counts.T, whose, table.counts[:, cores].T)
     if brief:
         return StationTable(
-            table.names + [f"{node}/cpu" for node in nodes], table.kinds + [NODE_CPU] * len(nodes), table.nodes + nodes,
-            np.hstack([table.counts, counts]), np.zeros((len(table.names) + len(nodes), 0), np.int64),
-            np.zeros(len(table.names) + len(nodes), np.bool_), np.zeros((0, 3), np.int64),
-        )  # fmt: skip
+            table.names + [f"{node}/cpu" for node in nodes],
+            table.kinds + [NODE_CPU] * len(nodes),
+            table.nodes + nodes,
+            np.hstack([table.counts, counts]),
+            np.zeros((len(table.names) + len(nodes), 0), np.int64),
+            np.zeros(len(table.names) + len(nodes), np.bool_),
+            np.zeros((0, 3), np.int64),
+        )
     np.add.at(slices, whose, table.slices[cores])
     new = np.full(len(table.names), -1)
     new[cores] = len(table.names) + whose
@@ -318,10 +345,14 @@ def _with_nodes(table: StationTable, brief: bool) -> StationTable:
     sliced = np.zeros(len(nodes), np.bool_)
     np.logical_or.at(sliced, whose, table.sliced[cores])
     return StationTable(
-        table.names + [f"{node}/cpu" for node in nodes], table.kinds + [NODE_CPU] * len(nodes), table.nodes + nodes,
-        np.hstack([table.counts, counts]), np.vstack([table.slices, slices]), np.append(table.sliced, sliced),
+        table.names + [f"{node}/cpu" for node in nodes],
+        table.kinds + [NODE_CPU] * len(nodes),
+        table.nodes + nodes,
+        np.hstack([table.counts, counts]),
+        np.vstack([table.slices, slices]),
+        np.append(table.sliced, sliced),
         np.vstack([table.histogram, waits[np.argsort(waits[:, 0], kind="stable")]]),
-    )  # fmt: skip
+    )
 
 
 def _busy_batches(table: StationTable, record: RunRecord) -> Floats:
@@ -361,7 +392,9 @@ def bottleneck(
     kind = (smt or {}).get(busiest.name, (1, 1.0))
 
     def headroom(share: float) -> float:
-        return threads_give(1, *kind) / threads_give(share, *kind) - 1 if share > 0 else float("inf")
+        return (
+            threads_give(1, *kind) / threads_give(share, *kind) - 1 if share > 0 else float("inf")
+        )
 
     room = busiest.utilisation.falling(headroom)
     if room.high is not None and room.high == float("inf"):
@@ -369,7 +402,9 @@ def bottleneck(
     return Bottleneck(busiest.name, busiest.utilisation, room)
 
 
-def node_numbers(model: Model, stations: AllStations, records: Sequence[RunRecord]) -> dict[str, NodeNumbers]:
+def node_numbers(
+    model: Model, stations: AllStations, records: Sequence[RunRecord]
+) -> dict[str, NodeNumbers]:
     """Every node, in the order of the scenario."""
     tasks = dict.fromkeys(model.nodes, 0)
     for task in model.tasks.values():

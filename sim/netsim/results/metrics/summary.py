@@ -43,11 +43,18 @@ class Numbers:
 def numbers_of(model: Model, records: Sequence[RunRecord], brief: bool = False) -> Numbers:
     """Of complete replications of the model's scenario. ``brief``: stations without intervals, and nothing for drawings."""
     stations = station_numbers(records, brief)
-    smt = {node.cpu_station: (node.cores, node.smt) for node in model.nodes.values() if node.smt is not None}
+    smt = {
+        node.cpu_station: (node.cores, node.smt)
+        for node in model.nodes.values()
+        if node.smt is not None
+    }
     return Numbers(
         model,
         records,
-        {name: workload_numbers(name, load, records, brief) for name, load in model.scenario.load.items()},
+        {
+            name: workload_numbers(name, load, records, brief)
+            for name, load in model.scenario.load.items()
+        },
         stations,
         bottleneck(stations.values(), smt),
         failover_numbers(records),

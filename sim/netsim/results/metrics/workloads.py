@@ -118,7 +118,9 @@ def _numbers(
     name: str, load: Load, parts: Sequence[WorkloadRecord], duration_ps: int, brief: bool
 ) -> WorkloadNumbers:
     seconds = duration_ps / PS_PER_S
-    by_cause = sum((part.fates.sum(axis=0) for part in parts), start=np.zeros(len(FATES) + 1, np.int64))
+    by_cause = sum(
+        (part.fates.sum(axis=0) for part in parts), start=np.zeros(len(FATES) + 1, np.int64)
+    )
     errors = {FATES[k]: int(n) for k, n in enumerate(by_cause[:-1]) if k and n}
     samples = workload_samples(parts, duration_ps)
     latency = _latency(parts, duration_ps, samples)
@@ -126,8 +128,12 @@ def _numbers(
     samples |= transfer
     return WorkloadNumbers(
         name=name,
-        offered_per_s=_rate(samples["offered_per_s"], parts, duration_ps, lambda p: p.fates.sum(axis=1)),
-        throughput_per_s=_rate(samples["throughput_per_s"], parts, duration_ps, lambda p: p.ended[:, 0]),
+        offered_per_s=_rate(
+            samples["offered_per_s"], parts, duration_ps, lambda p: p.fates.sum(axis=1)
+        ),
+        throughput_per_s=_rate(
+            samples["throughput_per_s"], parts, duration_ps, lambda p: p.ended[:, 0]
+        ),
         goodput_bps=_rate(samples["goodput_bps"], parts, duration_ps, lambda p: p.ended[:, 2] * 8),
         error_share=_error_share(parts, duration_ps, samples["error_share"]).within(0, 1),
         sent=int(by_cause.sum()),
@@ -148,7 +154,9 @@ def _numbers(
     )
 
 
-def workload_samples(parts: Sequence[WorkloadRecord], duration_ps: int) -> dict[str, list[float | None]]:
+def workload_samples(
+    parts: Sequence[WorkloadRecord], duration_ps: int
+) -> dict[str, list[float | None]]:
     """The number of each replication, by the name of its estimate."""
     seconds = duration_ps / PS_PER_S
     fates = [part.fates.sum(axis=0) for part in parts]
@@ -168,7 +176,8 @@ def workload_samples(parts: Sequence[WorkloadRecord], duration_ps: int) -> dict[
         ]
     for key, q in QUANTILES.items():
         samples[f"latency_s.{key}"] = [
-            _seconds(quantile_ps(part, q)) if completed(part) >= min_for_value(q) else None for part in parts
+            _seconds(quantile_ps(part, q)) if completed(part) >= min_for_value(q) else None
+            for part in parts
         ]
     return samples
 
@@ -184,7 +193,9 @@ def _batches(part: WorkloadRecord, duration_ps: int, least: int) -> list[slice]:
     if size == 0:
         return []
     count = whole // size
-    groups = [slice(whole - (count - k) * size, whole - (count - k - 1) * size) for k in range(count)]
+    groups = [
+        slice(whole - (count - k) * size, whole - (count - k - 1) * size) for k in range(count)
+    ]
     done = part.histogram[:whole].sum(axis=1)
     return groups if all(int(done[group].sum()) >= least for group in groups) else []
 
@@ -204,9 +215,7 @@ def _latency(
     for key, q in QUANTILES.items():
         values, least = samples[f"latency_s.{key}"], min_for_value(q)
         if fewest < least:
-            text = (
-                f"{fewest:,} requests completed in a replication, and fewer than {least:,} do not tell {key}"
-            )
+            text = f"{fewest:,} requests completed in a replication, and fewer than {least:,} do not tell {key}"
             estimates[key] = Estimate(reason=text if fewest else NOTHING)
         elif alone is None:
             estimates[key] = across(values).within(0)
@@ -215,7 +224,9 @@ def _latency(
     return estimates
 
 
-def _quantile(part: WorkloadRecord, groups: Sequence[slice], q: float, value: float | None) -> Estimate:
+def _quantile(
+    part: WorkloadRecord, groups: Sequence[slice], q: float, value: float | None
+) -> Estimate:
     """A quantile of one replication with its interval by order statistics."""
     if q >= 1:
         return Estimate(value, reason=ALONE)

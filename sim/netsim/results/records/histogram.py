@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-SUB_BITS = 6  # 2**6 linear buckets per octave: a bucket is at most 1/64 wide, its middle at most 0.8 % off
+SUB_BITS = (
+    6  # 2**6 linear buckets per octave: a bucket is at most 1/64 wide, its middle at most 0.8 % off
+)
 BUCKETS = 57 << SUB_BITS  # up to 2**62
 
 

@@ -17,10 +17,23 @@ from netsim.results.records.latency_components import PARTS
 
 #: Fate 0 is "completed"; the others are the error causes of ``result.json``.
 FATES = (
-    "completed", "refused", "reset", "timeout", "dns", "no_backend", "backlog_full", "conntrack_full",
-    "snat_exhausted", "ports_exhausted", "mtu", "addresses", "buffer_full", "ring_full", "queue_full",
+    "completed",
+    "refused",
+    "reset",
+    "timeout",
+    "dns",
+    "no_backend",
+    "backlog_full",
+    "conntrack_full",
+    "snat_exhausted",
+    "ports_exhausted",
+    "mtu",
+    "addresses",
+    "buffer_full",
+    "ring_full",
+    "queue_full",
     "rejected",
-)  # fmt: skip
+)
 #: Their numbers: ``Fate.TIMEOUT``.
 Fate = SimpleNamespace(**{name.upper(): number for number, name in enumerate(FATES)})
 #: What is told of each fault and operation: seconds after it.

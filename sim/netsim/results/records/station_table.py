@@ -15,8 +15,18 @@ from netsim.results.records.run_record import StationRecord
 Ints = npt.NDArray[np.int64]
 #: The columns, as `StationRecord` names them; ``at_once``: waits of nothing at all.
 COUNTS = (
-    "servers", "busy_ps", "wait_sum_ps", "waits", "drops", "arrived", "served", "dropped", "inside", "bytes_sent", "at_once",
-)  # fmt: skip
+    "servers",
+    "busy_ps",
+    "wait_sum_ps",
+    "waits",
+    "drops",
+    "arrived",
+    "served",
+    "dropped",
+    "inside",
+    "bytes_sent",
+    "at_once",
+)
 
 
 @dataclass(eq=False)
@@ -47,12 +57,16 @@ class StationTable(Mapping[str, StationRecord]):
             for index, count in sorted(one.wait_histogram.items())
             if index
         ]
-        slices = np.zeros((len(rows), max((len(one.busy_by_slice_ps) for one in rows), default=0)), np.int64)
+        slices = np.zeros(
+            (len(rows), max((len(one.busy_by_slice_ps) for one in rows), default=0)), np.int64
+        )
         for number, one in enumerate(rows):
             slices[number, : len(one.busy_by_slice_ps)] = one.busy_by_slice_ps
         counts = [[getattr(one, name) for one in rows] for name in COUNTS[:-1]]
         counts.append([one.wait_histogram.get(0, 0) for one in rows])
-        credit = {name: (one.credit_left_bytes, one.credit_out_ps) for name, one in stations.items()}
+        credit = {
+            name: (one.credit_left_bytes, one.credit_out_ps) for name, one in stations.items()
+        }
         return cls(
             list(stations),
             [one.kind for one in rows],
@@ -77,7 +91,9 @@ class StationTable(Mapping[str, StationRecord]):
     def busy_cores(self) -> dict[str, int]:
         """How long the cores of each machine were busy (ps)."""
         machines: dict[str, int] = {}
-        for kind, node, busy in zip(self.kinds, self.nodes, self.column("busy_ps").tolist(), strict=True):
+        for kind, node, busy in zip(
+            self.kinds, self.nodes, self.column("busy_ps").tolist(), strict=True
+        ):
             if kind == "cpu":
                 machines[node] = machines.get(node, 0) + busy
         return machines
@@ -102,9 +118,15 @@ class StationTable(Mapping[str, StationRecord]):
         counts = dict(zip(COUNTS[:-1], self.counts[:-1, number].tolist(), strict=True))
         left, out = self.credit.get(name, (None, None))
         return StationRecord(
-            name, self.kinds[number], self.nodes[number], **counts, wait_histogram=self.waits(number), credit_left_bytes=left,
-            credit_out_ps=out, busy_by_slice_ps=self.slices[number].tolist() if self.sliced[number] else [],
-        )  # fmt: skip
+            name,
+            self.kinds[number],
+            self.nodes[number],
+            **counts,
+            wait_histogram=self.waits(number),
+            credit_left_bytes=left,
+            credit_out_ps=out,
+            busy_by_slice_ps=self.slices[number].tolist() if self.sliced[number] else [],
+        )
 
     def __iter__(self) -> Iterator[str]:
         return iter(self.names)
@@ -125,6 +147,12 @@ class StationTable(Mapping[str, StationRecord]):
         histogram = self.histogram[new[self.histogram[:, 0]] >= 0]
         histogram[:, 0] = new[histogram[:, 0]]
         return StationTable(
-            [self.names[k] for k in kept], [self.kinds[k] for k in kept], [self.nodes[k] for k in kept],
-            self.counts[:, rows], self.slices[rows], self.sliced[rows], histogram, self.credit,
-        )  # fmt: skip
+            [self.names[k] for k in kept],
+            [self.kinds[k] for k in kept],
+            [self.nodes[k] for k in kept],
+            self.counts[:, rows],
+            self.slices[rows],
+            self.sliced[rows],
+            histogram,
+            self.credit,
+        )

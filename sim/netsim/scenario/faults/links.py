@@ -67,8 +67,12 @@ class Flap(Kind):
 
     flap: Text | None = Field(default=None, description="A node's link goes down and up.")
     one_way: Flag = False
-    period: PositiveDuration | None = Field(default=None, description="Time of one down and up (flap).")
-    times: Annotated[int, whole(1, 100_000)] | None = Field(default=None, description="How often (flap).")
+    period: PositiveDuration | None = Field(
+        default=None, description="Time of one down and up (flap)."
+    )
+    times: Annotated[int, whole(1, 100_000)] | None = Field(
+        default=None, description="How often (flap)."
+    )
 
     def strike(self, faults: Faults) -> Steps:
         period = self.period or FLAP_PERIOD_PS
@@ -95,7 +99,9 @@ class Link(Kind):
         "(unhealthy).",
     )
     rate: Rate | None = Field(default=None, description="Rate left (link).")
-    one_way: Flag = Field(default=False, description="Only packets that the node sends (link, cut).")
+    one_way: Flag = Field(
+        default=False, description="Only packets that the node sends (link, cut)."
+    )
 
     def strike(self, faults: Faults) -> Steps:
         nodes, underlay = faults.nodes(self), faults.underlay
@@ -103,7 +109,9 @@ class Link(Kind):
             return
         faults.mark(self.told, nodes)
         at = underlay.directions(nodes, self.one_way)
-        before = [saved[at].copy() for saved in (underlay.loss, underlay.delay_ps, underlay.rate_bps)]
+        before = [
+            saved[at].copy() for saved in (underlay.loss, underlay.delay_ps, underlay.rate_bps)
+        ]
         underlay.loss[at] = self.loss or 0.0
         underlay.delay_ps[at] += self.delay or 0
         if self.rate is not None:
@@ -128,7 +136,10 @@ class Partition(Kind):
         for g, group in enumerate(self.partition or ()):
             for k, name in enumerate(group):
                 at = (*path, "partition", g, k)
-                if finder.reference(at, name, finder.scenario.node_names(), "node") and name in seen:
+                if (
+                    finder.reference(at, name, finder.scenario.node_names(), "node")
+                    and name in seen
+                ):
                     finder.add(at, "BAD_VALUE", "every node in one group", name)
                 seen.add(name)
 
@@ -136,7 +147,9 @@ class Partition(Kind):
         """Those struck are the nodes that the majority of managers does not reach."""
         underlay, raft = faults.underlay, faults.swarm.raft
         before = underlay.group.copy()
-        underlay.partition([underlay.index[name] for name in group] for group in self.partition or ())
+        underlay.partition(
+            [underlay.index[name] for name in group] for group in self.partition or ()
+        )
         sides = underlay.group.tolist()
         if raft.acting is not None:
             most = sides[raft.acting]
@@ -158,16 +171,23 @@ class SwitchDown(Kind):
     unreachable = True
 
     switch_down: Flag | Text | None = Field(
-        default=None, description="All switches fail (true), or the leaf of a rack, by the rack's name."
+        default=None,
+        description="All switches fail (true), or the leaf of a rack, by the rack's name.",
     )
 
     def check(self, finder: Finder, path: PathTuple) -> None:
         """A leaf switch is called like its rack; the one switch that joins all nodes is called switch."""
         fabric, rack = finder.scenario.fabric, self.switch_down
-        racks = [] if fabric.leaf_spine is None else finder.scenario.label_values(fabric.leaf_spine.label)
+        racks = (
+            []
+            if fabric.leaf_spine is None
+            else finder.scenario.label_values(fabric.leaf_spine.label)
+        )
         one = fabric.leaf_spine is None and fabric.wan is None
         if rack is not True and rack not in racks and not (one and rack == "switch"):
-            help = suggest(rack, racks, "racks") if racks else "racks are those of fabric.leaf_spine"
+            help = (
+                suggest(rack, racks, "racks") if racks else "racks are those of fabric.leaf_spine"
+            )
             expected = "true, for all switches, or the name of a rack"
             finder.add((*path, "switch_down"), "UNKNOWN_SWITCH", expected, rack, help)
 

@@ -22,10 +22,14 @@ class KillTask(Kind):
     noun = "the end of {}"
     of_nodes = False
 
-    kill_task: Text | None = Field(default=None, description="The process of a task or of a container ends.")
+    kill_task: Text | None = Field(
+        default=None, description="The process of a task or of a container ends."
+    )
 
     def check(self, finder: Finder, path: PathTuple) -> None:
-        check_task(finder, (*path, "kill_task"), self.kill_task or "", tuple(finder.scenario.containers))
+        check_task(
+            finder, (*path, "kill_task"), self.kill_task or "", tuple(finder.scenario.containers)
+        )
 
     def strike(self, faults: Faults) -> Steps:
         target, swarm = self.kill_task or "", faults.swarm
@@ -48,7 +52,8 @@ class Unhealthy(Kind):
     of_nodes = False
 
     unhealthy: Text | None = Field(
-        default=None, description="A task's health checks fail; the task serves on until it is stopped."
+        default=None,
+        description="A task's health checks fail; the task serves on until it is stopped.",
     )
     delay: Duration | None = None
 

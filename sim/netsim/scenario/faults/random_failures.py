@@ -22,8 +22,12 @@ class Random(Kind):
     of_nodes = False
     again = True
 
-    random: Text | None = Field(default=None, description="Faults at random: of a node group or service.")
-    mtbf: PositiveDuration | None = Field(default=None, description="Mean time between failures (random).")
+    random: Text | None = Field(
+        default=None, description="Faults at random: of a node group or service."
+    )
+    mtbf: PositiveDuration | None = Field(
+        default=None, description="Mean time between failures (random)."
+    )
     mttr: PositiveDuration | None = Field(default=None, description="Mean time to repair (random).")
 
     @property
@@ -37,7 +41,11 @@ class Random(Kind):
         if self.word not in words:
             help = suggest(self.random, words, "names")
             finder.add(
-                (*path, "random"), "UNKNOWN_TARGET", "a group of nodes or a service", self.random, help
+                (*path, "random"),
+                "UNKNOWN_TARGET",
+                "a group of nodes or a service",
+                self.random,
+                help,
             )
         if self.mtbf is None:
             finder.add(path, "MISSING", "the key mtbf", "nothing")
@@ -50,7 +58,11 @@ class Random(Kind):
             replicas = max(1, faults.swarm.services[self.word].replicas)
             yield from self._lasting(faults, self._kills(faults, replicas))
             return
-        nodes = [n.index for n in faults.swarm.model.nodes.values() if self.word in (n.group, n.role, n.name)]
+        nodes = [
+            n.index
+            for n in faults.swarm.model.nodes.values()
+            if self.word in (n.group, n.role, n.name)
+        ]
         for node in nodes:
             faults.env.process(self._lasting(faults, self._fails(faults, node)))
         yield faults.env.timeout(0)
@@ -65,18 +77,24 @@ class Random(Kind):
     def _fails(self, faults: Faults, node: int) -> Steps:
         name, chance = faults.underlay.names[node], faults.swarm.chance
         while True:
-            yield faults.env.timeout(max(1, round(chance.exponential(name, "mtbf", self.mtbf or 0))))
+            yield faults.env.timeout(
+                max(1, round(chance.exponential(name, "mtbf", self.mtbf or 0)))
+            )
             if not faults.underlay.on[node]:
                 continue
             faults.mark(f"crash {name}", [node])
             faults.power.off(node)
-            yield faults.env.timeout(max(1, round(chance.exponential(name, "mttr", self.mttr or 0))))
+            yield faults.env.timeout(
+                max(1, round(chance.exponential(name, "mttr", self.mttr or 0)))
+            )
             yield from faults.power.on(node)
 
     def _kills(self, faults: Faults, replicas: int) -> Steps:
         swarm, each = faults.swarm, (self.mtbf or 0) / replicas
         while True:
-            yield faults.env.timeout(max(1, round(swarm.chance.exponential(self.word, "mtbf", each))))
+            yield faults.env.timeout(
+                max(1, round(swarm.chance.exponential(self.word, "mtbf", each)))
+            )
             task = faults.task(f"random({self.word})")
             if task is not None:
                 faults.mark(f"kill_task {swarm.label(task)}", tasks=[task])

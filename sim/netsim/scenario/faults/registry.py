@@ -8,8 +8,11 @@ from pkgutil import iter_modules
 
 from netsim.scenario.faults.base import Kind
 
-_MODULES = [import_module(f"netsim.scenario.faults.{name}") for _, name, _ in iter_modules([str(Path(__file__).parent)])
-            if name != "registry"]  # fmt: skip
+_MODULES = [
+    import_module(f"netsim.scenario.faults.{name}")
+    for _, name, _ in iter_modules([str(Path(__file__).parent)])
+    if name != "registry"
+]
 KINDS: dict[str, type[Kind]] = {
     kind.verbs[0]: kind
     for module in _MODULES
@@ -20,5 +23,7 @@ KINDS: dict[str, type[Kind]] = {
 
 def verbs_with(word: str) -> list[str]:
     """The verbs beside which a word may stand, first the one whose class describes it."""
-    fields = {verb: kind.model_fields[word] for verb, kind in KINDS.items() if word in kind.model_fields}
+    fields = {
+        verb: kind.model_fields[word] for verb, kind in KINDS.items() if word in kind.model_fields
+    }
     return sorted(fields, key=lambda verb: (fields[verb].description is None, verb))

@@ -16,7 +16,10 @@ _NAMES: dict[str, Any] = {"type": "array", "items": {"type": "string", "pattern"
 _SETTINGS = {
     "type": ["object", "null"],
     "properties": {
-        "ipv4_address": {"type": "string", "description": "A fixed address in the network's subnet."},
+        "ipv4_address": {
+            "type": "string",
+            "description": "A fixed address in the network's subnet.",
+        },
         "gw_priority": {
             "type": "integer",
             "description": "The network with the highest one gives the default route; 0 without it.",
@@ -69,8 +72,17 @@ def _aliases(name: str, value: Any) -> tuple[str, ...]:
     if not isinstance(value, list):
         raise fail("WRONG_TYPE", "a list of names", at=at)
     for i, alias in enumerate(value):
-        if not isinstance(alias, str) or re.match(ALIAS_PATTERN, alias) is None or alias.endswith("\n"):
-            raise fail("BAD_NAME", "a name of letters, digits, dots, - and _", found=show(alias), at=(*at, i))
+        if (
+            not isinstance(alias, str)
+            or re.match(ALIAS_PATTERN, alias) is None
+            or alias.endswith("\n")
+        ):
+            raise fail(
+                "BAD_NAME",
+                "a name of letters, digits, dots, - and _",
+                found=show(alias),
+                at=(*at, i),
+            )
     return tuple(dict.fromkeys(value))
 
 
@@ -78,7 +90,9 @@ def _address(name: str, value: Any) -> str:
     try:
         return str(IPv4Address(value if isinstance(value, str) else ""))
     except ValueError:
-        raise fail("BAD_ADDRESS", "an IPv4 address, like 10.1.0.9", at=(name, "ipv4_address")) from None
+        raise fail(
+            "BAD_ADDRESS", "an IPv4 address, like 10.1.0.9", at=(name, "ipv4_address")
+        ) from None
 
 
 def _priority(name: str, value: Any) -> int:

@@ -9,9 +9,18 @@ from netsim.scenario.schema.attachments import Joined
 from netsim.scenario.schema.types import Duration, Name, Strict, Text, fail, whole
 
 OPERATION_VERBS = (
-    "drain", "pause", "activate", "scale", "update", "rollback", "promote", "demote", "unlock", "connect",
+    "drain",
+    "pause",
+    "activate",
+    "scale",
+    "update",
+    "rollback",
+    "promote",
+    "demote",
+    "unlock",
+    "connect",
     "disconnect",
-)  # fmt: skip
+)
 
 
 def _one_verb(value: Any, verbs: tuple[str, ...], other: set[str], example: str) -> Any:
@@ -66,7 +75,8 @@ class Operation(Event):
     promote: Text | None = Field(default=None, description="A worker becomes a manager.")
     demote: Text | None = Field(default=None, description="A manager becomes a worker.")
     unlock: Text | None = Field(
-        default=None, description="Somebody types the key of a manager that is locked (swarm.autolock)."
+        default=None,
+        description="Somebody types the key of a manager that is locked (swarm.autolock).",
     )
     scale: dict[Name, Annotated[int, whole(0, 100_000)]] | None = Field(
         default=None, description="New numbers of replicas by service."
@@ -74,16 +84,24 @@ class Operation(Event):
     update: dict[Name, dict[str, Any]] | None = Field(
         default=None, description="Changed words of services, by service."
     )
-    rollback: Text | None = Field(default=None, description="A service goes back to its previous form.")
+    rollback: Text | None = Field(
+        default=None, description="A service goes back to its previous form."
+    )
     connect: dict[Name, Joined] | None = Field(
         default=None,
         description="Containers that join a network: its name, or {NAME: {gw_priority: 1, ipv4_address: 10.1.0.9}}.",
     )
-    disconnect: dict[Name, Name] | None = Field(default=None, description="Containers that leave a network.")
+    disconnect: dict[Name, Name] | None = Field(
+        default=None, description="Containers that leave a network."
+    )
 
     def new_networks(self) -> list[tuple[str, tuple[str, ...]]]:
         """Services whose networks an update changes, and what they are then, as far as it is a list or a mapping."""
         changes = [
-            (name, words["networks"]) for name, words in (self.update or {}).items() if "networks" in words
+            (name, words["networks"])
+            for name, words in (self.update or {}).items()
+            if "networks" in words
         ]
-        return [(name, tuple(map(str, new))) for name, new in changes if isinstance(new, (list, dict))]
+        return [
+            (name, tuple(map(str, new))) for name, new in changes if isinstance(new, (list, dict))
+        ]

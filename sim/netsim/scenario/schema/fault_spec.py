@@ -9,11 +9,30 @@ from netsim.scenario.faults.registry import KINDS, verbs_with
 from netsim.scenario.schema.events import Event
 
 #: The reference tells these words in this order, and then those of other kinds.
-_ORDER = ("loss", "delay", "rate", "one_way", "cable", "share", "factor", "period", "times", "mtbf", "mttr")
-_WORDS = {word for kind in KINDS.values() for word in kind.model_fields} - {*KINDS, *Kind.model_fields}
+_ORDER = (
+    "loss",
+    "delay",
+    "rate",
+    "one_way",
+    "cable",
+    "share",
+    "factor",
+    "period",
+    "times",
+    "mtbf",
+    "mttr",
+)
+_WORDS = {word for kind in KINDS.values() for word in kind.model_fields} - {
+    *KINDS,
+    *Kind.model_fields,
+}
 #: Words beside the verbs.
-FAULT_WORDS = sorted(_WORDS, key=lambda word: (_ORDER.index(word) if word in _ORDER else len(_ORDER), word))
-_FIELDS = {word: KINDS[verbs_with(word)[0]].model_fields[word] for word in ("for_", *KINDS, *FAULT_WORDS)}
+FAULT_WORDS = sorted(
+    _WORDS, key=lambda word: (_ORDER.index(word) if word in _ORDER else len(_ORDER), word)
+)
+_FIELDS = {
+    word: KINDS[verbs_with(word)[0]].model_fields[word] for word in ("for_", *KINDS, *FAULT_WORDS)
+}
 _DEFINED: dict[str, Any] = {word: (field.annotation, field) for word, field in _FIELDS.items()}
 _Words: Any = create_model("_Words", __base__=Event, **_DEFINED)
 

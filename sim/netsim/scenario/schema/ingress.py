@@ -79,7 +79,9 @@ class TrackScript(Strict):
 class Vrrp(Strict):
     """keepalived on the entry's nodes: a virtual address that the living one of the highest priority holds."""
 
-    version: Annotated[int, whole(2, 3)] = Field(default=2, description="Of VRRP (vrrp_version): 2 or 3.")
+    version: Annotated[int, whole(2, 3)] = Field(
+        default=2, description="Of VRRP (vrrp_version): 2 or 3."
+    )
     priorities: dict[Name, Annotated[int, whole(MIN_PRIORITY, MAX_PRIORITY)]] = Field(
         default={},
         description=f"Priorities by node; {PRIORITY} where nothing is said, {OWNER} for the address's owner.",
@@ -93,7 +95,8 @@ class Vrrp(Strict):
         description="A node of a higher priority that comes back leaves the address where it is.",
     )
     preempt_delay: Duration = Field(
-        default=0, description="How long a node of a higher priority waits before it takes the address back."
+        default=0,
+        description="How long a node of a higher priority waits before it takes the address back.",
     )
     garp_master_repeat: Annotated[int, whole(1, 1000)] = Field(
         default=5, description="Gratuitous ARPs that a new master sends at once (count)."
@@ -101,7 +104,9 @@ class Vrrp(Strict):
     garp_master_delay: Duration = Field(
         default=5 * PS_PER_S, description="When it sends as many once more; 0: not."
     )
-    track_script: tuple[TrackScript, ...] = Field(default=(), description="Scripts that a node has to pass.")
+    track_script: tuple[TrackScript, ...] = Field(
+        default=(), description="Scripts that a node has to pass."
+    )
 
     def priority(self, node: str) -> int:
         """Of a node by its name."""
@@ -122,9 +127,16 @@ class Entry(Strict):
         str | tuple[str, ...],
         Value(
             _entry_nodes,
-            {"anyOf": [{"enum": ["all"]}, {"type": "array", "items": {"type": "string"}, "minItems": 1}]},
+            {
+                "anyOf": [
+                    {"enum": ["all"]},
+                    {"type": "array", "items": {"type": "string"}, "minItems": 1},
+                ]
+            },
         ),
-    ] = Field(default="all", description="The nodes that traffic enters by: all, or a list of names.")
+    ] = Field(
+        default="all", description="The nodes that traffic enters by: all, or a list of names."
+    )
     choose: Annotated[str, choice("round-robin", "random", "source-hash", "first")] = Field(
         default="round-robin", description="How a node is chosen for a connection."
     )

@@ -25,7 +25,9 @@ def described(path: PathTuple) -> str | None:
     """``from: who asks: outside, a service ...``: a key and the first sentence of what the language says about it."""
     key = path[-1]
     model = model_at(path[:-1])
-    fields = {field.alias or name: field for name, field in model.model_fields.items()} if model else {}
+    fields = (
+        {field.alias or name: field for name, field in model.model_fields.items()} if model else {}
+    )
     text = fields[str(key)].description if key in fields else None
     return f"{key}: {text[0].lower()}{text[1:].partition('. ')[0].rstrip('.')}" if text else None
 

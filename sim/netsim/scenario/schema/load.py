@@ -34,9 +34,7 @@ from netsim.scenario.schema.work import (
 )
 
 _PROCESSES = ("poisson", "constant", "lognormal")
-_EXPECTED = (
-    "a rate, like {poisson: 1000/s}, or a line through points, like {poisson: [[0s, 1000/s], [60s, 4000/s]]}"
-)
+_EXPECTED = "a rate, like {poisson: 1000/s}, or a line through points, like {poisson: [[0s, 1000/s], [60s, 4000/s]]}"
 Point = tuple[int, float]
 MAX_USERS, MAX_FLOWS = 1_000_000, 100_000
 
@@ -61,7 +59,9 @@ def _points(value: Any) -> tuple[Point, ...]:
     points: list[Point] = []
     for item in value:
         if not isinstance(item, list) or len(item) != 2:
-            raise UnitError("BAD_VALUE", "points, like [[0s, 1000/s], [60s, 4000/s]]", found=show(item))
+            raise UnitError(
+                "BAD_VALUE", "points, like [[0s, 1000/s], [60s, 4000/s]]", found=show(item)
+            )
         at, rate = parse_duration(item[0]), parse_per_second(item[1])
         if points and at < points[-1][0]:
             raise UnitError("BAD_VALUE", "points in order of time", found=show(item[0]))
@@ -167,21 +167,30 @@ class Load(Strict):
         "times and rates beside the scenario (day.csv; {poisson: {series: day.csv, speed: 1440}} squeezes a day into a minute).",
     )
     users: Annotated[int, whole(1, MAX_USERS)] | None = Field(
-        default=None, description="Users that each wait for the answer before the next request (closed loop)."
+        default=None,
+        description="Users that each wait for the answer before the next request (closed loop).",
     )
-    think: Spread = Field(default=ZERO, description="Pause of a user between answer and next request.")
+    think: Spread = Field(
+        default=ZERO, description="Pause of a user between answer and next request."
+    )
     request: Size = Field(default=400, description="Bytes sent (size).")
     response: Size = Field(default=4096, description="Bytes returned (size).")
     connection: ConnectionField = Field(
         default=Connection(), description="new, or {pool: N}: connections kept, over all clients."
     )
-    dns: Dns = Field(default=Dns.defaults(), description="How a container that asks looks up the name.")
-    timeout: PositiveDuration | None = Field(default=None, description="An attempt fails after this.")
+    dns: Dns = Field(
+        default=Dns.defaults(), description="How a container that asks looks up the name."
+    )
+    timeout: PositiveDuration | None = Field(
+        default=None, description="An attempt fails after this."
+    )
     connect_timeout: PositiveDuration | None = Field(
         default=None,
         description="An attempt fails if there is no connection after this; without it, the kernel gives up after some two minutes.",
     )
-    retries: Retries = Field(default=Retries.defaults(), description="What happens after a failed attempt.")
+    retries: Retries = Field(
+        default=Retries.defaults(), description="What happens after a failed attempt."
+    )
     bulk: PositiveSize | None = Field(
         default=None, description="Bytes to transfer, shared by the flows (size)."
     )

@@ -30,16 +30,22 @@ class Network(Strict):
         description="Network driver: overlay, bridge, macvlan, ipvlan, host, none, or a plugin's name.",
     )
     encrypted: Flag = Field(default=False, description="IPsec between the nodes (overlay only).")
-    attachable: Flag = Field(default=False, description="Standalone containers may attach (overlay only).")
+    attachable: Flag = Field(
+        default=False, description="Standalone containers may attach (overlay only)."
+    )
     internal: Flag = Field(default=False, description="No way to the outside.")
     ingress: Flag = Field(default=False, description="This network is the swarm's routing mesh.")
-    subnet: Subnet | None = Field(default=None, description="IPv4 subnet; without it, from the swarm's pool.")
+    subnet: Subnet | None = Field(
+        default=None, description="IPv4 subnet; without it, from the swarm's pool."
+    )
     mtu: Mtu | None = Field(
         default=None,
         description="Largest IP packet of its containers (bytes); without it the driver's: 1500 less encapsulation.",
     )
     parent: Text | None = Field(default=None, description="Parent interface (macvlan, ipvlan).")
-    mode: Text | None = Field(default=None, description="Mode of the driver: l2, l3, bridge, private, ...")
+    mode: Text | None = Field(
+        default=None, description="Mode of the driver: l2, l3, bridge, private, ..."
+    )
     icc: Flag = Field(default=True, description="Containers on one bridge may talk to each other.")
     options: dict[Text, OptionValue] = Field(
         default={},

@@ -66,7 +66,9 @@ def _machine(value: Any) -> str:
     names = catalogue()
     if not isinstance(value, str) or value not in names:
         raise UnitError(
-            "BAD_VALUE", "the name of a machine", help=suggest(value, names) or "docs/machines.md lists them"
+            "BAD_VALUE",
+            "the name of a machine",
+            help=suggest(value, names) or "docs/machines.md lists them",
         )
     return value
 
@@ -81,13 +83,17 @@ def _credit(value: Any) -> int:
 #: The first Linux that Docker Engine runs on has a 3 before the point.
 OLDEST = 3
 #: A release of Docker Engine; YAML reads one without quotes as a number.
-Release = Annotated[str, Value(parse_release, {"type": ["string", "number"], "examples": list(releases())})]
+Release = Annotated[
+    str, Value(parse_release, {"type": ["string", "number"], "examples": list(releases())})
+]
 
 
 class Burst(Strict):
     """Burst credit, as clouds give it: the line rate while it lasts, the baseline after it."""
 
-    baseline: Rate = Field(description="What always passes, and the pace at which credit comes back (bit/s).")
+    baseline: Rate = Field(
+        description="What always passes, and the pace at which credit comes back (bit/s)."
+    )
     credit: Annotated[int, Value(_credit, {"type": "string", "pattern": SIZE_PATTERN})] = Field(
         description="Bytes that pass at the line rate before the baseline holds, full at the start."
     )
@@ -135,10 +141,12 @@ class Nic(Strict):
     )
     bond: Bond | None = Field(default=None, description="Several cables; without it, one.")
     burst: Burst | None = Field(
-        default=None, description="Burst credit of each direction; without it, the line rate always holds."
+        default=None,
+        description="Burst credit of each direction; without it, the line rate always holds.",
     )
     pps: PerSecond | None = Field(
-        default=None, description="Most packets per second in each direction (1/s); without it, any number."
+        default=None,
+        description="Most packets per second in each direction (1/s); without it, any number.",
     )
 
 
@@ -159,14 +167,18 @@ def linux_version(value: Any) -> str:
     parts = match[1].split(".")
     if not OLDEST <= int(parts[0]) < 100:
         raise UnitError("OUT_OF_RANGE", f"{expected}, from {OLDEST}.0 on")
-    known = len(parts) == 3 and int(parts[2])  # distributions have a 0 there, and then their own: 6.1.0-28
+    known = len(parts) == 3 and int(
+        parts[2]
+    )  # distributions have a 0 there, and then their own: 6.1.0-28
     return ".".join((parts + ["0"])[: 3 if known else 2])
 
 
 class NodeGroup(Strict):
     """Machines of one kind. Node names are the group's name and a number: worker-1, worker-2, ..."""
 
-    count: Annotated[int, whole(1, 10_000)] = Field(default=1, description="Machines in the group (count).")
+    count: Annotated[int, whole(1, 10_000)] = Field(
+        default=1, description="Machines in the group (count)."
+    )
     machine: Annotated[str, Value(_machine, {"type": "string", "minLength": 1})] | None = Field(
         default=None,
         description="Name of a machine, whose cores, memory, card and price it has; docs/machines.md.",
@@ -174,27 +186,33 @@ class NodeGroup(Strict):
     role: Annotated[str, choice("worker", "manager")] = Field(
         default="worker", description="Role in the swarm."
     )
-    cores: Annotated[int, whole(1, 1024)] = Field(default=4, description="CPU cores of each machine (count).")
+    cores: Annotated[int, whole(1, 1024)] = Field(
+        default=4, description="CPU cores of each machine (count)."
+    )
     memory: PositiveMemory | None = Field(
         default=None,
         description="Memory of each machine (size), as Docker writes it: 8GiB or 8G; without it, it never runs out.",
     )
     sockets: Annotated[int, whole(1, 8)] = Field(
-        default=1, description="Sockets (count); the card is on one, and copies on the others cost more."
+        default=1,
+        description="Sockets (count); the card is on one, and copies on the others cost more.",
     )
     smt: Annotated[float, number(0.5, 1)] | None = Field(
         default=None,
         description="cores are hardware threads, two on a core: the speed of each while both work (1); usual is 0.6.",
     )
     profile: Text = Field(
-        default="stock", description="Host profile: stock, tuned, or a YAML file relative to the scenario."
+        default="stock",
+        description="Host profile: stock, tuned, or a YAML file relative to the scenario.",
     )
     processor: Annotated[str, choice(*table("generations.yaml"))] | None = Field(
         default=None,
         description="Generation of the processors, which stage costs and dockerd's work go by; without it, and with a profile of your own, the profile's.",
     )
     kernel: (
-        Annotated[str, Value(linux_version, {"type": ["string", "number"], "examples": ["6.1", "5.10"]})]
+        Annotated[
+            str, Value(linux_version, {"type": ["string", "number"], "examples": ["6.1", "5.10"]})
+        ]
         | None
     ) = Field(
         default=None,
@@ -211,7 +229,8 @@ class NodeGroup(Strict):
         json_schema_extra=_or_one_value,
     )
     engine_labels: dict[LabelName, LabelValue] = Field(
-        default={}, description="Labels of the engines (dockerd --label), for engine.labels in constraints."
+        default={},
+        description="Labels of the engines (dockerd --label), for engine.labels in constraints.",
     )
     engine: Release | None = Field(
         default=None, description="Release of Docker Engine, where it is another than swarm.engine."
@@ -278,7 +297,9 @@ VlanId = Annotated[str, Value(_vlan, {"type": "string", "pattern": "^[1-9][0-9]{
 class Vlan(Strict):
     """A VLAN of the switch."""
 
-    gateway: Flag = Field(default=True, description="The switch routes it to the outside and to the nodes.")
+    gateway: Flag = Field(
+        default=True, description="The switch routes it to the outside and to the nodes."
+    )
 
 
 class LeafSpine(Strict):
@@ -290,7 +311,8 @@ class LeafSpine(Strict):
     )
     uplink: Rate = Field(default=40 * 10**9, description="Rate of each of these links (bit/s).")
     buffer: PositiveSize = Field(
-        default=12 * 2**20, description="Buffer of each port between switches (bytes); beyond it, drops."
+        default=12 * 2**20,
+        description="Buffer of each port between switches (bytes); beyond it, drops.",
     )
 
 
@@ -298,7 +320,9 @@ class Wan(Strict):
     """Sites that are joined by a line each."""
 
     label: Text = Field(default="site", description="The label by which nodes stand in sites.")
-    latency: PositiveDuration = Field(description="One way between two sites, besides the switches.")
+    latency: PositiveDuration = Field(
+        description="One way between two sites, besides the switches."
+    )
     between: dict[Text, PositiveDuration] = Field(
         default={},
         description="One way between two named sites, as east/west, where that differs from latency.",
@@ -318,7 +342,9 @@ class Wan(Strict):
 class Fabric(Strict):
     """The switch that connects the nodes, or switches in racks and sites."""
 
-    latency: Duration = Field(default=1 * US, description="Time through the switch without queueing.")
+    latency: Duration = Field(
+        default=1 * US, description="Time through the switch without queueing."
+    )
     rate: Rate | None = Field(
         default=None,
         description="What one switch forwards at most, all ports together (bit/s); without it, it never blocks.",
@@ -343,7 +369,8 @@ class Fabric(Strict):
         description="A frame may leave by the port that it came from (802.1Qbg), as vepa needs.",
     )
     leaf_spine: LeafSpine | None = Field(
-        default=None, description="Racks and spines; without it, one switch joins the nodes of a site."
+        default=None,
+        description="Racks and spines; without it, one switch joins the nodes of a site.",
     )
     wan: Wan | None = Field(default=None, description="Sites over a WAN; without it, there is one.")
 
@@ -354,7 +381,9 @@ class Outside(Strict):
     clients: Annotated[int, whole(1, 10_000_000)] = Field(
         default=1000, description="Client machines, each with an address (count)."
     )
-    rtt: Duration = Field(default=20 * MS, description="Round trip between a client and the swarm's edge.")
+    rtt: Duration = Field(
+        default=20 * MS, description="Round trip between a client and the swarm's edge."
+    )
     loss: Share = Field(
         default=0.0, description="Share of the packets from outside that get lost on their way."
     )
@@ -426,7 +455,9 @@ class Swarm(Strict):
     autolock: Flag = Field(
         default=False, description="Managers need a key after a restart (operation unlock)."
     )
-    data_path_port: Annotated[int, whole(1024, 49151)] = Field(default=4789, description="UDP port of VXLAN.")
+    data_path_port: Annotated[int, whole(1024, 49151)] = Field(
+        default=4789, description="UDP port of VXLAN."
+    )
     default_addr_pool: tuple[Subnet, ...] = Field(
         default=("10.0.0.0/8",), description="Where overlay networks get their subnets from."
     )

@@ -56,7 +56,9 @@ Files = Annotated[
 class Scenario(Strict):
     """What is there, what it is asked to do, and what is expected of it."""
 
-    netsim: Annotated[int, Value(_version, {"enum": [1]})] = Field(description="Version of the language: 1.")
+    netsim: Annotated[int, Value(_version, {"enum": [1]})] = Field(
+        description="Version of the language: 1."
+    )
     name: Name = Field(default="scenario", description="Name of the scenario, used in results.")
     description: Text | None = Field(default=None, description="What it shows.")
     stack: Files = Field(
@@ -71,7 +73,8 @@ class Scenario(Strict):
     seed: Annotated[int, whole(0, 2**63 - 1)] = Field(default=1, description="Seed of all chance.")
     duration: PositiveDuration = Field(default=60 * PS_PER_S, description="Measured time.")
     warmup: Duration | None = Field(
-        default=None, description="Time before t = 0; without it the larger of 5s and 10 % of the duration."
+        default=None,
+        description="Time before t = 0; without it the larger of 5s and 10 % of the duration.",
     )
     replications: Annotated[int, whole(1, 10_000)] = Field(
         default=5, description="Independent repetitions (count)."
@@ -84,28 +87,38 @@ class Scenario(Strict):
         default=None, description="Most repetitions for the precision (count); without it 100."
     )
     max_time: PositiveDuration | None = Field(
-        default=None, description="Computing time after which no repetition begins for the precision."
+        default=None,
+        description="Computing time after which no repetition begins for the precision.",
     )
     swarm: Swarm = Field(default=Swarm.defaults(), description="Settings of the swarm.")
     nodes: dict[Name, NodeGroup] = Field(description="Groups of machines, by name.")
-    hypervisors: dict[Name, Hypervisor] = Field(default={}, description="Machines that nodes share.")
+    hypervisors: dict[Name, Hypervisor] = Field(
+        default={}, description="Machines that nodes share."
+    )
     cluster_store: ClusterStore | None = Field(
         default=None,
         description="A key-value store for overlays without swarm mode; excludes services and managers.",
     )
-    fabric: Fabric = Field(default=Fabric.defaults(), description="The switch that connects the nodes.")
+    fabric: Fabric = Field(
+        default=Fabric.defaults(), description="The switch that connects the nodes."
+    )
     outside: Outside = Field(default=Outside.defaults(), description="The world outside the swarm.")
     networks: dict[Name, Network] = Field(default={}, description="Networks, by name.")
     services: dict[Name, Service] = Field(default={}, description="Services, by name.")
     queues: dict[Name, MessageQueue] = Field(
         default={}, description="Queues of messages at brokers, by name."
     )
-    containers: dict[Name, Container] = Field(default={}, description="Standalone containers, by name.")
+    containers: dict[Name, Container] = Field(
+        default={}, description="Standalone containers, by name."
+    )
     load: dict[Name, Load] = Field(default={}, description="Workloads, by name.")
     faults: tuple[Fault, ...] = Field(default=(), description="What breaks, and when.")
-    operations: tuple[Operation, ...] = Field(default=(), description="What operators do, and when.")
+    operations: tuple[Operation, ...] = Field(
+        default=(), description="What operators do, and when."
+    )
     expect: tuple[ExpectText, ...] = Field(
-        default=(), description="What must hold, like users.latency.p99 < 50ms; docs/expectations.md."
+        default=(),
+        description="What must hold, like users.latency.p99 < 50ms; docs/expectations.md.",
     )
 
     _source: str | None = PrivateAttr(default=None)
@@ -184,13 +197,16 @@ class Scenario(Strict):
     @property
     def _fills(self) -> bool:
         """Whether processes may take more memory than there is: surely not if all that ever run have room on the smallest node."""
-        parties = [(spec, 1 if spec.is_global else spec.replicas) for spec in self.services.values()]
+        parties = [
+            (spec, 1 if spec.is_global else spec.replicas) for spec in self.services.values()
+        ]
         filling: list[tuple[Service | Container, int]] = [
             *parties,
             *((one, 1) for one in self.containers.values()),
         ]
         large = [
-            spec.memory.request > 0 or spec.memory.base > (spec.resources.limits.memory or float("inf"))
+            spec.memory.request > 0
+            or spec.memory.base > (spec.resources.limits.memory or float("inf"))
             for spec, _ in filling
         ]
         sizes = [group.memory for group in self.nodes.values() if group.memory is not None]
@@ -199,7 +215,9 @@ class Scenario(Strict):
 
     @property
     def _changes_itself(self) -> bool:
-        return any(s.image.run is not None or s.autoscale is not None for s in self.services.values())
+        return any(
+            s.image.run is not None or s.autoscale is not None for s in self.services.values()
+        )
 
     @property
     def only_rewires(self) -> bool:
@@ -222,12 +240,16 @@ class Scenario(Strict):
 
     def node_names(self) -> list[str]:
         """The names of all nodes, group by group."""
-        return [f"{group}-{i}" for group, spec in self.nodes.items() for i in range(1, spec.count + 1)]
+        return [
+            f"{group}-{i}" for group, spec in self.nodes.items() for i in range(1, spec.count + 1)
+        ]
 
     def release(self, group: str | None = None) -> str:
         """The release of Docker Engine on a group of nodes, or on those that name none."""
         own = None if group is None else self.nodes[group].engine
-        return own or self.swarm.engine or (newest() if self.cluster_store is None else releases()[0])
+        return (
+            own or self.swarm.engine or (newest() if self.cluster_store is None else releases()[0])
+        )
 
     def label_values(self, key: str) -> list[str]:
         """All values that nodes have of a label, in the order of the file."""
@@ -252,7 +274,9 @@ class Scenario(Strict):
 
     def container_networks(self, name: str) -> tuple[str, ...]:
         """The networks of a container, then those that it joins while the clock runs."""
-        joined = (o.connect[name] for o in self.operations if o.connect is not None and name in o.connect)
+        joined = (
+            o.connect[name] for o in self.operations if o.connect is not None and name in o.connect
+        )
         return tuple(dict.fromkeys((*self.containers[name].networks, *joined)))
 
     def written(self) -> Any:

@@ -91,7 +91,10 @@ class Placement(Strict):
                 {
                     "type": "object",
                     "properties": {
-                        "spread": {"type": "string", "description": "A label, like node.labels.zone."}
+                        "spread": {
+                            "type": "string",
+                            "description": "A label, like node.labels.zone.",
+                        }
                     },
                     "required": ["spread"],
                 },
@@ -111,7 +114,9 @@ class Amount(Strict):
     memory: PositiveMemory | None = Field(
         default=None, description="Memory (size), as Docker writes it: 512M."
     )
-    pids: Annotated[int, whole(1, 10**7)] | None = Field(default=None, description="Processes (count).")
+    pids: Annotated[int, whole(1, 10**7)] | None = Field(
+        default=None, description="Processes (count)."
+    )
 
 
 class Resources(Strict):
@@ -148,8 +153,12 @@ class RestartPolicy(Strict):
         default="any", description="When a task is replaced."
     )
     delay: Duration = Field(default=5 * PS_PER_S, description="Wait before a replacement starts.")
-    max_attempts: _COUNT = Field(default=0, description="Replacements at most (count); 0: no limit.")
-    window: Duration = Field(default=0, description="A task that ran this long counts as started well.")
+    max_attempts: _COUNT = Field(
+        default=0, description="Replacements at most (count); 0: no limit."
+    )
+    window: Duration = Field(
+        default=0, description="A task that ran this long counts as started well."
+    )
 
 
 class UpdateConfig(Strict):
@@ -160,10 +169,13 @@ class UpdateConfig(Strict):
     failure_action: Annotated[str, choice("pause", "continue", "rollback")] = Field(
         default="pause", description="What happens when it fails."
     )
-    monitor: Duration = Field(default=5 * PS_PER_S, description="How long a new task is watched for failure.")
+    monitor: Duration = Field(
+        default=5 * PS_PER_S, description="How long a new task is watched for failure."
+    )
     max_failure_ratio: Share = Field(default=0.0, description="Share of tasks that may fail.")
     order: Annotated[str, choice("stop-first", "start-first")] = Field(
-        default="stop-first", description="Which comes first: the old task's stop or the new one's start."
+        default="stop-first",
+        description="Which comes first: the old task's stop or the new one's start.",
     )
 
 
@@ -171,8 +183,12 @@ class Healthcheck(Strict):
     """How a container's health is found out."""
 
     test: Text | tuple[Text, ...] | None = Field(default=None, description="The command.")
-    interval: PositiveDuration = Field(default=30 * PS_PER_S, description="Time between two checks.")
-    timeout: PositiveDuration = Field(default=30 * PS_PER_S, description="A check fails after this.")
+    interval: PositiveDuration = Field(
+        default=30 * PS_PER_S, description="Time between two checks."
+    )
+    timeout: PositiveDuration = Field(
+        default=30 * PS_PER_S, description="A check fails after this."
+    )
     retries: Annotated[int, whole(1, 1000)] = Field(
         default=3, description="Failures in a row until the container is unhealthy (count)."
     )
@@ -186,7 +202,22 @@ class Healthcheck(Strict):
 
 
 #: What ``ip_vs`` has; Docker uses rr alone.
-SCHEDULERS = ("rr", "wrr", "lc", "wlc", "lblc", "lblcr", "dh", "sh", "sed", "nq", "fo", "ovf", "mh", "twos")
+SCHEDULERS = (
+    "rr",
+    "wrr",
+    "lc",
+    "wlc",
+    "lblc",
+    "lblcr",
+    "dh",
+    "sh",
+    "sed",
+    "nq",
+    "fo",
+    "ovf",
+    "mh",
+    "twos",
+)
 
 
 def _scheduler(value: Any) -> str:
@@ -197,7 +228,9 @@ def _scheduler(value: Any) -> str:
     try:
         known = tuple(registry.names())
     except registry.SchedulerError as error:
-        raise UnitError("BAD_SCHEDULER", "schedulers that can be loaded", found=str(error)) from None
+        raise UnitError(
+            "BAD_SCHEDULER", "schedulers that can be loaded", found=str(error)
+        ) from None
     if not isinstance(value, str) or value not in known:
         raise UnitError(
             "BAD_VALUE",
@@ -211,20 +244,25 @@ class Ipvs(Strict):
     """How IPVS balances a service. Docker has no such setting: rr, each task of weight 1."""
 
     scheduler: Annotated[
-        str, Value(_scheduler, {"anyOf": [{"enum": list(SCHEDULERS)}, {"type": "string", "minLength": 1}]})
+        str,
+        Value(
+            _scheduler, {"anyOf": [{"enum": list(SCHEDULERS)}, {"type": "string", "minLength": 1}]}
+        ),
     ] = Field(
         default="rr",
         description="Who gets a new connection; anything but rr is a what-if. Packages may bring more (netsim.schedulers).",
     )
     flags: tuple[Annotated[str, choice("fallback", "port")], ...] = Field(
-        default=(), description="Of sh and mh: go on when a task is unavailable; hash the source port, too."
+        default=(),
+        description="Of sh and mh: go on when a task is unavailable; hash the source port, too.",
     )
     persistence: PositiveDuration | None = Field(
         default=None,
         description="Clients stay with their task until they opened no connection for so long (ipvsadm -p); a what-if.",
     )
     persistence_prefix: Annotated[int, whole(1, 32)] = Field(
-        default=32, description="How many bits of a client's address persistence looks at (ipvsadm -M)."
+        default=32,
+        description="How many bits of a client's address persistence looks at (ipvsadm -M).",
     )
 
 
@@ -233,7 +271,9 @@ class Image(Strict):
 
     name: Text = Field(default="image", description="Name and tag.")
     size: Size = Field(default=0, description="Bytes to pull where it is missing (size).")
-    start: Duration = Field(default=0, description="Time from the container's start until it can serve.")
+    start: Duration = Field(
+        default=0, description="Time from the container's start until it can serve."
+    )
     stop: Duration | None = Field(
         default=None,
         description="Time from SIGTERM until its process ends; without it SIGTERM is ignored, as the first process of "
@@ -255,9 +295,12 @@ class Image(Strict):
 class ScaleTarget(Strict):
     """What a rule looks at, and how much of it a task shall have: one of the two."""
 
-    requests: PerSecond | None = Field(default=None, description="Requests that come to a task (per second).")
+    requests: PerSecond | None = Field(
+        default=None, description="Requests that come to a task (per second)."
+    )
     workers: Share | None = Field(
-        default=None, description="Share of a task's workers that are busy, by the requests that have ended."
+        default=None,
+        description="Share of a task's workers that are busy, by the requests that have ended.",
     )
 
     @classmethod
@@ -285,8 +328,12 @@ class ScaleTarget(Strict):
 class Autoscale(Strict):
     """A rule that sets a service's replicas while the clock runs, from outside the swarm, as Docker has none."""
 
-    target: ScaleTarget = Field(description="The metric, and what each task shall have of it at most.")
-    min: Annotated[int, whole(1, 100_000)] = Field(default=1, description="Fewest replicas (count).")
+    target: ScaleTarget = Field(
+        description="The metric, and what each task shall have of it at most."
+    )
+    min: Annotated[int, whole(1, 100_000)] = Field(
+        default=1, description="Fewest replicas (count)."
+    )
     max: Annotated[int, whole(1, 100_000)] = Field(description="Most replicas (count).")
     interval: PositiveDuration = Field(
         default=15 * PS_PER_S, description="Time between two looks, over which the metric is taken."
@@ -315,7 +362,8 @@ class Service(Strict):
         default=0, description="Tasks of a replicated-job at the same time (count); 0: all."
     )
     autoscale: Autoscale | None = Field(
-        default=None, description="A rule that changes the replicas while the clock runs (a what-if)."
+        default=None,
+        description="A rule that changes the replicas while the clock runs (a what-if).",
     )
     networks: Networks = Field(
         default=(),
@@ -328,7 +376,9 @@ class Service(Strict):
     )
     ipvs: Ipvs = Field(default=Ipvs.defaults(), description="How IPVS balances it (a what-if).")
     ports: tuple[Port, ...] = Field(default=(), description="Published ports.")
-    placement: Placement = Field(default=Placement.defaults(), description="Where its tasks may run.")
+    placement: Placement = Field(
+        default=Placement.defaults(), description="Where its tasks may run."
+    )
     resources: Resources = Field(
         default=Resources.defaults(), description="Limits and reservations of each task."
     )
@@ -356,7 +406,9 @@ class Service(Strict):
     )
     image: Image = Field(default=Image.defaults(), description="The image.")
     work: Work = Field(default=Work.defaults(), description="What serving one request takes.")
-    calls: tuple[Call, ...] = Field(default=(), description="Calls to others while a request is served.")
+    calls: tuple[Call, ...] = Field(
+        default=(), description="Calls to others while a request is served."
+    )
     consume: Name | None = Field(
         default=None,
         description="The queue whose messages its tasks work off, each as many at a time as it has workers.",
@@ -399,7 +451,9 @@ class Container(Strict):
     )
     ports: tuple[Port, ...] = Field(default=(), description="Published ports (on its node).")
     resources: Resources = Field(default=Resources.defaults(), description="Limits.")
-    memory: MemoryUse = Field(default=MemoryUse.defaults(), description="Memory that its process takes.")
+    memory: MemoryUse = Field(
+        default=MemoryUse.defaults(), description="Memory that its process takes."
+    )
     restart: Restart = Field(
         default="no",
         description="Whether dockerd starts it again: no, on-failure or on-failure:5 (after its process was killed, at most so often), "
@@ -411,4 +465,6 @@ class Container(Strict):
     )
     image: Image = Field(default=Image.defaults(), description="The image.")
     work: Work = Field(default=Work.defaults(), description="What serving one request takes.")
-    calls: tuple[Call, ...] = Field(default=(), description="Calls to others while a request is served.")
+    calls: tuple[Call, ...] = Field(
+        default=(), description="Calls to others while a request is served."
+    )

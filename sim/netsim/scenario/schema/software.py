@@ -22,7 +22,9 @@ def programs() -> tuple[str, ...]:
 def _software(value: Any) -> str:
     if isinstance(value, str) and value in (UNKNOWN, *programs()):
         return value
-    help = suggest(value, programs(), "programs") or f"programs: {', '.join(programs())}; or {UNKNOWN}"
+    help = (
+        suggest(value, programs(), "programs") or f"programs: {', '.join(programs())}; or {UNKNOWN}"
+    )
     raise UnitError("BAD_VALUE", "the name of a known program", help=help)
 
 

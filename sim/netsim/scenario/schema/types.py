@@ -6,7 +6,13 @@ from dataclasses import dataclass
 from ipaddress import IPv4Network
 from typing import Annotated, Any, ClassVar, Self
 
-from pydantic import BaseModel, ConfigDict, GetCoreSchemaHandler, GetJsonSchemaHandler, model_validator
+from pydantic import (
+    BaseModel,
+    ConfigDict,
+    GetCoreSchemaHandler,
+    GetJsonSchemaHandler,
+    model_validator,
+)
 from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
 from netsim.core.units import (
@@ -57,7 +63,9 @@ class Value:
     parse: Callable[[Any], Any]
     json: dict[str, Any]
 
-    def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
+    def __get_pydantic_core_schema__(
+        self, source: Any, handler: GetCoreSchemaHandler
+    ) -> CoreSchema:
         parse = self.parse
 
         def validate(value: Any) -> Any:
@@ -134,7 +142,9 @@ def _flag(value: Any) -> bool:
 
 def _restart(value: Any) -> str:
     """YAML 1.1 reads an unquoted ``no`` as false."""
-    expected = "no, always, unless-stopped or on-failure, with at most so many tries as in on-failure:5"
+    expected = (
+        "no, always, unless-stopped or on-failure, with at most so many tries as in on-failure:5"
+    )
     if value is False:
         return "no"
     if not isinstance(value, str):
@@ -168,7 +178,9 @@ def _subnet(value: Any) -> str:
     if str(network) != value:
         raise UnitError("BAD_SUBNET", "a subnet without host bits", help=f"write {network}")
     if network.prefixlen > 31:  # which engine takes a /31 is asked by the checks
-        raise UnitError("BAD_SUBNET", "a subnet of /31 or larger, with room for a gateway and an endpoint")
+        raise UnitError(
+            "BAD_SUBNET", "a subnet of /31 or larger, with room for a gateway and an endpoint"
+        )
     if network.is_multicast or network.is_loopback or network.network_address in _NOBODY:
         raise UnitError("BAD_SUBNET", "a subnet of addresses that hosts may have")
     return value
@@ -187,14 +199,16 @@ def _mtu(value: Any) -> int:
 def whole(low: int, high: int) -> Value:
     """A whole number inside its limits."""
     return Value(
-        lambda v: parse_whole(v, low=low, high=high), {"type": "integer", "minimum": low, "maximum": high}
+        lambda v: parse_whole(v, low=low, high=high),
+        {"type": "integer", "minimum": low, "maximum": high},
     )
 
 
 def number(low: float, high: float) -> Value:
     """A plain number inside its limits."""
     return Value(
-        lambda v: parse_number(v, low=low, high=high), {"type": "number", "minimum": low, "maximum": high}
+        lambda v: parse_number(v, low=low, high=high),
+        {"type": "number", "minimum": low, "maximum": high},
     )
 
 
@@ -269,7 +283,13 @@ Mtu = Annotated[
 Cpus = Annotated[
     float,
     Value(
-        _cpus, {"anyOf": [{"type": "number", "exclusiveMinimum": 0}, {"type": "string", "pattern": _NUMBER}]}
+        _cpus,
+        {
+            "anyOf": [
+                {"type": "number", "exclusiveMinimum": 0},
+                {"type": "string", "pattern": _NUMBER},
+            ]
+        },
     ),
 ]
 Restart = Annotated[str, Value(_restart, {"type": "string", "pattern": f"^({RESTART.pattern})$"})]
@@ -284,7 +304,9 @@ ExpectText = Annotated[
                 {"type": "string", "minLength": 1},
                 {
                     "type": "object",
-                    "properties": {"baseline": {"type": "string", "pattern": r"^\+?[0-9]+(\.[0-9]+)? *%$"}},
+                    "properties": {
+                        "baseline": {"type": "string", "pattern": r"^\+?[0-9]+(\.[0-9]+)? *%$"}
+                    },
                     "required": ["baseline"],
                     "additionalProperties": False,
                 },
@@ -292,11 +314,15 @@ ExpectText = Annotated[
         },
     ),
 ]
-OptionValue = Annotated[str | int | bool, Value(_option, {"type": ["string", "integer", "boolean", "null"]})]
+OptionValue = Annotated[
+    str | int | bool, Value(_option, {"type": ["string", "integer", "boolean", "null"]})
+]
 LabelValue = Annotated[str, Value(_label, {"type": ["string", "integer", "boolean"]})]
 Name = Annotated[str, Value(_name, {"type": "string", "pattern": NAME_PATTERN})]
 LabelName = Annotated[str, Value(_label_name, {"type": "string", "pattern": LABEL_PATTERN})]
-Subnet = Annotated[str, Value(_subnet, {"type": "string", "pattern": r"^[0-9]+(\.[0-9]+){3}/[0-9]+$"})]
+Subnet = Annotated[
+    str, Value(_subnet, {"type": "string", "pattern": r"^[0-9]+(\.[0-9]+){3}/[0-9]+$"})
+]
 PortNumber = Annotated[int, whole(1, 65535)]
 
 
@@ -381,7 +407,9 @@ class WrittenAs:
 
     form: type[Form]
 
-    def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
+    def __get_pydantic_core_schema__(
+        self, source: Any, handler: GetCoreSchemaHandler
+    ) -> CoreSchema:
         form = self.form
         return core_schema.no_info_plain_validator_function(
             lambda value: form.model_validate(value).resolve()

@@ -137,14 +137,18 @@ class PoolForm(Form):
         default=1, description="Connections that each client keeps (count)."
     )
     requests: Annotated[int, whole(1, 10**9)] | None = Field(
-        default=None, description="Requests until a connection is closed (count); without it, never."
+        default=None,
+        description="Requests until a connection is closed (count); without it, never.",
     )
     idle: PositiveDuration | None = Field(
         default=None, description="A connection unused for this long is closed."
     )
-    tls: Flag = Field(default=False, description="TLS 1.3 on top (one more round trip, processor time).")
+    tls: Flag = Field(
+        default=False, description="TLS 1.3 on top (one more round trip, processor time)."
+    )
     congestion: Annotated[str, choice(*CONGESTION_CONTROLS)] = Field(
-        default="cubic", description="Congestion control of both ends (net.ipv4.tcp_congestion_control)."
+        default="cubic",
+        description="Congestion control of both ends (net.ipv4.tcp_congestion_control).",
     )
 
     short_schema: ClassVar[dict[str, Any] | None] = {"enum": ["new"]}
@@ -187,7 +191,9 @@ ConnectionField = Annotated[Connection, WrittenAs(PoolForm)]
 class Retries(Strict):
     """What a client does after a failed attempt."""
 
-    max: Annotated[int, whole(0, 100)] = Field(default=0, description="Further attempts at most (count).")
+    max: Annotated[int, whole(0, 100)] = Field(
+        default=0, description="Further attempts at most (count)."
+    )
     backoff: Duration = Field(
         default=0, description="Wait before the first further attempt; doubles with each one."
     )
@@ -209,7 +215,11 @@ class Retries(Strict):
         description="Further attempts go to the same address, as those of HAProxy do; without it to the next one that the caller knows.",
     )
 
-    short_schema: ClassVar[dict[str, Any] | None] = {"type": "integer", "minimum": 0, "maximum": 100}
+    short_schema: ClassVar[dict[str, Any] | None] = {
+        "type": "integer",
+        "minimum": 0,
+        "maximum": 100,
+    }
 
     @classmethod
     def short_form(cls, value: Any) -> Any:
@@ -220,7 +230,8 @@ class PassiveCheck(Strict):
     """What a proxy learns from its requests: an address at which they fail is left out for a while."""
 
     max_fails: Annotated[int, whole(1, 1000)] = Field(
-        default=1, description="Attempts without an answer after which an address is left out (count)."
+        default=1,
+        description="Attempts without an answer after which an address is left out (count).",
     )
     fail_timeout: PositiveDuration = Field(
         default=10 * PS_PER_S, description="For how long; then one request tries it again."
@@ -238,7 +249,9 @@ class Dns(Strict):
         default=False,
         description="An answer is kept for its TTL of 600 s, whatever becomes of its address; without it, every new connection asks again.",
     )
-    once: Flag = Field(default=False, description="The first answer is kept for ever, as proxies do.")
+    once: Flag = Field(
+        default=False, description="The first answer is kept for ever, as proxies do."
+    )
     takes: Annotated[str, choice("any", "nearest")] = Field(
         default="any",
         description="Which of several addresses is taken. any: the first, as Docker shuffles them (musl, Go); nearest: the one that shares the longest "
@@ -254,7 +267,9 @@ def _discovery(value: Any) -> int:
     return ONCE if value == "once" else parse_duration(value, positive=True)
 
 
-Discovery = Annotated[int, Value(_discovery, {"anyOf": [{"const": "once"}, DistributionForm.short_schema]})]
+Discovery = Annotated[
+    int, Value(_discovery, {"anyOf": [{"const": "once"}, DistributionForm.short_schema]})
+]
 
 #: A path, like those that web frameworks and reverse proxies tell requests apart by.
 ROUTE_PATTERN = r"^/[^\s?#]*$"
@@ -325,14 +340,18 @@ class Call(Strict):
         default=True,
         description="Whether the answer is waited for. With false the request goes on at once, and nobody hears of a failure.",
     )
-    count: Annotated[int, whole(1, 1000)] = Field(default=1, description="Calls per request (count).")
+    count: Annotated[int, whole(1, 1000)] = Field(
+        default=1, description="Calls per request (count)."
+    )
     request: Size = Field(default=400, description="Bytes sent (size).")
     response: Size = Field(default=4096, description="Bytes returned (size).")
     parallel: Flag = Field(
-        default=False, description="All at the same time, together with neighbouring parallel calls."
+        default=False,
+        description="All at the same time, together with neighbouring parallel calls.",
     )
     connection: ConnectionField = Field(
-        default=Connection("pool", 64, None), description="new, or {pool: N}: connections per calling task."
+        default=Connection("pool", 64, None),
+        description="new, or {pool: N}: connections per calling task.",
     )
     dns: Dns = Field(default=Dns.defaults(), description="How the caller looks up the name.")
     timeout: PositiveDuration | None = Field(
@@ -342,7 +361,9 @@ class Call(Strict):
         default=None,
         description="An attempt fails if there is no connection after this; without it, the kernel gives up after some two minutes.",
     )
-    retries: Retries = Field(default=Retries.defaults(), description="What happens after a failed attempt.")
+    retries: Retries = Field(
+        default=Retries.defaults(), description="What happens after a failed attempt."
+    )
 
     @classmethod
     def short_form(cls, value: Any) -> Any:
@@ -377,7 +398,9 @@ class Route(Strict):
         default=None,
         description="Part of the requests that ask for no route in particular. Those without a share have equal parts of what is left.",
     )
-    work: RouteWork = Field(default=RouteWork.defaults(), description="Its work, where that differs.")
+    work: RouteWork = Field(
+        default=RouteWork.defaults(), description="Its work, where that differs."
+    )
     calls: tuple[Call, ...] | None = Field(
         default=None, description="Its calls; without them those of the service."
     )
@@ -410,7 +433,8 @@ class Work(Strict):
         description="Connections that a task takes at the same time (count): the next one gets an error, as from PostgreSQL. Left out: no limit.",
     )
     backlog: Annotated[int, whole(1, 65535)] = Field(
-        default=4096, description="Connections that wait to be accepted (count); beyond it a SYN is dropped."
+        default=4096,
+        description="Connections that wait to be accepted (count); beyond it a SYN is dropped.",
     )
     receive_buffer: Size | None = Field(
         default=None,

@@ -32,7 +32,9 @@ def check_calls(finder: Finder) -> None:
         for way, call in written_calls(party):
             path: PathTuple = (room, name, *way, "to")
             if call.publish is not None and call.publish not in scenario.queues:
-                finder.reference((room, name, *way, "publish"), call.publish, scenario.queues, "queue")
+                finder.reference(
+                    (room, name, *way, "publish"), call.publish, scenario.queues, "queue"
+                )
                 continue
             target = _target(finder, path, call, parties)
             if target is not None:
@@ -50,7 +52,8 @@ def check_calls(finder: Finder) -> None:
                 shares_network(finder, path, name, target)
     edges = _edges(finder, parties, known)
     sure = {
-        who: [(to, path) for to, share, _, path in targets if share >= 1] for who, targets in edges.items()
+        who: [(to, path) for to, share, _, path in targets if share >= 1]
+        for who, targets in edges.items()
     }
     told = False
     for cycle, path in _cycles(sure):
@@ -85,7 +88,11 @@ def check_route(finder: Finder, path: PathTuple, target: str, route: str | None)
     service = finder.scenario.services.get(target)
     routes = list(service.routes) if service is not None else []
     if route not in routes:
-        help = suggest(route, routes, "routes") if routes else f"say routes: {{{route}: {{}}}} at {target}"
+        help = (
+            suggest(route, routes, "routes")
+            if routes
+            else f"say routes: {{{route}: {{}}}} at {target}"
+        )
         way = finder.tree.place((*path, "route"))
         place = "route" if way != finder.tree.place(path) else "to"
         finder.add((*path, place), "UNKNOWN_ROUTE", f"a route of {target}", route, help)
@@ -100,8 +107,14 @@ def _shares(finder: Finder, name: str) -> None:
     rest = any(route.share is None for route in service.routes.values())
     if total > 1 + LEAST or (total < 1 - LEAST and not rest):
         help = None if total > 1 else "a route without a share gets what is left"
-        finder.add(("services", name, "routes"), "BAD_VALUE", "shares of 100 % together", f"{100 * total:g} %", help,
-                   of_key=True)  # fmt: skip
+        finder.add(
+            ("services", name, "routes"),
+            "BAD_VALUE",
+            "shares of 100 % together",
+            f"{100 * total:g} %",
+            help,
+            of_key=True,
+        )
 
 
 def _edges(finder: Finder, parties: dict[str, Service | Container], known: set[int]) -> Edges:
@@ -137,11 +150,21 @@ def _growing(finder: Finder, edges: Edges) -> None:
     if now:
         name = max(now, key=lambda who: now[who])
         path = edges[name][0][3] if edges[name] else ("services", name[0])
-        help = "calls in a circle wait for each other: make their shares smaller, or say wait: false"
-        finder.add(path, "CALL_CYCLE", "calls in a circle that becomes less with each round", f"one through {name[0]} that grows", help)  # fmt: skip
+        help = (
+            "calls in a circle wait for each other: make their shares smaller, or say wait: false"
+        )
+        finder.add(
+            path,
+            "CALL_CYCLE",
+            "calls in a circle that becomes less with each round",
+            f"one through {name[0]} that grows",
+            help,
+        )
 
 
-def _cycles(edges: dict[Served, list[tuple[Served, PathTuple]]]) -> Iterator[tuple[list[str], PathTuple]]:
+def _cycles(
+    edges: dict[Served, list[tuple[Served, PathTuple]]],
+) -> Iterator[tuple[list[str], PathTuple]]:
     """Each cycle once, with the call that closes it. Depth first, without recursion."""
     done: set[Served] = set()
     for root in edges:

@@ -19,8 +19,14 @@ def check_releases(finder: Finder) -> None:
     for name, service in scenario.services.items():
         check = service.healthcheck
         if old and check is not None and "start_interval" in check.model_fields_set:
-            finder.add(("services", name, "healthcheck", "start_interval"), "ENGINE", "no start_interval before Docker Engine 25.0",
-                       f"start_interval on {old[0]}", "leave it out, or set swarm.engine", of_key=True)  # fmt: skip
+            finder.add(
+                ("services", name, "healthcheck", "start_interval"),
+                "ENGINE",
+                "no start_interval before Docker Engine 25.0",
+                f"start_interval on {old[0]}",
+                "leave it out, or set swarm.engine",
+                of_key=True,
+            )
     if scenario.cluster_store is None:
         return
     first = releases()[0]
@@ -30,5 +36,8 @@ def check_releases(finder: Finder) -> None:
                 ("nodes", group, "engine") if scenario.nodes[group].engine else ("swarm", "engine")
             )
             finder.add(
-                path, "ENGINE", f"Docker Engine {first} beside cluster_store, which 23.0 took away", release
+                path,
+                "ENGINE",
+                f"Docker Engine {first} beside cluster_store, which 23.0 took away",
+                release,
             )

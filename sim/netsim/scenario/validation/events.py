@@ -41,7 +41,10 @@ def _fault(finder: Finder, path: PathTuple, fault: Fault) -> None:
 def _late(finder: Finder, path: PathTuple, event: Event) -> None:
     if event.at >= finder.scenario.duration:
         finder.add(
-            (*path, "at"), "OUT_OF_RANGE", "a time before the end of the duration", format_duration(event.at)
+            (*path, "at"),
+            "OUT_OF_RANGE",
+            "a time before the end of the duration",
+            format_duration(event.at),
         )
 
 
@@ -55,7 +58,10 @@ def _operation(finder: Finder, path: PathTuple, operation: Operation) -> None:
         finder.reference((*path, verb), operation.rollback or "", services, "service")
     elif verb == "scale":
         for name in operation.scale or {}:
-            if finder.reference((*path, verb, name), name, services, "service") and services[name].is_global:
+            if (
+                finder.reference((*path, verb, name), name, services, "service")
+                and services[name].is_global
+            ):
                 finder.add(
                     (*path, verb, name),
                     "BAD_VALUE",
@@ -70,8 +76,13 @@ def _operation(finder: Finder, path: PathTuple, operation: Operation) -> None:
                     known = (*finder.scenario.networks, "bridge", "host", "none")
                     finder.reference((*path, verb, name, "networks", i), network, known, "network")
                 if words.get("mode", services[name].mode) != services[name].mode:
-                    finder.add((*path, verb, name, "mode"), "BAD_VALUE", f"{services[name].mode}, which it is",
-                               str(words["mode"]), "a swarm does not change the mode of a service")  # fmt: skip
+                    finder.add(
+                        (*path, verb, name, "mode"),
+                        "BAD_VALUE",
+                        f"{services[name].mode}, which it is",
+                        str(words["mode"]),
+                        "a swarm does not change the mode of a service",
+                    )
     elif verb in ("connect", "disconnect"):
         for name, network in (operation.connect or operation.disconnect or {}).items():
             if finder.reference((*path, verb, name), name, finder.scenario.containers, "container"):

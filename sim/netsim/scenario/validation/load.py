@@ -42,9 +42,13 @@ def _kind(finder: Finder, name: str, load: Load) -> None:
         finder.add((*path, "think"), "BAD_LOAD", "users with think", "think without users")
     if load.from_ == "outside" and "dns" in load.model_fields_set:
         help = "the world outside finds the swarm by entry, see outside.entry"
-        finder.add((*path, "dns"), "BAD_LOAD", "a load from a container with dns", "from: outside", help)
+        finder.add(
+            (*path, "dns"), "BAD_LOAD", "a load from a container with dns", "from: outside", help
+        )
     if load.bulk is None and load.datagram is None and "flows" in load.model_fields_set:
-        finder.add((*path, "flows"), "BAD_LOAD", "bulk or datagram with flows", "flows without either")
+        finder.add(
+            (*path, "flows"), "BAD_LOAD", "bulk or datagram with flows", "flows without either"
+        )
     if load.bulk is not None and load.route is not None:
         finder.add((*path, "route"), "BAD_LOAD", "bulk without a route", "bulk with a route")
     if load.write is not None and load.bulk is None:
@@ -60,11 +64,15 @@ _OF_REQUESTS = ("route", "request", "response", "connection", "dns", "timeout", 
 def _datagrams(finder: Finder, path: PathTuple, load: Load) -> None:
     """A stream has arrivals, and nothing of what belongs to requests; a published port is one for UDP."""
     if load.arrivals is None:
-        finder.add((*path, "datagram"), "BAD_LOAD", "arrivals with datagram", "datagram without arrivals")
+        finder.add(
+            (*path, "datagram"), "BAD_LOAD", "arrivals with datagram", "datagram without arrivals"
+        )
     for word in _OF_REQUESTS:
         if word in load.model_fields_set:
             help = "a datagram has a size, and nobody answers it or sends it again"
-            finder.add((*path, word), "BAD_LOAD", f"datagram without {word}", f"datagram with {word}", help)
+            finder.add(
+                (*path, word), "BAD_LOAD", f"datagram without {word}", f"datagram with {word}", help
+            )
 
 
 def _protocol(finder: Finder, path: PathTuple, load: Load, party: Service | Container) -> None:
@@ -72,7 +80,9 @@ def _protocol(finder: Finder, path: PathTuple, load: Load, party: Service | Cont
     wanted, port = "tcp" if load.datagram is None else "udp", load.to.partition(":")[2]
     protocols = {p.protocol for p in party.ports if port in ("", str(p.published))}
     if protocols and wanted not in protocols:
-        help = "write protocol: udp" if wanted == "udp" else "a load of datagrams has datagram: 1200B"
+        help = (
+            "write protocol: udp" if wanted == "udp" else "a load of datagrams has datagram: 1200B"
+        )
         finder.add(
             path,
             "NOT_PUBLISHED",
@@ -94,7 +104,10 @@ def _party(finder: Finder, path: PathTuple, name: str) -> str | None:
         service = scenario.services[match[1]]
         if service.mode == "replicated" and int(match[2]) > service.replicas:
             finder.add(
-                path, "UNKNOWN_TASK", f"a task from {match[1]}.1 to {match[1]}.{service.replicas}", name
+                path,
+                "UNKNOWN_TASK",
+                f"a task from {match[1]}.1 to {match[1]}.{service.replicas}",
+                name,
             )
             return None
         return match[1]
@@ -103,7 +116,9 @@ def _party(finder: Finder, path: PathTuple, name: str) -> str | None:
         return "node"
     names = ["outside", *scenario.services, *scenario.containers]
     help = suggest(name, names + nodes) or suggest(name, names)
-    finder.add(path, "UNKNOWN_TARGET", "outside, a service, a task, a container or a node", name, help)
+    finder.add(
+        path, "UNKNOWN_TARGET", "outside, a service, a task, a container or a node", name, help
+    )
     return None
 
 
@@ -144,7 +159,9 @@ def _reachable(finder: Finder, name: str, load: Load, source: str, target: str) 
         shares_network(finder, path, source, target)
 
 
-def _published(finder: Finder, path: PathTuple, load: Load, party: Service | Container, target: str) -> None:
+def _published(
+    finder: Finder, path: PathTuple, load: Load, party: Service | Container, target: str
+) -> None:
     """From outside, only published ports and what stands in the underlay can be reached."""
     if any(finder.facts.exposed(network) for network in party.networks):
         return
@@ -155,7 +172,9 @@ def _published(finder: Finder, path: PathTuple, load: Load, party: Service | Con
         help = f"publish one, like ports: [{{published: 8080, target: 80}}] in {target}"
         finder.add(path, "NOT_PUBLISHED", "a service with a published port", load.to, help)
     elif not port:
-        finder.add(path, "NOT_PUBLISHED", "a published port", load.to, f"write {target}:{published[0]}")
+        finder.add(
+            path, "NOT_PUBLISHED", "a published port", load.to, f"write {target}:{published[0]}"
+        )
     elif int(port) not in published:
         help = f"{target} publishes {', '.join(map(str, published))}"
         finder.add(path, "NOT_PUBLISHED", "a published port", load.to, help)

@@ -50,12 +50,19 @@ def _nodes(finder: Finder) -> None:
     if fabric.rate is not None and (fabric.leaf_spine is not None or fabric.wan is not None):
         help = "what is between switches has rates of its own: leaf_spine.uplink, wan.rate"
         finder.add(
-            ("fabric", "rate"), "BAD_VALUE", "a rate of the one switch", "one beside several switches", help
+            ("fabric", "rate"),
+            "BAD_VALUE",
+            "a rate of the one switch",
+            "one beside several switches",
+            help,
         )
     for name, group in scenario.nodes.items():
         if group.smt is not None and any(node.rpartition("-")[0] == name for node in seen):
             finder.add(
-                ("nodes", name, "smt"), "BAD_VALUE", "no smt of nodes that share a machine's cores", group.smt
+                ("nodes", name, "smt"),
+                "BAD_VALUE",
+                "no smt of nodes that share a machine's cores",
+                group.smt,
             )
         if group.smt is not None and group.cores % 2:
             finder.add(
@@ -73,7 +80,10 @@ def _hostnames(finder: Finder) -> None:
         path: PathTuple = ("nodes", name, "hostnames")
         if len(group.hostnames) > group.count:
             finder.add(
-                path, "BAD_VALUE", f"at most {group.count} names, as many as machines", len(group.hostnames)
+                path,
+                "BAD_VALUE",
+                f"at most {group.count} names, as many as machines",
+                len(group.hostnames),
             )
         for i, hostname in enumerate(group.hostnames):
             if hostname in known:
@@ -91,16 +101,28 @@ def _store(finder: Finder) -> None:
     why = "dockerd refuses swarm mode beside --cluster-store: write containers, or leave out cluster_store"
     for name in scenario.services:
         finder.add(
-            ("services", name), "SWARM_AND_STORE", "no service beside cluster_store", name, why, of_key=True
+            ("services", name),
+            "SWARM_AND_STORE",
+            "no service beside cluster_store",
+            name,
+            why,
+            of_key=True,
         )
     for name, group in scenario.nodes.items():
         if group.role == "manager":
             finder.add(
-                ("nodes", name, "role"), "SWARM_AND_STORE", "no manager beside cluster_store", "manager", why
+                ("nodes", name, "role"),
+                "SWARM_AND_STORE",
+                "no manager beside cluster_store",
+                "manager",
+                why,
             )
     for i, pattern in enumerate(spec.nodes):
         finder.reference(
-            ("cluster_store", "nodes", i), (fnmatch.filter(names, pattern) or [pattern])[0], names, "node"
+            ("cluster_store", "nodes", i),
+            (fnmatch.filter(names, pattern) or [pattern])[0],
+            names,
+            "node",
         )
     if spec.ttl <= spec.heartbeat:
         finder.add(
@@ -121,4 +143,6 @@ def _store(finder: Finder) -> None:
                 of_key=True,
             )
     if set(names) <= set(scenario.store_nodes()):
-        finder.add(("cluster_store", "nodes"), "BAD_VALUE", "some nodes beside the store", "all nodes")
+        finder.add(
+            ("cluster_store", "nodes"), "BAD_VALUE", "some nodes beside the store", "all nodes"
+        )

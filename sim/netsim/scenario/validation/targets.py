@@ -37,7 +37,9 @@ def check_node(finder: Finder, path: PathTuple, target: Any) -> None:
         finder.add(path, "UNKNOWN_NODE", "the name of a node, leader, or random(GROUP)", name, help)
 
 
-def check_task(finder: Finder, path: PathTuple, target: str, containers: tuple[str, ...] = ()) -> str | None:
+def check_task(
+    finder: Finder, path: PathTuple, target: str, containers: tuple[str, ...] = ()
+) -> str | None:
     """The service of a task, or None for one of ``containers``; one that is not there is a problem."""
     services = finder.scenario.services
     if target in containers:
@@ -46,9 +48,17 @@ def check_task(finder: Finder, path: PathTuple, target: str, containers: tuple[s
     word = match[1] if match else target
     if (match and word in services) or (not match and _of_service(finder, path, word)):
         return word if word in services else word.rpartition(".")[0]
-    tasks = [f"{name}.1" for name in services] + list(services) + [f"random({name})" for name in services]
-    expected = f"a task like web.1, a service, {'a container, ' if containers else ''}or random(SERVICE)"
-    finder.add(path, "UNKNOWN_TASK", expected, target, suggest(target, [*tasks, *containers], "tasks"))
+    tasks = (
+        [f"{name}.1" for name in services]
+        + list(services)
+        + [f"random({name})" for name in services]
+    )
+    expected = (
+        f"a task like web.1, a service, {'a container, ' if containers else ''}or random(SERVICE)"
+    )
+    finder.add(
+        path, "UNKNOWN_TASK", expected, target, suggest(target, [*tasks, *containers], "tasks")
+    )
     return None
 
 
@@ -81,7 +91,12 @@ def _of_service(finder: Finder, path: PathTuple, name: str) -> bool:
     if match is None or match[1] not in services:
         return False
     service = services[match[1]]
-    most = max([service.replicas, *(o.scale.get(match[1], 0) for o in finder.scenario.operations if o.scale)])
+    most = max(
+        [
+            service.replicas,
+            *(o.scale.get(match[1], 0) for o in finder.scenario.operations if o.scale),
+        ]
+    )
     if not service.is_global and int(match[2]) > most:
         finder.add(path, "UNKNOWN_TASK", f"a task from {match[1]}.1 to {match[1]}.{most}", name)
     return True

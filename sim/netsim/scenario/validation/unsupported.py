@@ -25,7 +25,11 @@ def unsupported(scenario: Scenario) -> Iterator[Finding]:
     yield from _services(scenario)
     for name, container in scenario.containers.items():
         if container.image.run is not None:
-            yield ("containers", name, "image", "run"), "a container that ends by itself", "make it a service"
+            yield (
+                ("containers", name, "image", "run"),
+                "a container that ends by itself",
+                "make it a service",
+            )
         for i, port in enumerate(container.ports):
             if port.protocol == "sctp":
                 yield (
@@ -71,10 +75,18 @@ def beside_changes(scenario: Scenario) -> Iterator[Finding]:
         )
         if hosted and owner and load.from_ not in ("outside", *scenario.node_names()):
             found = f"{asked} in mode host, asked by a container beside faults or operations"
-            yield ("load", name, "to"), found, f"ask {owner} on a network, or publish with mode: ingress"
+            yield (
+                ("load", name, "to"),
+                found,
+                f"ask {owner} on a network, or publish with mode: ingress",
+            )
         if load.from_ in scenario.node_names() and (hosted or local):
             found = f"{asked} in mode host, asked by a node beside faults or operations"
-            yield ("load", name, "to"), found, "ask from outside or localhost, or publish with mode: ingress"
+            yield (
+                ("load", name, "to"),
+                found,
+                "ask from outside or localhost, or publish with mode: ingress",
+            )
 
 
 def _datagrams(scenario: Scenario) -> Iterator[Finding]:
@@ -105,7 +117,9 @@ def _at_their_nodes(scenario: Scenario) -> Iterator[Finding]:
     asking: list[tuple[PathTuple, Service | Container, str]] = []
     for room, parties in rooms:
         for name, party in parties.items():
-            asking += [((room, name, *way, "to"), party, call.to) for way, call in written_calls(party)]
+            asking += [
+                ((room, name, *way, "to"), party, call.to) for way, call in written_calls(party)
+            ]
             asking += [
                 (("load", load, "to"), party, spec.to)
                 for load, spec in scenario.load.items()
@@ -148,7 +162,9 @@ def _cut_off(scenario: Scenario) -> Iterator[Finding]:
     calls = [(a, b.removeprefix(TASKS) if b not in now else b) for a, b in calls]
     pairs = [(a, b) for a, b in dict.fromkeys(calls) if a in now and b in now]
     pairs = [(a, b) for a, b in pairs if set(now[a]) & set(now[b])]
-    for _, i, operation in sorted((o.at, i, o) for i, o in enumerate(scenario.operations) if o.update):
+    for _, i, operation in sorted(
+        (o.at, i, o) for i, o in enumerate(scenario.operations) if o.update
+    ):
         for changed, networks in operation.new_networks():
             if changed not in scenario.services:
                 continue

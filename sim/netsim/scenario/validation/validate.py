@@ -66,7 +66,9 @@ class Finder:
     ) -> None:
         """One problem at ``path``; ``found`` is shown as the user wrote it."""
         file, line, col = self.tree.place(path, of_key=of_key)
-        self.problems.append(Problem(file, line, col, code, show_path(path), expected, show(found), help))
+        self.problems.append(
+            Problem(file, line, col, code, show_path(path), expected, show(found), help)
+        )
 
     def reference(self, path: PathTuple, name: str, valid: Iterable[str], what: str) -> bool:
         """Whether ``name`` is one of ``valid``; a problem if not."""
@@ -74,7 +76,11 @@ class Finder:
         if name in names:
             return True
         self.add(
-            path, f"UNKNOWN_{what.upper()}", f"the name of a {what}", name, suggest(name, names, f"{what}s")
+            path,
+            f"UNKNOWN_{what.upper()}",
+            f"the name of a {what}",
+            name,
+            suggest(name, names, f"{what}s"),
         )
         return False
 
@@ -106,7 +112,9 @@ def _budget(finder: Finder) -> None:
     for word in ("max_replications", "max_time"):
         if getattr(scenario, word) is not None and scenario.precision is None:
             help = "write precision: 5%, or replications: for a fixed number"
-            finder.add((word,), "MISSING", "the key precision beside it", "nothing", help, of_key=True)
+            finder.add(
+                (word,), "MISSING", "the key precision beside it", "nothing", help, of_key=True
+            )
     most = scenario.max_replications
     if scenario.precision is not None and most is not None and most < scenario.replications:
         expected = f"at least the {scenario.replications} replications of the first round"
@@ -127,7 +135,10 @@ def _networks(finder: Finder) -> None:
         other = next((known for net, known in placed if net.overlaps(subnet)), None)
         if other is not None:
             finder.add(
-                (*path, "subnet"), "SUBNET_OVERLAP", f"a subnet apart from that of {other}", network.subnet
+                (*path, "subnet"),
+                "SUBNET_OVERLAP",
+                f"a subnet apart from that of {other}",
+                network.subnet,
             )
         placed.append((subnet, name))
     _pool(finder)
@@ -137,13 +148,20 @@ def _pool(finder: Finder) -> None:
     """Networks without their own subnet get one of the pool's: there must be enough."""
     scenario = finder.scenario
     swarm = scenario.swarm
-    without = [n for n, net in scenario.networks.items() if net.driver == "overlay" and net.subnet is None]
+    without = [
+        n for n, net in scenario.networks.items() if net.driver == "overlay" and net.subnet is None
+    ]
     mask = swarm.default_addr_pool_mask_length
     pools = collapse_addresses(IPv4Network(pool) for pool in swarm.default_addr_pool)
     subnets = sum(2 ** max(0, mask - pool.prefixlen) for pool in pools if pool.prefixlen <= mask)
     if len(without) + 1 > subnets:
-        finder.add(("swarm", "default_addr_pool"), "SUBNET_SMALL", f"room for {len(without) + 1} subnets of /{mask}",
-                   f"room for {subnets}", "ingress takes one of them")  # fmt: skip
+        finder.add(
+            ("swarm", "default_addr_pool"),
+            "SUBNET_SMALL",
+            f"room for {len(without) + 1} subnets of /{mask}",
+            f"room for {subnets}",
+            "ingress takes one of them",
+        )
 
 
 def _members(finder: Finder) -> None:
@@ -160,7 +178,9 @@ def _members(finder: Finder) -> None:
     nodes = scenario.node_names()
     for name, container in scenario.containers.items():
         if name in scenario.services:
-            finder.add(("containers", name), "NAME_CLASH", "a name that no service has", name, of_key=True)
+            finder.add(
+                ("containers", name), "NAME_CLASH", "a name that no service has", name, of_key=True
+            )
         _own_name(finder, "containers", name)
         finder.reference(("containers", name, "node"), container.node, nodes, "node")
         for i, network in enumerate(container.networks):
@@ -183,7 +203,11 @@ def _links(finder: Finder, name: str, container: Container) -> None:
     (``cannot link to``, daemon/container_operations.go)."""
     scenario = finder.scenario
     others = list(scenario.containers)
-    here = [other for other in others if other != name and scenario.containers[other].node == container.node]
+    here = [
+        other
+        for other in others
+        if other != name and scenario.containers[other].node == container.node
+    ]
     for i, link in enumerate(container.links):
         path: PathTuple = ("containers", name, "links", i)
         if link == name:
@@ -198,7 +222,13 @@ def _links(finder: Finder, name: str, container: Container) -> None:
         other = scenario.containers[link]
         mine, theirs = (set(spec.networks or ("bridge",)) for spec in (container, other))
         if name in other.links and others.index(link) > others.index(name):
-            finder.add(path, "LINK_CYCLE", f"a container that runs before {name}", link, f"{link} has a link to {name}")  # fmt: skip
+            finder.add(
+                path,
+                "LINK_CYCLE",
+                f"a container that runs before {name}",
+                link,
+                f"{link} has a link to {name}",
+            )
         elif not mine & theirs:
             found = f"{link} on {', '.join(sorted(theirs))}"
             finder.add(path, "NO_COMMON_NETWORK", f"a container on a network of {name}", found)
@@ -207,11 +237,20 @@ def _links(finder: Finder, name: str, container: Container) -> None:
 def _job(finder: Finder, name: str, service: Service) -> None:
     """Words of jobs belong to jobs, and jobs end."""
     if service.is_job and service.image.run is None:
-        finder.add(("services", name), "MISSING", "how long a task of a job runs", "nothing",
-                   "say image: {run: 30s}")  # fmt: skip
+        finder.add(
+            ("services", name),
+            "MISSING",
+            "how long a task of a job runs",
+            "nothing",
+            "say image: {run: 30s}",
+        )
     if service.max_concurrent and service.mode != "replicated-job":
-        finder.add(("services", name, "max_concurrent"), "BAD_VALUE", "max_concurrent with mode: replicated-job",
-                   f"max_concurrent with {service.mode}")  # fmt: skip
+        finder.add(
+            ("services", name, "max_concurrent"),
+            "BAD_VALUE",
+            "max_concurrent with mode: replicated-job",
+            f"max_concurrent with {service.mode}",
+        )
 
 
 def _autoscale(finder: Finder, name: str, service: Service) -> None:
@@ -221,22 +260,39 @@ def _autoscale(finder: Finder, name: str, service: Service) -> None:
         return
     if service.mode != "replicated":
         finder.add(
-            path, "BAD_VALUE", "a rule for a replicated service", f"one for a service that is {service.mode}"
+            path,
+            "BAD_VALUE",
+            "a rule for a replicated service",
+            f"one for a service that is {service.mode}",
         )
     if rule.min > rule.max:
         finder.add((*path, "min"), "BAD_VALUE", f"at most max, which is {rule.max}", str(rule.min))
     elif not rule.min <= service.replicas <= rule.max:
-        finder.add(("services", name), "BAD_VALUE", f"replicas from {rule.min} to {rule.max}, as autoscale allows",
-                   f"{service.replicas} replicas")  # fmt: skip
+        finder.add(
+            ("services", name),
+            "BAD_VALUE",
+            f"replicas from {rule.min} to {rule.max}, as autoscale allows",
+            f"{service.replicas} replicas",
+        )
     if not rule.target.per_task:
         finder.add((*path, "target"), "BAD_VALUE", "a target above 0", "0")
     if rule.target.workers is not None and "workers" not in service.work.model_fields_set:
-        finder.add((*path, "target", "workers"), "MISSING", "how many workers a task has", "nothing",
-                   "say work: {workers: 8} at the service, or follow its requests: {requests: 50/s}")  # fmt: skip
+        finder.add(
+            (*path, "target", "workers"),
+            "MISSING",
+            "how many workers a task has",
+            "nothing",
+            "say work: {workers: 8} at the service, or follow its requests: {requests: 50/s}",
+        )
     for i, operation in enumerate(finder.scenario.operations):
         if name in (operation.scale or {}):
-            finder.add(("operations", i, "scale", name), "BAD_VALUE", "a service without autoscale", name,
-                       "its rule would scale it back")  # fmt: skip
+            finder.add(
+                ("operations", i, "scale", name),
+                "BAD_VALUE",
+                "a service without autoscale",
+                name,
+                "its rule would scale it back",
+            )
 
 
 def _no_repeats(finder: Finder, path: PathTuple, names: tuple[str, ...]) -> None:
@@ -266,24 +322,41 @@ def _ports(finder: Finder) -> None:
             # manager/controlapi/service.go).
             apart = other != name and mode == port.mode == "host"
             if key in own or (other != name and not apart):
-                finder.add(path, "PORT_CLASH", "a port that is not published yet", f"{key[0]}/{key[1]}",
-                           f"{other} publishes it")  # fmt: skip
+                finder.add(
+                    path,
+                    "PORT_CLASH",
+                    "a port that is not published yet",
+                    f"{key[0]}/{key[1]}",
+                    f"{other} publishes it",
+                )
             own.add(key)
         if service.endpoint_mode == "dnsrr":
             for i, port in enumerate(service.ports):
                 if port.mode == "ingress":
-                    finder.add(("services", name, "ports", i), "DNSRR_INGRESS", "ports with mode: host under endpoint_mode dnsrr",
-                               "mode ingress", "the mesh balances by a virtual address, and dnsrr has none")  # fmt: skip
+                    finder.add(
+                        ("services", name, "ports", i),
+                        "DNSRR_INGRESS",
+                        "ports with mode: host under endpoint_mode dnsrr",
+                        "mode ingress",
+                        "the mesh balances by a virtual address, and dnsrr has none",
+                    )
     on_node: dict[tuple[str, int, str], str] = {}
     for name, container in finder.scenario.containers.items():
         for i, port in enumerate(container.ports):
             if port.published is None:
                 continue
             other = on_node.setdefault((container.node, port.published, port.protocol), name)
-            owner = other if other != name else taken.get((port.published, port.protocol), (None,))[0]
+            owner = (
+                other if other != name else taken.get((port.published, port.protocol), (None,))[0]
+            )
             if owner is not None and (other != name or port.published in mesh):
-                finder.add(("containers", name, "ports", i), "PORT_CLASH", "a port that is not published yet",
-                           f"{port.published}/{port.protocol}", f"{owner} publishes it")  # fmt: skip
+                finder.add(
+                    ("containers", name, "ports", i),
+                    "PORT_CLASH",
+                    "a port that is not published yet",
+                    f"{port.published}/{port.protocol}",
+                    f"{owner} publishes it",
+                )
 
 
 def shares_network(finder: Finder, path: PathTuple, source: str, target: str) -> bool:
@@ -302,7 +375,11 @@ def shares_network(finder: Finder, path: PathTuple, source: str, target: str) ->
         links = getattr(parties[source], "links", ())
         if target in links:
             return True
-        linked = f", or set containers.{source}.links: [{target}]" if source in scenario.containers else ""
+        linked = (
+            f", or set containers.{source}.links: [{target}]"
+            if source in scenario.containers
+            else ""
+        )
         help = f"attach both to a network of your own{linked}"
         finder.add(
             path,
@@ -312,8 +389,13 @@ def shares_network(finder: Finder, path: PathTuple, source: str, target: str) ->
             help,
         )
         return False
-    finder.add(path, "NO_COMMON_NETWORK", f"a network that {source} and {target} share",
-               f"{', '.join(mine) or 'no network'} and {', '.join(theirs) or 'no network'}", f"add {target} to a network of {source}")  # fmt: skip
+    finder.add(
+        path,
+        "NO_COMMON_NETWORK",
+        f"a network that {source} and {target} share",
+        f"{', '.join(mine) or 'no network'} and {', '.join(theirs) or 'no network'}",
+        f"add {target} to a network of {source}",
+    )
     return False
 
 

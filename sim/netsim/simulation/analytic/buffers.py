@@ -62,9 +62,15 @@ def serve(at, took, free, room, starts, waits):
 
 @lru_cache(maxsize=4096)
 def buffered(
-    rate_per_s: float, gaps_cv2: float, work: Distribution, pause: Distribution, rest_s: float, workers: int, room: int,
+    rate_per_s: float,
+    gaps_cv2: float,
+    work: Distribution,
+    pause: Distribution,
+    rest_s: float,
+    workers: int,
+    room: int,
     sockets: int = 1,
-) -> Buffered:  # fmt: skip
+) -> Buffered:
     """Arrivals at this rate, whose gaps have this squared coefficient of variation (0: equal gaps, 1: at random), each of which keeps a
     worker for ``work``, ``pause`` and ``rest_s``; from so many sockets in turn."""
     if rate_per_s <= 0:

@@ -35,7 +35,9 @@ Floats = npt.NDArray[np.float64]
 Ints = npt.NDArray[np.int64]
 ROUNDS = 3
 #: Why rates of bulk transfers may be others.
-WITHIN = "flows stay within a node, and whether a thread comes to the core of its receive work is chance"
+WITHIN = (
+    "flows stay within a node, and whether a thread comes to the core of its receive work is chance"
+)
 CROSSED = "flows meet more than one full station, and lose at each of them"
 BEHIND = "acknowledgements wait in the queue of a full link, and windows last longer"
 TIMERS = "flows whose way was cut go on with their next time-out, which doubles each time and depends on the last round trips"
@@ -64,7 +66,10 @@ class Moved:
 
 
 def play(
-    world: World, edges_s: Sequence[float], taken: Mapping[str, float], changes: Sequence[Change] = ()
+    world: World,
+    edges_s: Sequence[float],
+    taken: Mapping[str, float],
+    changes: Sequence[Change] = (),
 ) -> Moved:
     """All bulk transfers of a world, up to the last of these times, while the swarm changes. ``taken``: shares of stations that
     others have."""
@@ -77,7 +82,9 @@ def play(
     standing = Standing(world, opening.rates, [], [])
     for _ in range(ROUNDS):
         prices = _prices(pricing, sending, prices, rates, busy)
-        stations = list(dict.fromkeys(name for price in prices for name in [*price.seconds, *price.back]))
+        stations = list(
+            dict.fromkeys(name for price in prices for name in [*price.seconds, *price.back])
+        )
         whole = _capacities(world, stations, {}, {})
         lives = _lives(world, sending, prices, rates, standing)
         what, order = _transfers(world, sending, prices, stations, rates, lives)
@@ -89,10 +96,13 @@ def play(
         standing = Standing(world, opening.rates, stations, senders)
         played = follow(left, what, order, lives, edges_s, standing.look)
         ends = np.where(
-            np.isfinite(played.ends_s), played.ends_s, [min(each.ends_s, edges_s[-1]) for each in lives]
+            np.isfinite(played.ends_s),
+            played.ends_s,
+            [min(each.ends_s, edges_s[-1]) for each in lives],
         )
         active = np.maximum(
-            ends - np.array([flow.begun_ps for flow in sending]) / PS_PER_S - _idle(lives, ends), 1e-9
+            ends - np.array([flow.begun_ps for flow in sending]) / PS_PER_S - _idle(lives, ends),
+            1e-9,
         )
         rates = played.moved[-1] / active
         acks = _acks(prices, played.moved[-1] / edges_s[-1])
@@ -125,13 +135,22 @@ def _congestion(world: World, flow: BulkFlow) -> str:
 
 
 def _lives(
-    world: World, flows: Sequence[BulkFlow], prices: Sequence[Price], rates: Floats, standing: Standing
+    world: World,
+    flows: Sequence[BulkFlow],
+    prices: Sequence[Price],
+    rates: Floats,
+    standing: Standing,
 ) -> list[Life]:
     lives = []
     for k, (flow, price, rate) in enumerate(zip(flows, prices, rates, strict=True)):
         queued = partial(standing.before_s, k)
         lives.append(
-            life(flow, Sender(_congestion(world, flow), mss_of(flow), price, float(rate), world.tcp, queued))
+            life(
+                flow,
+                Sender(
+                    _congestion(world, flow), mss_of(flow), price, float(rate), world.tcp, queued
+                ),
+            )
         )
     return lives
 
@@ -190,7 +209,9 @@ def _capacities(
     limits = ((task.name, task.spec.resources.limits.cpus) for task in world.model.tasks.values())
     several |= {quota_of(task): limit for task, limit in limits if limit is not None}
     whole = ((name, several.get(name, 1.0)) for name in stations)
-    return np.array([max(0.0, s * (1 - taken.get(name, 0.0)) - acks.get(name, 0.0)) for name, s in whole])
+    return np.array(
+        [max(0.0, s * (1 - taken.get(name, 0.0)) - acks.get(name, 0.0)) for name, s in whole]
+    )
 
 
 def _transfers(
@@ -205,20 +226,25 @@ def _transfers(
     place = {name: k for k, name in enumerate(stations)}
     tcp = world.tcp
     caps = np.array([each.caps[0][1] for each in lives])
-    starts = np.array([
-        flow.begun_ps / PS_PER_S + price.one_way_s
-        + slow_start_s(price.rtt_s, rate, tcp.initial_window_packets * mss_of(flow))
-        for flow, price, rate in zip(flows, prices, np.minimum(caps, rates), strict=True)
-    ])  # fmt: skip
+    starts = np.array(
+        [
+            flow.begun_ps / PS_PER_S
+            + price.one_way_s
+            + slow_start_s(price.rtt_s, rate, tcp.initial_window_packets * mss_of(flow))
+            for flow, price, rate in zip(flows, prices, np.minimum(caps, rates), strict=True)
+        ]
+    )
     order = np.argsort(starts, kind="stable")
     rows = [prices[k].seconds for k in order]
     transfers = Transfers(
-        starts[order], np.array([float(flows[k].size_bytes) for k in order]),
+        starts[order],
+        np.array([float(flows[k].size_bytes) for k in order]),
         np.cumsum([0] + [len(row) for row in rows]),
         np.array([place[name] for row in rows for name in row], np.int64),
         np.array([seconds for row in rows for seconds in row.values()], np.float64),
-        np.ones(len(flows)), caps[order],
-    )  # fmt: skip
+        np.ones(len(flows)),
+        caps[order],
+    )
     return transfers, order
 
 
@@ -251,18 +277,27 @@ def workload_records(moved: Moved, names: Sequence[str], tally: Tally) -> dict[s
     ends, fates = np.array(ended, np.int64).reshape(-1, 2).T
     begins = np.array([flow.asked_ps for flow in moved.flows], np.int64)
     rows = request_rows(
-        [names.index(flow.workload) for flow in moved.flows], [flow.number for flow in moved.flows], begins, ends, fates, ends >= 0,
+        [names.index(flow.workload) for flow in moved.flows],
+        [flow.number for flow in moved.flows],
+        begins,
+        ends,
+        fates,
+        ends >= 0,
         np.where(fates == 0, [flow.size_bytes for flow in moved.flows], 0),
-    )  # fmt: skip
+    )
     rows[:, W_ENDED + PART["queue:tcp_window"]] = np.where(fates == 0, ends - begins, 0)
     tally.add(rows)
     records = tally.records(done, good)
     return {flow.workload: records[flow.workload] for flow in moved.flows}
 
 
-def add_stations(outcome: Moved, records: dict[str, StationRecord], cores: Mapping[str, int]) -> None:
+def add_stations(
+    outcome: Moved, records: dict[str, StationRecord], cores: Mapping[str, int]
+) -> None:
     """Busy time and bytes of bulk transfers onto station records; threads' time is shared equally by a node's cores."""
-    busy = {name: np.diff(outcome.busy_s[:, k]) * PS_PER_S for k, name in enumerate(outcome.stations)}
+    busy = {
+        name: np.diff(outcome.busy_s[:, k]) * PS_PER_S for k, name in enumerate(outcome.stations)
+    }
     softirq: dict[str, Floats] = {}
     for name, seconds in busy.items():
         record = records.get(name)
@@ -287,7 +322,9 @@ def add_stations(outcome: Moved, records: dict[str, StationRecord], cores: Mappi
 def visits(outcome: Moved) -> int:
     """Visits to stations that this stands for."""
     span = outcome.moved[-1] - outcome.moved[0] if len(outcome.sending) else []
-    return round(sum(float(moved) * price.visits for moved, price in zip(span, outcome.prices, strict=True)))
+    return round(
+        sum(float(moved) * price.visits for moved, price in zip(span, outcome.prices, strict=True))
+    )
 
 
 def small_units(
@@ -329,7 +366,9 @@ def doubts(moved: Moved) -> list[str]:
             told.setdefault(CROSSED, crossed)
         if moved.lives[k].waited_s > constants().waited * moved.span_s:
             told.setdefault(TIMERS, flow.receiver or flow.workload)
-        behind = next((name for name in price.back if name in full and k not in crossing.get(name, ())), None)
+        behind = next(
+            (name for name in price.back if name in full and k not in crossing.get(name, ())), None
+        )
         if behind is not None:
             told.setdefault(BEHIND, behind)
     for name in [*full, *(name for name, share in moved.small.items() if share > constants().full)]:
@@ -376,7 +415,14 @@ def simulate(
     tally = Tally(names, scenario.duration)
     done = tally.records([0] * len(names), [0] * len(names)) | workload_records(moved, names, tally)
     return RunRecord(
-        seed=seed, replication=replication, duration_ps=scenario.duration, complete=True,
-        simulated_ps=scenario.duration + scenario.warmup_ps, visits=visits(moved), slice_ps=width,
-        workloads=done, stations=records, warnings=doubts(moved),
-    )  # fmt: skip
+        seed=seed,
+        replication=replication,
+        duration_ps=scenario.duration,
+        complete=True,
+        simulated_ps=scenario.duration + scenario.warmup_ps,
+        visits=visits(moved),
+        slice_ps=width,
+        workloads=done,
+        stations=records,
+        warnings=doubts(moved),
+    )

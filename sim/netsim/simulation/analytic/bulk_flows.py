@@ -128,7 +128,10 @@ class Opening:
             if transfer.kind != Content.BULK:
                 start_transfer(run, t)
                 return
-            flow, connection = (self._flow(run, transfer.attempt), run.connections[transfer.connection])
+            flow, connection = (
+                self._flow(run, transfer.attempt),
+                run.connections[transfer.connection],
+            )
             client, network = self.builder.client_list[connection.client]
             flow.routes = self._routes(run, connection, client.reach(network), client.source)
             flow.hash, flow.begun_ps = connection.hash, run.now
@@ -178,12 +181,21 @@ class Opening:
     def _condition(self, run: Row, flow: BulkFlow) -> Condition:
         connection = run.connections[self._connections[flow.workload, flow.number]]
         ways, holder = run.ways[connection.ways], run.entry_holder
-        there, back = (self._along(run, connection, route) for route in (ways.request, ways.request_ack))
+        there, back = (
+            self._along(run, connection, route) for route in (ways.request, ways.request_ack)
+        )
         gone, reset = connection.peer == Peer.SILENT, connection.peer == Peer.RESET
         return Condition(
-            there.cut or gone or (there.away and holder < 0), reset or (there.away and holder > 0), gone, back.cut,
-            there.kept, there.delay_s, back.delay_s, self._speed(flow.sender), self._speed(flow.receiver),
-        )  # fmt: skip
+            there.cut or gone or (there.away and holder < 0),
+            reset or (there.away and holder > 0),
+            gone,
+            back.cut,
+            there.kept,
+            there.delay_s,
+            back.delay_s,
+            self._speed(flow.sender),
+            self._speed(flow.receiver),
+        )
 
     def _along(self, run: Row, connection: Row, number: int) -> _Met:
         """What a full packet of a connection would meet on a route."""

@@ -24,9 +24,16 @@ class Beside(NamedTuple):
 
 
 def beside(
-    rate: float, mean_s: float, slices_s2: float, cores: int, threads: int, softirq_share: float, quantum_s: float,
-    awake: float = 1.0, whole_s: float = 0.0,
-) -> Beside:  # fmt: skip
+    rate: float,
+    mean_s: float,
+    slices_s2: float,
+    cores: int,
+    threads: int,
+    softirq_share: float,
+    quantum_s: float,
+    awake: float = 1.0,
+    whole_s: float = 0.0,
+) -> Beside:
     """For ``rate`` works a second of ``mean_s`` with the mean ``slices_s2`` of the sum of their turns' squares, beside so many such
     ``threads`` on ``cores``. ``awake``: the share of the works whose thread has slept before, the others go on; ``whole_s``: what of the mean is done in
     time slices after which the work goes on, and waits anew (``Wait.again_s``)."""
@@ -51,7 +58,10 @@ def beside(
     felt = often / math.hypot(1.0, often)
     shape = (away_s + served_s) ** 2 / (away_s**2 / 3 + served_s**2)
     wait = Wait(
-        come * (felt + (1 - felt) * meet), come * (away_s + served_s), busy * come / (1 - busy * come),
-        again_s=come * turn_s, shape=shape,
-    )  # fmt: skip
+        come * (felt + (1 - felt) * meet),
+        come * (away_s + served_s),
+        busy * come / (1 - busy * come),
+        again_s=come * turn_s,
+        shape=shape,
+    )
     return Beside(wait, share)

@@ -17,10 +17,14 @@ def settled(stations: Stations, opened: Mapping[str, float], users: Mapping[str,
     state = closed(stations, opened, users)
     full: dict[str, int] = {}
     while more := [
-        n for n in opened if n not in {*full, *stations.streams.probes} and state.busy.get(n, 0.0) > 1
+        n
+        for n in opened
+        if n not in {*full, *stations.streams.probes} and state.busy.get(n, 0.0) > 1
     ]:
         full |= {name: _pool(stations, name) for name in more}
-        state = closed(stations, {n: r for n, r in opened.items() if n not in full}, {**users, **full}, full)
+        state = closed(
+            stations, {n: r for n, r in opened.items() if n not in full}, {**users, **full}, full
+        )
         for name in full:
             state.busy[name] = max(1.0, opened[name] / max(state.rates[name], 1e-9))
     state.rates |= opened
@@ -35,7 +39,10 @@ def _pool(stations: Stations, workload: str) -> int:
 
 
 def closed(
-    stations: Stations, opened: Mapping[str, float], users: Mapping[str, int], full: Collection[str] = ()
+    stations: Stations,
+    opened: Mapping[str, float],
+    users: Mapping[str, int],
+    full: Collection[str] = (),
 ) -> State:
     """Rates of workloads with users, beside open ones: each rate is where users / (think + response) meets it.
 
@@ -84,7 +91,10 @@ def _meet(
         middle = (low + high) / 2
         seen = stations.solve({**rates, name: middle * (count - 1) / count}, full)
         busy = stations.solve({**rates, name: middle}, full).busy
-        over = max((u for n, u in busy.items() if n == name or n not in stations.probes), default=0.0) >= MOST
+        over = (
+            max((u for n, u in busy.items() if n == name or n not in stations.probes), default=0.0)
+            >= MOST
+        )
         if over or middle * (think + stations.response_s(seen, name)) > count:
             high = middle
         else:

@@ -35,7 +35,9 @@ class Cores:
         for task in model.tasks.values():  # probes know the tasks of their workload
             pool = f"{task.name}/workers"
             if pool not in self.known:
-                self.known[pool] = StationRecord(pool, "workers", task.node.name, task.spec.work.workers)
+                self.known[pool] = StationRecord(
+                    pool, "workers", task.node.name, task.spec.work.workers
+                )
         self.quantum_s = {n.name: n.profile.quantum_ps / PS_PER_S for n in model.nodes.values()}
         nodes = model.nodes.values()
         self._cores = {n.name: n.cores for n in nodes} | {n.machine: n.machine_cores for n in nodes}
@@ -54,7 +56,9 @@ class Cores:
             if record.kind == "nic_rx":
                 self.rings.setdefault(record.node, []).append(name)
         self.place = {n.name: n.machine for n in nodes}
-        self.ring_cores = {ring: core for probe in probes.values() for ring, core in probe.cores.items()}
+        self.ring_cores = {
+            ring: core for probe in probes.values() for ring, core in probe.cores.items()
+        }
         self._turns: dict[tuple[Distribution, float], Turns] = {}
         self._parallel = {name: self._side_by_side(name) for name in scenario.load}
 
@@ -77,7 +81,15 @@ class Cores:
             return sliced(total.visits, mean, slices, cores, softirq, *later[:2])
         threads, quantum = self.computing[name]
         wait = beside(
-            total.visits, mean, slices, cores, threads, softirq, quantum, self.awake(name, rates), later[2]
+            total.visits,
+            mean,
+            slices,
+            cores,
+            threads,
+            softirq,
+            quantum,
+            self.awake(name, rates),
+            later[2],
         )
         state.computing[name] = wait.share
         return wait.wait
@@ -134,7 +146,9 @@ class Cores:
                 turns = self.turns(task.spec.work, quantum_s)
                 share, _, whole_s = parts.get(task.node.cpu_station, (0.0, 0.0, 0.0))
                 share = min(1.0, share + pool.visits * turns.seconds / cores.seconds)
-                whole_s += pool.visits * float(turns.numbers @ turns.chances) * quantum_s / cores.visits
+                whole_s += (
+                    pool.visits * float(turns.numbers @ turns.chances) * quantum_s / cores.visits
+                )
                 parts[task.node.cpu_station] = share, quantum_s, whole_s
         return parts
 
@@ -148,12 +162,18 @@ class Cores:
     def hardware_threads(self, state: State, totals: dict[str, Demand]) -> None:
         """What two threads on one core take longer."""
         for node in self.model.nodes.values() if self.rings else ():
-            names = [name for name in (node.cpu_station, *self.rings.get(node.name, ())) if name in totals]
+            names = [
+                name
+                for name in (node.cpu_station, *self.rings.get(node.name, ()))
+                if name in totals
+            ]
             load = sum(totals[name].seconds for name in names)
             if node.smt is not None and load > 0:
                 # Of what they can do at all, which is what limits a load, and not the share of threads that are busy.
                 state.busy[f"{node.machine}/threads"] = load / (node.cores * node.smt)
-                factor = state.slower[node.cpu_station] = slower(float(f"{load:.4g}"), node.cores, node.smt)
+                factor = state.slower[node.cpu_station] = slower(
+                    float(f"{load:.4g}"), node.cores, node.smt
+                )
                 for name in names:
                     totals[name] = totals[name].times(1.0, factor.mean)
 

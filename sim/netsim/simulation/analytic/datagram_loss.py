@@ -28,9 +28,11 @@ if TYPE_CHECKING:
     from netsim.simulation.analytic.solve import State
 
 FATE = {
-    "workers": FATES.index("buffer_full"), "nic_rx": FATES.index("ring_full"), "nic_tx": FATES.index("queue_full"),
+    "workers": FATES.index("buffer_full"),
+    "nic_rx": FATES.index("ring_full"),
+    "nic_tx": FATES.index("queue_full"),
     "switch": FATES.index("queue_full"),
-}  # fmt: skip
+}
 #: Squared coefficient of variation of the gaps between arrivals, by kind.
 EVEN = {"constant": 0.0, "poisson": 1.0}
 
@@ -41,15 +43,24 @@ class Streams:
     def __init__(self, scenario: Scenario, model: Model, probes: Mapping[str, Probe]) -> None:
         self.scenario = scenario
         self.probes = {
-            name: probed for name, probed in probes.items() if scenario.load[name].datagram is not None
+            name: probed
+            for name, probed in probes.items()
+            if scenario.load[name].datagram is not None
         }
         self.tasks = {f"{task.name}/workers": task for task in model.tasks.values()}
         self.nodes, self.services = model.nodes, model.services
         met = {name for probe in self.probes.values() for name in (*probe.order, *probe.demands)}
-        others = {name for key, probe in probes.items() if key not in self.probes for name in probe.demands}
+        others = {
+            name
+            for key, probe in probes.items()
+            if key not in self.probes
+            for name in probe.demands
+        }
         #: Receive buffers that hold nothing but datagrams.
         self.pools = {
-            name: self._room(name, task) for name, task in self.tasks.items() if name in met - others
+            name: self._room(name, task)
+            for name, task in self.tasks.items()
+            if name in met - others
         }
         #: Transmitters and receive queues on the way.
         self.links = {
@@ -67,12 +78,16 @@ class Streams:
         for name, probe in self.probes.items():
             if pool in probe.demands:
                 load, weight = self.scenario.load[name], probe.demands[pool].visits
-                senders = [sender.node.name for sender in self.services.get(load.from_, ())] or [load.from_]
+                senders = [sender.node.name for sender in self.services.get(load.from_, ())] or [
+                    load.from_
+                ]
                 away = sum(node != task.node.name for node in senders) / len(senders)
                 for share, by_card in ((away, True), (1 - away, False)):
                     each += weight * share * truesize_bytes(load.datagram or 0, by_card)
                 total += weight
-        return holds(size, max(1, round(each / total)) if total else 1, int(has_to_fit(kernel["version"])))
+        return holds(
+            size, max(1, round(each / total)) if total else 1, int(has_to_fit(kernel["version"]))
+        )
 
     def own_s(self, pool: str, demand: Demand) -> float:
         """Thread time of a datagram at its receiver (s)."""
@@ -101,13 +116,19 @@ class Streams:
         for name, probe in self.probes.items():
             shares = self.reached(name, lost)
             for station, demand in probe.demands.items():
-                demands[station] = demands[station].plus(demand.times(rates[name] * shares[station]))
+                demands[station] = demands[station].plus(
+                    demand.times(rates[name] * shares[station])
+                )
             for station, demand in probe.demands.items():
                 if station in self.tasks:
                     gone = demand.visits * (1 - shares[station] * (1 - lost.get(station, 0.0)))
                     cores = demands[self.tasks[station].node.cpu_station]
                     own_s = self.own_s(station, demand)
-                    share = min(1.0, rates[name] * gone * own_s / cores.seconds) if cores.seconds else 0.0
+                    share = (
+                        min(1.0, rates[name] * gone * own_s / cores.seconds)
+                        if cores.seconds
+                        else 0.0
+                    )
                     demands[self.tasks[station].node.cpu_station] = cores.times(1 - share)
 
     def full(self, name: str, total: Demand, state: State) -> None:
@@ -132,7 +153,11 @@ class Streams:
             if grows <= 0 and not before:
                 continue
             after = min(room_s, max(0.0, before + grows * seconds))
-            takes = min(seconds, (room_s - before) / grows) if grows > 0 else min(seconds, before / -grows)
+            takes = (
+                min(seconds, (room_s - before) / grows)
+                if grows > 0
+                else min(seconds, before / -grows)
+            )
             mean = ((before + after) / 2 * takes + after * (seconds - takes)) / seconds
             if name in lost:
                 lost[name] *= 1 - takes / seconds
@@ -145,21 +170,30 @@ class Streams:
         return {
             workload: sum(
                 float(probe.passes[name].mean()) * (after.get(name, 0.0) - before.get(name, 0.0))
-                for name in probe.order if name in after
+                for name in probe.order
+                if name in after
             )
             for workload, probe in self.probes.items()
-        }  # fmt: skip
+        }
 
     def _holds(self, name: str) -> float:
         """How many datagrams the buffer before a transmitter or a receive queue holds."""
         ring = next(
-            (n.nic.ring for n in self.nodes.values() if name.startswith((f"{n.name}/", f"switch/{n.name}"))),
+            (
+                n.nic.ring
+                for n in self.nodes.values()
+                if name.startswith((f"{n.name}/", f"switch/{n.name}"))
+            ),
             1024,
         )
         fabric = self.scenario.fabric
         size = None
         if name.startswith("switch/"):
-            size = fabric.buffer if fabric.alpha is None else part_bytes(fabric.buffer, fabric.alpha, 1)
+            size = (
+                fabric.buffer
+                if fabric.alpha is None
+                else part_bytes(fabric.buffer, fabric.alpha, 1)
+            )
         wire = [
             probe.wire_bytes[name] / probe.demands[name].visits
             for probe in self.probes.values()
@@ -181,9 +215,15 @@ class Streams:
         rest = max(0.0, hold_s - (work.cpu.mean + work.wait.mean) / PS_PER_S)
         # Gaps of several streams together vary as their mean by rate (Whitt, The queueing network analyzer, Bell System Technical Journal 62, 1983).
         queue = buffered(
-            float(f"{total.visits:.3g}"), round(gaps / rate, 2) if rate else 1.0, work.cpu, work.wait, float(f"{rest:.3g}"),
-            work.workers, self.pools[name], max(1, round(sockets)),
-        )  # fmt: skip
+            float(f"{total.visits:.3g}"),
+            round(gaps / rate, 2) if rate else 1.0,
+            work.cpu,
+            work.wait,
+            float(f"{rest:.3g}"),
+            work.workers,
+            self.pools[name],
+            max(1, round(sockets)),
+        )
         state.buffers[name] = queue
         if queue.lost:
             state.lost[name] = queue.lost
@@ -198,14 +238,22 @@ class Streams:
             return 1.0
         own = min(cores.seconds, total.visits * self.own_s(pool, total))
         left = max(1, round(count - own * (workers - 1) / workers))
-        wait = shortest_queue(left, min(MOST, (cores.seconds - own) / left)) if cores.seconds > own else NONE
+        wait = (
+            shortest_queue(left, min(MOST, (cores.seconds - own) / left))
+            if cores.seconds > own
+            else NONE
+        )
         return min(1.0, wait.mean_s / cpu.others)
 
     def socket_s(self, name: str) -> float:
         """Thread time of a datagram at its sender (s)."""
         probe = self.probes[name]
-        whole = sum(demand.seconds for station, demand in probe.demands.items() if station.endswith("/cpu"))
+        whole = sum(
+            demand.seconds for station, demand in probe.demands.items() if station.endswith("/cpu")
+        )
         theirs = sum(
-            demand.visits * self.own_s(s, demand) for s, demand in probe.demands.items() if s in self.tasks
+            demand.visits * self.own_s(s, demand)
+            for s, demand in probe.demands.items()
+            if s in self.tasks
         )
         return max(0.0, whole - theirs)

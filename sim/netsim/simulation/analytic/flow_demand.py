@@ -11,7 +11,13 @@ from netsim.network.path.stage import Context, backlog_of
 from netsim.simulation.analytic.bulk_flows import BulkFlow
 from netsim.simulation.analytic.probe_counters import place_of
 from netsim.simulation.analytic.quota import QUOTA
-from netsim.simulation.dataplane.setup.route import FRAGMENT_BYTES, MIN_FRAME_BYTES, Cost, Route, Visit
+from netsim.simulation.dataplane.setup.route import (
+    FRAGMENT_BYTES,
+    MIN_FRAME_BYTES,
+    Cost,
+    Route,
+    Visit,
+)
 from netsim.simulation.dataplane.setup.world import World
 
 BITS = 8
@@ -63,7 +69,12 @@ class Pricing:
         self.tcp = world.tcp
 
     def price(
-        self, flow: BulkFlow, rate_bps: float, rtt_s: float, busy: Mapping[str, float], most: int = LARGEST
+        self,
+        flow: BulkFlow,
+        rate_bps: float,
+        rtt_s: float,
+        busy: Mapping[str, float],
+        most: int = LARGEST,
     ) -> Price:
         """At this rate (bytes/s) and round trip; ``busy``: shares of the cores that receive work takes, by name; ``most``:
         packets of a unit."""
@@ -113,8 +124,14 @@ class Pricing:
         seconds[station] = seconds.get(station, 0.0) + ps / PS_PER_S
 
     def _go(
-        self, cost: Price, seconds: dict[str, float], route: Route, payload: int, hash_: int, busy: Mapping[str, float]
-    ) -> float:  # fmt: skip
+        self,
+        cost: Price,
+        seconds: dict[str, float],
+        route: Route,
+        payload: int,
+        hash_: int,
+        busy: Mapping[str, float],
+    ) -> float:
         """A unit (0: an acknowledgement) over a route, into the price. How long it takes (ps)."""
         took, packets, size = 0.0, route.packets(payload), cost.unit_bytes
         for visit in route.visits:
@@ -149,12 +166,16 @@ class Pricing:
         """The core that takes it, and the time, longer beside what the node's other receive cores do."""
         rings, cores = self.stations.rings[visit.node], self.stations.cpus[visit.node].cores
         queues = self.stations.queues[visit.node]
-        steered = queues + backlog_of(hash_, len(rings) - queues) if visit.steered else hash_ % queues
+        steered = (
+            queues + backlog_of(hash_, len(rings) - queues) if visit.steered else hash_ % queues
+        )
         core = rings[steered].core
         names = {k: cores[k].name for k in {ring.core for ring in rings}}
         others = sum(busy.get(name, 0.0) for k, name in names.items() if k != core)
         entries, buckets = self.state.tracked(visit.node)
         total = 0.0
         for stage, (_, ps) in zip(visit.stages, visit.costs(payload, packets), strict=True):
-            total += ps + ps * stage.per_core_ppt * others / 1000 + stage.chain_ps * entries / buckets
+            total += (
+                ps + ps * stage.per_core_ppt * others / 1000 + stage.chain_ps * entries / buckets
+            )
         return names[core], total

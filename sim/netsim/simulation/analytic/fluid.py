@@ -10,7 +10,17 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.jit.compiled import entry
-from netsim.simulation.analytic.maxmin import Floats, Ints, Net, make, place, settle, solve, touch, unlink
+from netsim.simulation.analytic.maxmin import (
+    Floats,
+    Ints,
+    Net,
+    make,
+    place,
+    settle,
+    solve,
+    touch,
+    unlink,
+)
 
 SLOTS = 1024  # for transfers at one time, to begin with
 
@@ -31,10 +41,15 @@ class Work(NamedTuple):
 def work(slots: int) -> Work:
     """No transfers."""
     return Work(
-        np.zeros(slots), np.zeros(slots), np.zeros(slots), np.zeros(slots, np.int64), np.zeros(slots, np.int64),
-        np.full(slots, -1, np.int64), np.arange(slots - 1, -1, -1, dtype=np.int64),
+        np.zeros(slots),
+        np.zeros(slots),
+        np.zeros(slots),
+        np.zeros(slots, np.int64),
+        np.zeros(slots, np.int64),
+        np.full(slots, -1, np.int64),
+        np.arange(slots - 1, -1, -1, dtype=np.int64),
         np.array([0, slots, 0, 0], np.int64),
-    )  # fmt: skip
+    )
 
 
 def up(w, i):
@@ -152,7 +167,15 @@ def play(net, w, first, until, starts, sizes, offsets, paths, uses, weights, cap
         else:
             a, b = offsets[first], offsets[first + 1]
             done = begin(
-                net, w, first, begins, sizes[first], paths[a:b], uses[a:b], weights[first], caps[first]
+                net,
+                w,
+                first,
+                begins,
+                sizes[first],
+                paths[a:b],
+                uses[a:b],
+                weights[first],
+                caps[first],
             )
             if done < 0:
                 return -1 - first
@@ -224,8 +247,22 @@ class Fluid:
         """Go on to a time (s), or to the end of all (inf)."""
         what = self.what
         while True:
-            status = int(play(self._net, self._work, self._next, until_s, what.starts_s, what.sizes_bytes, what.offsets,
-                             what.paths, what.uses, what.weights, what.caps_bps, self.ends_s))  # fmt: skip
+            status = int(
+                play(
+                    self._net,
+                    self._work,
+                    self._next,
+                    until_s,
+                    what.starts_s,
+                    what.sizes_bytes,
+                    what.offsets,
+                    what.paths,
+                    what.uses,
+                    what.weights,
+                    what.caps_bps,
+                    self.ends_s,
+                )
+            )
             if status >= 0:
                 break
             self._next = -1 - status
@@ -239,8 +276,15 @@ class Fluid:
         for transfer, cap in caps_bps.items():
             self.what.caps_bps[transfer] = cap
         some = [(there[transfer], cap) for transfer, cap in caps_bps.items() if transfer in there]
-        change(self._net, self._work, np.array(list(capacities), np.int64), np.array(list(capacities.values()), np.float64),
-               np.array([f for f, _ in some], np.int64), np.array([cap for _, cap in some], np.float64), self.now_s)  # fmt: skip
+        change(
+            self._net,
+            self._work,
+            np.array(list(capacities), np.int64),
+            np.array(list(capacities.values()), np.float64),
+            np.array([f for f, _ in some], np.int64),
+            np.array([cap for _, cap in some], np.float64),
+            self.now_s,
+        )
 
     def leave(self, transfer: int) -> None:
         """A transfer is broken off; one that has not begun never moves anything."""

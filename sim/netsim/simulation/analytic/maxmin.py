@@ -77,12 +77,34 @@ def make(capacities: Floats, slots: int, width: int) -> Net:
         return np.zeros(size, np.int64)
 
     return Net(
-        np.array(capacities, np.float64), np.full(n, NOBODY, np.int64), floats(n), floats(n), floats(n), floats(n),
-        floats(n), ints(n), ints(n), floats(n), ints(slots), floats(slots), floats(slots), floats(slots),
-        np.full(slots, NOBODY, np.int64), ints(slots), floats(slots), ints(places), floats(places),
-        np.full(places, NOBODY, np.int64), np.full(places, NOBODY, np.int64), np.array([bits], np.int64),
-        ints(n), ints(slots), ints(n + 1), floats(n), ints(slots + 1),
-    )  # fmt: skip
+        np.array(capacities, np.float64),
+        np.full(n, NOBODY, np.int64),
+        floats(n),
+        floats(n),
+        floats(n),
+        floats(n),
+        floats(n),
+        ints(n),
+        ints(n),
+        floats(n),
+        ints(slots),
+        floats(slots),
+        floats(slots),
+        floats(slots),
+        np.full(slots, NOBODY, np.int64),
+        ints(slots),
+        floats(slots),
+        ints(places),
+        floats(places),
+        np.full(places, NOBODY, np.int64),
+        np.full(places, NOBODY, np.int64),
+        np.array([bits], np.int64),
+        ints(n),
+        ints(slots),
+        ints(n + 1),
+        floats(n),
+        ints(slots + 1),
+    )
 
 
 def link(net, f):

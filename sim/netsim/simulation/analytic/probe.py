@@ -39,20 +39,33 @@ from netsim.simulation.dataplane.tables import Connection as Connections
 
 PROBES = 400
 FEW = 20
-MIN_MSS = 1000  # bytes of data in a packet, at the least: windows are reckoned smaller than they are
+MIN_MSS = (
+    1000  # bytes of data in a packet, at the least: windows are reckoned smaller than they are
+)
 #: Connections of one pool, over all who keep such a pool, while probing. A pool used in turn meets back ends chosen in
 #: turn, so smaller pools would favour some; all are opened before the probe counts.
 MAX_CONNECTIONS = 1500
 FIRST_GAP_PS = PS_PER_S
 MIN_GAP_PS = 10**9
 MAX_GAP_PS = 10 * PS_PER_S
-MAX_REST_PS = 20 * PS_PER_S  # between two datagrams of a socket: conntrack forgets a flow after 30 s
+MAX_REST_PS = (
+    20 * PS_PER_S
+)  # between two datagrams of a socket: conntrack forgets a flow after 30 s
 #: Most doublings of a window that the probe waits for: from 10 packets to more than any receive window.
 MAX_DOUBLINGS = 8
 #: Waits that a probe may have seen by accident; the formulas give them anew.
-WAITS = tuple(PART[name] for name in PART if name in (
-    "queue:cpu", "queue:workers", "queue:nic_tx", "queue:nic_rx", "queue:switch",
-))  # fmt: skip
+WAITS = tuple(
+    PART[name]
+    for name in PART
+    if name
+    in (
+        "queue:cpu",
+        "queue:workers",
+        "queue:nic_tx",
+        "queue:nic_rx",
+        "queue:switch",
+    )
+)
 
 
 @dataclass(slots=True)
@@ -69,16 +82,22 @@ class Demand:
     def plus(self, other: Demand) -> Demand:
         """Both together."""
         return Demand(
-            self.visits + other.visits, self.on_path + other.on_path, self.seconds + other.seconds, self.squares + other.squares,
+            self.visits + other.visits,
+            self.on_path + other.on_path,
+            self.seconds + other.seconds,
+            self.squares + other.squares,
             self.short_squares + other.short_squares,
-        )  # fmt: skip
+        )
 
     def times(self, factor: float, slower: float = 1.0) -> Demand:
         """So many times the visits, each taking so much longer."""
         return Demand(
-            self.visits * factor, self.on_path * factor, self.seconds * factor * slower,
-            self.squares * factor * slower**2, self.short_squares * factor * slower**2,
-        )  # fmt: skip
+            self.visits * factor,
+            self.on_path * factor,
+            self.seconds * factor * slower,
+            self.squares * factor * slower**2,
+            self.short_squares * factor * slower**2,
+        )
 
 
 @dataclass(slots=True)
@@ -124,7 +143,11 @@ def rounds(scenario: Scenario, name: str, per_s: float) -> int:
     load = scenario.load[name]
     specs: list[Service | Container] = [*scenario.services.values(), *scenario.containers.values()]
     calls = [call for spec in specs for _, call in written_calls(spec)]
-    sizes = [load.request, load.response, *(size for call in calls for size in (call.request, call.response))]
+    sizes = [
+        load.request,
+        load.response,
+        *(size for call in calls for size in (call.request, call.response)),
+    ]
     tcp = tcp_table()
     doublings = math.ceil(math.log2(max(1.0, max(sizes) / (tcp.initial_window_packets * MIN_MSS))))
     if load.connection.kind != "pool" or load.datagram is not None:
@@ -133,37 +156,53 @@ def rounds(scenario: Scenario, name: str, per_s: float) -> int:
     return max(1, min(1 + doublings, MAX_DOUBLINGS, int(had)))
 
 
-def probing(scenario: Scenario, name: str, gap_ps: int, count: int, warm: bool, per_s: float) -> Scenario:
+def probing(
+    scenario: Scenario, name: str, gap_ps: int, count: int, warm: bool, per_s: float
+) -> Scenario:
     """The scenario with this workload alone, one request every ``gap_ps``; ``warm``: once all connections of the
     pools are open and their windows have grown."""
     load = scenario.load[name]
     arrivals = Arrivals("constant", ((0, PS_PER_S / gap_ps),))
     changed = load.model_copy(
         update={
-            "arrivals": arrivals, "users": None, "start": 0, "retries": load.retries.model_copy(update={"max": 0}),
+            "arrivals": arrivals,
+            "users": None,
+            "start": 0,
+            "retries": load.retries.model_copy(update={"max": 0}),
             "connection": connection(load.connection, per_s, 1),
         }
-    )  # fmt: skip
-    services = {key: _level(spec, _replicas(spec, scenario)) for key, spec in scenario.services.items()}
+    )
+    services = {
+        key: _level(spec, _replicas(spec, scenario)) for key, spec in scenario.services.items()
+    }
     containers = {key: _level(spec, 1) for key, spec in scenario.containers.items()}
     first = changed.connection.pool if changed.connection.kind == "pool" else 0
     if load.datagram is not None:  # sockets, whose flows nobody forgets between two turns
         first = max(1, min(load.flows, MAX_CONNECTIONS, MAX_REST_PS // gap_ps))
         changed = changed.model_copy(update={"flows": first})
     there = parties(scenario, name)
-    for spec, clients in [(s, _replicas(s, scenario)) for key, s in services.items() if key in there] + [
-        (c, 1) for key, c in containers.items() if key in there
-    ]:
-        pools = [call.connection.pool for _, call in written_calls(spec) if call.connection.kind == "pool"]
+    for spec, clients in [
+        (s, _replicas(s, scenario)) for key, s in services.items() if key in there
+    ] + [(c, 1) for key, c in containers.items() if key in there]:
+        pools = [
+            call.connection.pool
+            for _, call in written_calls(spec)
+            if call.connection.kind == "pool"
+        ]
         first = max([first, *(pool * clients for pool in pools)])
     if warm and first:
         count = -(-count // first) * first  # pools are used in turn: whole turns
     return scenario.model_copy(
         update={
-            "load": {name: changed}, "services": services, "containers": containers, "faults": (), "operations": (),
-            "warmup": (first * rounds(scenario, name, per_s) + 20 if warm else 0) * gap_ps, "duration": count * gap_ps,
+            "load": {name: changed},
+            "services": services,
+            "containers": containers,
+            "faults": (),
+            "operations": (),
+            "warmup": (first * rounds(scenario, name, per_s) + 20 if warm else 0) * gap_ps,
+            "duration": count * gap_ps,
         }
-    )  # fmt: skip
+    )
 
 
 def probe_requests(scenario: Scenario, name: str, per_s: float) -> int:
@@ -187,10 +226,11 @@ def _level(spec: Spec, clients: int) -> Spec:
     formula."""
     work = spec.work.model_copy(
         update={
-            "cpu": Distribution("constant", spec.work.cpu.mean), "wait": Distribution("constant", spec.work.wait.mean),
+            "cpu": Distribution("constant", spec.work.cpu.mean),
+            "wait": Distribution("constant", spec.work.wait.mean),
             "busy": 0,
         }
-    )  # fmt: skip
+    )
 
     def level(calls: tuple[Call, ...]) -> tuple[Call, ...]:
         return tuple(
@@ -219,7 +259,10 @@ def parties(scenario: Scenario, name: str) -> set[str]:
     load = scenario.load[name]
     name, _, port = load.to.partition(":")
     targets = publishers(scenario, port) if name == LOCALHOST else [load.to]
-    return {*asked_of(scenario, load.from_), *(party for to in targets for party in asked_of(scenario, to))}
+    return {
+        *asked_of(scenario, load.from_),
+        *(party for to in targets for party in asked_of(scenario, to)),
+    }
 
 
 def narrowed(model: Model, scenario: Scenario, *names: str, later: Iterable[str] = ()) -> Model:
@@ -228,7 +271,9 @@ def narrowed(model: Model, scenario: Scenario, *names: str, later: Iterable[str]
     there = {party for name in names for party in parties(scenario, name)}
     kept = frozenset(later)
     specs = scenario.parties
-    there |= {key for key, spec in specs.items() if spec.work.busy}  # they compute beside all others
+    there |= {
+        key for key, spec in specs.items() if spec.work.busy
+    }  # they compute beside all others
     tasks = {
         key: task if key in kept else replace(task, spec=specs[task.party])
         for key, task in model.tasks.items()
@@ -244,9 +289,14 @@ def narrowed(model: Model, scenario: Scenario, *names: str, later: Iterable[str]
 
 
 def probe(
-    scenario: Scenario, model: Model, name: str, seed: int, replication: int, rate_per_s: float,
+    scenario: Scenario,
+    model: Model,
+    name: str,
+    seed: int,
+    replication: int,
+    rate_per_s: float,
     stop: Callable[[], bool] | None = None,
-) -> Probe:  # fmt: skip
+) -> Probe:
     """Ask the idle data plane. Raises ``InterruptedError`` if ``stop()`` says so."""
     first = probing(scenario, name, FIRST_GAP_PS, FEW, False, rate_per_s)
     alone = World(first, narrowed(model, first, name), seed, replication, keep_requests=True)
@@ -308,14 +358,26 @@ def _told(name: str, world: World, seen: Watch, record: RunRecord) -> Probe:
         stations = [station for station in times if not station.endswith("/cpu")]
         order = in_order({station: times[station] for station in stations}, log.start_ps)
     return Probe(
-        parts, demands, wire, record.visits * share / count, counted, fates,
-        by_request(times, stations, log.start_ps, done), ring_cores(world.stations), again_s(times, log.start_ps), order,
+        parts,
+        demands,
+        wire,
+        record.visits * share / count,
+        counted,
+        fates,
+        by_request(times, stations, log.start_ps, done),
+        ring_cores(world.stations),
+        again_s(times, log.start_ps),
+        order,
         {name: many / (many + met.get(name, 0)) for name, many in seen.on.items()},
-    )  # fmt: skip
+    )
 
 
 def _demands(
-    stations: dict[str, StationRecord], seen: Watch, met: dict[str, int], count: int, places: dict[str, str]
+    stations: dict[str, StationRecord],
+    seen: Watch,
+    met: dict[str, int],
+    count: int,
+    places: dict[str, str],
 ) -> dict[str, Demand]:
     squares = dict(zip(seen.names, seen.squares, strict=True))
     short = dict(zip(seen.names, seen.short, strict=True))
@@ -339,9 +401,11 @@ def _demands(
             cores.short_squares += short[name] / count
         elif station.kind != "nic_rx" and station.waits:
             demands[name] = Demand(
-                station.waits / count, met.get(name, 0) / count,
-                station.busy_ps / PS_PER_S / count, squares[name] / count,
-            )  # fmt: skip
+                station.waits / count,
+                met.get(name, 0) / count,
+                station.busy_ps / PS_PER_S / count,
+                squares[name] / count,
+            )
     for node, (seconds, square) in softirq.items():
         cpu = demands[f"{places[node]}/cpu"]
         cpu.seconds -= seconds / count

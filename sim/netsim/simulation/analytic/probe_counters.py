@@ -56,10 +56,18 @@ class Watch:
 
     def __init__(self) -> None:
         self._waiting: list[tuple[int, int, int]] = []
-        self._plain = Plain({
-            memory.busy: self._busy, memory.waited: self._waited, plane.new_skb: self._unit, cores.goes_on: self._thread,
-            events.place: self._place, events.first: self._first, events.take: self._take, events.tune: _untuned,
-        })  # fmt: skip
+        self._plain = Plain(
+            {
+                memory.busy: self._busy,
+                memory.waited: self._waited,
+                plane.new_skb: self._unit,
+                cores.goes_on: self._thread,
+                events.place: self._place,
+                events.first: self._first,
+                events.take: self._take,
+                events.tune: _untuned,
+            }
+        )
 
     def look(self, plane: DataPlane) -> None:
         """Watch what happens there from now on."""
@@ -119,7 +127,11 @@ class Watch:
                 yield run.links[plain(links.link_of)(run, u, visit)].station
             elif visit.context == Context.SOFTIRQ:
                 node = run.nodes[visit.where]
-                ring = node.queues + backlog_of(flow, node.cores) if visit.steered else flow % node.queues
+                ring = (
+                    node.queues + backlog_of(flow, node.cores)
+                    if visit.steered
+                    else flow % node.queues
+                )
                 yield run.rings[node.first_ring + ring].station
 
     def _thread(self, goes_on: Function) -> Function:
@@ -179,7 +191,10 @@ def watched() -> Watch:
 
 
 def by_request(
-    times: dict[str, list[int]], names: Iterable[str], start_ps: npt.NDArray[np.int64], done: list[int]
+    times: dict[str, list[int]],
+    names: Iterable[str],
+    start_ps: npt.NDArray[np.int64],
+    done: list[int],
 ) -> dict[str, npt.NDArray[np.int64]]:
     """How often each request passes each of these stations: one comes after the other, so what is met before the next one starts is its own."""
     counts = {}
@@ -208,7 +223,9 @@ def again_s(
     for name in sorted(name for name in times if name.endswith("/cpu")):
         at = np.array(times[name], np.float64) / PS_PER_S
         whose = np.searchsorted(start_ps, times[name], side="right")
-        gaps_s[name] = np.where(np.diff(whose, prepend=-1) == 0, np.diff(at, prepend=-np.inf), np.inf)
+        gaps_s[name] = np.where(
+            np.diff(whose, prepend=-1) == 0, np.diff(at, prepend=-np.inf), np.inf
+        )
     if gaps_s:
         gaps_s[""] = np.concatenate(list(gaps_s.values()))
     return {name: _quantiles(values) for name, values in gaps_s.items()}

@@ -75,7 +75,13 @@ def periodic(streams: int, busy: float, service_s: float) -> Wait:
         period, k = streams / busy, np.arange(1, streams + 1)[:, None]
         ahead = np.clip((k - x) / period, 0.0, 1.0)
         ways = np.array([math.comb(streams, i) for i in range(1, streams + 1)], np.float64)[:, None]
-        terms = ways * ahead**k * (1 - ahead) ** (streams - k) * (period - streams + x) / (period - k + x)
+        terms = (
+            ways
+            * ahead**k
+            * (1 - ahead) ** (streams - k)
+            * (period - streams + x)
+            / (period - k + x)
+        )
         chance = np.where(k > x, terms, 0.0).sum(axis=0)
     else:
         chance = np.exp(-2 * x * (x / streams + 1 - busy))
@@ -84,7 +90,9 @@ def periodic(streams: int, busy: float, service_s: float) -> Wait:
     return Wait(waits, mean * service_s, shape=1 / max(square * waits / mean**2 - 1, 1e-3))
 
 
-def evenly(seconds: float, squares: float, streams: int, even_s: float, even_squares: float) -> Wait:
+def evenly(
+    seconds: float, squares: float, streams: int, even_s: float, even_squares: float
+) -> Wait:
     """Of all that comes to a server (per second: seconds, and their squares), so many streams come evenly (`periodic`) and the rest at
     random, which waits for both."""
     busy = min(seconds, MOST)
@@ -121,7 +129,9 @@ def shortest_queue(servers: int, busy: float) -> Wait:
     return Wait(chance, chance / (1 - busy**servers))
 
 
-def wait(rate: float, mean_s: float, square_s2: float, servers: int = 1, arrivals_cv2: float = 1.0) -> Wait:
+def wait(
+    rate: float, mean_s: float, square_s2: float, servers: int = 1, arrivals_cv2: float = 1.0
+) -> Wait:
     """First come first served: arrivals per second, mean and mean square of the service time."""
     if rate <= 0 or mean_s <= 0:
         return NONE
@@ -132,9 +142,14 @@ def wait(rate: float, mean_s: float, square_s2: float, servers: int = 1, arrival
 
 
 def sliced(
-    rate: float, mean_s: float, slices_s2: float, cores: int, softirq_share: float, later: float = 0.0,
+    rate: float,
+    mean_s: float,
+    slices_s2: float,
+    cores: int,
+    softirq_share: float,
+    later: float = 0.0,
     quantum_s: float = 0.0,
-) -> Wait:  # fmt: skip
+) -> Wait:
     """Threads that take turns on ``cores``, whose softirq work comes first.
 
     ``slices_s2``: mean over the works of the sum of their turns' squares. A work waits for its first turn as for any

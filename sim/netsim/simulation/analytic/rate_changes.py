@@ -38,7 +38,12 @@ Look = Callable[[float, Ints, Floats, Floats, Floats], None]
 
 
 def follow(
-    left: Left, what: Transfers, order: Ints, lives: Sequence[Life], edges_s: Sequence[float], look: Look
+    left: Left,
+    what: Transfers,
+    order: Ints,
+    lives: Sequence[Life],
+    edges_s: Sequence[float],
+    look: Look,
 ) -> Followed:
     """Play transfers, which are in ``order`` of their starts, up to the last edge."""
     fluid = Fluid(left.whole, what)
@@ -52,7 +57,9 @@ def follow(
             broken.setdefault(each.ends_s, []).append(where[flow])
     shares = {at / PS_PER_S: new for at, new in left.since}
     middles = {(a + b) / 2 for a, b in zip(edges_s, edges_s[1:], strict=False)}
-    times = sorted({at for at in (*caps, *broken, *shares, *edges_s, *middles) if at <= edges_s[-1]})
+    times = sorted(
+        {at for at in (*caps, *broken, *shares, *edges_s, *middles) if at <= edges_s[-1]}
+    )
     share, busy, seen = np.ones(len(left.stations)), np.zeros(len(left.stations)), fluid.busy_s
     moved, used = [], []
     for at in times:

@@ -39,7 +39,9 @@ MAX_CYCLE_PS = 60 * PS_PER_S
 NEAR = 10  # neighbours in time among which a request finds its like, where not all are replayed
 #: Parts of a request's time that only somebody has who met trouble.
 TROUBLE = [PART["retry"], PART["syn.retry"], PART["dns.retry"]]
-TASKS = frozenset({What.TASK_LISTENS, What.TASK_TERMS, What.TASK_GONE, What.SANDBOX_GONE, What.TASK_AGAIN})
+TASKS = frozenset(
+    {What.TASK_LISTENS, What.TASK_TERMS, What.TASK_GONE, What.SANDBOX_GONE, What.TASK_AGAIN}
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +109,10 @@ def troubled(scenario: Scenario, changes: Sequence[Change], start_ps: int) -> li
         times = times_of(change)
         if times is not None and times[0] > start_ps:
             spans.append(Span(*times))
-    bounded = [Span(max(start_ps, s.start_ps - lead), min(scenario.duration, s.end_ps + tail)) for s in spans]
+    bounded = [
+        Span(max(start_ps, s.start_ps - lead), min(scenario.duration, s.end_ps + tail))
+        for s in spans
+    ]
     return joined([s for s in bounded if s.start_ps < s.end_ps])
 
 
@@ -155,11 +160,14 @@ def thinned(
         many = (load.users or 0) / think * (end_ps - first) / PS_PER_S
         share = min(1.0, busy / max(many, 1.0))
         users = max(1, round((load.users or 0) * share))
-        return load.model_copy(update={"users": users, "connection": pool_of(load, share)}), users / max(
-            1, load.users or 0
-        )
+        return load.model_copy(
+            update={"users": users, "connection": pool_of(load, share)}
+        ), users / max(1, load.users or 0)
     arrivals = load.arrivals
-    many = sum(mean_rate(arrivals, s.start_ps, s.end_ps) * (s.end_ps - s.start_ps) for s in spans) / PS_PER_S
+    many = (
+        sum(mean_rate(arrivals, s.start_ps, s.end_ps) * (s.end_ps - s.start_ps) for s in spans)
+        / PS_PER_S
+    )
     share = min(1.0, busy / max(many, 1.0))
     inside = sum(s.end_ps - s.start_ps for s in spans) / PS_PER_S
     rest = max(1e-9, (end_ps - first) / PS_PER_S - inside)

@@ -20,9 +20,12 @@ from netsim.simulation.analytic.solve import State, Stations
 
 MAX_ROUNDS = 64  # visits of one kind that are drawn one by one
 QUEUE = {
-    "cpu": "queue:cpu", "workers": "queue:workers", "nic_tx": "queue:nic_tx", "nic_rx": "queue:nic_rx",
+    "cpu": "queue:cpu",
+    "workers": "queue:workers",
+    "nic_tx": "queue:nic_tx",
+    "nic_rx": "queue:nic_rx",
     "switch": "queue:switch",
-}  # fmt: skip
+}
 Floats = npt.NDArray[np.float64]
 Rows = npt.NDArray[np.int64]
 
@@ -71,11 +74,19 @@ class Sampler:
         for name in self.probe.order:
             if name in self.stations.streams.links and name in state.lost:
                 survive = (1 - state.lost[name]) ** self.probe.passes[name][rows]
-                codes[(codes == 0) & (rng.random(len(rows)) > survive)] = FATE[self.stations.known[name].kind]
-        pools = {name: demand.visits for name, demand in self.probe.demands.items() if name in state.buffers}
+                codes[(codes == 0) & (rng.random(len(rows)) > survive)] = FATE[
+                    self.stations.known[name].kind
+                ]
+        pools = {
+            name: demand.visits
+            for name, demand in self.probe.demands.items()
+            if name in state.buffers
+        }
         visits = sum(pools.values())
         share = (
-            sum(each * state.lost.get(name, 0.0) for name, each in pools.items()) / visits if visits else 0.0
+            sum(each * state.lost.get(name, 0.0) for name, each in pools.items()) / visits
+            if visits
+            else 0.0
         )
         codes[(codes == 0) & (rng.random(len(rows)) < share)] = FATE["workers"]
         return codes
@@ -110,7 +121,9 @@ class Sampler:
                 waits += wait_s * self.share * self.probe.demands[name].on_path
         return waits
 
-    def _waits(self, names: list[str], state: State, rng: np.random.Generator, count: int) -> Floats:
+    def _waits(
+        self, names: list[str], state: State, rng: np.random.Generator, count: int
+    ) -> Floats:
         visits = np.array([state.paths[self.workload][name] for name in names])
         total = float(visits.sum())
         waits_s = np.zeros(count)
@@ -126,7 +139,11 @@ class Sampler:
         for chosen in _visits(total / many, rng, count):
             which = rng.choice(len(names), len(chosen), p=visits / total)
             waits = rng.random(len(chosen)) < chance[which]
-            sizes = rng.exponential(1.0, len(chosen)) if plain else rng.gamma(shapes[which]) / shapes[which]
+            sizes = (
+                rng.exponential(1.0, len(chosen))
+                if plain
+                else rng.gamma(shapes[which]) / shapes[which]
+            )
             waits_s[chosen] += many * waits * sizes * those[which]
         return waits_s
 
@@ -138,7 +155,11 @@ class Tree:
     """
 
     def __init__(
-        self, sampler: Sampler, groups: dict[str, list[str]], state: State, rng: np.random.Generator | None
+        self,
+        sampler: Sampler,
+        groups: dict[str, list[str]],
+        state: State,
+        rng: np.random.Generator | None,
     ) -> None:
         self.sampler = sampler
         self.groups = groups

@@ -43,7 +43,9 @@ def with_specs(model: Model, scenario: Scenario) -> Model:
         else task
         for name, task in model.tasks.items()
     }
-    services = {name: [tasks[one.name] for one in replicas] for name, replicas in model.services.items()}
+    services = {
+        name: [tasks[one.name] for one in replicas] for name, replicas in model.services.items()
+    }
     return replace(model, scenario=scenario, tasks=tasks, services=services)
 
 
@@ -57,8 +59,10 @@ def _split(scenario: Scenario, name: str) -> dict[str, Load]:
         points = tuple((at, rate * one.share) for at, rate in load.arrivals.points)
         pool = max(1, round(load.connection.pool * one.share))
         update = {
-            "route": one.route, "arrivals": replace(load.arrivals, points=points), "connection": replace(load.connection, pool=pool),
-        }  # fmt: skip
+            "route": one.route,
+            "arrivals": replace(load.arrivals, points=points),
+            "connection": replace(load.connection, pool=pool),
+        }
         if one.share:
             loads[f"{name} {one.route}"] = load.model_copy(update=update)
     return loads
@@ -73,17 +77,22 @@ def _mixed(scenario: Scenario, name: str, service: Service) -> Service:
         if load.bulk is None and load.datagram is None:
             rate = 1.0 if load.arrivals is None else mean_rate(load.arrivals, 0, scenario.duration)
             times = Course(scenario, load.to, load.from_, load.route).times
-            weights = [weight + rate * times.get((name, k), 0.0) for k, weight in enumerate(weights)]
+            weights = [
+                weight + rate * times.get((name, k), 0.0) for k, weight in enumerate(weights)
+            ]
     update = {
-        "cpu": _mixture([one.cpu for one in works], weights), "wait": _mixture([one.wait for one in works], weights),
-    }  # fmt: skip
+        "cpu": _mixture([one.cpu for one in works], weights),
+        "wait": _mixture([one.wait for one in works], weights),
+    }
     routes = {
         one.route: service.routes[one.route].model_copy(
             update={"work": RouteWork.model_construct(cpu=one.cpu, wait=one.wait)}
         )
         for one in works
     }
-    return service.model_copy(update={"work": service.work.model_copy(update=update), "routes": routes})
+    return service.model_copy(
+        update={"work": service.work.model_copy(update=update), "routes": routes}
+    )
 
 
 def _mixture(parts: list[Distribution], weights: list[float]) -> Distribution:
@@ -92,7 +101,10 @@ def _mixture(parts: list[Distribution], weights: list[float]) -> Distribution:
         return parts[0]
     total = sum(weights) or 1.0
     mean = sum(w * part.mean for w, part in zip(weights, parts, strict=True)) / total
-    square = sum(w * part.mean**2 * (1 + cv2(part)) for w, part in zip(weights, parts, strict=True)) / total
+    square = (
+        sum(w * part.mean**2 * (1 + cv2(part)) for w, part in zip(weights, parts, strict=True))
+        / total
+    )
     spread = max(0.0, square - mean * mean)
     return (
         Distribution("lognormal", round(mean), spread**0.5 / mean)
@@ -126,7 +138,13 @@ def _sum(name: str, routes: Mapping[str, WorkloadRecord]) -> WorkloadRecord:
     sums = {
         field: sum((getattr(one, field) for one in rest), start=getattr(first, field))
         for field in (
-            "fates", "ended", "histogram", "parts", "outage", "completed_in_period", "goodput_bytes_in_period",
+            "fates",
+            "ended",
+            "histogram",
+            "parts",
+            "outage",
+            "completed_in_period",
+            "goodput_bytes_in_period",
         )
-    }  # fmt: skip
+    }
     return replace(first, name=name, latency=latency, routes=dict(routes), **sums)

@@ -41,7 +41,9 @@ def arrivals(flow: Flow, name: str) -> Floats:
     assert load.arrivals is not None
     begin = load.start or -flow.scenario.warmup_ps
     gap = gaps(load.arrivals, flow.seed, flow.replication, name)
-    return np.fromiter(arrival_times(gap, load.arrivals.points, begin, flow.scenario.duration), np.float64)
+    return np.fromiter(
+        arrival_times(gap, load.arrivals.points, begin, flow.scenario.duration), np.float64
+    )
 
 
 class Drawing:
@@ -51,7 +53,9 @@ class Drawing:
         self.flow, self.number, self.name = flow, number, name
         self.load = flow.scenario.load[name]
         self.size = self.load.response if self.load.datagram is None else self.load.datagram
-        self.rng = np.random.default_rng(stream_key(flow.seed, flow.replication, name, "flow") & (2**63 - 1))
+        self.rng = np.random.default_rng(
+            stream_key(flow.seed, flow.replication, name, "flow") & (2**63 - 1)
+        )
         self.jitter_ps, self.jitters = 0.0, 0
 
     def record(self, names: list[str]) -> WorkloadRecord:
@@ -104,7 +108,9 @@ class Drawing:
 
     def _in_time(self, exact: Ints) -> int:
         """How many of the replayed requests are answered before the measured time ends."""
-        return int(((exact[:, E_FATE] == 0) & (exact[:, E_FINISH] < self.flow.scenario.duration)).sum())
+        return int(
+            ((exact[:, E_FATE] == 0) & (exact[:, E_FINISH] < self.flow.scenario.duration)).sum()
+        )
 
     def _draw(self, tally: Tally, period: Period, start: Floats, each: int) -> float:
         """Counts the requests of a period. How many are answered in it, of those that are drawn."""
@@ -125,8 +131,14 @@ class Drawing:
         took = np.round(parts).astype(np.int64)
         begins = start.astype(np.int64)
         rows = request_rows(
-            self.number, np.arange(count), begins, begins + took.sum(axis=1), fate, tries, np.where(fate == 0, self.size, 0)
-        )  # fmt: skip
+            self.number,
+            np.arange(count),
+            begins,
+            begins + took.sum(axis=1),
+            fate,
+            tries,
+            np.where(fate == 0, self.size, 0),
+        )
         rows[:, W_ENDED:] = took
         self._trouble(rows)
         fate = rows[:, E_FATE]
@@ -137,7 +149,9 @@ class Drawing:
             return good * count / max(1e-9, 1 + period.grown_s[self.name] / period.seconds)
         return max(0.0, good * (count + (before - after) * period.able[self.name] / each))
 
-    def _time_out(self, period: Period, sampler: Sampler, parts: Floats, fate: Ints, tries: Ints) -> None:
+    def _time_out(
+        self, period: Period, sampler: Sampler, parts: Floats, fate: Ints, tries: Ints
+    ) -> None:
         """What takes longer than its client waits is asked again, or fails: changes ``parts``, ``fate`` and ``tries`` of drawn requests."""
         load, rng = self.load, self.rng
         assert load.timeout is not None
@@ -176,7 +190,9 @@ class Drawing:
             steps += sign * (parts.sum(axis=1) - parts[:, SERVED].sum(axis=1)) / PS_PER_S
         pools = [name for name in sampler.probe.demands if name in state.buffers]
         weights = np.array([sampler.probe.demands[name].visits for name in pools])
-        for k, where in enumerate(rng.choice(len(pools), pairs, p=weights / weights.sum()) if pools else ()):
+        for k, where in enumerate(
+            rng.choice(len(pools), pairs, p=weights / weights.sum()) if pools else ()
+        ):
             steps[k] += rng.choice(state.buffers[pools[where]].steps_s)
         self.jitter_ps += float(np.abs(steps).mean()) * PS_PER_S * count
         self.jitters += count

@@ -30,7 +30,9 @@ class Seen:
     def __init__(self, flow: Flow) -> None:
         self.flow = flow
         self.now_ps = -flow.scenario.warmup_ps
-        self.edges = np.array([flow.periods[0].start_ps, *(p.end_ps for p in flow.periods)]) / PS_PER_S
+        self.edges = (
+            np.array([flow.periods[0].start_ps, *(p.end_ps for p in flow.periods)]) / PS_PER_S
+        )
         self._rates: list[Floats] = []
         self._sums: dict[str, tuple[Floats, Floats]] = {}
 
@@ -74,11 +76,15 @@ class Seen:
         nodes, stations = self.flow.model.nodes.values(), []
         for machine, cores in {node.machine: node.machine_cores for node in nodes}.items():
             name = f"{machine}/cpu"
-            busy, had = (shares.get(name, 0.0) for shares in (period.state.busy, period.state.computing))
+            busy, had = (
+                shares.get(name, 0.0) for shares in (period.state.busy, period.state.computing)
+            )
             threads, waiting = period.stations.computing.get(name, (0, 0.0))[0], busy * cores
             if busy > FULL:
                 tasks = period.stations.model.tasks.values()
-                waiting = sum(self._at_work(period, task) for task in tasks if task.node.machine == machine)
+                waiting = sum(
+                    self._at_work(period, task) for task in tasks if task.node.machine == machine
+                )
                 had = threads / (threads + waiting) if threads else 0.0
                 busy = 1 - had
             stations.append(((busy + had) * cores, had * cores, 0.0, waiting))
@@ -122,8 +128,13 @@ class Seen:
 
 
 def look(
-    scenario: Scenario, model: Model, seed: int, replication: int, stop: Callable[[], bool] | None, course: Course
-) -> Seen | None:  # fmt: skip
+    scenario: Scenario,
+    model: Model,
+    seed: int,
+    replication: int,
+    stop: Callable[[], bool] | None,
+    course: Course,
+) -> Seen | None:
     """A replication with these changes, without what is asked of the data plane; None if it was stopped,
     or if bulk transfers are in it, whose use of cores takes long to find."""
     if any(load.bulk is not None for load in scenario.load.values()):

@@ -95,7 +95,9 @@ class Cell:
             and self.lanes == other.lanes
             and self.sending == other.sending
             and np.abs(self.entries - other.entries).sum() <= alike
-            and all(np.abs(v - other.visits[p]).sum() <= alike * v.sum() for p, v in self.visits.items())
+            and all(
+                np.abs(v - other.visits[p]).sum() <= alike * v.sum() for p, v in self.visits.items()
+            )
         )
 
 
@@ -120,7 +122,9 @@ class Sharing:
         self.per_request: dict[str, float] = {}
         for party in sorted(parties(scenario, name)):
             tasks = sorted(task.name for task in model.tasks.values() if task.party == party)
-            visits = sum(probe.demands[w].visits for t in tasks if (w := f"{t}/workers") in probe.demands)
+            visits = sum(
+                probe.demands[w].visits for t in tasks if (w := f"{t}/workers") in probe.demands
+            )
             listed = np.array([float(t not in course.later) for t in tasks])
             renewed = self._renewed(party, rate_per_s * visits)
             even = listed / max(1.0, listed.sum())
@@ -203,8 +207,14 @@ class Sharing:
                 at += 1
             span = (end - start) / PS_PER_S
             yield Cell(
-                start, end, {p: v / span for p, v in sums.items()}, entries / span, sending / span, dict(self.slower), dict(self.lanes)
-            )  # fmt: skip
+                start,
+                end,
+                {p: v / span for p, v in sums.items()},
+                entries / span,
+                sending / span,
+                dict(self.slower),
+                dict(self.lanes),
+            )
 
     def _entries(self) -> Floats:
         total = self.entering.sum()
@@ -239,7 +249,11 @@ class Sharing:
         elif what == What.LANES:
             self.lanes[subject] = tuple(used_lanes(change.value, self.model.nodes[subject].cables))
         elif what == What.LINK and change.link is not None:
-            card = self.model.nodes[subject].nic.rate / change.link.rate_bps if change.link.rate_bps else 1.0
+            card = (
+                self.model.nodes[subject].nic.rate / change.link.rate_bps
+                if change.link.rate_bps
+                else 1.0
+            )
             for direction in ("sends", "receives"):
                 if change.link.direction in ("both", direction):
                     self._slow(f"{subject}/{direction}", max(1.0, card))
@@ -255,7 +269,9 @@ class Sharing:
         gone[k] = 1.0
         if what in (What.TASK_LISTENS, What.TASK_AGAIN):
             party.serving[k] = 1.0
-        elif what in ENDS and (party.listed[k] or what != What.TASK_TERMS):  # what is open there is served on
+        elif what in ENDS and (
+            party.listed[k] or what != What.TASK_TERMS
+        ):  # what is open there is served on
             party.serving[k] = 0.0
             if not party.listed[k]:
                 party.leave(gone)
@@ -283,7 +299,9 @@ def computing(course: Course, edges_ps: Sequence[int]) -> Iterator[dict[str, tup
     tasks = {name: task for name, task in course.model.tasks.items() if task.spec.work.busy}
     there = {name: name not in course.later for name in tasks}
     events = sorted(
-        (effective_ps(c), k, c) for k, c in enumerate(course.changes) if tasks and effective_ps(c) < NEVER_PS
+        (effective_ps(c), k, c)
+        for k, c in enumerate(course.changes)
+        if tasks and effective_ps(c) < NEVER_PS
     )
     at = 0
     for start, end in zip(edges_ps, edges_ps[1:], strict=False):
@@ -295,12 +313,17 @@ def computing(course: Course, edges_ps: Sequence[int]) -> Iterator[dict[str, tup
             until = min(end, events[at][0]) if at < len(events) else end
             for name in (name for name, runs in there.items() if runs):
                 cores = tasks[name].node.cpu_station
-                threads[cores] = threads.get(cores, 0.0) + tasks[name].spec.work.busy * (until - now) / (
-                    end - start
-                )
+                threads[cores] = threads.get(cores, 0.0) + tasks[name].spec.work.busy * (
+                    until - now
+                ) / (end - start)
             now = until
-        slices = {task.node.cpu_station: task.node.profile.quantum_ps / PS_PER_S for task in tasks.values()}
-        yield {cores: (round(count), slices[cores]) for cores, count in threads.items() if round(count)}
+        slices = {
+            task.node.cpu_station: task.node.profile.quantum_ps / PS_PER_S
+            for task in tasks.values()
+        }
+        yield {
+            cores: (round(count), slices[cores]) for cores, count in threads.items() if round(count)
+        }
 
 
 def _begun_or_ended(there: dict[str, bool], tasks: Mapping[str, Task], change: Change) -> None:

@@ -26,7 +26,11 @@ def weights(sharing: Sharing, cell: Cell) -> dict[str, tuple[float, float]]:
 
     for name, (party, k) in sharing.place.items():
         visits, task = float(cell.visits[party][k]), sharing.model.tasks[name]
-        add(task.node.machine, visits * (task.spec.work.cpu.mean / PS_PER_S + constants().own_s), 0.0)
+        add(
+            task.node.machine,
+            visits * (task.spec.work.cpu.mean / PS_PER_S + constants().own_s),
+            0.0,
+        )
         for place in {task.node.name, task.node.machine}:
             add(place, 0.0, visits)
     for node, k in sharing.nodes.items():
@@ -93,7 +97,9 @@ def _workers(probe: Probe, sharing: Sharing, now: Cell) -> dict[str, Demand]:
     return demands
 
 
-def _use_lanes(demands: dict[str, Demand], sent: dict[str, float], node: Node, used: Sequence[int]) -> None:
+def _use_lanes(
+    demands: dict[str, Demand], sent: dict[str, float], node: Node, used: Sequence[int]
+) -> None:
     """What all cables of a bond carried goes over those that it uses now, evenly, as its flows' hashes do."""
     for stations in (node.tx_stations, node.switch_stations):
         total, wire = Demand(), 0.0

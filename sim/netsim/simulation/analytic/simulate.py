@@ -61,9 +61,15 @@ class Flow:
     """One replication."""
 
     def __init__(
-        self, scenario: Scenario, model: Model, seed: int, replication: int, stop: Callable[[], bool] | None,
-        course: Course | None = None, replayed: bool = True,
-    ) -> None:  # fmt: skip
+        self,
+        scenario: Scenario,
+        model: Model,
+        seed: int,
+        replication: int,
+        stop: Callable[[], bool] | None,
+        course: Course | None = None,
+        replayed: bool = True,
+    ) -> None:
         """``replayed``: what requests meet around changes is asked of the data plane."""
         self.scenario = scenario
         self.model = model
@@ -78,7 +84,11 @@ class Flow:
                 )
                 del probes[name]
         self.course = course
-        there = model if course is None else narrowed(course.model, scenario, *probes, later=course.later)
+        there = (
+            model
+            if course is None
+            else narrowed(course.model, scenario, *probes, later=course.later)
+        )
         self.stations = Stations(scenario, there, probes)
         self.met: dict[str, Met] = {}
         self.spans: list[Span] = []
@@ -123,16 +133,20 @@ class Flow:
         known: dict[tuple[float, ...], State] = {}
         behind, where, able = 0.0, "", dict.fromkeys(self.stations.probes, 0.0)
         edges, buffers = self._edges(), dict[str, float]()
-        for start, end, (stations, sending) in zip(edges, edges[1:], self._shared(edges), strict=False):
+        for start, end, (stations, sending) in zip(
+            edges, edges[1:], self._shared(edges), strict=False
+        ):
             state = self._state(stations, start, end, sending, known)
             standing = dict(buffers)
             if periods and stations is not periods[-1].stations:
                 behind = _rescaled(behind, where, periods[-1].state, state)
             state = stations.streams.filled(state, buffers, (end - start) / PS_PER_S)
             busiest, where = max(((u, name) for name, u in state.busy.items()), default=(0.0, ""))
-            after = max(0.0, behind + (busiest - 1) * (end - start) / PS_PER_S) if busiest > MOST else max(
-                0.0, behind - (1 - busiest) * (end - start) / PS_PER_S
-            )  # fmt: skip
+            after = (
+                max(0.0, behind + (busiest - 1) * (end - start) / PS_PER_S)
+                if busiest > MOST
+                else max(0.0, behind - (1 - busiest) * (end - start) / PS_PER_S)
+            )
             if busiest:
                 able = {name: rate / busiest for name, rate in state.rates.items()}
             periods.append(
@@ -154,8 +168,13 @@ class Flow:
         return [period for period in periods if period.start_ps >= 0]
 
     def _state(
-        self, stations: Stations, start: int, end: int, sending: dict[str, float], known: dict[tuple[float, ...], State]
-    ) -> State:  # fmt: skip
+        self,
+        stations: Stations,
+        start: int,
+        end: int,
+        sending: dict[str, float],
+        known: dict[tuple[float, ...], State],
+    ) -> State:
         """The steady state of a time slice, in which ``sending`` of the senders are there."""
         offered: dict[str, float] = {}
         users: dict[str, int] = {}
@@ -208,14 +227,20 @@ class Flow:
 
     def _judge(self, periods: list[Period]) -> None:
         valid = constants().valid
-        top = max(((share, name) for p in periods for name, share in p.state.busy.items()), default=(0.0, ""))
+        top = max(
+            ((share, name) for p in periods for name, share in p.state.busy.items()),
+            default=(0.0, ""),
+        )
         if top[0] > valid:
             self.warnings.append(
                 f"The flow engine's formulas are held against the fast engine up to {valid:.0%} utilisation; "
                 f"{top[1]} comes to {min(top[0], 9.99):.0%}: look at waiting times with the fast engine."
             )
         quotas = {
-            name: share for p in periods for name, share in p.state.busy.items() if name.endswith(QUOTA)
+            name: share
+            for p in periods
+            for name, share in p.state.busy.items()
+            if name.endswith(QUOTA)
         }
         if quotas:
             most = max(quotas, key=quotas.__getitem__)
@@ -252,14 +277,21 @@ class Flow:
 def _rescaled(behind_s: float, where: str, before: State, now: State) -> float:
     """What waits at a station whose speed has changed takes as much longer or shorter as each request does. Where requests go no more,
     none waits."""
-    old, new = (state.busy.get(where, 0.0) / (sum(state.rates.values()) or 1.0) for state in (before, now))
+    old, new = (
+        state.busy.get(where, 0.0) / (sum(state.rates.values()) or 1.0) for state in (before, now)
+    )
     return behind_s * new / old if old and any(now.rates.values()) else behind_s
 
 
 def simulate(
-    scenario: Scenario, model: Model, seed: int, replication: int, on_progress: Callable[[int], None] | None = None,
-    stop: Callable[[], bool] | None = None, course: Course | None = None,
-) -> RunRecord:  # fmt: skip
+    scenario: Scenario,
+    model: Model,
+    seed: int,
+    replication: int,
+    on_progress: Callable[[int], None] | None = None,
+    stop: Callable[[], bool] | None = None,
+    course: Course | None = None,
+) -> RunRecord:
     """Compute one replication. ``on_progress(now_ps)`` is told the end; ``stop()`` ends it early by returning True
     (the record then has ``complete`` False). ``course``: what the control plane changes meanwhile."""
     try:
@@ -268,16 +300,18 @@ def simulate(
             from netsim.simulation.analytic import with_background
 
             return (
-                bulk.simulate(scenario, model, seed, replication, course) if all(large)
+                bulk.simulate(scenario, model, seed, replication, course)
+                if all(large)
                 else with_background.simulate(scenario, model, seed, replication, stop, course)
-            )  # fmt: skip
+            )
         split = by_route(scenario)
         if split is scenario:
             record = Flow(scenario, model, seed, replication, stop, course).record()
         else:
             course = course and replace(course, model=with_specs(course.model, split))
             record = joined(
-                Flow(split, with_specs(model, split), seed, replication, stop, course).record(), scenario
+                Flow(split, with_specs(model, split), seed, replication, stop, course).record(),
+                scenario,
             )
     except InterruptedError:
         return RunRecord(

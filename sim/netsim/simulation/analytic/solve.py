@@ -76,15 +76,23 @@ class Stations(Cores):
             mean = work.cpu.mean / PS_PER_S
             whole, rest = divmod(mean, quantum_s)
             level = whole * quantum_s**2 + rest**2
-            self._squares[key] = mean * mean * cv2(work.cpu), slices_square(work.cpu, quantum_s) - level
+            self._squares[key] = (
+                mean * mean * cv2(work.cpu),
+                slices_square(work.cpu, quantum_s) - level,
+            )
         return self._squares[key]
 
     def totals(self, rates: Mapping[str, float], lost: Mapping[str, float]) -> dict[str, Demand]:
         """Visits, seconds and squares per second at every station, of datagrams without those that are lost before it."""
-        sums = {name: replace(self.beside[name]) if name in self.beside else Demand() for name in self.names}
+        sums = {
+            name: replace(self.beside[name]) if name in self.beside else Demand()
+            for name in self.names
+        }
         for workload, probe in self.probes.items():
             rate = rates[workload]
-            for name, demand in probe.demands.items() if workload not in self.streams.probes else ():
+            for name, demand in (
+                probe.demands.items() if workload not in self.streams.probes else ()
+            ):
                 total = sums[name]
                 total.visits += rate * demand.visits
                 total.seconds += rate * demand.seconds
@@ -106,10 +114,15 @@ class Stations(Cores):
             new = {name: state.lost.get(name, 0.0) for name in {*state.lost, *lost}}
             if all(abs(share - lost.get(name, 0.0)) < 1e-4 for name, share in new.items()):
                 break
-            lost = {name: (share + lost[name]) / 2 if name in lost else share for name, share in new.items()}
+            lost = {
+                name: (share + lost[name]) / 2 if name in lost else share
+                for name, share in new.items()
+            }
         return state
 
-    def _state(self, rates: Mapping[str, float], full: Collection[str], lost: Mapping[str, float]) -> State:
+    def _state(
+        self, rates: Mapping[str, float], full: Collection[str], lost: Mapping[str, float]
+    ) -> State:
         """Utilisations and waits at these rates. Nobody waits for the connections of workloads in ``full``: they are the users."""
         state = State(dict(rates))
         totals = self.totals(rates, lost)
@@ -134,13 +147,18 @@ class Stations(Cores):
                 )
             elif self.known[name].kind != "workers":
                 state.busy[name] = total.seconds
-                behind, row = self.standing.get(name), queued.get(self.ring_cores.get(name, ""), total)
+                behind, row = (
+                    self.standing.get(name),
+                    queued.get(self.ring_cores.get(name, ""), total),
+                )
                 if behind is not None:
                     state.waits[name] = Wait(0.0, behind, 0.0, behind)
                 elif name in self.even:
                     state.waits[name] = evenly(total.seconds, total.squares, *self.even[name])
                 else:
-                    state.waits[name] = wait(row.visits, row.seconds / row.visits, row.squares / row.visits)
+                    state.waits[name] = wait(
+                        row.visits, row.seconds / row.visits, row.squares / row.visits
+                    )
                 self.streams.full(name, total, state)
         self._limits(state, totals)
         self._pools(state, totals)
@@ -197,7 +215,9 @@ class Stations(Cores):
         each = -(-load.connection.pool // sources)
         rate, hold = state.rates[workload] / sources, self.response_s(state, workload)
         state.busy[workload] = rate * hold / each
-        state.waits[workload] = wait(rate, hold, hold * hold + self._variance(state, workload), each)
+        state.waits[workload] = wait(
+            rate, hold, hold * hold + self._variance(state, workload), each
+        )
 
     def _sockets(self, state: State, workload: str) -> None:
         """A socket's thread sends one datagram after the other."""
@@ -205,7 +225,9 @@ class Stations(Cores):
         if each_s and load.arrivals is not None:
             rate = state.rates[workload] / load.flows
             cpus = [
-                state.waits[name].mean_s for name in self.probes[workload].demands if name.endswith("/cpu")
+                state.waits[name].mean_s
+                for name in self.probes[workload].demands
+                if name.endswith("/cpu")
             ]
             hold = each_s + sum(cpus) / len(cpus)
             state.busy[workload] = rate * hold
@@ -248,7 +270,9 @@ class Stations(Cores):
                 alone = 1.0
                 if name in self.streams.pools:
                     cores = totals[task.node.cpu_station]
-                    alone = self.streams.own_wait(name, total, cores, self.cores(task.node.machine), cpu)
+                    alone = self.streams.own_wait(
+                        name, total, cores, self.cores(task.node.machine), cpu
+                    )
                     state.alone[name] = alone
                 waits_s = cpu.mean_s + self.later_s(work, self.quantum_s[node], cpu)
                 longer_s = self.longer(state, task.node.cpu_station) * work.cpu.mean / PS_PER_S
@@ -293,6 +317,10 @@ class Stations(Cores):
             if pool is not None:
                 cpu = state.waits[task.node.cpu_station]
                 later_s = self.later_s(task.spec.work, self.quantum_s[task.node.name], cpu)
-                longer_s = self.longer(state, task.node.cpu_station) * task.spec.work.cpu.mean / PS_PER_S
-                total += pool.visits * share * (later_s + longer_s + self.limited_s(state, task.name))
+                longer_s = (
+                    self.longer(state, task.node.cpu_station) * task.spec.work.cpu.mean / PS_PER_S
+                )
+                total += (
+                    pool.visits * share * (later_s + longer_s + self.limited_s(state, task.name))
+                )
         return total

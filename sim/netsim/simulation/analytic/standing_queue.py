@@ -56,7 +56,11 @@ class Held:
         if self.congestion == "bbr":
             taken = BBR_PROBE * flows / (flows - 1 + BBR_PROBE)
             unit = max(2 * self.packet_bytes, taken * self.rate_bps * TICK_S)
-            return 0.0 if flows == 1 else min(most, (BBR_GAIN * taken - 1) * product + BBR_UNITS * unit)
+            return (
+                0.0
+                if flows == 1
+                else min(most, (BBR_GAIN * taken - 1) * product + BBR_UNITS * unit)
+            )
         return min(most, self.moved_bytes / GROWS) if self.congestion == "cubic" else most
 
 
@@ -94,7 +98,9 @@ class Queue:
             return 1.0
         packets = window_bytes / flow.packet_bytes
         if flow.congestion == "reno":
-            period = packets * RENO_KEEPS * (1 + RENO_KEEPS) / 2 * window_bytes / max(flow.rate_bps, 1.0)
+            period = (
+                packets * RENO_KEEPS * (1 + RENO_KEEPS) / 2 * window_bytes / max(flow.rate_bps, 1.0)
+            )
             return RENO_KEEPS + (1 - RENO_KEEPS) * (since_s % period) / period
         period = math.cbrt((1 - KEEPS) * packets / C)
         return 1 - (1 - KEEPS) * float(1 - (since_s % period) / period) ** 3
@@ -106,8 +112,12 @@ class Standing:
     link stands behind transfers, by its name."""
 
     def __init__(
-        self, world: World, rates: Mapping[str, int | None], stations: Sequence[str], flows: Sequence[tuple[str, int, Price]]
-    ) -> None:  # fmt: skip
+        self,
+        world: World,
+        rates: Mapping[str, int | None],
+        stations: Sequence[str],
+        flows: Sequence[tuple[str, int, Price]],
+    ) -> None:
         self.world, self.rates, self.stations, self.flows = world, rates, stations, flows
         self.at_s: list[float] = []
         self.delays_s: list[dict[str, float]] = []
@@ -115,23 +125,31 @@ class Standing:
         self._queues: dict[str, Queue] = {}
         self._memories = {name: memory for memory in world.stations.shared for name in memory.links}
 
-    def look(self, now_s: float, holds: Ints, rates_bps: Floats, moved: Floats, shares: Floats) -> None:
+    def look(
+        self, now_s: float, holds: Ints, rates_bps: Floats, moved: Floats, shares: Floats
+    ) -> None:
         """Note the queues; see `netsim.simulation.analytic.rate_changes.Look`."""
         held: dict[str, list[Held]] = {}
         for k in np.flatnonzero((holds >= 0) & (rates_bps > 0)).tolist():
             name = self.stations[holds[k]]
             if name in self.world.stations.links:
-                held.setdefault(name, []).append(self._held(k, name, float(rates_bps[k]), float(moved[k])))
+                held.setdefault(name, []).append(
+                    self._held(k, name, float(rates_bps[k]), float(moved[k]))
+                )
         waits_s: dict[str, float] = {}
         for name, some in held.items():
             link, share = self.world.stations.links[name], float(shares[self.stations.index(name)])
             if name not in self._queues:
-                most = link.buffer_bytes or (link.ring_packets or 0) * max(f.packet_bytes for f in some)
+                most = link.buffer_bytes or (link.ring_packets or 0) * max(
+                    f.packet_bytes for f in some
+                )
                 self._queues[name] = Queue(most or math.inf)
             memory = self._memories.get(name)
             if memory is not None:
                 full = len(held.keys() & set(memory.links))
-                self._queues[name].buffer_bytes = part_bytes(memory.size_bytes, memory.alpha / 1000, full)
+                self._queues[name].buffer_bytes = part_bytes(
+                    memory.size_bytes, memory.alpha / 1000, full
+                )
             rate = (self.rates[name] or 0) * share / 8
             waits_s[name] = self._queues[name].bytes_at(now_s, some) / rate
         self.at_s.append(now_s)

@@ -40,10 +40,14 @@ def station_records(stations: Stations, periods: Sequence[Period]) -> dict[str, 
                 continue
             state, rates = members[0].state, members[0].offered
             seconds = lasting[which]
-            record.bytes_sent += round(seconds * sum(rates[w] * each for w, each in sent.get(key, ())))
+            record.bytes_sent += round(
+                seconds * sum(rates[w] * each for w, each in sent.get(key, ()))
+            )
             there = {w: left.get(key, 1.0) for w, left in state.reached.items()}
             count = (
-                share * seconds * sum(rates[w] * each * there.get(w, 1.0) for w, each in visits.get(key, ()))
+                share
+                * seconds
+                * sum(rates[w] * each * there.get(w, 1.0) for w, each in visits.get(key, ()))
             )
             lost, levels = state.lost.get(key, 0.0), max(LEAST, LEVELS // len(alike))
             record.drops += round(count * lost)

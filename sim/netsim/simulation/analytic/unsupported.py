@@ -42,16 +42,19 @@ def unsupported(scenario: Scenario) -> str | None:
         if load.from_ in scenario.services and _scales(scenario, load.from_):
             return f"the load {name} from {load.from_}, whose replicas change"
     if scenario.changes:
-        hosted = {str(p.published) for s in scenario.services.values() for p in s.ports if p.mode == "host"}
+        hosted = {
+            str(p.published)
+            for s in scenario.services.values()
+            for p in s.ports
+            if p.mode == "host"
+        }
         for name, load in scenario.load.items():
             party, _, port = load.to.partition(":")
             if party == LOCALHOST and port in hosted:
                 return f"the load {name} from a node to its own port in mode host together with faults or operations"
         bonds = [name for name, group in scenario.nodes.items() if group.nic.bond is not None]
         if large and bonds:
-            return (
-                f"the bulk transfer {large[0]} over the bond of {bonds[0]} together with faults or operations"
-            )
+            return f"the bulk transfer {large[0]} over the bond of {bonds[0]} together with faults or operations"
         for name, service in scenario.services.items():
             if any(call.dns.cache for _, call in written_calls(service)):
                 return f"the DNS answers that {name} keeps together with faults or operations"

@@ -28,14 +28,20 @@ KEPT: list[tuple[Scenario, Scenario]] = []
 
 
 def simulate(
-    scenario: Scenario, model: Model, seed: int, replication: int, stop: Callable[[], bool] | None,
+    scenario: Scenario,
+    model: Model,
+    seed: int,
+    replication: int,
+    stop: Callable[[], bool] | None,
     course: Course | None = None,
-) -> RunRecord:  # fmt: skip
+) -> RunRecord:
     """One replication. Raises ``InterruptedError`` if ``stop()`` says so."""
     rest = _requests(scenario)
     alone = None if course is None else replace(course, model=replace(course.model, scenario=rest))
     flow = Flow(rest, model, seed, replication, stop, alone)
-    for met in flow.met.values():  # what was replayed met no transfers, so it tells of trouble alone
+    for (
+        met
+    ) in flow.met.values():  # what was replayed met no transfers, so it tells of trouble alone
         met.share = min(met.share, MAX_OF_ALL)
     before = {name: r.busy_by_slice_ps for name, r in flow.record().stations.items()}
     world, changes = bulk.world_of(scenario, model, seed, replication, course)
@@ -55,11 +61,16 @@ def simulate(
     bulk.add_stations(moved, stations, bulk.cores_of(model))
     names = sorted(name for name, load in scenario.load.items() if load.bulk is not None)
     tally = Tally(names, scenario.duration)
-    transfers = tally.records([0] * len(names), [0] * len(names)) | bulk.workload_records(moved, names, tally)
+    transfers = tally.records([0] * len(names), [0] * len(names)) | bulk.workload_records(
+        moved, names, tally
+    )
     return replace(
-        record, stations=stations, workloads=dict(sorted({**record.workloads, **transfers}.items())),
-        visits=record.visits + bulk.visits(moved), warnings=[*flow.warnings, *bulk.doubts(moved)],
-    )  # fmt: skip
+        record,
+        stations=stations,
+        workloads=dict(sorted({**record.workloads, **transfers}.items())),
+        visits=record.visits + bulk.visits(moved),
+        warnings=[*flow.warnings, *bulk.doubts(moved)],
+    )
 
 
 def _requests(scenario: Scenario) -> Scenario:
@@ -126,7 +137,12 @@ def _even(
 
 
 def _demands(
-    flow: Flow, busy: Mapping[str, float], moved: Moved, k: int, seconds: float, cores: Mapping[str, str]
+    flow: Flow,
+    busy: Mapping[str, float],
+    moved: Moved,
+    k: int,
+    seconds: float,
+    cores: Mapping[str, str],
 ) -> dict[str, Demand]:
     """What transfers ask of the stations that requests meet, per second of a slice."""
     done = moved.moved[k + 1] - moved.moved[k]
@@ -147,7 +163,8 @@ def _demands(
             node = name.removesuffix("/cpu")
             wide = float(flow.stations.cores(node))
             took -= sum(
-                share.get(core, 0.0) for core in {c for c in cores.values() if c.startswith(f"{node}/cpu")}
+                share.get(core, 0.0)
+                for core in {c for c in cores.values() if c.startswith(f"{node}/cpu")}
             )
         part = min(took, max(0.0, FILLED - busy.get(name, 0.0)) * wide)
         if part > 0:

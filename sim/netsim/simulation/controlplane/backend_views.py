@@ -31,7 +31,9 @@ class TaskRows(NamedTuple):
 def task_rows(tasks: int, nodes: int, old: TaskRows | None = None) -> TaskRows:
     """Room for so many tasks, with what there was."""
     made = TaskRows(
-        np.zeros((tasks, nodes), np.bool_), np.zeros(tasks, np.bool_), *np.zeros((5, tasks), np.int64)
+        np.zeros((tasks, nodes), np.bool_),
+        np.zeros(tasks, np.bool_),
+        *np.zeros((5, tasks), np.int64),
     )
     for new, before in zip(made, old or (), strict=False):
         written = np.flatnonzero(

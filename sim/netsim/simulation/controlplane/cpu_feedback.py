@@ -124,7 +124,9 @@ class Observer:
         """What has been seen, with what computing threads wanted of these ``machines``."""
         looks, edges = np.array(self.looks), np.array(self.edges_ps)
         lasted = np.diff(edges)[:, None].astype(np.float64)
-        taken = np.diff(looks[..., 0] - looks[..., 1] - looks[..., 2], axis=0) / (lasted * self.cores)
+        taken = np.diff(looks[..., 0] - looks[..., 1] - looks[..., 2], axis=0) / (
+            lasted * self.cores
+        )
         first = min(int(np.searchsorted(edges, 0)), len(taken) - 1)
         taken[:first] = taken[first]  # stations count from 0 on
         got, had = np.full(taken.shape, np.nan), self._had()
@@ -140,7 +142,9 @@ def _shares(asked: Floats, had: Floats) -> Floats:
     which something was, or the first ones."""
     there = np.flatnonzero(asked > 0)
     shares = np.empty(len(asked))
-    for k, behind in enumerate(np.searchsorted(there, np.arange(len(asked)), side="right").tolist()):
+    for k, behind in enumerate(
+        np.searchsorted(there, np.arange(len(asked)), side="right").tolist()
+    ):
         like = [k] if asked[k] > 0 else there[max(0, behind - LATEST) : max(behind, LATEST)]
         shares[k] = min(1.0, had[like].sum() / asked[like].sum())
     return shares

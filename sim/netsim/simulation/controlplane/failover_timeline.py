@@ -30,7 +30,9 @@ class Mark:
     counts: tuple[str, ...] = ()
     led: bool = False
     away: frozenset[int] = frozenset()  # nodes whose tasks do not count although they run there
-    times_s: dict[str, float] = field(default_factory=dict)  # those of the failover that are known, by name
+    times_s: dict[str, float] = field(
+        default_factory=dict
+    )  # those of the failover that are known, by name
     down: set[int] = field(default_factory=set)
     back: set[int] = field(default_factory=set)
     removed: bool = False
@@ -183,7 +185,11 @@ class FailoverClock:
             ):
                 continue
             gone = self._with_rows(mark) and not (mark.removed or mark.back)
-            if not gone and (not mark.led or "leader_elected_s" in mark.times_s) and self.swarm.views_agree():
+            if (
+                not gone
+                and (not mark.led or "leader_elected_s" in mark.times_s)
+                and self.swarm.views_agree()
+            ):
                 mark.note("whole_s", self.swarm.env.now)
 
     @property

@@ -53,7 +53,9 @@ class Journal:
         self._shown: set[TaskRow] | None = set() if discovers(swarm.scenario) else None
         self._groups: tuple[tuple[str, ...], ...] = ()
         self._taken: dict[int, dict[str, int]] = {}  # of transmitters, who takes how much (bit/s)
-        self.addresses: list[tuple[int, str]] = []  # since when which node has the entry's address; "": none
+        self.addresses: list[
+            tuple[int, str]
+        ] = []  # since when which node has the entry's address; "": none
 
     # Tasks and nodes.
 
@@ -160,7 +162,9 @@ class Journal:
         shares = self._taken.setdefault(row, {})
         shares[who] = rate_bps
         underlay = self.swarm.underlay
-        self.changes += taken(underlay.lines, underlay.names, row, sum(shares.values()), self.swarm.env.now)
+        self.changes += taken(
+            underlay.lines, underlay.names, row, sum(shares.values()), self.swarm.env.now
+        )
 
     def steals(self, node: int, share: float) -> None:
         """A hypervisor takes a share of the node's processor time from now on."""
@@ -192,7 +196,9 @@ class Journal:
     def endpoint(self, container: str, network: str, node: int, number: int, present: bool) -> None:
         """A container joins or leaves a network; ``number``: that of the row with its name, which its node has at once."""
         now, times = self.swarm.env.now, self._never()
-        self.changes.append(Change(What.ATTACH if present else What.DETACH, container, now, network=network))
+        self.changes.append(
+            Change(What.ATTACH if present else What.DETACH, container, now, network=network)
+        )
         what = What.NAME_ADD if present else What.NAME_REMOVE
         self._spreading[number] = what, times
         self.changes.append(Change(what, container, times_ps=times, network=network))

@@ -48,29 +48,40 @@ class ControlLinks:
         self.stations += [node.switch_stations for node in nodes]
         each = np.arange(count)
         self.layers: list[tuple[Ints, Ints, Ints]] = [(each, each, count + each)]
-        cards = [(node.machine, card_station(node.machine, node.uplink)) for node in nodes if node.uplink]
+        cards = [
+            (node.machine, card_station(node.machine, node.uplink)) for node in nodes if node.uplink
+        ]
         if cards:
             out = {machine: (card,) for machine, card in cards}
             self._layer([node.machine for node in nodes], out, {m: (f"switch/{m}",) for m in out})
         leaves = model.fabric.leaf_spine
         if leaves is not None:
             ups, downs = (
-                {rack: tuple(f"{port(rack, kind)}{k}" for k in range(1, leaves.spines + 1)) for rack in racks(model)}
+                {
+                    rack: tuple(f"{port(rack, kind)}{k}" for k in range(1, leaves.spines + 1))
+                    for rack in racks(model)
+                }
                 for kind in (UP, DOWN)
-            )  # fmt: skip
+            )
             self._layer([rack_of(model, node) for node in nodes], ups, downs)
         if model.fabric.wan is not None:
             sites = [site_of(model, node) for node in nodes]
             self._layer(sites, {site: (port(site, WAN),) for site in sites}, {})
         #: Of what a node sends to all others alike, the share that leaves its place in each layer.
-        self.leaves = [(count - np.bincount(place)[place]) / max(1, count - 1) for place, *_ in self.layers]
+        self.leaves = [
+            (count - np.bincount(place)[place]) / max(1, count - 1) for place, *_ in self.layers
+        ]
         specs = link_specs(model)
         self.rates_bps = np.array(
-            [sum(specs[name].rate_bps or math.inf for name in names) for names in self.stations], np.float64
+            [sum(specs[name].rate_bps or math.inf for name in names) for names in self.stations],
+            np.float64,
         )
 
     def _layer(
-        self, places: list[str], out: Mapping[str, tuple[str, ...]], into: Mapping[str, tuple[str, ...]]
+        self,
+        places: list[str],
+        out: Mapping[str, tuple[str, ...]],
+        into: Mapping[str, tuple[str, ...]],
     ) -> None:
         numbers = {place: k for k, place in enumerate(dict.fromkeys(places))}
         rows = []
@@ -78,7 +89,9 @@ class ControlLinks:
             first = len(self.stations)
             self.stations += [of.get(place, ()) for place in numbers]
             rows.append(np.array([first + numbers[place] for place in places], np.int64))
-        self.layers.append((np.array([numbers[place] for place in places], np.int64), rows[0], rows[1]))
+        self.layers.append(
+            (np.array([numbers[place] for place in places], np.int64), rows[0], rows[1])
+        )
 
 
 @dataclass(slots=True)
@@ -117,7 +130,9 @@ class Load:
         """Whether control messages feel the same in both."""
         return len(self.moments) == len(other.moments) and all(
             at == time and np.array_equal(steps, counts) and np.array_equal(tenths, shares)
-            for (at, steps, tenths), (time, counts, shares) in zip(self.moments, other.moments, strict=True)
+            for (at, steps, tenths), (time, counts, shares) in zip(
+                self.moments, other.moments, strict=True
+            )
         )
 
     def received(self, now_ps: int) -> npt.NDArray[np.float32] | None:
@@ -127,7 +142,9 @@ class Load:
 
     def between(self, since_ps: int, until_ps: int) -> Iterator[npt.NDArray[np.float32]]:
         """What nodes received in the gossip ticks of this time."""
-        yield from self.data_bps[max(0, since_ps // self.tick_ps) : max(0, -(-until_ps // self.tick_ps))]
+        yield from self.data_bps[
+            max(0, since_ps // self.tick_ps) : max(0, -(-until_ps // self.tick_ps))
+        ]
 
 
 class Replay:
@@ -151,7 +168,9 @@ class Recorder:
     """Looks at the links of a data plane while it runs: once in a gossip tick, ten times while anything waits there, and
     seldom while no link carries anything worth mentioning."""
 
-    def __init__(self, plane: DataPlane, lines: ControlLinks, table: SwarmTable, data: bool) -> None:
+    def __init__(
+        self, plane: DataPlane, lines: ControlLinks, table: SwarmTable, data: bool
+    ) -> None:
         """``data``: whether what nodes receive is noted, for pulls."""
         self.lines = lines
         self.packet_bytes = table.control_packet_bytes

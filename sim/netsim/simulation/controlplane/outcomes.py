@@ -26,7 +26,11 @@ def outcomes(swarm: Swarm) -> list[Outcome]:
 
 
 def _outcome(swarm: Swarm, mark: Mark, still: bool) -> Outcome:
-    lacking = [name for name in mark.counts if "replaced_s" not in mark.times_s and _lacks(swarm, mark, name)]
+    lacking = [
+        name
+        for name in mark.counts
+        if "replaced_s" not in mark.times_s and _lacks(swarm, mark, name)
+    ]
     missed = {*_missed(swarm, mark), *(["replaced_s"] if lacking else [])}
     state, cause = _state(swarm, mark, lacking, "leader_elected_s" in missed)
     if state != "recovered" and "whole_s" not in mark.times_s:
@@ -45,7 +49,9 @@ def _state(
     lost = swarm.obstacles.no_majority()
     if lacking or (leaderless and lost is None):
         what = (
-            f"{_names(lacking)} {_were(lacking)} not complete yet" if lacking else "there was no leader yet"
+            f"{_names(lacking)} {_were(lacking)} not complete yet"
+            if lacking
+            else "there was no leader yet"
         )
         ago = f"the run ended {(swarm.env.now - mark.at) / PS_PER_S:.3g} s after {mark.text}"
         return None, Cause("run_ended", lacking[0] if lacking else swarm.voters, f"{what}: {ago}")
@@ -61,7 +67,9 @@ def _state(
         return "degraded", _kept_out(swarm, out)
     if mark.lasts and (mark.text.startswith("link ") or not (mark.struck or mark.counts)):
         where = mark.text.split()[1:2] or ["registry"]
-        return "degraded", Cause("fault_lasts", where[0], f"{mark.text}: it lasts to the end of the run")
+        return "degraded", Cause(
+            "fault_lasts", where[0], f"{mark.text}: it lasts to the end of the run"
+        )
     return "recovered", _cut_short(swarm, mark)
 
 
@@ -114,7 +122,12 @@ def _lacks(swarm: Swarm, mark: Mark, name: str) -> bool:
     have come back before anybody missed it, and then what is lacking belongs to what came later."""
     service = swarm.services[name]
     later = any(other.at > mark.at and name in other.counts for other in swarm.clock.marks)
-    if later and mark.struck and "node_down_s" not in mark.times_s and not _away(swarm, mark.struck):
+    if (
+        later
+        and mark.struck
+        and "node_down_s" not in mark.times_s
+        and not _away(swarm, mark.struck)
+    ):
         return False
     if not mark.struck:
         return not swarm.clock.complete(mark, name)
@@ -132,7 +145,12 @@ def _serving(swarm: Swarm, service: ServiceRow) -> Iterator[int]:
     present = swarm.underlay.present(swarm.obstacles.centre)
     for task in service.tasks:
         container = swarm.agents.container(task)
-        if container is None or task.node is None or task.started is None or task.desired != State.RUNNING:
+        if (
+            container is None
+            or task.node is None
+            or task.started is None
+            or task.desired != State.RUNNING
+        ):
             continue
         if container.alive and not container.unhealthy and present[task.node]:
             yield task.node
@@ -164,7 +182,9 @@ def _ended_majority(swarm: Swarm, mark: Mark) -> bool:
 def _kept_out(swarm: Swarm, nodes: Sequence[int]) -> Cause:
     """Of nodes that run again and are not in the swarm: which, and why the first one is not."""
     names, why = [swarm.underlay.names[node] for node in nodes], swarm.power.kept_out[nodes[0]]
-    return Cause("kept_out", names[0], f"{_names(names)} {_were(names)} not let back into the swarm: {why}")
+    return Cause(
+        "kept_out", names[0], f"{_names(names)} {_were(names)} not let back into the swarm: {why}"
+    )
 
 
 def _killed_again(swarm: Swarm, mark: Mark) -> Cause | None:

@@ -74,9 +74,7 @@ class Obstacles:
     def cut_short(self, task: TaskRow) -> None:
         """A process gets SIGKILL that would have ended by itself later."""
         grace, takes = _seconds(task.spec.stop_grace_period), _seconds(task.spec.image.stop or 0)
-        text = (
-            f"SIGKILL comes {grace} after SIGTERM, and its process needs {takes} to end (stop_grace_period)"
-        )
+        text = f"SIGKILL comes {grace} after SIGTERM, and its process needs {takes} to end (stop_grace_period)"
         self.killed[task.service] = self.swarm.env.now, Cause("grace_period", task.service, text)
 
     def shaken(self) -> None:
@@ -100,13 +98,23 @@ class Obstacles:
     def no_majority(self) -> Cause | None:
         """Too few managers reach one another to change anything; None while they are enough, though they may be electing."""
         peers, centre = self.swarm.raft.peers, self.centre
-        most = 0 if centre is None else sum(self.swarm.underlay.both(centre, peer) for peer in peers)
+        most = (
+            0 if centre is None else sum(self.swarm.underlay.both(centre, peer) for peer in peers)
+        )
         if most >= self.swarm.raft.majority:
             return None
-        voters = self.swarm.voters if self.swarm.voters == "managers" else f"nodes of {self.swarm.voters}"
+        voters = (
+            self.swarm.voters
+            if self.swarm.voters == "managers"
+            else f"nodes of {self.swarm.voters}"
+        )
         text = f"{most} of {len(peers)} {voters} {'is' if most == 1 else 'are'} no majority"
         if not most:
-            text = f"none of {len(peers)} {voters} is left" if len(peers) > 1 else "the only manager is lost"
+            text = (
+                f"none of {len(peers)} {voters} is left"
+                if len(peers) > 1
+                else "the only manager is lost"
+            )
         elif any(peer not in self._first for peer in peers):  # managers were exchanged
             text += " (demote managers before they are taken away)"
         text += self.swarm.power.told(peers)
@@ -133,7 +141,9 @@ class Obstacles:
             else:
                 text = f"no {'other ' if allowed else ''}node meets {rules}"
             return Cause("no_suitable_node", task.service, f'{text} ("{said}")')
-        refusals = Counter(reason for node in up if (reason := ranking.refusal(node, spec, here)) is not None)
+        refusals = Counter(
+            reason for node in up if (reason := ranking.refusal(node, spec, here)) is not None
+        )
         if not refusals:
             return None
         lacking = {ranking.lacks(node, spec) for node in up}
@@ -176,7 +186,9 @@ class Obstacles:
         cause = self.no_majority()
         if cause is not None:
             return cause
-        if not self.leaves(self.swarm.services[service]):  # else it waits for what those before it still have
+        if not self.leaves(
+            self.swarm.services[service]
+        ):  # else it waits for what those before it still have
             for task in self.swarm.allocator.waiting:
                 if task.service == service:
                     return self.unaddressed(task)
@@ -192,12 +204,16 @@ class Obstacles:
         """Tasks of a job on a node that is down are not moved."""
         row, nodes = self.swarm.services[service], self.swarm.nodes
         down = {
-            t.node for t in row.tasks if t.runnable and t.node is not None and nodes[t.node].state == "down"
+            t.node
+            for t in row.tasks
+            if t.runnable and t.node is not None and nodes[t.node].state == "down"
         }
         if not row.spec.is_job or not down:
             return None
         names = ", ".join(self.swarm.underlay.names[node] for node in sorted(down))
-        return Cause("no_suitable_node", service, f"tasks of a job wait for their node, and {names} is down")
+        return Cause(
+            "no_suitable_node", service, f"tasks of a job wait for their node, and {names} is down"
+        )
 
 
 #: Codes of the scheduler's refusals.
@@ -219,7 +235,9 @@ def _wanted(reason: Refusal, task: TaskRow, lacking: Collection[str | None]) -> 
         ports = sorted(number for number, _ in host_ports(spec))
         return f"port{'s' if len(ports) > 1 else ''} {', '.join(map(str, ports))} free"
     most = spec.placement.max_replicas_per_node
-    return f"less than {most} task{'' if most == 1 else 's'} of {task.service} (max_replicas_per_node)"
+    return (
+        f"less than {most} task{'' if most == 1 else 's'} of {task.service} (max_replicas_per_node)"
+    )
 
 
 def _seconds(ps: int) -> str:

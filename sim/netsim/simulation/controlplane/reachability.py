@@ -58,7 +58,12 @@ def passes(links, a, b):
         return links.on[a]
     if not (links.on[a] and links.on[b]) or links.still[a] or links.still[b]:
         return False
-    return links.fabric.switch and links.sends[a] and links.receives[b] and links.group[a] == links.group[b]
+    return (
+        links.fabric.switch
+        and links.sends[a]
+        and links.receives[b]
+        and links.group[a] == links.group[b]
+    )
 
 
 def reaches(links, a, b):
@@ -77,7 +82,12 @@ def late(links, a, b):
     """How much longer one way takes (ps) than while no link and no dockerd is slow, and nothing waits behind data; 0 to the node itself."""
     if a == b:
         return 0
-    late_ps = links.delay_ps[SENDS, a] + links.delay_ps[RECEIVES, b] + links.daemon_ps[a] + links.daemon_ps[b]
+    late_ps = (
+        links.delay_ps[SENDS, a]
+        + links.delay_ps[RECEIVES, b]
+        + links.daemon_ps[a]
+        + links.daemon_ps[b]
+    )
     layers = links.layers
     for k in range(len(layers)):
         if layers[k, PLACE, a] != layers[k, PLACE, b]:
@@ -91,7 +101,12 @@ def delay(links, a, b):
     if a == b:
         return 1
     racks_ps = links.fabric.racks_ps if links.racks[a] != links.racks[b] else 0
-    return links.fabric.base_ps + racks_ps + links.wan_ps[links.sites[a], links.sites[b]] + late(links, a, b)
+    return (
+        links.fabric.base_ps
+        + racks_ps
+        + links.wan_ps[links.sites[a], links.sites[b]]
+        + late(links, a, b)
+    )
 
 
 def round_trip(links, a, b):

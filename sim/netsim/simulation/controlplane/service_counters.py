@@ -24,15 +24,24 @@ def counted(swarm: Swarm, reactions: Sequence[Reaction] = ()) -> dict[str, dict[
             counters[name] = {"completed": run.done, "failed": run.failed, "over_s": at}
         elif service.spec.autoscale is not None:
             mine = [one for one in reactions if isinstance(one, Decision) and one.service == name]
-            counters[name] = _replicas(swarm.scenario.services[name].replicas, mine, swarm.scenario.duration)
+            counters[name] = _replicas(
+                swarm.scenario.services[name].replicas, mine, swarm.scenario.duration
+            )
     return counters
 
 
-def _replicas(first: int, decisions: Sequence[Decision], duration_ps: int) -> dict[str, float | None]:
+def _replicas(
+    first: int, decisions: Sequence[Decision], duration_ps: int
+) -> dict[str, float | None]:
     """A step at each decision."""
     starts = [0, *(decision.at_ps for decision in decisions), duration_ps]
     counts = [first, *(decision.replicas for decision in decisions)]
     spent = sum(
-        count * (end - start) for count, start, end in zip(counts, starts[:-1], starts[1:], strict=True)
+        count * (end - start)
+        for count, start, end in zip(counts, starts[:-1], starts[1:], strict=True)
     )
-    return {"replicas_mean": spent / duration_ps, "replicas_max": max(counts), "decisions": len(decisions)}
+    return {
+        "replicas_mean": spent / duration_ps,
+        "replicas_max": max(counts),
+        "decisions": len(decisions),
+    }

@@ -77,9 +77,13 @@ def views(swarm: Swarm) -> list[dict[str, float]]:
 
 
 def build(
-    model: Model, seed: int, replication: int, reactions: Sequence[Reaction] = (), load: Load | None = None,
+    model: Model,
+    seed: int,
+    replication: int,
+    reactions: Sequence[Reaction] = (),
+    load: Load | None = None,
     use: Use | None = None,
-) -> Swarm:  # fmt: skip
+) -> Swarm:
     """A swarm with its faults and operations and what was done about its load, before its clock starts; ``load``: that of the
     data, which its messages feel; ``use``: what that takes of cores."""
     if model.scenario.cluster_store is not None:

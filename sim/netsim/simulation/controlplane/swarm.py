@@ -65,7 +65,9 @@ class Swarm:
         self.raft.on_leader.append(self._leader)
         self.dispatcher = self._sessions()
         self.traffic = Traffic(self)
-        self.ticks = Ticks(self.env, self.chance.arrays("ticks"), len(self.underlay.names), self.table)
+        self.ticks = Ticks(
+            self.env, self.chance.arrays("ticks"), len(self.underlay.names), self.table
+        )
         self.members = Memberlist(self)
         self.attachments = Attachments(self)
         self.rows = NetworkDB(self)
@@ -79,7 +81,9 @@ class Swarm:
         self.updater = Updater(self)
         self.power = Power(self)
         self._running: dict[str, set[TaskRow]] = {}
-        self._endpoints: dict[tuple[str, str], int] = {}  # numbers of their rows, below those of tasks
+        self._endpoints: dict[
+            tuple[str, str], int
+        ] = {}  # numbers of their rows, below those of tasks
         self.services: dict[str, ServiceRow] = {}
         words = self.scenario.outside.entry.vrrp
         self.vrrp = None if words is None else Vrrp(self, words)
@@ -111,7 +115,10 @@ class Swarm:
             service = self.services[name] = ServiceRow(
                 name, spec, len(placed) if spec.is_global else spec.replicas
             )
-            rows = [self._row(service, task.node.index if spec.is_global else task.slot) for task in placed]
+            rows = [
+                self._row(service, task.node.index if spec.is_global else task.slot)
+                for task in placed
+            ]
             for row, task in zip(rows, placed, strict=True):
                 row.node, row.state, row.started = task.node.index, State.RUNNING, self.env.now
                 row.bound = has_rows(row)
@@ -142,7 +149,9 @@ class Swarm:
 
     def log(self, what: str, who: str, detail: str = "") -> None:
         """One line of the timeline."""
-        self.timeline.append({"t_s": self.env.now / PS_PER_S, "what": what, "who": who, "detail": detail})
+        self.timeline.append(
+            {"t_s": self.env.now / PS_PER_S, "what": what, "who": who, "detail": detail}
+        )
 
     # Tasks.
 
@@ -298,7 +307,11 @@ class Swarm:
             self.shaken()
             return
         if self.env.now > -self.scenario.warmup_ps:
-            self.log("leader elected", self.underlay.names[leader], f"term {self.raft.peers[leader].term}")
+            self.log(
+                "leader elected",
+                self.underlay.names[leader],
+                f"term {self.raft.peers[leader].term}",
+            )
             self.clock.elected()
 
     # The entry's virtual address.
@@ -331,7 +344,9 @@ class Swarm:
         self.journal.row(What.BACKEND_WEIGHT if drains else What.BACKEND_REMOVE, task)
         self.rows.put(task)
 
-    def attach(self, container: str, network: str, present: bool) -> Generator[simpy.Event, object, None]:
+    def attach(
+        self, container: str, network: str, present: bool
+    ) -> Generator[simpy.Event, object, None]:
         """`docker network connect` and `disconnect`: the daemon of the container's node does it, at once."""
         self.log(f"{'connect' if present else 'disconnect'}ed", container, network)
         self.alone.attached(container, network, present)

@@ -35,6 +35,9 @@ class Streams:
         if not lost or a == b:
             return 0
         total, rto = 0, self.rto_ps + self.underlay.late(a, b) + self.underlay.late(b, a)
-        while rto < MAX_RTO_PS and self.chance.uniform(self.underlay.names[a], f"{purpose} loss") < lost:
+        while (
+            rto < MAX_RTO_PS
+            and self.chance.uniform(self.underlay.names[a], f"{purpose} loss") < lost
+        ):
             total, rto = total + rto, 2 * rto
         return total

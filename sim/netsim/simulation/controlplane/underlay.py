@@ -56,16 +56,37 @@ class Underlay:
         nodes, fabric = list(model.nodes.values()), model.fabric
         places = list(dict.fromkeys(site_of(model, node) for node in nodes))
         wan_ps = np.array(
-            [[0 if fabric.wan is None or a == b else fabric.latency + fabric.wan.one_way(a, b) for b in places]
-             for a in places], np.int64)  # fmt: skip
+            [
+                [
+                    0 if fabric.wan is None or a == b else fabric.latency + fabric.wan.one_way(a, b)
+                    for b in places
+                ]
+                for a in places
+            ],
+            np.int64,
+        )
         racks = np.array(_numbered(rack_of(model, node) for node in nodes))
         sites = np.array(_numbered(site_of(model, node) for node in nodes))
         self.fabric = Fabric.one(switch=True, base_ps=self.base_ps, racks_ps=2 * fabric.latency)
         self.live, self._lives = np.ones(count, np.bool_), [True] * count
         self.links = Links(
-            self.fabric, self.on, self.live, self.still, self.sends, self.receives, self.group, racks, sites, wan_ps, self.delay_ps,
-            self.daemon_ps, self.loss, np.array(self.lines.layers), self.queue_ps, self.full,
-        )  # fmt: skip
+            self.fabric,
+            self.on,
+            self.live,
+            self.still,
+            self.sends,
+            self.receives,
+            self.group,
+            racks,
+            sites,
+            wan_ps,
+            self.delay_ps,
+            self.daemon_ps,
+            self.loss,
+            np.array(self.lines.layers),
+            self.queue_ps,
+            self.full,
+        )
         self.slow, self.sure, self.clear = False, True, True
 
     @property
@@ -87,10 +108,14 @@ class Underlay:
 
     def look(self) -> None:
         """Links, the switch, a partition, how long a dockerd takes or what is on the lines has changed."""
-        self.slow = bool(np.count_nonzero(self.delay_ps) or np.count_nonzero(self.daemon_ps)) or self.busy
+        self.slow = (
+            bool(np.count_nonzero(self.delay_ps) or np.count_nonzero(self.daemon_ps)) or self.busy
+        )
         self.sure = not (np.count_nonzero(self.loss) or self.busy and np.count_nonzero(self.full))
         plugged = self.switch and self.sends.all() and self.receives.all()
-        self.clear = bool(plugged and self.sure and not self.slow and (self.group == self.group[0]).all())
+        self.clear = bool(
+            plugged and self.sure and not self.slow and (self.group == self.group[0]).all()
+        )
 
     def lives(self, node: int) -> bool:
         """Whether a node is ``live``."""

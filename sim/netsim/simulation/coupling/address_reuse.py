@@ -79,7 +79,9 @@ class _Tenures:
                 self._rows.setdefault(change.subject, []).append(change)
         asking = [(load.to, load.dns.cache) for load in model.scenario.load.values()]
         forms = {id(task.spec): task.spec for task in model.tasks.values()}
-        asking += [(call.to, call.dns.cache) for spec in forms.values() for _, call in written_calls(spec)]
+        asking += [
+            (call.to, call.dns.cache) for spec in forms.values() for _, call in written_calls(spec)
+        ]
         self._kept = {party_of(model.scenario, to) for to, cache in asking if cache}
 
     def rows(self, task: str) -> list[Change]:
@@ -90,7 +92,9 @@ class _Tenures:
         """Of each address of a network of the swarm that was given again, who had it, one after the other."""
         had: dict[tuple[str, str], list[Task]] = {}
         tasks = [task for own in self.model.services.values() for task in own]
-        given = {held for task in tasks if task.name in self._begins for held in task.addresses.items()}
+        given = {
+            held for task in tasks if task.name in self._begins for held in task.addresses.items()
+        }
         given = {held for held in given if self.model.addresses[held[0]].driver.scope == "swarm"}
         for task in tasks:
             for held in task.addresses.items():
@@ -143,7 +147,9 @@ def _leads(own: Tenure, before: Sequence[Tenure]) -> Times:
     return np.maximum(np.maximum(own.heard, own.begin_ps), _elsewhere(own, before))
 
 
-def _unreached(own: Tenure, before: Sequence[Tenure], listed: Times, network: str) -> Iterator[Change]:
+def _unreached(
+    own: Tenure, before: Sequence[Tenure], listed: Times, network: str
+) -> Iterator[Change]:
     """Who knows the task, but has an older row that leads to another node, sends to where nobody has the address."""
     leads = _leads(own, before)
     astray = (leads > listed) & (listed < NEVER_PS)
@@ -152,7 +158,9 @@ def _unreached(own: Tenure, before: Sequence[Tenure], listed: Times, network: st
         yield _holder(own, network, Holder.TASK, np.where(astray, leads, NEVER_PS), own)
 
 
-def _answered(old: Tenure, new: Tenure, tenures: Sequence[Tenure], network: str) -> Iterator[Change]:
+def _answered(
+    old: Tenure, new: Tenure, tenures: Sequence[Tenure], network: str
+) -> Iterator[Change]:
     """Who still sends to the old task gets to the new one, as soon as the row that is used leads to its node."""
     since = _leads(new, tenures[: tenures.index(new)])
     if old.task.node.name == new.task.node.name:
@@ -170,9 +178,13 @@ def _answered(old: Tenure, new: Tenure, tenures: Sequence[Tenure], network: str)
             yield _holder(old, network, Holder.NOBODY, np.where(met, new.end_ps, NEVER_PS))
 
 
-def _holder(of: Tenure, network: str, kind: Holder, times: Times, to: Tenure | None = None) -> Change:
+def _holder(
+    of: Tenure, network: str, kind: Holder, times: Times, to: Tenure | None = None
+) -> Change:
     groups = () if to is None else ((to.task.name,),)
-    return Change(What.HOLDER, of.task.name, value=kind, times_ps=times, network=network, groups=groups)
+    return Change(
+        What.HOLDER, of.task.name, value=kind, times_ps=times, network=network, groups=groups
+    )
 
 
 def _added(

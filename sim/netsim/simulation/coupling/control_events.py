@@ -66,9 +66,13 @@ class Managed:
 
 
 def managed(
-    model: Model, seed: int, replication: int, reactions: Sequence[Reaction] = (), load: Load | None = None,
+    model: Model,
+    seed: int,
+    replication: int,
+    reactions: Sequence[Reaction] = (),
+    load: Load | None = None,
     use: Use | None = None,
-) -> Managed:  # fmt: skip
+) -> Managed:
     """Let a control plane run by itself, with what is done about the load as it was seen, and with the data's load where its
     messages pass and on the cores."""
     from netsim.simulation.controlplane.simulate import (
@@ -152,7 +156,9 @@ def simulate_flow(
     use, uses = None, 0
     while True:
         control = managed(model, seed, replication, reactions, use=use)
-        course = Course(control.model, control.changes, frozenset(task.name for task in control.later))
+        course = Course(
+            control.model, control.changes, frozenset(task.name for task in control.later)
+        )
         plane = look(scenario, model, seed, replication, stop, course)
         if plane is None:
             break

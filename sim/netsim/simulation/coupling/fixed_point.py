@@ -64,9 +64,15 @@ class Passes:
     """The passes of one replication: ``reactions`` and ``load`` are what is known so far."""
 
     def __init__(
-        self, kind: Callable[[World, Progress], DataPlane], model: Model, seed: int, replication: int, progress: Progress, keep_requests: bool,
+        self,
+        kind: Callable[[World, Progress], DataPlane],
+        model: Model,
+        seed: int,
+        replication: int,
+        progress: Progress,
+        keep_requests: bool,
         same: SameSwarm | None = None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self.kind = kind
         self.model = model
         self.scenario = model.scenario
@@ -115,7 +121,9 @@ class Passes:
         plane = self.kind(world, self.progress)
         recorder = Recorder(plane, self.lines, swarm_table(), self.pulls)
         cores, advance = Observer(self.model, self.start_ps), recorder.advance
-        if control.machines:  # else nothing starts, stops or computes: nobody would ask what cores had left
+        if (
+            control.machines
+        ):  # else nothing starts, stops or computes: nobody would ask what cores had left
             advance = partial(cores.advance, go=recorder.advance)
         plane.apply(control.changes)
         watcher = Watcher(control.model, control.processes, self.reactions)
@@ -144,7 +152,9 @@ class Passes:
         since_ps = first_difference(before.changes, control.changes, self.start_ps, until_ps)
         if since_ps is None:
             return False
-        unfit = [] if self.scenario.changes else [what for _, what, _ in beside_changes(self.scenario)]
+        unfit = (
+            [] if self.scenario.changes else [what for _, what, _ in beside_changes(self.scenario)]
+        )
         self.left -= 1
         if unfit:
             self.warnings.append(
@@ -180,7 +190,9 @@ class Passes:
 
 def _pulls(scenario: Scenario) -> bool:
     """Whether anything is ever pulled."""
-    updates = [words for operation in scenario.operations for words in (operation.update or {}).values()]
+    updates = [
+        words for operation in scenario.operations for words in (operation.update or {}).values()
+    ]
     return bool(
         any(service.image.size for service in scenario.services.values())
         or any("image" in words for words in updates)
@@ -199,7 +211,14 @@ def first_difference(
 def _effects(changes: Sequence[Change], until_ps: int) -> Iterator[tuple[int, object]]:
     """What changes, when; of rows, at each node by itself."""
     for change in changes:
-        what = (change.what, change.subject, change.value, change.link, change.groups, change.network)
+        what = (
+            change.what,
+            change.subject,
+            change.value,
+            change.link,
+            change.groups,
+            change.network,
+        )
         if change.times_ps is None:
             if change.at_ps < until_ps:
                 yield change.at_ps, what

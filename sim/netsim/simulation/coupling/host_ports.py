@@ -37,7 +37,11 @@ class Place(Checked):
 
 
 def port_rows(
-    model: Model, later: Collection[str], changes: Sequence[Change], away: Mapping[str, Spans], start_ps: int
+    model: Model,
+    later: Collection[str],
+    changes: Sequence[Change],
+    away: Mapping[str, Spans],
+    start_ps: int,
 ) -> Iterator[Change]:
     """Rows of the entry's lists, for what the control plane's ``changes`` do to tasks. ``later``: tasks that begin while the
     clock runs; ``away``: when the outside does not reach a node."""
@@ -58,7 +62,9 @@ def port_rows(
         ):
             told.add(party)
             for place in places(model, reached, later, changes, away, start_ps):
-                found_out = () if check is None else verdicts(place, check, rtt_ps, start_ps, until_ps)
+                found_out = (
+                    () if check is None else verdicts(place, check, rtt_ps, start_ps, until_ps)
+                )
                 yield from _rows(place, found_out, start_ps)
 
 
@@ -129,5 +135,10 @@ def local_rows(
             told = np.full(len(model.nodes), NEVER_PS, np.int64)
             told[model.nodes[node].index] = at
             yield Change(
-                What.HOLDER, reached.candidates[0], value=Holder.TASK, times_ps=told, network=reached.network, groups=((name,),)
-            )  # fmt: skip
+                What.HOLDER,
+                reached.candidates[0],
+                value=Holder.TASK,
+                times_ps=told,
+                network=reached.network,
+                groups=((name,),),
+            )

@@ -75,7 +75,11 @@ class Moves:
         for at, network, more in sorted(self._endpoints.get(mover, ()), key=itemgetter(0)):
             on = on | {network} if more > 0 else on - {network}
             route = default_route(self.model, mover, on)
-            now = route if route in options and (not ports or carries_ports(self.model, route)) else ""
+            now = (
+                route
+                if route in options and (not ports or carries_ports(self.model, route))
+                else ""
+            )
             if now != by and (now or ports):
                 by = now
                 yield self._moved(src, target, now, at)
@@ -87,7 +91,9 @@ class Moves:
             return
         party = party_of(self.model, target.partition(":")[0])
         count = {(network, what): 0 for network in options for what in (OWN, KNOWN)}
-        steps = sorted((*self._own(src, options), *self._known(src, party, options)), key=itemgetter(0))
+        steps = sorted(
+            (*self._own(src, options), *self._known(src, party, options)), key=itemgetter(0)
+        )
         by = options[0]
         for place, (at, network, what, more) in enumerate(steps):
             count[network, what] += more

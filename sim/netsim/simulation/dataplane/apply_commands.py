@@ -164,11 +164,21 @@ def _entry(plane: DataPlane, change: Change) -> None:
 @HANDLERS.takes(What.ENTRY_ADDRESS)
 def _entry_address(plane: DataPlane, change: Change) -> None:
     memory = plane.memory
-    memory.run.entry_holder = memory.builder.node_index[change.subject] + 1 if change.subject else -1
+    memory.run.entry_holder = (
+        memory.builder.node_index[change.subject] + 1 if change.subject else -1
+    )
     rewire(plane)
 
 
-@HANDLERS.takes(What.BACKEND_ADD, What.BACKEND_WEIGHT, What.BACKEND_REMOVE, What.PORT_ADD, What.PORT_REMOVE, What.SHOWN_ADD, What.SHOWN_REMOVE)  # fmt: skip
+@HANDLERS.takes(
+    What.BACKEND_ADD,
+    What.BACKEND_WEIGHT,
+    What.BACKEND_REMOVE,
+    What.PORT_ADD,
+    What.PORT_REMOVE,
+    What.SHOWN_ADD,
+    What.SHOWN_REMOVE,
+)
 def _listed(plane: DataPlane, change: Change) -> None:
     """Back ends enter the nodes' lists, of IPVS and of DNS, change weight and leave them, each node at its own time; ports in
     mode host enter the list of the entry and leave it."""
@@ -188,7 +198,9 @@ def _works(plane: DataPlane, change: Change) -> None:
         plane.daemon_works += 1
         key = fold(name_key(node), Tag.DAEMON, plane.daemon_works)
         plane.memory.make_room()
-        plane.memory.call(handlers.compute_at, plane.memory.builder.node_index[node], key, change.value)
+        plane.memory.call(
+            handlers.compute_at, plane.memory.builder.node_index[node], key, change.value
+        )
 
 
 @HANDLERS.takes(What.PART)
@@ -199,7 +211,10 @@ def _parted(plane: DataPlane, change: Change) -> None:
 
 @HANDLERS.takes(What.CABLE)
 def _cable(plane: DataPlane, change: Change) -> None:
-    unplugged, cable = plane.wiring.cables, (plane.world.model.nodes[change.subject].name, change.value)
+    unplugged, cable = (
+        plane.wiring.cables,
+        (plane.world.model.nodes[change.subject].name, change.value),
+    )
     (unplugged.discard if change.link is None or change.link.up else unplugged.add)(cable)
     rewire(plane)
 

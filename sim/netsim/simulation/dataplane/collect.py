@@ -64,20 +64,36 @@ def queue_records(memory: Memory) -> dict[str, QueueRecord]:
 
 def station_records(memory: Memory) -> StationTable:
     """Close the books at the present time: every station's counters."""
-    run, stations, count = memory.run, memory.world.stations.all.values(), len(memory.world.stations.all)
+    run, stations, count = (
+        memory.run,
+        memory.world.stations.all.values(),
+        len(memory.world.stations.all),
+    )
     memory.call(close_books)
     rows, waits = memory.table("stations", tables.Station), _waits(memory)
     counts = {
-        "servers": [one.servers for one in stations], "busy_ps": rows["busy"], "wait_sum_ps": rows["waited"], "waits": rows["waits"],
-        "drops": rows["drops"], "arrived": rows["arrived"], "served": rows["served"], "dropped": rows["dropped"],
-        "inside": rows["arrived"] - rows["served"] - rows["dropped"], "bytes_sent": rows["bytes"],
+        "servers": [one.servers for one in stations],
+        "busy_ps": rows["busy"],
+        "wait_sum_ps": rows["waited"],
+        "waits": rows["waits"],
+        "drops": rows["drops"],
+        "arrived": rows["arrived"],
+        "served": rows["served"],
+        "dropped": rows["dropped"],
+        "inside": rows["arrived"] - rows["served"] - rows["dropped"],
+        "bytes_sent": rows["bytes"],
         "at_once": rows["waits"] - np.bincount(waits[:, 0], waits[:, 2], count).astype(np.int64),
-    }  # fmt: skip
+    }
     return StationTable(
-        list(memory.world.stations.all), [one.kind for one in stations], [one.node for one in stations],
-        np.array([counts[name] for name in COUNTS], np.int64), rows_of(memory.M, run.slices_busy, 0, count * run.slices).reshape(count, -1).copy(),
-        np.ones(count, np.bool_), waits, _credit(memory),
-    )  # fmt: skip
+        list(memory.world.stations.all),
+        [one.kind for one in stations],
+        [one.node for one in stations],
+        np.array([counts[name] for name in COUNTS], np.int64),
+        rows_of(memory.M, run.slices_busy, 0, count * run.slices).reshape(count, -1).copy(),
+        np.ones(count, np.bool_),
+        waits,
+        _credit(memory),
+    )
 
 
 def _waits(memory: Memory) -> Ints:
@@ -88,7 +104,9 @@ def _waits(memory: Memory) -> Ints:
         numbers = some[first : first + AT_A_TIME]
         counts = histograms[numbers]
         rows, buckets = np.nonzero(counts)
-        waits.append(np.column_stack([numbers[rows], buckets, counts[rows, buckets]]).astype(np.int64))
+        waits.append(
+            np.column_stack([numbers[rows], buckets, counts[rows, buckets]]).astype(np.int64)
+        )
     return np.vstack(waits)
 
 
@@ -99,7 +117,9 @@ def _credit(memory: Memory) -> dict[str, tuple[int | None, int | None]]:
     names = list(memory.builder.link_index)
     for place in np.flatnonzero(rows["baseline"]).tolist():
         link = memory.run.links[place]
-        left, _ = credit_now(link.credit, link.credit_since, memory.run.now, link.baseline, link.max_credit)
+        left, _ = credit_now(
+            link.credit, link.credit_since, memory.run.now, link.baseline, link.max_credit
+        )
         out = None if link.credit_out == tables.NEVER else link.credit_out
         credit[names[place]] = max(0, left) // MILLION, out
     return credit
@@ -116,7 +136,9 @@ def _workloads(memory: Memory) -> dict[str, WorkloadRecord]:
     )
     scenario = memory.world.scenario
     for name in sorted(scenario.load):
-        records[name].routes = {route: records.pop(f"{name} {route}") for route in routes_of(scenario, name)}
+        records[name].routes = {
+            route: records.pop(f"{name} {route}") for route in routes_of(scenario, name)
+        }
     return records
 
 

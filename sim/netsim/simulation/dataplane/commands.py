@@ -31,11 +31,17 @@ class What(IntEnum):
     # Rows of every node: ``times_ps`` has one effective time per node, in the model's order of nodes. Of back ends: with a
     # ``network``, in the lists of that one only.
     BACKEND_ADD = 1  # a task enters the list of its service; value: weight
-    BACKEND_WEIGHT = 2  # value: weight; 0 means that nothing new goes there, and what is open goes on
-    BACKEND_REMOVE = 3  # nothing new goes there; what is open ends with its next request (expire_nodest_conn)
+    BACKEND_WEIGHT = (
+        2  # value: weight; 0 means that nothing new goes there, and what is open goes on
+    )
+    BACKEND_REMOVE = (
+        3  # nothing new goes there; what is open ends with its next request (expire_nodest_conn)
+    )
     NAME_ADD = 4  # a task enters the DNS answers of its service
     NAME_REMOVE = 5
-    FORWARD_ADD = 6  # a node knows behind which other one a container's address on an overlay is (FDB)
+    FORWARD_ADD = (
+        6  # a node knows behind which other one a container's address on an overlay is (FDB)
+    )
     FORWARD_REMOVE = 7
     # The same of the one list that the entry in front of the swarm has of ports in mode host: ``at_ps``, possibly to come.
     PORT_ADD = 8  # new connections go to the port of a task's node, and so to the task
@@ -46,7 +52,9 @@ class What(IntEnum):
     SHOWN_REMOVE = 44
     # Tasks: one time.
     TASK_LISTENS = 10  # its process accepts connections
-    TASK_TERMS = 11  # SIGTERM: listens no more, and serves on over what is open until its process ends
+    TASK_TERMS = (
+        11  # SIGTERM: listens no more, and serves on over what is open until its process ends
+    )
     TASK_GONE = 12  # its process has ended: what is open is reset, SYNs are refused while the sandbox stands
     SANDBOX_GONE = 13  # its address answers no more: silence
     # A container outside any service that has ended is started again, with another address, and accepts connections; at least
@@ -142,11 +150,20 @@ class Outcome:
 #: Changes of rows that every node keeps for itself: handed over at once, with one effective time per node.
 ROWS = frozenset(
     {
-        What.BACKEND_ADD, What.BACKEND_WEIGHT, What.BACKEND_REMOVE, What.NAME_ADD, What.NAME_REMOVE,
-        What.FORWARD_ADD, What.FORWARD_REMOVE, What.PORT_ADD, What.PORT_REMOVE, What.HOLDER, What.SHOWN_ADD,
+        What.BACKEND_ADD,
+        What.BACKEND_WEIGHT,
+        What.BACKEND_REMOVE,
+        What.NAME_ADD,
+        What.NAME_REMOVE,
+        What.FORWARD_ADD,
+        What.FORWARD_REMOVE,
+        What.PORT_ADD,
+        What.PORT_REMOVE,
+        What.HOLDER,
+        What.SHOWN_ADD,
         What.SHOWN_REMOVE,
     }
-)  # fmt: skip
+)
 
 
 Handler = Callable[["DataPlane", Change], None]

@@ -64,7 +64,9 @@ class ControlMessages:
             self._ways[src, dst] = memory.control_ways(there, back)
         nodes, key = memory.builder.node_index, fold(name_key(src), Tag.MESSAGE, message.number)
         way = self._ways[src, dst], nodes[src], nodes[dst], flow_of(src, dst)
-        memory.repeat(begin_message, *way, key, srtt_ps, message.size_bytes, message.number, message.watched)
+        memory.repeat(
+            begin_message, *way, key, srtt_ps, message.size_bytes, message.number, message.watched
+        )
         return True
 
     def outcomes(self) -> Iterator[Outcome]:
@@ -93,9 +95,14 @@ class ControlMessages:
             else:
                 station = visit.station_of(flow)
                 wire = max(size_bytes + packets * visit.overhead_bytes, MIN_FRAME_BYTES * packets)
-                rate, late = wiring.rate_bps(station), wiring.state(*wiring.places[station]).delay_ps
+                rate, late = (
+                    wiring.rate_bps(station),
+                    wiring.state(*wiring.places[station]).delay_ps,
+                )
                 service = max(1, wire * PS_BITS // rate) if rate else 1
-                one = first_of(service, wire, route.mss_bytes + visit.overhead_bytes if packets > 1 else wire)
+                one = first_of(
+                    service, wire, route.mss_bytes + visit.overhead_bytes if packets > 1 else wire
+                )
                 start = max(first, memory.call(link_free_at, memory.builder.link_index[station]))
                 first = start + one + late
                 last = max(start + service, last + last_of(service, one, packets)) + late

@@ -39,12 +39,21 @@ def _over(plane: DataPlane, change: Change) -> Iterator[tuple[Client, Any, int]]
     """Clients whose connections may go over a container's endpoint, their rows for that network, and what they miss without it. Raises
     ``ValueError`` for a task of a service, whose networks are those of its service."""
     if plane.world.model.tasks[change.subject].service is not None:
-        raise ValueError(f"{change.subject} is a task of a service: only containers join and leave networks")
+        raise ValueError(
+            f"{change.subject} is a task of a service: only containers join and leave networks"
+        )
     for client in plane.world.clients:
-        own, theirs = client.source == change.subject, client.ask.target.partition(":")[0] == change.subject
+        own, theirs = (
+            client.source == change.subject,
+            client.ask.target.partition(":")[0] == change.subject,
+        )
         for network in client.networks if own or theirs else ():
             if not change.network or network == change.network:
-                yield client, _row(plane, client, network), Cut.OWN if own else _theirs(client, network)
+                yield (
+                    client,
+                    _row(plane, client, network),
+                    Cut.OWN if own else _theirs(client, network),
+                )
 
 
 def _theirs(client: Client, network: str) -> int:

@@ -43,7 +43,9 @@ class DataPlane:
     and stops the run by returning True; then ``stopped`` is set and `advance` returns early.
     """
 
-    def __init__(self, world: World, progress: Progress | None = None, plain: Plain | None = None) -> None:
+    def __init__(
+        self, world: World, progress: Progress | None = None, plain: Plain | None = None
+    ) -> None:
         """``plain``: see `Memory`."""
         self.world = world
         self.wiring = Wiring(world)

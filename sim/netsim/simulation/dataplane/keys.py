@@ -28,9 +28,40 @@ class Tag:
     """What is folded into a key to tell its children apart."""
 
     (
-        VISIT, CORE, THROTTLE, ARRIVAL, USER, FLOW, ATTEMPT, TIMEOUT, RETRY, REFUSAL, SYN, SYN_ACK, HELLO, HELLO_ANSWER, REQUEST, ANSWER,
-        WAIT, CALL, UNIT, ACK, LATE_ACK, DRAW, WORKER, SPARE, DATAGRAM, RESET, LOSS, MESSAGE, ABORT, LOOKUP, PACE, DAEMON, FIN,
-    ) = range(1, 34)  # fmt: skip
+        VISIT,
+        CORE,
+        THROTTLE,
+        ARRIVAL,
+        USER,
+        FLOW,
+        ATTEMPT,
+        TIMEOUT,
+        RETRY,
+        REFUSAL,
+        SYN,
+        SYN_ACK,
+        HELLO,
+        HELLO_ANSWER,
+        REQUEST,
+        ANSWER,
+        WAIT,
+        CALL,
+        UNIT,
+        ACK,
+        LATE_ACK,
+        DRAW,
+        WORKER,
+        SPARE,
+        DATAGRAM,
+        RESET,
+        LOSS,
+        MESSAGE,
+        ABORT,
+        LOOKUP,
+        PACE,
+        DAEMON,
+        FIN,
+    ) = range(1, 34)
 
 
 def name_key(name: str) -> int:

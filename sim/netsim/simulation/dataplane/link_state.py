@@ -29,7 +29,9 @@ class Wiring:
         no share."""
         self.nodes[node]
         if state.direction not in ("both", "sends", "receives"):
-            raise ValueError(f"expected the direction both, sends or receives, got {state.direction}")
+            raise ValueError(
+                f"expected the direction both, sends or receives, got {state.direction}"
+            )
         if not 0 <= state.loss <= 1:
             raise ValueError(f"expected a loss from 0 to 1, got {state.loss}")
         both = self.states.setdefault(node, [LinkState(), LinkState()])
@@ -75,7 +77,9 @@ class Wiring:
             node = self.nodes[change.subject]
             stations = node.switch_stations if direction == "receives" else node.tx_stations
         for station in stations:
-            self.taken[station] = change.value // len(stations)  # a bond's cables carry equal shares
+            self.taken[station] = change.value // len(
+                stations
+            )  # a bond's cables carry equal shares
         return list(stations)
 
     def state(self, node: str, port: bool) -> LinkState:

@@ -54,7 +54,9 @@ MADE = numbers(())
 #: What the builder knows of a table: rows, or numbers.
 Rows = Sequence[Numbers] | Sequence[int]
 #: The tables in their order, and how many numbers each of their rows has.
-WIDTHS: dict[str, int] = {name: table.EACH_WIDTH for name, (_, table) in tables_of(tables.Run).items()}
+WIDTHS: dict[str, int] = {
+    name: table.EACH_WIDTH for name, (_, table) in tables_of(tables.Run).items()
+}
 
 
 def _joined(rows: Rows) -> Ints:
@@ -75,7 +77,9 @@ class Memory:
     """The memory of one run: ``M``, which begins with ``run``. ``rows`` holds the capacity of tables whose rows are taken and given
     back. ``plain``: what runs the handlers as plain Python; None: they run compiled."""
 
-    def __init__(self, world: World, streams: Sequence[Datagrams] = (), plain: Plain | None = None) -> None:
+    def __init__(
+        self, world: World, streams: Sequence[Datagrams] = (), plain: Plain | None = None
+    ) -> None:
         self.world = world
         self.plain = plain
         self.builder = builder = Builder(world, streams)
@@ -86,11 +90,16 @@ class Memory:
         self.stack_rows = 4 * first
         #: What ways are made of: added to while the run goes on.
         self.ways = {
-            "routes": builder.routes.routes, "visit_rows": builder.routes.visits, "stages": builder.routes.stages, "ways": builder.ways,
+            "routes": builder.routes.routes,
+            "visit_rows": builder.routes.visits,
+            "stages": builder.routes.stages,
+            "ways": builder.ways,
             "patterns": builder.patterns.rows,
-        }  # fmt: skip
+        }
         self.max_known = max(FIRST_KNOWN, KNOWN_OF_NODE << len(world.model.nodes).bit_length())
-        self.histograms: npt.NDArray[np.int32] = np.zeros(len(builder.stations.rows) * BUCKETS, np.int32)
+        self.histograms: npt.NDArray[np.int32] = np.zeros(
+            len(builder.stations.rows) * BUCKETS, np.int32
+        )
         world.state.table.room(2 * self.room)
         self.laid: dict[str, int] = {}  # numbers of each table that are in memory,
         self.spaces: dict[str, int] = {}  # and that it has room for
@@ -125,7 +134,11 @@ class Memory:
         run, world, tcp, dns = self.run, self.world, self.world.tcp, dns_table()
         duration = world.scenario.duration
         run.now = -world.scenario.warmup_ps
-        run.duration, run.slice, run.slices = duration, world.slice_ps, -(-duration // world.slice_ps)
+        run.duration, run.slice, run.slices = (
+            duration,
+            world.slice_ps,
+            -(-duration // world.slice_ps),
+        )
         run.slice_to = run.tied_time = -tables.NEVER  # to be found first of all
         run.chance = stream_key(world.seed, world.replication, "", "draws") >> 2
         run.entry_kind = getattr(Entry, world.model.outside.entry.chooses.upper().replace("-", "_"))
@@ -140,32 +153,61 @@ class Memory:
         run.retries2 = tcp.retries2
         run.tls_hello_bytes, run.tls_answer_bytes = tcp.tls_hello_bytes, tcp.tls_answer_bytes
         run.poll_packets, run.card_units = poll_packets(), card_units()
-        run.closing = any(node.profile.cost("tcp.socket").takes for node in world.model.nodes.values())
+        run.closing = any(
+            node.profile.cost("tcp.socket").takes for node in world.model.nodes.values()
+        )
         run.dns_ttl, run.dns_retry, run.dns_tries = dns.ttl_ps, dns.retry_ps, dns.tries
         run.deepest = deepest(world.scenario)
         for field, unit in optional.from_the_start(world.scenario).items():
             setattr(run, field, self.address(unit))
-        run.looked_until = -tables.NEVER if run.lookahead_code and self.plain is None else tables.NEVER
+        run.looked_until = (
+            -tables.NEVER if run.lookahead_code and self.plain is None else tables.NEVER
+        )
 
     def _known(self) -> dict[str, Rows]:
         """What the builder knows of each table: rows, or numbers."""
         b = self.builder
         return {
-            "stations": b.stations.rows, "links": b.links.rows, "cores": b.cores.rows, "nodes": b.nodes.rows, "rings": b.rings.rows,
-            "clients": b.clients.rows, "manners": b.manners.rows, "servers": b.servers.rows, "bounds": b.bounds.rows, "works": b.works.rows, "message_queues": b.message_queues.rows, "lookups": b.lookups.rows, "quotas": b.quotas.rows,
-            "workloads": b.workloads.rows, "streams": b.streams.rows, "sockets": b.sockets.rows, "shared": b.shared.rows,
-            "turns": b.turns, "fair": b.fair, "lists": b.lists, "fifos": [numbers((-1, -1, tables.NEVER, 0))] * len(b.time_outs),
+            "stations": b.stations.rows,
+            "links": b.links.rows,
+            "cores": b.cores.rows,
+            "nodes": b.nodes.rows,
+            "rings": b.rings.rows,
+            "clients": b.clients.rows,
+            "manners": b.manners.rows,
+            "servers": b.servers.rows,
+            "bounds": b.bounds.rows,
+            "works": b.works.rows,
+            "message_queues": b.message_queues.rows,
+            "lookups": b.lookups.rows,
+            "quotas": b.quotas.rows,
+            "workloads": b.workloads.rows,
+            "streams": b.streams.rows,
+            "sockets": b.sockets.rows,
+            "shared": b.shared.rows,
+            "turns": b.turns,
+            "fair": b.fair,
+            "lists": b.lists,
+            "fifos": [numbers((-1, -1, tables.NEVER, 0))] * len(b.time_outs),
             **{name: table.rows for name, table in self.ways.items()},
-        }  # fmt: skip
+        }
 
     def _counts(self, known: dict[str, Rows]) -> dict[str, int]:
         """How many rows each table needs."""
         return {
-            **{name: len(rows) for name, rows in known.items()}, **self.rows, **{name: self.rows[whose] for name, whose in PARTS.items()},
-            "slices_busy": len(self.builder.stations.rows) * self.run.slices, "heap": self.rows["events"], "buckets": tables.NEAR,
-            "bits": tables.NEAR >> 6, "ties": 4 * tables.TIES + 3 * tables.VECTOR, "upcoming": tables.AHEAD, "ended": self.max_ended, "stack": self.stack_rows,
+            **{name: len(rows) for name, rows in known.items()},
+            **self.rows,
+            **{name: self.rows[whose] for name, whose in PARTS.items()},
+            "slices_busy": len(self.builder.stations.rows) * self.run.slices,
+            "heap": self.rows["events"],
+            "buckets": tables.NEAR,
+            "bits": tables.NEAR >> 6,
+            "ties": 4 * tables.TIES + 3 * tables.VECTOR,
+            "upcoming": tables.AHEAD,
+            "ended": self.max_ended,
+            "stack": self.stack_rows,
             "known": self.max_known,
-        }  # fmt: skip
+        }
 
     def _lay_out(self, move: bool = False) -> None:
         """See that every table has the rows that it needs now; what the run has changed so far is kept. ``move``: ways need more room."""
@@ -200,7 +242,9 @@ class Memory:
     def _move(self, laid: dict[str, int]) -> None:
         """All tables into a new array; ``laid``: how many numbers of each were in the old one."""
         old, rows = self.M, {name: size // WIDTHS[name] for name, size in laid.items() if size}
-        before = {name: rows_of(old, getattr(self.run, name), 0, count) for name, count in rows.items()}
+        before = {
+            name: rows_of(old, getattr(self.run, name), 0, count) for name, count in rows.items()
+        }
         self.spaces = {name: self._space(name) for name in WIDTHS}
         self.M = _aligned(tables.Run.WIDTH + sum(self.spaces.values()))
         self.M[: tables.Run.WIDTH] = old[: tables.Run.WIDTH]
@@ -214,7 +258,11 @@ class Memory:
         self.run = tables.run_at(self.M)  # which knows now where its tables begin
         had = laid.get("known", 0)
         if had != self.spaces["known"]:
-            known.rows, known.width, known.left = self.max_known, tables.Known.WIDTH, self.max_known // 2
+            known.rows, known.width, known.left = (
+                self.max_known,
+                tables.Known.WIDTH,
+                self.max_known // 2,
+            )
             if had:
                 self.call(route_cache.note_again, before["known"].ravel())
 
@@ -276,7 +324,13 @@ class Memory:
         self._catch_up()
         out, home = self.builder.routes.route(there), self.builder.routes.route(back)
         ways_id = self.builder.ways.add(
-            server=-1, syn=out, request=out, reply_ack=out, syn_ack=home, reply=home, request_ack=home
+            server=-1,
+            syn=out,
+            request=out,
+            reply_ack=out,
+            syn_ack=home,
+            reply=home,
+            request_ack=home,
         )
         self._add_ways()
         return ways_id
@@ -287,7 +341,9 @@ class Memory:
         asker, network = b.client_list[client]
         reach = asker.reach(network)
         entry, name = reach.vias[via] if reach.vias else None, reach.candidates[cand]
-        name, holder = b.holders.get((entry or asker.node, reach.network, name), (name, Holder.TASK))
+        name, holder = b.holders.get(
+            (entry or asker.node, reach.network, name), (name, Holder.TASK)
+        )
         target = b.target(name)
         while (way := self.call(route_cache.make_ways, client, via, target)) < 0:
             self._catch_up()

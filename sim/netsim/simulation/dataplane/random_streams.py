@@ -47,7 +47,9 @@ def stream_key(seed: int, replication: int, name: str, purpose: str) -> int:
 @wraps
 def _uniform(key: int, index: int) -> float:
     begin = np.uint64(key)
-    z = mix64(mix64(begin + (np.uint64(index) + np.uint64(1)) * np.uint64(0x9E3779B97F4A7C15)) ^ begin)
+    z = mix64(
+        mix64(begin + (np.uint64(index) + np.uint64(1)) * np.uint64(0x9E3779B97F4A7C15)) ^ begin
+    )
     return (np.float64(z >> np.uint64(12)) + 0.5) * DRAW_STEP
 
 
@@ -57,7 +59,9 @@ uniform: Callable[[int, int], float] = entry(_uniform)
 
 @entry
 @wraps
-def sample(kind: int, mean: float, cv: float, low: float, high: float, key: int, index: int) -> float:
+def sample(
+    kind: int, mean: float, cv: float, low: float, high: float, key: int, index: int
+) -> float:
     """A number of a distribution of this `Kind`."""
     if kind == Kind.CONSTANT:
         return mean

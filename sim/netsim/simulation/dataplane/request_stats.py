@@ -49,9 +49,14 @@ def outage_bucket_ps(duration_ps: int) -> int:
 
 
 def request_rows(
-    workload: ArrayLike, serial: ArrayLike, start_ps: ArrayLike, finish_ps: ArrayLike, fate: ArrayLike, tries: ArrayLike = 0,
+    workload: ArrayLike,
+    serial: ArrayLike,
+    start_ps: ArrayLike,
+    finish_ps: ArrayLike,
+    fate: ArrayLike,
+    tries: ArrayLike = 0,
     size_bytes: ArrayLike = 0,
-) -> Ints:  # fmt: skip
+) -> Ints:
     """Rows of requests for `Tally.add`, whose parts of time are still 0: a number for each of them, or one for all."""
     columns = np.broadcast_arrays(workload, serial, start_ps, finish_ps, fate, tries, size_bytes)
     rows = np.zeros((len(columns[E_SERIAL]), W_ROW), np.int64)
@@ -83,9 +88,17 @@ class Tally:
         if self.kept is not None:
             self.kept.append(rows.copy())
         tally(
-            rows, self.duration_ps, self.slice_ps, self.outage_ps, self.fates, self.ended, self.latency, self.histogram,
-            self.parts, self.outage,
-        )  # fmt: skip
+            rows,
+            self.duration_ps,
+            self.slice_ps,
+            self.outage_ps,
+            self.fates,
+            self.ended,
+            self.latency,
+            self.histogram,
+            self.parts,
+            self.outage,
+        )
 
     def times(self, each: int) -> None:
         """What was counted so far stands for so many requests each."""
@@ -98,18 +111,31 @@ class Tally:
         rest %= PS_PER_S
 
     def records(
-        self, completed: Sequence[int], goodput_bytes: Sequence[int], jitters: Sequence[tuple[int, int]] = ()
+        self,
+        completed: Sequence[int],
+        goodput_bytes: Sequence[int],
+        jitters: Sequence[tuple[int, int]] = (),
     ) -> dict[str, WorkloadRecord]:
         """One record for each workload; what completed in the measured period is counted by its machinery, and the ``jitters``
         of datagrams: their sum (ps) and how many."""
         return {
             name: WorkloadRecord(
-                name, self.slice_ps, self.outage_ps, self.fates[i], self.ended[i], self.latency[i], self.histogram[i],
-                self.parts[i], self.outage[i], int(completed[i]), int(goodput_bytes[i]), self._log(i),
+                name,
+                self.slice_ps,
+                self.outage_ps,
+                self.fates[i],
+                self.ended[i],
+                self.latency[i],
+                self.histogram[i],
+                self.parts[i],
+                self.outage[i],
+                int(completed[i]),
+                int(goodput_bytes[i]),
+                self._log(i),
                 *(jitters[i] if jitters else ()),
             )
             for i, name in enumerate(self.names)
-        }  # fmt: skip
+        }
 
     def _log(self, workload: int) -> RequestLog | None:
         if self.kept is None:
@@ -118,9 +144,13 @@ class Tally:
         rows = rows[rows[:, E_WL] == workload]
         rows = rows[np.argsort(rows[:, E_SERIAL], kind="stable")]
         return RequestLog(
-            rows[:, E_START].copy(), rows[:, E_FINISH].copy(), rows[:, E_FATE].astype(np.int8), rows[:, E_BYTES].copy(),
-            rows[:, E_TRIES].astype(np.int32), rows[:, W_ENDED:],
-        )  # fmt: skip
+            rows[:, E_START].copy(),
+            rows[:, E_FINISH].copy(),
+            rows[:, E_FATE].astype(np.int8),
+            rows[:, E_BYTES].copy(),
+            rows[:, E_TRIES].astype(np.int32),
+            rows[:, W_ENDED:],
+        )
 
 
 @entry

@@ -67,7 +67,9 @@ def forecast(demand: Demand, engine: str) -> Forecast:
     def total(names: Iterable[str], unit: str) -> float:
         return sum(demand[name] * cost.get(f"{name}_{unit}", 0.0) for name in names)
 
-    clock_s = total(WORK[kind], "s") if engine != "reference" else demand["visit"] * cost["probe_visit_s"]
+    clock_s = (
+        total(WORK[kind], "s") if engine != "reference" else demand["visit"] * cost["probe_visit_s"]
+    )
     if engine == "flow" and demand["control"]:  # it replays requests around changes
         from netsim.simulation.analytic.constants import constants
 
@@ -79,7 +81,8 @@ def forecast(demand: Demand, engine: str) -> Forecast:
         0.0 if engine == "swarm" else total((*SET_UP, *CONTROL), "s"),
         clock_s,
         cost["start_bytes"] + total((*SET_UP, *CONTROL, *HELD[kind]), "bytes"),
-        demand["station"] * cost["station_record_bytes"] + demand["started"] * cost["started_record_bytes"],
+        demand["station"] * cost["station_record_bytes"]
+        + demand["started"] * cost["started_record_bytes"],
     )
 
 
@@ -101,13 +104,17 @@ def machine_memory() -> float:
     return min(limit for limit in limits if limit > 0)
 
 
-def refuse_too_large(model: Model, demand: Demand, engine: str, replications: int, jobs: int) -> None:
+def refuse_too_large(
+    model: Model, demand: Demand, engine: str, replications: int, jobs: int
+) -> None:
     """Raises `EngineError` for a run that needs more memory than there is, and says what would fit."""
     needs, there = forecast(demand, engine), machine_memory()
     if needs.memory_bytes(replications, jobs) <= there:
         return
     fits, alone = [], min(1, jobs)
-    if fewer := next((k for k in range(jobs - 1, 0, -1) if needs.memory_bytes(replications, k) <= there), 0):
+    if fewer := next(
+        (k for k in range(jobs - 1, 0, -1) if needs.memory_bytes(replications, k) <= there), 0
+    ):
         fits.append(f"--jobs {fewer}")
     elif fewer := next(
         (k for k in range(replications - 1, 0, -1) if needs.memory_bytes(k, alone) <= there), 0
@@ -118,7 +125,9 @@ def refuse_too_large(model: Model, demand: Demand, engine: str, replications: in
     start = costs()["start_bytes"]
     share = (there - start) / max(1, needs.memory_bytes(replications, alone) - start)
     if 1 <= share * len(model.nodes) < len(model.nodes):
-        nodes, tasks = (int(float(f"{share * len(all_):.2g}")) for all_ in (model.nodes, model.tasks))
+        nodes, tasks = (
+            int(float(f"{share * len(all_):.2g}")) for all_ in (model.nodes, model.tasks)
+        )
         fits.append(f"about {nodes:,} nodes with {tasks:,} tasks and {share:.0%} of the load")
     raise EngineError(
         f"this run needs about {format_memory(needs.memory_bytes(replications, jobs))} of memory (a forecast, right within half to twice), and there "

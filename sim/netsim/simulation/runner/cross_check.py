@@ -41,7 +41,9 @@ class Window(NamedTuple):
 def refuse_unfit(scenario: Scenario, engine: str, percent: float) -> None:
     """Raises `EngineError` where there is nothing to check, or nothing to check it with."""
     if not 0 < percent <= 100:
-        raise EngineError(f"expected --check above 0 and up to 100 (% of the measured time), got {percent:g}")
+        raise EngineError(
+            f"expected --check above 0 and up to 100 (% of the measured time), got {percent:g}"
+        )
     if engine != "flow":
         raise EngineError(
             f"--check holds the flow engine against the fast one, and this run uses {engine}; "
@@ -86,7 +88,9 @@ def windowed(scenario: Scenario, window: Window) -> Scenario:
 
     def kept(events: Sequence[Any]) -> tuple[Any, ...]:
         inside = (event for event in events if window.start_ps <= event.at < window.end_ps)
-        return tuple(event.model_copy(update={"at": event.at - window.start_ps}) for event in inside)
+        return tuple(
+            event.model_copy(update={"at": event.at - window.start_ps}) for event in inside
+        )
 
     load = {}
     for name, old in scenario.load.items():
@@ -97,10 +101,14 @@ def windowed(scenario: Scenario, window: Window) -> Scenario:
         load[name] = old.model_copy(update=new)
     return scenario.model_copy(
         update={
-            "load": load, "duration": window.end_ps - window.start_ps, "warmup": scenario.warmup_ps, "expect": (),
-            "faults": kept(scenario.faults), "operations": kept(scenario.operations),
+            "load": load,
+            "duration": window.end_ps - window.start_ps,
+            "warmup": scenario.warmup_ps,
+            "expect": (),
+            "faults": kept(scenario.faults),
+            "operations": kept(scenario.operations),
         }
-    )  # fmt: skip
+    )
 
 
 def check(
@@ -113,9 +121,10 @@ def check(
         "share": percent / 100,
         "engine": "fast",
         "windows": [
-            {"start_s": w.start_ps / PS_PER_S, "end_s": w.end_ps / PS_PER_S, "changes": w.changes} for w in chosen
+            {"start_s": w.start_ps / PS_PER_S, "end_s": w.end_ps / PS_PER_S, "changes": w.changes}
+            for w in chosen
         ],
-    }  # fmt: skip
+    }
     for key, changes in (("workloads", False), ("changed", True)):
         some = [window for window in chosen if window.changes == changes]
         results = _on_both(scenario, some, seed, stop) if some else {}
@@ -150,7 +159,9 @@ def _on_both(
 def _workload(results: dict[str, Result], name: str) -> dict[str, Any]:
     numbers = {}
     for key in FELT:
-        fast, flow = (results[e].data["samples"].get(f"workloads.{name}.{key}") for e in ("fast", "flow"))
+        fast, flow = (
+            results[e].data["samples"].get(f"workloads.{name}.{key}") for e in ("fast", "flow")
+        )
         if not fast or not flow:
             continue
         told = change(fast, flow, True)
@@ -160,9 +171,12 @@ def _workload(results: dict[str, Result], name: str) -> dict[str, Any]:
         # Where so much is unanswered that the fast engine knows no such number, flow should not either.
         outside = limit is not None and (value is None or abs(value) > limit)
         numbers[key] = {
-            "fast": None if told.a is None else rounded(told.a), "flow": rounded(told.b),
-            "difference": told.relative.to_dict(), "range": limit, "outside": outside,
-        }  # fmt: skip
+            "fast": None if told.a is None else rounded(told.a),
+            "flow": rounded(told.b),
+            "difference": told.relative.to_dict(),
+            "range": limit,
+            "outside": outside,
+        }
     return numbers
 
 
@@ -171,7 +185,11 @@ def check_warnings(checked: dict[str, Any]) -> list[str]:
     warnings = []
     for part, where in (("workloads", ""), ("changed", " around the first change")):
         for name, numbers in checked[part].items():
-            told = [_apart(key, row["difference"]["value"]) for key, row in numbers.items() if row["outside"]]
+            told = [
+                _apart(key, row["difference"]["value"])
+                for key, row in numbers.items()
+                if row["outside"]
+            ]
             if told:
                 warnings.append(
                     f"The flow engine is off in the windows that the fast engine replayed{where}: {name} "
@@ -182,7 +200,9 @@ def check_warnings(checked: dict[str, Any]) -> list[str]:
 
 def _apart(key: str, share: float | None) -> str:
     word = FELT[key][0]
-    return f"{word}, which is unknown there" if share is None else f"{word} by {signed_share(share)}"
+    return (
+        f"{word}, which is unknown there" if share is None else f"{word} by {signed_share(share)}"
+    )
 
 
 def check_table(checked: Mapping[str, Any]) -> list[list[str]]:
@@ -190,7 +210,8 @@ def check_table(checked: Mapping[str, Any]) -> list[list[str]]:
     rows = [["workload", "number", "fast", "flow", "difference", ""]]
     parts = [(name, numbers) for name, numbers in checked["workloads"].items()]
     parts += [
-        (f"{name}, around the first change", numbers) for name, numbers in checked.get("changed", {}).items()
+        (f"{name}, around the first change", numbers)
+        for name, numbers in checked.get("changed", {}).items()
     ]
     for name, numbers in parts:
         for key, row in numbers.items():
@@ -201,7 +222,13 @@ def check_table(checked: Mapping[str, Any]) -> list[list[str]]:
             if apart["value"] is not None and apart["low"] is not None:
                 told += f" ({signed_share(apart['low'])} to {signed_share(apart['high'])})"
             remark = (
-                "" if limit is None else f"outside {limit:.0%}" if row["outside"] else f"within {limit:.0%}"
+                ""
+                if limit is None
+                else f"outside {limit:.0%}"
+                if row["outside"]
+                else f"within {limit:.0%}"
             )
-            rows.append([name, word, quantity(row["fast"], unit), quantity(row["flow"], unit), told, remark])
+            rows.append(
+                [name, word, quantity(row["fast"], unit), quantity(row["flow"], unit), told, remark]
+            )
     return rows

@@ -56,7 +56,9 @@ class Sent:
         from netsim.simulation.runner.run import simulator
 
         free_cycles()
-        return simulator(self.engine)(self.scenario, self.model, self.seed, replication, on_clock, stop)
+        return simulator(self.engine)(
+            self.scenario, self.model, self.seed, replication, on_clock, stop
+        )
 
 
 # What a process of this machine was given when it started: with the shared flag, and the clocks of all replications.
@@ -85,7 +87,10 @@ class Pool:
     halt: Callable[[], None] = lambda: None
 
     def run(
-        self, numbers: range, stop: Callable[[], bool], on_clocks: Callable[[list[int]], None] | None
+        self,
+        numbers: range,
+        stop: Callable[[], bool],
+        on_clocks: Callable[[list[int]], None] | None,
     ) -> list[RunRecord]:
         """The replications of these numbers, in their order; fewer if ``stop()`` said so. ``on_clocks`` gets the clock of every replication from 0 on now and then."""
         numbered = {self.submit(number): number for number in numbers}
@@ -113,7 +118,11 @@ def pool_at(
     """At most so many processes, or the workers of the Dask scheduler at this address, for replications below the number ``most``. Raises `EngineError` where they
     cannot be had, or die."""
     sent, clocks = Sent(scenario, engine, seed), [-scenario.warmup_ps] * most
-    return _on_dask(where, sent, clocks) if isinstance(where, str) else _here(min(where, most), sent, clocks)
+    return (
+        _on_dask(where, sent, clocks)
+        if isinstance(where, str)
+        else _here(min(where, most), sent, clocks)
+    )
 
 
 @contextmanager
@@ -123,10 +132,15 @@ def _here(jobs: int, sent: Sent, clocks: list[int]) -> Iterator[Pool]:
     executor = workers(jobs, _begin, sent, flag, shared)
     try:
         yield Pool(
-            lambda number: executor.submit(_replicate, number), shared, sent.scenario.duration, flag.set
+            lambda number: executor.submit(_replicate, number),
+            shared,
+            sent.scenario.duration,
+            flag.set,
         )
     except BrokenProcessPool:
-        raise EngineError("a process that simulated died (out of memory?): try fewer --jobs") from None
+        raise EngineError(
+            "a process that simulated died (out of memory?): try fewer --jobs"
+        ) from None
     finally:
         flag.set()
         executor.shutdown()
@@ -141,7 +155,9 @@ def _on_dask(address: str, sent: Sent, clocks: list[int]) -> Iterator[Pool]:
         there = client.submit(Sent, sent.scenario, sent.engine, sent.seed, pure=False)
         executor = client.get_executor(pure=False, retries=MAX_DEATHS)
         try:
-            yield Pool(partial(executor.submit, Sent.replicate, there), clocks, sent.scenario.duration)
+            yield Pool(
+                partial(executor.submit, Sent.replicate, there), clocks, sent.scenario.duration
+            )
         except KilledWorker:
             raise EngineError(
                 f"workers of {address} died again and again of one replication (out of memory?)"
@@ -163,8 +179,10 @@ def dask_client(address: str) -> Iterator[Any]:
     try:
         if not client.nthreads():  # no error: a cluster may start them when there is work
             logging.getLogger("netsim").warning(
-                "netsim: the Dask scheduler at %s has no workers yet; waiting for one (dask worker %s)", address, address
-            )  # fmt: skip
+                "netsim: the Dask scheduler at %s has no workers yet; waiting for one (dask worker %s)",
+                address,
+                address,
+            )
         yield client
     finally:
         client.close()

@@ -74,11 +74,25 @@ def jobs(scenario: Scenario | None, everything: bool = False) -> list[Job]:
         needed += [one for module in modules for one in _entries(module) if one not in needed]
     elif scenario is not None:
         needed += [
-            table._later, table._rehash, meters.look_at_links, meters.look_at_cores, changes.power_off, cpu.kill_threads, changes.tell_clients,
-            changes.end_workers, changes.end_client, changes.clear_link, changes.compute_at, control.lose_messages, route_cache.make_ways, route_cache.note_ways,
-        ]  # fmt: skip
+            table._later,
+            table._rehash,
+            meters.look_at_links,
+            meters.look_at_cores,
+            changes.power_off,
+            cpu.kill_threads,
+            changes.tell_clients,
+            changes.end_workers,
+            changes.end_client,
+            changes.clear_link,
+            changes.compute_at,
+            control.lose_messages,
+            route_cache.make_ways,
+            route_cache.note_ways,
+        ]
         needed += _entries(message_queues) if scenario.queues else []
-    asked: Iterable[Any] = units.ALL if everything else units.needed(scenario) if scenario is not None else ()
+    asked: Iterable[Any] = (
+        units.ALL if everything else units.needed(scenario) if scenario is not None else ()
+    )
     return [*map(_job, needed), *(unit.job for unit in asked)]
 
 
@@ -86,7 +100,11 @@ def _entries(module: Any) -> list[Compiled]:
     """What Python calls of a module's compiled functions."""
     from netsim.core.jit.compiled import Compiled
 
-    own = [value for value in vars(module).values() if getattr(value, "__module__", "") == module.__name__]
+    own = [
+        value
+        for value in vars(module).values()
+        if getattr(value, "__module__", "") == module.__name__
+    ]
     return [value for value in own if isinstance(value, Compiled)]
 
 

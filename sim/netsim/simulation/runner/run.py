@@ -117,7 +117,9 @@ def fitting_engine(engine: str, scenario: Scenario, model: Model) -> str:
     if engine == "flow":
         what = _unfit_for_flow(scenario, model)
         if what is not None:
-            raise EngineError(f"UNSUPPORTED: the flow engine cannot run {what} yet; use fast or auto")
+            raise EngineError(
+                f"UNSUPPORTED: the flow engine cannot run {what} yet; use fast or auto"
+            )
     return engine
 
 
@@ -201,7 +203,9 @@ def run(
         if check is not None:
             refuse_unfit(scenario, resolved, check)
         managed = bool(scenario.load and (scenario.changes or _watched(scenario, resolved)))
-        asks = any(load.bulk is None for load in scenario.load.values())  # the flow engine probes requests
+        asks = any(
+            load.bulk is None for load in scenario.load.values()
+        )  # the flow engine probes requests
     if resolved == "fast" or check is not None or (resolved == "flow" and (managed or asks)):
         from netsim.simulation.runner.precompile import warm_up
 
@@ -213,7 +217,10 @@ def run(
         on_forecast(foretold.seconds(plan.total, jobs) / (1 if level == "none" else RUN_SHARE))
     plan.began = time.perf_counter()
     with stop_flag() as flag:
-        work, clocks = Work(model, used, used_seed), _clocks(scenario, foretold.set_up_share, on_run)
+        work, clocks = (
+            Work(model, used, used_seed),
+            _clocks(scenario, foretold.set_up_share, on_run),
+        )
         complete, interrupted = _replicate(work, plan, dask_address or jobs, clocks, flag.is_set)
         checked = None
         if check is not None and complete and not interrupted:
@@ -228,7 +235,9 @@ def run(
             f"Interrupted: {len(complete)} of {plan.total} replications are complete and reported."
         )
     wall_s = time.perf_counter() - plan.began
-    result = build_result(scenario, model, complete, resolved, wall_s, warnings, baseline, interrupted)
+    result = build_result(
+        scenario, model, complete, resolved, wall_s, warnings, baseline, interrupted
+    )
     used_engine = engine if choice is None else choice.engine
     count = plan.total if interrupted else len(complete)
     result.data["manifest"]["command"] = command_of(scenario, used_seed, count, used_engine, level)
@@ -259,16 +268,22 @@ def _model_of(given: Scenario | Model | str | os.PathLike[str]) -> Model:
     return build_model(load(given) if isinstance(given, (str, os.PathLike)) else given)
 
 
-def _shared(on_progress: Progress | None, trials: bool) -> tuple[Progress | None, Callable[[int], None]]:
+def _shared(
+    on_progress: Progress | None, trials: bool
+) -> tuple[Progress | None, Callable[[int], None]]:
     """Progress of the run, and of the trials after it, whose number is known only when they are over: each takes a part of what is
     left."""
     if on_progress is None or not trials:
         return on_progress, lambda count: None
     told = on_progress
-    return lambda done: told(done * RUN_SHARE), lambda count: told(1 - (1 - RUN_SHARE) * 0.85**count)
+    return lambda done: told(done * RUN_SHARE), lambda count: told(
+        1 - (1 - RUN_SHARE) * 0.85**count
+    )
 
 
-def _answer(done: Simulated, level: Level, on_trial: Callable[[int], None]) -> tuple[dict[str, Any], bool]:
+def _answer(
+    done: Simulated, level: Level, on_trial: Callable[[int], None]
+) -> tuple[dict[str, Any], bool]:
     """``answer`` of the result, and whether all was tried: Ctrl-C leaves what the run itself says."""
     from netsim.analysis.advice.advise import answer
 
@@ -279,7 +294,11 @@ def _answer(done: Simulated, level: Level, on_trial: Callable[[int], None]) -> t
 
 
 def _replicate(
-    work: Work, plan: Rounds, where: int | str, clocks: Clocks | None, interrupted: Callable[[], bool]
+    work: Work,
+    plan: Rounds,
+    where: int | str,
+    clocks: Clocks | None,
+    interrupted: Callable[[], bool],
 ) -> tuple[list[RunRecord], bool]:
     """The complete replications of all rounds, and whether the user stopped them. ``where``: in so many processes, or on the Dask cluster at this address."""
     scenario = work.model.scenario
@@ -298,7 +317,9 @@ def _replicate(
         while True:
             numbers = range(len(records), plan.total)
             if pool is not None:
-                records += pool.run(numbers, stop, None if clocks is None else partial(clocks, plan.total, 0))
+                records += pool.run(
+                    numbers, stop, None if clocks is None else partial(clocks, plan.total, 0)
+                )
             else:
                 records += _one_by_one(work, numbers, clocks, stop)
             complete = [record for record in records if record.complete]
@@ -345,7 +366,9 @@ def _clocks(scenario: Scenario, set_up_share: float, on_progress: Progress | Non
 
     def told(count: int, over: int, clocks: list[int]) -> None:
         moved = [min((now + warmup) / span, 1.0) for now in clocks if now > -warmup]
-        on_progress(min(1.0, (over + set_up_share * len(moved) + (1 - set_up_share) * sum(moved)) / count))
+        on_progress(
+            min(1.0, (over + set_up_share * len(moved) + (1 - set_up_share) * sum(moved)) / count)
+        )
 
     return told
 

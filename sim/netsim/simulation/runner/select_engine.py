@@ -35,7 +35,9 @@ def choose(demand: Demand, replications: int, unfit: str | None) -> Choice:
     """The fast engine, which is exact, unless it would take long and the flow engine far less. ``unfit``: what of the
     scenario the flow engine cannot run."""
     cost, visits = costs(), replications * demand["visit"]
-    seconds = {engine: forecast(demand, engine).seconds(replications) for engine in ("fast", "flow")}
+    seconds = {
+        engine: forecast(demand, engine).seconds(replications) for engine in ("fast", "flow")
+    }
     about = f"about {_short(visits)} visits take it about {_time(seconds['fast'])} with its start"
     if unfit is not None:
         return Choice("fast", f"{about}, and the flow engine cannot run {unfit}", visits, seconds)
@@ -44,11 +46,15 @@ def choose(demand: Demand, replications: int, unfit: str | None) -> Choice:
     if seconds["flow"] * cost["advantage"] > seconds["fast"]:
         other = f"the flow engine would need about {_time(seconds['flow'])} for approximations"
         return Choice("fast", f"{about}, and {other}", visits, seconds)
-    other = f"about {_short(visits)} visits would take the fast engine about {_time(seconds['fast'])}"
+    other = (
+        f"about {_short(visits)} visits would take the fast engine about {_time(seconds['fast'])}"
+    )
     return Choice(
-        "flow", f"{other}, and this one about {_time(seconds['flow'])}; latencies are approximations",
-        visits, seconds,
-    )  # fmt: skip
+        "flow",
+        f"{other}, and this one about {_time(seconds['flow'])}; latencies are approximations",
+        visits,
+        seconds,
+    )
 
 
 def _short(count: float) -> str:

@@ -44,7 +44,11 @@ class Rounds:
 
     def over(self) -> bool:
         """Whether the time is over; the first round always ends."""
-        return bool(self.looks) and self.max_s is not None and time.perf_counter() - self.began >= self.max_s
+        return (
+            bool(self.looks)
+            and self.max_s is not None
+            and time.perf_counter() - self.began >= self.max_s
+        )
 
     def more(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
         """Whether there is another round after ``records``; it goes up to ``total``."""
@@ -113,7 +117,9 @@ def rounds(
 def _measured(scenario: Scenario, records: Sequence[RunRecord]) -> dict[str, list[float | None]]:
     samples_by_key = {}
     for name, load in scenario.load.items():
-        samples = workload_samples([record.workloads[name] for record in records], records[0].duration_ps)
+        samples = workload_samples(
+            [record.workloads[name] for record in records], records[0].duration_ps
+        )
         for key in ABOUT if load.bulk is None else ABOUT_BULK:
             if None not in samples[key]:
                 samples_by_key[f"workloads.{name}.{key}"] = samples[key]

@@ -99,11 +99,17 @@ def _calls(scenario: Scenario, load: Load, requests: float) -> Iterator[_Calls]:
     ):  # what its connection costs to open is nothing beside its bytes, which lead to no calls
         yield _Calls(load.from_, load.to, requests, (0, 0), Connection("pool"))
         return
-    yield _Calls(load.from_, load.to, requests, load.sizes, load.connection, load.datagram is not None)
+    yield _Calls(
+        load.from_, load.to, requests, load.sizes, load.connection, load.datagram is not None
+    )
     for made in Course(scenario, load.to, load.from_, load.route).made():
         call = made.call
         yield _Calls(
-            made.party, call.to, made.times * requests, (call.request, call.response), call.connection
+            made.party,
+            call.to,
+            made.times * requests,
+            (call.request, call.response),
+            call.connection,
         )
 
 
@@ -111,11 +117,19 @@ def _connections(model: Model, calls: _Calls) -> Demand:
     """Clients with their lists of back ends, connections that the tables know at a time, and pairs between which a connection goes."""
     scenario = model.scenario
     tasks = len(model.services.get(calls.source, ())) or 1
-    ends = tasks if calls.source in model.services or calls.source in model.containers else len(model.nodes)
+    ends = (
+        tasks
+        if calls.source in model.services or calls.source in model.containers
+        else len(model.nodes)
+    )
     backends = len(model.services.get(party_of(scenario, calls.target, calls.source), ())) or 1
     new = calls.connection.kind == "new" and not calls.datagram
     opened = calls.requests if new else min(calls.requests, tasks * calls.connection.pool)
-    tracked = opened * min(1.0, timeouts_ps()["time_wait"] / PS_PER_S / _span_s(scenario)) if new else opened
+    tracked = (
+        opened * min(1.0, timeouts_ps()["time_wait"] / PS_PER_S / _span_s(scenario))
+        if new
+        else opened
+    )
     return {
         "client": ends,
         "flow": tracked,
@@ -130,9 +144,13 @@ def _control_plane(model: Model, started: float) -> Demand:
         return {}
     news = len(scenario.faults) + len(scenario.operations)
     return {
-        "control": 1, "managed_task": len(model.tasks), "member_second": nodes * _span_s(scenario), "news": nodes * news, "started": started,
+        "control": 1,
+        "managed_task": len(model.tasks),
+        "member_second": nodes * _span_s(scenario),
+        "news": nodes * news,
+        "started": started,
         "row": nodes * started,
-    }  # fmt: skip
+    }
 
 
 def _started(model: Model) -> Demand:
@@ -163,7 +181,9 @@ def rate_per_s(scenario: Scenario, model: Model, name: str) -> float:
 
     load = scenario.load[name]
     if load.bulk is not None:
-        cards = sum(node.nic.rate for node in model.nodes.values()) / 8  # at most what all of them send
+        cards = (
+            sum(node.nic.rate for node in model.nodes.values()) / 8
+        )  # at most what all of them send
         return min(load.bulk / _span_s(scenario), cards) / _unit_bytes(model, load)
     if load.arrivals is not None:
         from netsim.simulation.analytic.arrival_rates import mean_rate

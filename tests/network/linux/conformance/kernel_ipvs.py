@@ -23,7 +23,12 @@ from typing import Any
 VIP, PORT = "10.0.0.100", 80
 BYE = b"bye"
 #: The kernel's own settings, for cases that say nothing else.
-DEFAULTS = {"conn_reuse_mode": 1, "expire_nodest_conn": 0, "expire_quiescent_template": 0, "drop_entry": 0}
+DEFAULTS = {
+    "conn_reuse_mode": 1,
+    "expire_nodest_conn": 0,
+    "expire_quiescent_template": 0,
+    "drop_entry": 0,
+}
 SYSCTLS = Path("/proc/sys/net/ipv4/vs")
 
 
@@ -93,7 +98,9 @@ def known(net: str) -> list[list[str]]:
 def templates(net: str) -> list[list[int]]:
     """Last part of the client's network, destination, seconds left of every template."""
     rows = [words for words in known(net) if words[2] == "0000"]
-    return sorted([int(words[1], 16) & 255, int(words[5], 16) & 255, int(words[8])] for words in rows)
+    return sorted(
+        [int(words[1], 16) & 255, int(words[5], 16) & 255, int(words[8])] for words in rows
+    )
 
 
 def entries(net: str) -> int:
@@ -135,7 +142,9 @@ def trace(case: dict, net: str, servers: Servers) -> dict:
         result: Any = None
         if verb == "open":
             conn, source, port = rest
-            client = socket.socket(type=socket.SOCK_DGRAM if case.get("udp") else socket.SOCK_STREAM)
+            client = socket.socket(
+                type=socket.SOCK_DGRAM if case.get("udp") else socket.SOCK_STREAM
+            )
             client.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             client.settimeout(1)
             try:
@@ -196,7 +205,8 @@ def main(cases: str, traces: str) -> None:
     servers = Servers()
     Echoes()
     found = [
-        trace(case, f"10.1.{i % 250}", servers) for i, case in enumerate(json.loads(Path(cases).read_text()))
+        trace(case, f"10.1.{i % 250}", servers)
+        for i, case in enumerate(json.loads(Path(cases).read_text()))
     ]
     Path(traces).write_text(json.dumps(found))
 

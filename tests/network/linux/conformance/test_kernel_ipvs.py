@@ -27,7 +27,9 @@ DATA = HERE.parent / "data" / "ipvs"
         ("linux-6.1-settings.json", 470),
     ],
 )
-def test_recorded_traces_are_reproduced(name: str, choices: int, capsys: pytest.CaptureFixture[str]) -> None:
+def test_recorded_traces_are_reproduced(
+    name: str, choices: int, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert main([str(DATA / name)]) == 0
     assert capsys.readouterr().out == f"matched {choices} of {choices} choices\n"
 
@@ -82,7 +84,9 @@ def test_a_changed_choice_is_told(tmp_path: Path, capsys: pytest.CaptureFixture[
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(bool(uml.missing()), reason=f"no kernel to ask: {uml.missing()} is not installed")
+@pytest.mark.skipif(
+    bool(uml.missing()), reason=f"no kernel to ask: {uml.missing()} is not installed"
+)
 def test_fresh_traces_are_reproduced(tmp_path: Path) -> None:
     """Cases that no recording has; NETSIM_SEED draws others. Of seed 48530 one connection of trace 34 finds no host (OSError or
     TimeoutError, by the machine's load) where netsim chooses destination 3, which is not explained yet."""

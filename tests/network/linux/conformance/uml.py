@@ -43,10 +43,24 @@ def run(script: Path, *words: str, seconds: int = 240) -> str:
         )
         init.chmod(0o755)
         done = subprocess.run(
-            ["linux.uml", "mem=512M", "rootfstype=hostfs", "rootflags=/", "rw", f"init={init}", "con=null",
-             "con0=null,fd:1", "ssl=null", "quiet"],
-            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=seconds, check=False,
-        )  # fmt: skip
+            [
+                "linux.uml",
+                "mem=512M",
+                "rootfstype=hostfs",
+                "rootflags=/",
+                "rw",
+                f"init={init}",
+                "con=null",
+                "con0=null,fd:1",
+                "ssl=null",
+                "quiet",
+            ],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=seconds,
+            check=False,
+        )
         return done.stdout
 
 
@@ -78,7 +92,9 @@ def cases(seed: int, each: int, schedulers: tuple[str, ...] = SCHEDULERS) -> lis
                 elif x < 0.91:
                     ops.append(["weight", rng.choice(sorted(there)), rng.choice([0, 1, 2, 4, 6])])
                 elif x < 0.955 and len(there) < 8:
-                    ops.append(["add", rng.choice(sorted(set(range(1, 9)) - there)), rng.choice([0, 1, 3])])
+                    ops.append(
+                        ["add", rng.choice(sorted(set(range(1, 9)) - there)), rng.choice([0, 1, 3])]
+                    )
                     there.add(ops[-1][1])
                 elif there:
                     ops.append(["del", rng.choice(sorted(there))])
@@ -118,9 +134,15 @@ def persistent_cases(seed: int, count: int) -> list[dict]:
             else:
                 ops.append(["templates"])
         found.append(
-            {"scheduler": ("rr", "wlc", "wrr")[k % 3], "dests": [[n, 1] for n in numbers], "persistent": 4,
-             "mask": (32, 30, 32, 29)[k % 4], "sysctls": {"expire_quiescent_template": k // 2 % 2}, "ops": ops}
-        )  # fmt: skip
+            {
+                "scheduler": ("rr", "wlc", "wrr")[k % 3],
+                "dests": [[n, 1] for n in numbers],
+                "persistent": 4,
+                "mask": (32, 30, 32, 29)[k % 4],
+                "sysctls": {"expire_quiescent_template": k // 2 % 2},
+                "ops": ops,
+            }
+        )
     return found
 
 
@@ -148,16 +170,26 @@ def reuse_cases(seed: int, count: int) -> list[dict]:
             else:
                 ops.append(["weight", rng.choice(numbers), rng.choice([0, 0, 1, 2])])
         ops += [["wait", 1], ["entries"]]
-        settings = (DOCKER, {}, {**DOCKER, "expire_nodest_conn": 0}, {"expire_nodest_conn": 1})[k % 4]
+        settings = (DOCKER, {}, {**DOCKER, "expire_nodest_conn": 0}, {"expire_nodest_conn": 1})[
+            k % 4
+        ]
         found.append(
-            {"scheduler": ("rr", "wlc", "sed")[k % 3], "dests": [[n, 1] for n in numbers],
-             "sysctls": {"conn_reuse_mode": 1, **settings}, "ops": ops}
-        )  # fmt: skip
+            {
+                "scheduler": ("rr", "wlc", "sed")[k % 3],
+                "dests": [[n, 1] for n in numbers],
+                "sysctls": {"conn_reuse_mode": 1, **settings},
+                "ops": ops,
+            }
+        )
     return found
 
 
 def drop_case() -> dict:
     """Idle connections whose entries are dropped at random once they have lasted for 60 s."""
-    ops = [["open", i, 1 + i % 24, 24000 + i] for i in range(400)] + [["entries"], ["wait", 50], ["entries"]]
+    ops = [["open", i, 1 + i % 24, 24000 + i] for i in range(400)] + [
+        ["entries"],
+        ["wait", 50],
+        ["entries"],
+    ]
     ops += [["wait", 10], ["entries"]] * 10
     return {"scheduler": "rr", "sysctls": {"drop_entry": 3}, "dests": [[1, 1], [2, 1]], "ops": ops}

@@ -45,7 +45,8 @@ def schedule(tables, service, packet):
 #: The same, in a way that is not compiled.
 PYTHON = COMPILED.replace("connections += 1\n", "connections += len(f'{service!r}'.split('xyz'))\n")
 BROKEN = COMPILED.replace(
-    "    seen.connections += 1\n", "    raise LookupError(f'nothing for {sorted({packet.now: 1})}')\n"
+    "    seen.connections += 1\n",
+    "    raise LookupError(f'nothing for {sorted({packet.now: 1})}')\n",
 )
 SCENARIO = """netsim: 1
 duration: 1s
@@ -120,5 +121,8 @@ def test_every_third_connection_goes_to_the_newest_and_the_others_to_the_oldest(
 def test_one_that_fails_says_what_it_raised(found: dict[tuple[str, str], dict[str, Any]]) -> None:
     broken = found["broken", "fast"]
     assert broken["workloads"]["users"]["completed"] == 0
-    told = [text for text in broken["manifest"]["warnings"] if "failed, and nobody was chosen" in text]
-    assert len(told) == 1 and "LookupError: nothing for [" in told[0]
+    told = [
+        text for text in broken["manifest"]["warnings"] if "failed, and nobody was chosen" in text
+    ]
+    assert len(told) == 1
+    assert "LookupError: nothing for [" in told[0]

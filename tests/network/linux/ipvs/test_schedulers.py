@@ -25,7 +25,10 @@ def siphash(value, key):  # type: ignore[no-untyped-def]
 def siphash_by_hand(value: int, key: int) -> int:
     """SipHash-1-3 in Python's integers, written from the description of the algorithm alone."""
     mask = (1 << 64) - 1
-    v = [c ^ key for c in (0x736F6D6570736575, 0x646F72616E646F6D, 0x6C7967656E657261, 0x7465646279746573)]
+    v = [
+        c ^ key
+        for c in (0x736F6D6570736575, 0x646F72616E646F6D, 0x6C7967656E657261, 0x7465646279746573)
+    ]
 
     def turn(x: int, b: int) -> int:
         return ((x << b) | (x >> (64 - b))) & mask

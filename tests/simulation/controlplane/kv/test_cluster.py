@@ -35,8 +35,12 @@ containers:
 KINDS = ("consul", "etcd", "zookeeper")
 
 
-def runs(tmp_path: Path, kind: str, rest: str, duration: str = "70s", count: int = 25) -> list[RunRecord]:
-    scenario = scenario_from(TEXT.format(kind=kind, rest=rest, hosts=4, duration=duration), tmp_path)
+def runs(
+    tmp_path: Path, kind: str, rest: str, duration: str = "70s", count: int = 25
+) -> list[RunRecord]:
+    scenario = scenario_from(
+        TEXT.format(kind=kind, rest=rest, hosts=4, duration=duration), tmp_path
+    )
     model = build_model(scenario)
     return [simulate(scenario, model, 1, k) for k in range(count)]
 
@@ -51,13 +55,17 @@ def times(kind: str, fault: str, number: str) -> list[float]:
     ("kind", "low", "high"),
     [("consul", 40, 60), ("etcd", 40, 60.5), ("zookeeper", 20 / 3, 12)],
 )
-def test_a_dead_engine_is_forgotten_when_its_key_expires(kind: str, low: float, high: float) -> None:
+def test_a_dead_engine_is_forgotten_when_its_key_expires(
+    kind: str, low: float, high: float
+) -> None:
     """Registered every 20 s with a TTL of 60 s, its key has 40 to 60 s left; ZooKeeper's session 2/3 to all of 10 s, and the
     next tick. Each comes near both ends (none of 25 draws in one of the outer quarters: 0.75**25)."""
     found = times(kind, "host-3", "node_down_s")
-    assert min(found) >= low and max(found) <= high + 0.1
+    assert min(found) >= low
+    assert max(found) <= high + 0.1
     width = high - low
-    assert min(found) < low + width / 4 and max(found) > high - width / 4
+    assert min(found) < low + width / 4
+    assert max(found) > high - width / 4
 
 
 @pytest.mark.parametrize(
@@ -69,7 +77,8 @@ def test_a_store_without_its_leader_elects_another(kind: str, low: float, high: 
     follower refuses its vote until its own timer has ended: two rounds of 5 to 9.5 s and more. With a real one the first
     success after the loss came after 14.9 s (12.7 to 21.3, n = 8), of which a join takes 0.62 s."""
     found = times(kind, "leader", "leader_elected_s")
-    assert low <= min(found) and max(found) <= high
+    assert low <= min(found)
+    assert max(found) <= high
     assert np.median(found) <= (low + 1) * 2
     if kind == "consul":
         assert np.median(found) + 0.62 == pytest.approx(14.9, rel=0.1)
@@ -93,7 +102,9 @@ def test_one_lost_node_of_three_is_no_loss(tmp_path: Path, kind: str) -> None:
     rest = """faults: [{at: 10s, crash: random(store)}]
 operations: [{at: 60s, connect: {late: shop}}]"""
     for record in runs(tmp_path, kind, rest, "70s", 5):
-        joined = next(float(str(line["t_s"])) for line in record.timeline if line["what"] == "connected")
+        joined = next(
+            float(str(line["t_s"])) for line in record.timeline if line["what"] == "connected"
+        )
         assert 60.38 < joined < 60.7
 
 
@@ -118,17 +129,24 @@ def test_the_first_packets_to_a_new_address_wait_for_its_lookup(tmp_path: Path, 
     start, took = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e12
     fates = [FATES[int(fate)] for fate in log.fate]
     early = [fate for fate, at in zip(fates, start, strict=True) if at < 1.9]
-    assert early and all(fate != "completed" for fate in early)
+    assert early
+    assert all(fate != "completed" for fate in early)
     later = [(fate, spent) for fate, at, spent in zip(fates, start, took, strict=True) if at > 2.25]
     assert {fate for fate, _ in later} == {"completed"}
     waited = [spent for _, spent in later if spent > 0.5]
-    assert waited and all(1.0 < spent < 1.2 for spent in waited)
+    assert waited
+    assert all(1.0 < spent < 1.2 for spent in waited)
 
 
-def test_containers_need_no_attachable_overlay_and_no_balancer_has_an_address(tmp_path: Path) -> None:
-    model = build_model(scenario_from(TEXT.format(kind="etcd", rest="", hosts=2, duration="9s"), tmp_path))
+def test_containers_need_no_attachable_overlay_and_no_balancer_has_an_address(
+    tmp_path: Path,
+) -> None:
+    model = build_model(
+        scenario_from(TEXT.format(kind="etcd", rest="", hosts=2, duration="9s"), tmp_path)
+    )
     plan = model.addresses["shop"]
-    assert not plan.balancers and not plan.vips
+    assert not plan.balancers
+    assert not plan.vips
     assert "shop" in model.tasks["web"].addresses
     assert plan.subnet == "10.0.0.0/24"  # no network of a mesh takes it
 
@@ -146,7 +164,8 @@ def test_who_joins_as_etcd_loses_its_leader_waits_out_a_request(tmp_path: Path) 
     rest = """faults: [{at: 10s, crash: leader}]
 operations: [{at: 10100ms, connect: {late: shop}}]"""
     found = joined(runs(tmp_path, "etcd", rest, "20s", 10))
-    assert len(found) == 10 and all(3.3 < at - 10.1 < 5 for at in found)
+    assert len(found) == 10
+    assert all(3.3 < at - 10.1 < 5 for at in found)
     assert joined(runs(tmp_path, "consul", rest, "20s", 3), "refused") == pytest.approx([10.2] * 3)
 
 
@@ -181,12 +200,16 @@ def test_names_are_heard_when_the_watch_is_begun_anew(tmp_path: Path) -> None:
     rest = """faults: [{at: 10s, kill_daemon: tier=store, for: 22s}]
 operations: [{at: 40s, connect: {late: shop}}]"""
     world = build(
-        build_model(scenario_from(TEXT.format(kind="etcd", rest=rest, hosts=4, duration="70s"), tmp_path)),
+        build_model(
+            scenario_from(TEXT.format(kind="etcd", rest=rest, hosts=4, duration="70s"), tmp_path)
+        ),
         1,
         0,
     )
     world.env.run(until=60 * S)
-    (change,) = [c for c in world.journal.changes if c.what == What.NAME_ADD and c.subject == "late"]
+    (change,) = [
+        c for c in world.journal.changes if c.what == What.NAME_ADD and c.subject == "late"
+    ]
     heard = [change.times_ps[world.underlay.index[f"host-{k}"]] / S for k in (1, 2, 3, 4)]
     assert heard == pytest.approx([50, 40.25, 50, 50], abs=0.05)
     assert world.clock.marks[-1].times_s["whole_s"] == pytest.approx(
@@ -202,20 +225,28 @@ def fixed(text: str) -> str:
     """The same with one address that both containers ask for, in turn."""
     asks = "{shop: {ipv4_address: 10.1.0.9}}"
     text = text.replace("driver: overlay", "driver: overlay, subnet: 10.1.0.0/24")
-    return text.replace("networks: [shop]", f"networks: {asks}").replace("{late: shop}", f"{{late: {asks}}}")
+    return text.replace("networks: [shop]", f"networks: {asks}").replace(
+        "{late: shop}", f"{{late: {asks}}}"
+    )
 
 
 @pytest.mark.parametrize("asked", [False, True])
 @pytest.mark.parametrize("restarted", [False, True])
-def test_a_dead_hosts_address_is_not_reached_elsewhere(tmp_path: Path, restarted: bool, asked: bool) -> None:
+def test_a_dead_hosts_address_is_not_reached_elsewhere(
+    tmp_path: Path, restarted: bool, asked: bool
+) -> None:
     """None of 735 pings in 150 s from a host that had known the dead one; after dockerd was restarted there all."""
     more = ", {at: 20s, kill_daemon: host-3, for: 1s}" if restarted else ""
     rest = DEAD.replace("{more}", more).replace("{{", "{").replace("}}", "}")
     text = TEXT.format(kind="etcd", rest=rest, hosts=4, duration="80s")
     world = build(build_model(scenario_from(fixed(text) if asked else text, tmp_path)), 1, 0)
     world.env.run(until=75 * S)
-    (change,) = [c for c in world.journal.changes if c.what == What.FORWARD_ADD and c.subject == "late"]
-    reached = {k for k in (2, 3, 4) if change.times_ps[world.underlay.index[f"host-{k}"]] != NEVER_PS}
+    (change,) = [
+        c for c in world.journal.changes if c.what == What.FORWARD_ADD and c.subject == "late"
+    ]
+    reached = {
+        k for k in (2, 3, 4) if change.times_ps[world.underlay.index[f"host-{k}"]] != NEVER_PS
+    }
     assert reached == ({3} if restarted else set())  # its own host has it anyway
     assert outcomes(world)[2].cause.code == "old_address"
     assert outcomes(world)[0].cause is None  # what it left has been taken away
@@ -232,13 +263,16 @@ def test_a_dead_hosts_containers_keep_name_and_address(tmp_path: Path) -> None:
     """For 150 s, until the trial's end."""
     rest = "faults: [{at: 5s, crash: host-1}]"
     world = build(
-        build_model(scenario_from(TEXT.format(kind="etcd", rest=rest, hosts=2, duration="80s"), tmp_path)),
+        build_model(
+            scenario_from(TEXT.format(kind="etcd", rest=rest, hosts=2, duration="80s"), tmp_path)
+        ),
         1,
         0,
     )
     world.env.run(until=75 * S)
     (found,) = outcomes(world)
-    assert found.cause.code == "endpoints_stay" and {"gossip_removed_s", "whole_s"} <= found.missed
+    assert found.cause.code == "endpoints_stay"
+    assert {"gossip_removed_s", "whole_s"} <= found.missed
 
 
 def test_after_a_power_cut_an_overlays_container_stays_exited(tmp_path: Path) -> None:
@@ -270,6 +304,7 @@ def test_what_is_not_simulated_beside_a_store_is_said(tmp_path: Path) -> None:
     for kind, words in told.items():
         text = TEXT.format(kind=kind, rest="", hosts=2, duration="9s")
         found = {
-            limit.id: limit.detail for limit in audit(build_model(scenario_from(text, tmp_path), audit=True))
+            limit.id: limit.detail
+            for limit in audit(build_model(scenario_from(text, tmp_path), audit=True))
         }
         assert words in found["not-modelled.store"]

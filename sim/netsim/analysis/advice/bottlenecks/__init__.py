@@ -15,7 +15,17 @@ from netsim.analysis.advice.bottlenecks.base import FINDERS, Change, Suspect
 if TYPE_CHECKING:
     from netsim.analysis.advice.trial import Trial
 
-__all__ = ["Change", "Suspect", "connections", "cores", "delivery", "find", "links", "memory", "workers"]
+__all__ = [
+    "Change",
+    "Suspect",
+    "connections",
+    "cores",
+    "delivery",
+    "find",
+    "links",
+    "memory",
+    "workers",
+]
 
 
 def find(trial: Trial) -> list[Suspect]:

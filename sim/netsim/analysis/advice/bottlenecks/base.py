@@ -32,7 +32,9 @@ class Change(NamedTuple):
     def plus(self, other: Change) -> Change:
         """Both; where they touch the same value, the other's."""
         return Change(
-            {**self.values, **other.values}, {**self.words, **other.words}, f"{self.text} and {other.text}"
+            {**self.values, **other.values},
+            {**self.words, **other.words},
+            f"{self.text} and {other.text}",
         )
 
 
@@ -62,7 +64,15 @@ class Suspect:
     def full(self) -> str:
         """``the workers of web are full``: the cause as a sentence."""
         full = "too busy" if self.code in QUEUED and self.share < FULL else "full"
-        how = "used up" if self.counted else "too short" if self.short else "lost" if self.lost else full
+        how = (
+            "used up"
+            if self.counted
+            else "too short"
+            if self.short
+            else "lost"
+            if self.lost
+            else full
+        )
         return f"{self.text} {'are' if self.plural else 'is'} {how}"
 
 

@@ -51,16 +51,23 @@ def pools_of_clients(trial: Trial) -> Iterator[Suspect]:
         for record in trial.records:
             counted = record.workloads[name]
             seconds, rest = (int(x) for x in counted.latency[:, :2].sum(axis=0))
-            held_ps += seconds * PS_PER_S + rest - float(counted.parts[:, PART["queue:connection"]].sum())
+            held_ps += (
+                seconds * PS_PER_S + rest - float(counted.parts[:, PART["queue:connection"]].sum())
+            )
             held_ps += int(counted.fates[:, 1:-1].sum()) * (
                 load.timeout or 0
             )  # who fails had one until then, or waited for one
         share = held_ps / len(trial.records) / trial.records[0].duration_ps / load.connection.pool
         path: PathTuple = ("load", name, "connection")
         yield Suspect(
-            "client_pool", name, f"the connection pool of {name}", min(1.0, share), {path: _relieved(load.connection)},
-            (_larger(path, load.connection, share, name),), plural=False,
-        )  # fmt: skip
+            "client_pool",
+            name,
+            f"the connection pool of {name}",
+            min(1.0, share),
+            {path: _relieved(load.connection)},
+            (_larger(path, load.connection, share, name),),
+            plural=False,
+        )
 
 
 @suspects
@@ -72,17 +79,27 @@ def pools_of_callers(trial: Trial) -> Iterator[Suspect]:
         for way, call in written_calls(service) if tasks else ():
             if call.connection.kind != "pool":
                 continue
-            rate = max(trial.rate_per_s(task.name) for task in tasks) * made_per_request(service, call)
+            rate = max(trial.rate_per_s(task.name) for task in tasks) * made_per_request(
+                service, call
+            )
             asked = [
                 stations.get(f"{one.name}/workers")
                 for one in trial.model.party_tasks(party_of(trial.scenario, call.to))
             ]
-            took_s = max((_residence_s(trial, one.name) for one in asked if one is not None), default=0.0)
+            took_s = max(
+                (_residence_s(trial, one.name) for one in asked if one is not None), default=0.0
+            )
             share = min(1.0, rate * took_s / call.connection.pool)
             path: PathTuple = ("services", name, *way, "connection")
             whose = f"{name} to {party_of(trial.scenario, call.to)}"
-            yield Suspect("client_pool", name, f"the connections from {whose}", share, {path: _relieved(call.connection)},
-                          (_larger(path, call.connection, share, whose),))  # fmt: skip
+            yield Suspect(
+                "client_pool",
+                name,
+                f"the connections from {whose}",
+                share,
+                {path: _relieved(call.connection)},
+                (_larger(path, call.connection, share, whose),),
+            )
 
 
 def _words(pool: Connection) -> str:
@@ -103,7 +120,9 @@ def _residence_s(trial: Trial, station: str) -> float:
     """How long a request is at a task, waiting for a worker included (s)."""
     records = [record.stations[station] for record in trial.records if station in record.stations]
     count = sum(one.waits for one in records)
-    return (sum(one.busy_ps + one.wait_sum_ps for one in records) / count / PS_PER_S) if count else 0.0
+    return (
+        (sum(one.busy_ps + one.wait_sum_ps for one in records) / count / PS_PER_S) if count else 0.0
+    )
 
 
 @suspects
@@ -123,5 +142,12 @@ def ports_and_tables(trial: Trial) -> Iterator[Suspect]:
             change = Change.to(path, kept, text, _words(kept))
             share = limit.used / limit.most
             yield Suspect(
-                code, who, what.format(limit.where), share, {path: kept}, (change,), True, code == "ports"
+                code,
+                who,
+                what.format(limit.where),
+                share,
+                {path: kept},
+                (change,),
+                True,
+                code == "ports",
             )

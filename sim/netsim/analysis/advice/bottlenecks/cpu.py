@@ -48,7 +48,9 @@ def _cores(trial: Trial, path: PathTuple, share: float, node: Node) -> Suspect:
         have = scenario.hypervisors[group].cores
         relief: dict[PathTuple, Any] = {(*path, "cores"): min(MAX_CORES, have * FAR_MORE)}
         more = min(MAX_CORES, _larger(have, share * trial.short / TARGET))
-        change = Change.to((*path, "cores"), more, f"{more} cores on the machine {group} (now {have})")
+        change = Change.to(
+            (*path, "cores"), more, f"{more} cores on the machine {group} (now {have})"
+        )
         return Suspect("cpu", group, f"the cores of {group}", share, relief, (change,))
     spec = scenario.nodes[group]
     relief = {
@@ -57,7 +59,9 @@ def _cores(trial: Trial, path: PathTuple, share: float, node: Node) -> Suspect:
     }
     asked, computes = _max_work(trial, node)
     most = asked if computes is None else computes
-    service = f"service {most}" if most in scenario.nodes else most  # a node group may have the same name
+    service = (
+        f"service {most}" if most in scenario.nodes else most
+    )  # a node group may have the same name
     whose = f"threads of {service} that always compute" if computes else service
     text = f"the cores of {node.name}" + (f" (mostly {whose})" if most else "")
     changes = [*_limited(trial, node, computes), *_nodes(trial, group, asked, share)]
@@ -71,9 +75,13 @@ def _max_work(trial: Trial, node: Node) -> tuple[str | None, str | None]:
     for name, service in trial.scenario.services.items():
         here = _tasks(trial, name, node)
         work[name] = (
-            math.fsum(trial.rate_per_s(task.name) for task in here) * service.work.cpu.mean / PS_PER_S
+            math.fsum(trial.rate_per_s(task.name) for task in here)
+            * service.work.cpu.mean
+            / PS_PER_S
         )
-        computing[name] = len(here) * min(service.work.busy, service.resources.limits.cpus or math.inf)
+        computing[name] = len(here) * min(
+            service.work.busy, service.resources.limits.cpus or math.inf
+        )
     asked, computes = (max(some, key=some.__getitem__, default="") for some in (work, computing))
     wanted = computing.get(computes, 0.0)
     return (
@@ -99,7 +107,12 @@ def _limited(trial: Trial, node: Node, computes: str | None) -> Iterator[Change]
     if each >= MIN_CPUS:
         each = math.floor(each / MIN_CPUS) * MIN_CPUS
         path = ("services", computes, "resources", "limits", "cpus")
-        yield Change.to(path, round(each, 2), f"a limit of {each:.3g} cpus for each task of {computes}", f'"{each:.3g}"')  # fmt: skip
+        yield Change.to(
+            path,
+            round(each, 2),
+            f"a limit of {each:.3g} cpus for each task of {computes}",
+            f'"{each:.3g}"',
+        )
 
 
 def _nodes(trial: Trial, group: str, most: str | None, share: float) -> Iterator[Change]:
@@ -120,7 +133,9 @@ def _nodes(trial: Trial, group: str, most: str | None, share: float) -> Iterator
     values: dict[PathTuple, Any] = {}
     texts = []
     if spec.role == "manager" and wanted > spec.count:
-        others = sum(one.count for one in scenario.nodes.values() if one.role == "manager") - spec.count
+        others = (
+            sum(one.count for one in scenario.nodes.values() if one.role == "manager") - spec.count
+        )
         wanted = odd(others + wanted) - others
     if wanted > spec.count:
         values["nodes", group, "count"] = wanted
@@ -129,7 +144,9 @@ def _nodes(trial: Trial, group: str, most: str | None, share: float) -> Iterator
         more = math.ceil(service.replicas * wanted / used)
         values["services", str(most), "replicas"] = more
         texts.append(f"{more} replicas of {most} (now {service.replicas})")
-    yield Change(values, {show_path(path): str(value) for path, value in values.items()}, " and ".join(texts))
+    yield Change(
+        values, {show_path(path): str(value) for path, value in values.items()}, " and ".join(texts)
+    )
 
 
 def _larger(cores: int, times: float) -> int:
@@ -157,5 +174,11 @@ def processor_limits(trial: Trial) -> Iterator[Suspect]:
         text = f"a limit of {more:g} cpus for {name} (now {cpus:g})"
         change = Change.to(path, more, text, f'"{more:g}"')
         yield Suspect(
-            "cpu_limit", name, f"the processor limit of {name}", share, {path: None}, (change,), plural=False
+            "cpu_limit",
+            name,
+            f"the processor limit of {name}",
+            share,
+            {path: None},
+            (change,),
+            plural=False,
         )

@@ -70,7 +70,9 @@ def fabric(trial: Trial) -> Iterator[Suspect]:
         paths.append((("fabric", "leaf_spine", "uplink"), spec.leaf_spine.uplink))
     if spec.wan is not None:
         paths.append((("fabric", "wan", "rate"), spec.wan.rate))
-    changes = tuple(_rate(path, 2 * rate, f"{{}} there (now {rate / GBIT:g})") for path, rate in paths)
+    changes = tuple(
+        _rate(path, 2 * rate, f"{{}} there (now {rate / GBIT:g})") for path, rate in paths
+    )
     text = place_text(worst.kind, worst.name, worst.node)
     yield Suspect(
         "link",
@@ -126,18 +128,24 @@ def receive_queues(trial: Trial) -> Iterator[Suspect]:
         path: PathTuple = ("nodes", group, "nic", "rx_queues")
         offloads = tuple(dict.fromkeys((*spec.nic.offloads, "rps")))
         relief: dict[PathTuple, Any] = {
-            path: queues, ("nodes", group, "nic", "offloads"): offloads, ("nodes", group, "nic", "ring"): 65_536,
-        }  # fmt: skip
+            path: queues,
+            ("nodes", group, "nic", "offloads"): offloads,
+            ("nodes", group, "nic", "ring"): 65_536,
+        }
         text = f"{queues} receive queues on {a_node(group)}s (now {spec.rx_queues()})"
         changes = (Change.to(path, queues, text),) if queues > spec.rx_queues() else ()
-        yield Suspect("receive_queue", group, f"the receive queues of {node.name}", share, relief, changes)
+        yield Suspect(
+            "receive_queue", group, f"the receive queues of {node.name}", share, relief, changes
+        )
 
 
 def _receiving(trial: Trial, node: Node, tasks: Sequence[Task]) -> float:
     """How busy the busiest core that serves a receive queue is, if the node's others rest and no thread on it explains that; 0
     where receive work is no matter. 1 where a queue overflowed."""
     stations = trial.numbers.stations
-    if any(stations.drops(f"{node.name}/{node.nic.name}.rx{queue}") for queue in range(node.rx_queues)):
+    if any(
+        stations.drops(f"{node.name}/{node.nic.name}.rx{queue}") for queue in range(node.rx_queues)
+    ):
         return 1.0
     busy = [stations.use(f"{node.machine}/cpu{core}") for core in range(node.machine_cores)]
     most = max(busy[: node.rx_queues], default=0.0)

@@ -33,7 +33,13 @@ def memory_limits(trial: Trial) -> Iterator[Suspect]:
             f"a memory limit of {format_memory(more)} for {name} (now {format_memory(limit)})",
         )
         yield Suspect(
-            "memory", name, f"the memory limit of {name}", share, {path: None}, (change,), plural=False
+            "memory",
+            name,
+            f"the memory limit of {name}",
+            share,
+            {path: None},
+            (change,),
+            plural=False,
         )
 
 

@@ -38,8 +38,12 @@ def time_outs(trial: Trial) -> Iterator[Suspect]:
     """A client or a caller that gives up before answers come."""
     for name, load in trial.scenario.load.items():
         if load.timeout is not None and _failed(trial, name, "timeout") > FEW:
-            yield _time_out(name, ("load", name, "timeout"), load.timeout, f"the time-out of {name}")
-    if any(_failed(trial, name, "timeout", "refused", "reset") > FEW for name in trial.scenario.load):
+            yield _time_out(
+                name, ("load", name, "timeout"), load.timeout, f"the time-out of {name}"
+            )
+    if any(
+        _failed(trial, name, "timeout", "refused", "reset") > FEW for name in trial.scenario.load
+    ):
         for name, service in trial.scenario.services.items():
             for way, call in written_calls(service):
                 if call.timeout is not None:
@@ -96,7 +100,13 @@ def lookups(trial: Trial) -> Iterator[Suspect]:
         words = {show_path(path): "{cache: true}" for path in values}
         change = Change(values, words, f"{' and '.join(names)} keep answers of DNS")
         yield Suspect(
-            "dns", names[0], f"the look-ups of {' and '.join(names)}", NO_SIZE, values, (change,), lost=True
+            "dns",
+            names[0],
+            f"the look-ups of {' and '.join(names)}",
+            NO_SIZE,
+            values,
+            (change,),
+            lost=True,
         )
 
 
@@ -109,7 +119,9 @@ def packets(trial: Trial) -> Iterator[Suspect]:
             continue
         takes, name = sent.node.takes_bytes, sent.plan.name
         most = max(spec.nic.mtu for spec in scenario.nodes.values())
-        relief: dict[PathTuple, Any] = {("nodes", group, "nic", "mtu"): most for group in scenario.nodes}
+        relief: dict[PathTuple, Any] = {
+            ("nodes", group, "nic", "mtu"): most for group in scenario.nodes
+        }
         relief["fabric", "mtu"] = None
         changes = []
         if name in scenario.networks:

@@ -27,15 +27,21 @@ def workers(trial: Trial) -> Iterator[Suspect]:
         for name in names:
             spec = spec_of(scenario, name)
             tasks = trial.model.party_tasks(name)
-            share = max((trial.numbers.stations.use(f"{task.name}/workers") for task in tasks), default=0.0)
+            share = max(
+                (trial.numbers.stations.use(f"{task.name}/workers") for task in tasks), default=0.0
+            )
             if spec is None or not share or spec.work.workers >= NO_LIMIT:
                 continue
             path: PathTuple = (room, name, "work", "workers")
             now = spec.work.workers
             yield Suspect(
-                "workers", name, f"the workers of {name}", share, {path: min(MAX_WORKERS, max(1000, now * FAR_MORE))},
+                "workers",
+                name,
+                f"the workers of {name}",
+                share,
+                {path: min(MAX_WORKERS, max(1000, now * FAR_MORE))},
                 tuple(_changes(trial, name, path, now, share * trial.short / TARGET)),
-            )  # fmt: skip
+            )
 
 
 def _changes(trial: Trial, name: str, path: PathTuple, now: int, times: float) -> Iterator[Change]:

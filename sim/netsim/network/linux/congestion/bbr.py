@@ -7,7 +7,14 @@ policers is left out. Gains are in 256ths, rates are packets per ns times 2^34.
 
 from __future__ import annotations
 
-from netsim.network.linux.congestion.bbr_model import RATE_SHIFT, UNIT, aggregation, model, reset_model, units
+from netsim.network.linux.congestion.bbr_model import (
+    RATE_SHIFT,
+    UNIT,
+    aggregation,
+    model,
+    reset_model,
+    units,
+)
 from netsim.network.linux.congestion.window import NEVER, OPEN
 from netsim.network.linux.conntrack.keys import mix
 
@@ -70,7 +77,9 @@ def product(flow, gain):
     """Bandwidth times the smallest round trip times a gain: packets (bbr_bdp)."""
     if flow.bbr.least == NEVER:
         return INITIAL
-    return ((flow.bbr.best.rate * gain >> 8) * (flow.bbr.least // 1000) + (1 << RATE_SHIFT) - 1) >> RATE_SHIFT
+    return (
+        (flow.bbr.best.rate * gain >> 8) * (flow.bbr.least // 1000) + (1 << RATE_SHIFT) - 1
+    ) >> RATE_SHIFT
 
 
 def budget(flow, packets):
@@ -125,7 +134,9 @@ def next_phase(flow, now, flying):
     if phase == 0:
         gain = UNIT * 5 // 4
         lossy = flow.recovery != OPEN
-        over = over and (lossy or on_its_way(flow, now, flying) >= budget(flow, product(flow, gain)))
+        over = over and (
+            lossy or on_its_way(flow, now, flying) >= budget(flow, product(flow, gain))
+        )
     elif phase == 1:
         over = over or on_its_way(flow, now, flying) <= budget(flow, product(flow, UNIT))
     if over:
@@ -159,7 +170,9 @@ def drain(flow, now, flying):
     """After STARTUP the queue that it has built is drained (bbr_check_drain)."""
     if flow.bbr.mode == STARTUP and flow.bbr.full:
         flow.bbr.mode = DRAIN
-    if flow.bbr.mode == DRAIN and on_its_way(flow, now, flying) <= budget(flow, product(flow, UNIT)):
+    if flow.bbr.mode == DRAIN and on_its_way(flow, now, flying) <= budget(
+        flow, product(flow, UNIT)
+    ):
         probe_bandwidth(flow, now)
 
 

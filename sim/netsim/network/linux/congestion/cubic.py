@@ -116,7 +116,9 @@ def update(flow, now, packets):
         target = flow.cubic.origin - delta if steps < 0 else flow.cubic.origin + delta
         flow.cubic.slope = window // (target - window) if target > window else 100 * window
         if flow.cubic.most == 0:
-            flow.cubic.slope = min(flow.cubic.slope, 20)  # 5 % per round trip where nothing was lost yet
+            flow.cubic.slope = min(
+                flow.cubic.slope, 20
+            )  # 5 % per round trip where nothing was lost yet
     per_packet = window * FRIENDLY >> 3
     if flow.cubic.acked > per_packet:
         more = (flow.cubic.acked - 1) // per_packet

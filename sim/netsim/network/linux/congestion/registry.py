@@ -56,7 +56,9 @@ def _queue_limit(cells: Any, size: Any, mss: Any, most: Any) -> Any:
 
 
 @entry
-def _acked(cells: Any, now: Any, packets: Any, flying: Any, sent: Any, rtt: Any, again: Any) -> None:
+def _acked(
+    cells: Any, now: Any, packets: Any, flying: Any, sent: Any, rtt: Any, again: Any
+) -> None:
     steps.acked(window_at(cells), now, packets, flying, sent, rtt, again)
 
 
@@ -176,7 +178,9 @@ class Window:
         """Packets that were sent then are lost, ``again`` if not for the first time, and ``flying`` still on their way."""
         _lost(self.cells, packets, flying, sent_ps, again)
 
-    def probe_due(self, heard_ps: int, packets: int, probed_ps: int, min_ps: int, alone_ps: int) -> int:
+    def probe_due(
+        self, heard_ps: int, packets: int, probed_ps: int, min_ps: int, alone_ps: int
+    ) -> int:
         """When a tail loss probe is sent (ps), with so many packets on their way; `NEVER`: none. ``heard_ps``: of the last
         acknowledgement; ``min_ps``, ``alone_ps``: what is added to two round trips."""
         return int(_probe_due(self.cells, heard_ps, packets, probed_ps, min_ps, alone_ps))

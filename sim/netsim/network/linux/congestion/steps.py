@@ -12,7 +12,9 @@ from netsim.network.linux.congestion.bbr_model import RATE_SHIFT, TICK_NS, units
 from netsim.network.linux.congestion.dispatch import BBR
 from netsim.network.linux.congestion.window import INFINITE, LOSS, NEVER, OPEN, RECOVERY
 
-TICK_PS = 10**12 // 1024  # a unit holds about this long of sending (sk_pacing_shift, tcp_tso_autosize)
+TICK_PS = (
+    10**12 // 1024
+)  # a unit holds about this long of sending (sk_pacing_shift, tcp_tso_autosize)
 LARGEST = 45  # packets of a unit of 64 KiB
 MAX_PACKETS = 48  # the same where segments are shorter: 1,348 B in an overlay over cards of 1400 B; bytes are bounded elsewhere
 MAX_UNITS = 64  # of a window

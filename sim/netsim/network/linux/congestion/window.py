@@ -52,9 +52,7 @@ class Bbr(Row, line=False):
     third: Best
     epoch: int  # lumps: since when, and packets acknowledged since
     epoch_acked: int
-    extra: (
-        int  # the most beyond the rate in this half and the last one of ten rounds, and rounds in this half
-    )
+    extra: int  # the most beyond the rate in this half and the last one of ten rounds, and rounds in this half
     extra_before: int
     extra_rounds: int
     mode: int
@@ -91,7 +89,9 @@ class Window(Row):
     least: int  # the smallest round trip seen; 0: none
     chance: int  # what draws are made from
     ready: int  # pacing: the next unit is sent no earlier
-    prior: int  # of the unit that is being acknowledged, what was kept when it was sent; -1: nothing
+    prior: (
+        int  # of the unit that is being acknowledged, what was kept when it was sent; -1: nothing
+    )
     prior_at: int
     prior_first: int
     kept: Queue  # of units on their way what was kept

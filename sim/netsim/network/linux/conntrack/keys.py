@@ -18,7 +18,9 @@ ROW, SHORT = (1 << ROW_BITS) - 1, (1 << 31) - 1
 @wraps
 def mix(a, b):
     """A positive number of 62 bits from two."""
-    both = np.uint64(a) * np.uint64(0x9E3779B97F4A7C15) + np.uint64(b) + np.uint64(0x632BE59BD9B4E019)
+    both = (
+        np.uint64(a) * np.uint64(0x9E3779B97F4A7C15) + np.uint64(b) + np.uint64(0x632BE59BD9B4E019)
+    )
     return np.int64(mix64(both) >> np.uint64(2)) | 1
 
 

@@ -74,16 +74,16 @@ class Flow(Entry, line=False):
 
     towards: int  # whom the client asks: its port is unique for both
     space: int  # whose tuples its translated source is one of; 0: not translated
-    owned: (
-        int  # 1: its connection is not closed yet; 0: the client closed it first; PORT_FREE: the server did
-    )
+    owned: int  # 1: its connection is not closed yet; 0: the client closed it first; PORT_FREE: the server did
     active: int  # whether IPVS counts it as an active connection; DELAYED: its first SYN will be dropped
     held: int  # in which namespaces of its set it has an entry: a bit each
     namespaces: int  # where the set begins, whose conntrack it passes
     control: int  # the template of a persistent service that holds it
     source: int  # the client's address, 32 bits in host order
     in_pkts: int  # packets from the client that IPVS counted
-    replaced: int  # destination of the entry that its first SYN met, where that is still counted; 0: none
+    replaced: (
+        int  # destination of the entry that its first SYN met, where that is still counted; 0: none
+    )
 
 
 class Template(Entry, line=False):
@@ -111,7 +111,9 @@ class Namespace(Row, line=False):
     sandbox: int  # whether IPVS is in it
     fragile: int  # that are not assured: a full table may drop them
     node_id: int
-    evicts: int  # whether its kernel lets a translated connection in TIME_WAIT make room for a new one
+    evicts: (
+        int  # whether its kernel lets a translated connection in TIME_WAIT make room for a new one
+    )
 
 
 class Node(Row, line=False):
@@ -135,9 +137,7 @@ class Balancer(Row, line=False):
     expire_nodest_conn: int
     expire_quiescent_template: int
     drop_entry: int  # whether it is 3: entries are dropped at random always
-    lingers: (
-        int  # whether the kernel keeps the entries of a destination that is gone until a packet meets them
-    )
+    lingers: int  # whether the kernel keeps the entries of a destination that is gone until a packet meets them
     timeout: int  # how long a client stays with its destination; 0: the service is not persistent
     netmask: int  # which bits of a client's address count for that
     node_id: int
@@ -165,7 +165,9 @@ ADD, WEIGHT, REMOVE = range(3)  # Change.what
 # datagrams, and what IPVS keeps of one when conntrack has forgotten it.
 # Then those in no list: UNTIMED lives as long as conntrack's five days, LOST has no entries any more, NEW none yet. A
 # TEMPLATE is no flow; a STALE one is not found any more.
-SYN, OPEN, CLOSED, SENT, REST, RESET, STREAM, PAUSED, UNTIMED, LOST, NEW, TEMPLATE, STALE = range(13)
+SYN, OPEN, CLOSED, SENT, REST, RESET, STREAM, PAUSED, UNTIMED, LOST, NEW, TEMPLATE, STALE = range(
+    13
+)
 STATES = UNTIMED
 #: States whose entries in conntrack are not assured: a full table may drop them.
 FRAGILE = (SYN, SENT, REST, STREAM)

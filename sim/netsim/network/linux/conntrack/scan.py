@@ -72,9 +72,13 @@ def tick(tables):
     now = tables.tick
     tables.tick += PS_PER_S
     for state in (SYN, OPEN, PAUSED):
-        life = state_at(tables, state).timeout + (state_at(tables, STREAM).timeout if state == PAUSED else 0)
+        life = state_at(tables, state).timeout + (
+            state_at(tables, STREAM).timeout if state == PAUSED else 0
+        )
         flow_id = state_at(tables, state).flows.head
-        while flow_id >= 0 and (state == SYN or flow_at(tables, flow_id).due - life + RESTED_PS <= now):
+        while flow_id >= 0 and (
+            state == SYN or flow_at(tables, flow_id).due - life + RESTED_PS <= now
+        ):
             flow = flow_at(tables, flow_id)
             after_id = flow.next
             if _seen(tables, flow) and (state == SYN or _spared_enough(tables, flow.in_pkts)):

@@ -33,7 +33,13 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.network.linux.conntrack.namespaces import early_victim, enter, leave, want_scan
 from netsim.network.linux.conntrack.scan import scan, tick
-from netsim.network.linux.conntrack.templates import due_templates, hold, link_by_due, remember, template_of
+from netsim.network.linux.conntrack.templates import (
+    due_templates,
+    hold,
+    link_by_due,
+    remember,
+    template_of,
+)
 from netsim.network.linux.conntrack.timers import (
     answered,
     closes,

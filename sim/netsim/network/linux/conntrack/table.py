@@ -18,14 +18,23 @@ from netsim.network.linux.conntrack.scan import MAX_PACKETS
 from netsim.network.linux.conntrack.templates import drop_all, due_templates
 from netsim.network.linux.ipvs import service
 from netsim.network.linux.ipvs.dispatch import changed
-from netsim.network.linux.ipvs.layout import AVAILABLE, STARTED, Destination, Packet, Service, service_at
+from netsim.network.linux.ipvs.layout import (
+    AVAILABLE,
+    STARTED,
+    Destination,
+    Packet,
+    Service,
+    service_at,
+)
 from netsim.network.linux.ipvs.plugin_abi import begin, cells
 from netsim.network.linux.sysctl import timeouts_ps
 
 Ints = npt.NDArray[np.int64]
 MAX_CURSORS = 1 << 16
 FIRST_ROWS = 4096
-FIRST_CELLS = 1 << 23  # what nobody writes takes no memory, and more of them later are a copy of all
+FIRST_CELLS = (
+    1 << 23
+)  # what nobody writes takes no memory, and more of them later are a copy of all
 W_FLOW, W_DEST = y.Flow.WIDTH, Destination.WIDTH
 
 
@@ -41,7 +50,14 @@ def _start(table: Any, service_id: Any, first: Any, weights: Any) -> None:
 
 @entry
 def _begin(
-    table: Any, client: Any, towards: Any, source: Any, balancer: Any, first: Any, ports: Any, now: Any
+    table: Any,
+    client: Any,
+    towards: Any,
+    source: Any,
+    balancer: Any,
+    first: Any,
+    ports: Any,
+    now: Any,
 ) -> Any:
     return steps.begin(y.tables_at(table), client, towards, source, balancer, first, ports, now)
 
@@ -152,7 +168,9 @@ class FlowTable:
         self._chunks: list[int] = []
         self._sets: dict[tuple[int, ...], int] = {}
         self.rows = 0
-        packet, rates, first_cursor, full = map(self._take, (Packet.WIDTH, MAX_PACKETS + 1, cursors, cursors))
+        packet, rates, first_cursor, full = map(
+            self._take, (Packet.WIDTH, MAX_PACKETS + 1, cursors, cursors)
+        )
         tables = self.tables
         tables.free, tables.next, tables.scan, tables.tick = -1, y.NEVER, y.NEVER, y.NEVER
         tables.packet, tables.rates, tables.cursors, tables.cursor_mask = (
@@ -165,8 +183,9 @@ class FlowTable:
         times = timeouts_ps()
         tables.client_time_wait, tables.scan_interval = times["client_time_wait"], times["scan"]
         lives = {state: times[name] for state, name in _TIMES.items()} | {
-            y.REST: times["syn_sent"] - times["syn"], y.PAUSED: times["udp_ipvs"] - times["udp"],
-        }  # fmt: skip
+            y.REST: times["syn_sent"] - times["syn"],
+            y.PAUSED: times["udp_ipvs"] - times["udp"],
+        }
         for number, life in lives.items():
             state = y.state_at(self.memory, number)
             state.timeout, state.flows.head, state.flows.tail = life, -1, -1
@@ -218,7 +237,12 @@ class FlowTable:
         """A namespace's conntrack: at most ``most`` entries; see `layout.Namespace`."""
         namespace_id = self._take(y.Namespace.WIDTH)
         namespace = y.namespace_at(self.memory, namespace_id)
-        namespace.most, namespace.node_id, namespace.sandbox, namespace.evicts = most, node, sandbox, evicts
+        namespace.most, namespace.node_id, namespace.sandbox, namespace.evicts = (
+            most,
+            node,
+            sandbox,
+            evicts,
+        )
         return namespace_id
 
     def namespaces(self, namespaces: Sequence[int]) -> int:
@@ -231,24 +255,46 @@ class FlowTable:
         return set_id
 
     def balancer(
-        self, key: int, scheduler: str, flags: int, target: int, dests: Sequence[tuple[int, int]] | Ints | int, *, reuse_mode: int,
-        drops: bool, expire_nodest: bool, persistence: Persistence | None = None, random_drop: bool = False, node: int = 0,
+        self,
+        key: int,
+        scheduler: str,
+        flags: int,
+        target: int,
+        dests: Sequence[tuple[int, int]] | Ints | int,
+        *,
+        reuse_mode: int,
+        drops: bool,
+        expire_nodest: bool,
+        persistence: Persistence | None = None,
+        random_drop: bool = False,
+        node: int = 0,
         lingers: bool = False,
-    ) -> int:  # fmt: skip
+    ) -> int:
         """A virtual service with its destinations, the newest first: address and weight (-1: not in the list yet).
         They are known by their places. A number: so many of weight 1, which get rows by need; for round robin alone.
         ``key``: names it in draws. ``random_drop``: drop_entry is 3.
         ``node``: where it is, as `node` gave it. ``lingers``: `netsim.network.linux.sysctl.keeps_without_destination`."""
         listed = (
-            np.zeros((0, 2), np.int64) if isinstance(dests, int) else np.array(dests, np.int64).reshape(-1, 2)
+            np.zeros((0, 2), np.int64)
+            if isinstance(dests, int)
+            else np.array(dests, np.int64).reshape(-1, 2)
         )
         own = cells(scheduler, len(listed))
         balancer_id, service_id = self._take(y.Balancer.WIDTH), self._take(Service.WIDTH)
         sched_data, first = self._take(own), self._take(len(listed) * W_DEST)
         balancer = y.balancer_at(self.memory, balancer_id)
-        balancer.key, balancer.service_id, balancer.dests, balancer.vip = key, service_id, first, target
+        balancer.key, balancer.service_id, balancer.dests, balancer.vip = (
+            key,
+            service_id,
+            first,
+            target,
+        )
         balancer.conn_reuse_mode, balancer.drops_reused = reuse_mode, drops
-        balancer.expire_nodest_conn, balancer.node_id, balancer.lingers = expire_nodest, node, lingers
+        balancer.expire_nodest_conn, balancer.node_id, balancer.lingers = (
+            expire_nodest,
+            node,
+            lingers,
+        )
         for rows in (balancer.changes, balancer.templates):
             rows.head = rows.tail = -1
         if persistence is not None:
@@ -300,9 +346,14 @@ class FlowTable:
         while self.tables.left < rows:
             self.grow()
 
-    def later(self, balancers: int | Ints, place: int, what: int, weight: int, due: int | Ints) -> None:
+    def later(
+        self, balancers: int | Ints, place: int, what: int, weight: int, due: int | Ints
+    ) -> None:
         """A change of a balancer's list at ``due``, done when it is next used after that; or of several, each at its own time."""
-        lists, dues = np.atleast_1d(np.asarray(balancers, np.int64)), np.atleast_1d(np.asarray(due, np.int64))
+        lists, dues = (
+            np.atleast_1d(np.asarray(balancers, np.int64)),
+            np.atleast_1d(np.asarray(due, np.int64)),
+        )
         self.room(8 + (1 + steps.MADE_BY_CHANGE) * len(lists))
         _later(self.memory, lists, dues, place, what, weight)
 
@@ -311,7 +362,13 @@ class FlowTable:
         _boot(self.memory, np.array(self._chunks), np.array(balancers, np.int64), node, now)
 
     def begin(
-        self, client: int, towards: int, source: int, balancer: int, ports: tuple[int, int], now: int
+        self,
+        client: int,
+        towards: int,
+        source: int,
+        balancer: int,
+        ports: tuple[int, int],
+        now: int,
     ) -> int:
         """See `steps.begin`; ``ports``: the first ephemeral port, and how many."""
         self.room(8)

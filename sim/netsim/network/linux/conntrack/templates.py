@@ -9,7 +9,14 @@ from __future__ import annotations
 
 from netsim.network.linux.conntrack.free_rows import give_back
 from netsim.network.linux.conntrack.keys import client_key, put, remove, template_of_client
-from netsim.network.linux.conntrack.layout import STALE, TEMPLATE, balancer_at, flow_at, template_at, timed_at
+from netsim.network.linux.conntrack.layout import (
+    STALE,
+    TEMPLATE,
+    balancer_at,
+    flow_at,
+    template_at,
+    timed_at,
+)
 from netsim.network.linux.ipvs.layout import AVAILABLE, dest_at
 from netsim.network.linux.linked_list import put_behind, take_out
 

@@ -9,7 +9,22 @@ from typing import Any
 
 from netsim.core.jit.compiled import Unit, call_at
 from netsim.core.jit.records import memory_of
-from netsim.network.linux.ipvs import dh, fo, lblc, lblcr, lc, mh, nq, ovf, rr, sed, sh, twos, wlc, wrr
+from netsim.network.linux.ipvs import (
+    dh,
+    fo,
+    lblc,
+    lblcr,
+    lc,
+    mh,
+    nq,
+    ovf,
+    rr,
+    sed,
+    sh,
+    twos,
+    wlc,
+    wrr,
+)
 from netsim.network.linux.ipvs.layout import packet_at, service_at
 
 MODULES = {

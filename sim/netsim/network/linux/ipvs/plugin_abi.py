@@ -47,12 +47,16 @@ def plugged(name: str) -> Plugged:
 
 def cells(scheduler: str, most: int) -> int:
     """Numbers that a scheduler keeps of a service with at most so many destinations."""
-    module = dispatch.MODULES[scheduler] if scheduler in dispatch.MODULES else installed()[scheduler]
+    module = (
+        dispatch.MODULES[scheduler] if scheduler in dispatch.MODULES else installed()[scheduler]
+    )
     count = getattr(module, "CELLS", 0)
     return int(count(most) if callable(count) else count)
 
 
-def begin(memory: Any, service_id: int, scheduler: str, flags: int, sched_data: int, cells: int) -> None:
+def begin(
+    memory: Any, service_id: int, scheduler: str, flags: int, sched_data: int, cells: int
+) -> None:
     """Fill a service's row; then its scheduler is to be told (`layout.STARTED`)."""
     service = service_at(memory, service_id)
     service.flags = flags

@@ -10,7 +10,14 @@ import numpy.typing as npt
 
 from netsim.core.jit.compiled import entry, pointer
 from netsim.network.linux.ipvs import dispatch, service
-from netsim.network.linux.ipvs.layout import STARTED, Destination, Packet, dest_at, packet_at, service_at
+from netsim.network.linux.ipvs.layout import (
+    STARTED,
+    Destination,
+    Packet,
+    dest_at,
+    packet_at,
+    service_at,
+)
 from netsim.network.linux.ipvs.layout import Service as Row
 from netsim.network.linux.ipvs.plugin_abi import begin, cells
 
@@ -50,7 +57,9 @@ class Service:
 
     def __init__(self, scheduler: str, most: int, flags: int = 0) -> None:
         own = cells(scheduler, most)
-        self.memory: npt.NDArray[np.int64] = np.zeros(DATA + own + most * Destination.WIDTH, np.int64)
+        self.memory: npt.NDArray[np.int64] = np.zeros(
+            DATA + own + most * Destination.WIDTH, np.int64
+        )
         self._free = DATA + own
         self._ids: dict[int, int] = {}
         begin(self.memory, SERVICE, scheduler, flags, DATA, own)
@@ -89,11 +98,21 @@ class Service:
         self._do(_REMOVE, self._ids[number])
 
     def choose(
-        self, source: int, source_port: int, target: int, now_ps: int = 0, random: tuple[int, int] = (0, 0)
+        self,
+        source: int,
+        source_port: int,
+        target: int,
+        now_ps: int = 0,
+        random: tuple[int, int] = (0, 0),
     ) -> int | None:
         """Who gets a new connection; None if nobody. ``random``: two numbers of 32 bits, for ``twos``."""
         packet = packet_at(self.memory, PACKET)
-        packet.source, packet.source_port, packet.target, packet.now = source, source_port, target, now_ps
+        packet.source, packet.source_port, packet.target, packet.now = (
+            source,
+            source_port,
+            target,
+            now_ps,
+        )
         packet.random, packet.random_2 = random
         dest_id = self._do(_SCHEDULE)
         return None if dest_id < 0 else int(dest_at(self.memory, dest_id).number)

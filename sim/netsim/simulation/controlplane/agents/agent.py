@@ -98,7 +98,9 @@ class Agents:
         for node in self.swarm.model.nodes.values():
             guests.setdefault(node.machine, []).append(node.index)
             if node.machine not in machines:
-                machines[node.machine] = Cores(self.env, node.machine_cores, self._others(node.machine))
+                machines[node.machine] = Cores(
+                    self.env, node.machine_cores, self._others(node.machine)
+                )
         for name, cores in machines.items():
             cores.busy = partial(self._busy, guests[name])
         return [machines[node.machine] for node in self.swarm.model.nodes.values()]
@@ -143,7 +145,11 @@ class Agents:
         known = self.containers[task.node].get(task)
         if known is not None:
             self.wake(known)
-        elif task.state < State.RUNNING and task.desired <= State.RUNNING and task not in self.outcomes:
+        elif (
+            task.state < State.RUNNING
+            and task.desired <= State.RUNNING
+            and task not in self.outcomes
+        ):
             container = self._container(task)
             container.process = self.env.process(self._life(container, task.node))
 
@@ -158,7 +164,9 @@ class Agents:
         if not container.alive:
             return
         if spec.image.run is not None:
-            lasts = max(1, self.chance.draw(self.swarm.label(container.task), "run", spec.image.run))
+            lasts = max(
+                1, self.chance.draw(self.swarm.label(container.task), "run", spec.image.run)
+            )
         container.computes = self.computing[node].begin(
             node, spec, lasts, lambda: self.kill(container.task, State.COMPLETE), start_ps
         )
@@ -304,7 +312,9 @@ class Agents:
 
     def starts(self, node: int, overlays: int) -> Steps:
         """The work of starting a container on so many overlay networks: that of a release has one in it."""
-        work_ps = self.swarm.engines[node].start_work_ps + (overlays - 1) * self.table.attach_work_ps
+        work_ps = (
+            self.swarm.engines[node].start_work_ps + (overlays - 1) * self.table.attach_work_ps
+        )
         yield from self.works(node, "start", work_ps, self.table.start_width)
 
     def _overlays(self, task: TaskRow) -> int:
@@ -321,7 +331,9 @@ class Agents:
             yield self.env.timeout(self.table.tick_ps)
             if not self.underlay.serves(node):
                 return
-        batch = self.chance.uniform(self.underlay.names[node], "status batch", 0, self.table.status_batch_ps)
+        batch = self.chance.uniform(
+            self.underlay.names[node], "status batch", 0, self.table.status_batch_ps
+        )
         late = self.swarm.streams.late("report", *self.swarm.dispatcher.path(node))
         yield self.env.timeout(max(1, round(batch) + self.underlay.base_ps + late))
         yield from self.swarm.raft.commit()
@@ -376,7 +388,9 @@ class Agents:
         if image.size and image.name not in self.images[node]:
             if not self.registry:
                 yield self.env.timeout(self.table.redial_ps)
-                self.swarm.obstacles.ended(task, "no_image", f"no registry answers that has {image.name}")
+                self.swarm.obstacles.ended(
+                    task, "no_image", f"no registry answers that has {image.name}"
+                )
                 yield from self._end(container, node, State.REJECTED)
                 return False
             yield from self.pulls.pull(node, image.name, image.size)
@@ -393,7 +407,12 @@ class Agents:
         """From running to the end, whatever ends it."""
         task = container.task
         try:
-            if announce and container.alive and not container.unhealthy and task.desired == State.RUNNING:
+            if (
+                announce
+                and container.alive
+                and not container.unhealthy
+                and task.desired == State.RUNNING
+            ):
                 if has_rows(task):
                     self.swarm.rows_added(task)
                     task.bound = True
@@ -454,7 +473,9 @@ class Agents:
     def _leave(self, container: Container, node: int) -> Steps:
         """A shutdown that was asked for is over, and told, only when networks that nobody on the node needs are gone."""
         for network in container.task.spec.networks:
-            if not any(c.joined and network in c.task.spec.networks for c in self.containers[node].values()):
+            if not any(
+                c.joined and network in c.task.spec.networks for c in self.containers[node].values()
+            ):
                 yield from self.works(node, "network", self.table.network_removal_work_ps)
                 self.swarm.traffic.leaves(node, network)
 

@@ -35,11 +35,20 @@ class Computing(SharedCores):
         self.runs: list[list[int]] = []
 
     def begin(
-        self, node: int, spec: Service | Container, lasts_ps: int | None = None, done: Callable[[], None] | None = None, later_ps: int = 0
-    ) -> simpy.Process | None:  # fmt: skip
+        self,
+        node: int,
+        spec: Service | Container,
+        lasts_ps: int | None = None,
+        done: Callable[[], None] | None = None,
+        later_ps: int = 0,
+    ) -> simpy.Process | None:
         """The threads of a container compute from now or so much later on, if it has such; ``done()`` when
         each has had so much processor time (None: for ever)."""
-        return self.env.process(self._run(node, spec, lasts_ps, done, later_ps)) if spec.work.busy else None
+        return (
+            self.env.process(self._run(node, spec, lasts_ps, done, later_ps))
+            if spec.work.busy
+            else None
+        )
 
     def end(self, process: simpy.Process | None) -> None:
         """They compute no more; nothing if they were done."""
@@ -47,8 +56,13 @@ class Computing(SharedCores):
             process.interrupt()
 
     def _run(
-        self, node: int, spec: Service | Container, lasts_ps: int | None, done: Callable[[], None] | None, later_ps: int
-    ) -> Generator[simpy.Event, object, None]:  # fmt: skip
+        self,
+        node: int,
+        spec: Service | Container,
+        lasts_ps: int | None,
+        done: Callable[[], None] | None,
+        later_ps: int,
+    ) -> Generator[simpy.Event, object, None]:
         threads, limit = spec.work.busy, spec.resources.limits.cpus
         left = float("inf") if lasts_ps is None else float(lasts_ps * threads)
         width = float(min(threads, self.nodes[node]))
@@ -69,12 +83,18 @@ class Computing(SharedCores):
 
     def lasts(self) -> float:
         """Who never ends does not ask."""
-        return super().lasts() if any(job.left < float("inf") for job in self.jobs.values()) else float("inf")
+        return (
+            super().lasts()
+            if any(job.left < float("inf") for job in self.jobs.values())
+            else float("inf")
+        )
 
     def wanted(self, edges_ps: list[int], got: bool = False) -> Floats:
         """What all threads can use up to each of these times, or what they were taken to get of it (core
         ps)."""
-        since = np.array([*(at for at, _, _ in self.wants), max(edges_ps[-1], self.env.now)], np.float64)
+        since = np.array(
+            [*(at for at, _, _ in self.wants), max(edges_ps[-1], self.env.now)], np.float64
+        )
         rates = np.array([cores * share if got else cores for _, cores, share in self.wants])
         done = np.append(0.0, np.cumsum(np.diff(since) * rates))
         return np.asarray(np.interp(edges_ps, since, done), np.float64)
@@ -99,7 +119,10 @@ class Computing(SharedCores):
         here: dict[int, list[Job]] = {}
         for job in self.jobs.values():
             here.setdefault(job.node, []).append(job)
-        wanted = {node: min(self.nodes[node], sum(job.width for job in jobs)) for node, jobs in here.items()}
+        wanted = {
+            node: min(self.nodes[node], sum(job.width for job in jobs))
+            for node, jobs in here.items()
+        }
         total = min(self.whole, sum(wanted.values()))
         most = level(self.cores, [(1.0, width) for width in wanted.values()])
         for node, jobs in here.items():
@@ -115,5 +138,7 @@ def machines(env: Environment, nodes: Iterable[Node]) -> list[Computing]:
     guests: dict[str, dict[int, int]] = {}
     for node in nodes:
         guests.setdefault(node.machine, {})[node.index] = node.cores
-    shared = {node.machine: Computing(env, node.machine_cores, guests[node.machine]) for node in nodes}
+    shared = {
+        node.machine: Computing(env, node.machine_cores, guests[node.machine]) for node in nodes
+    }
     return [shared[node.machine] for node in nodes]

@@ -107,7 +107,9 @@ class Cores(SharedCores):
         self.others = others
         self.busy: Callable[[dict[int, float]], None] | None = None
 
-    def work(self, node: int, amount_ps: int, width: float = 1.0) -> Generator[simpy.Event, object, None]:
+    def work(
+        self, node: int, amount_ps: int, width: float = 1.0
+    ) -> Generator[simpy.Event, object, None]:
         """Wait until ``amount_ps`` of one core's time is done, on at most ``width`` cores at once."""
         yield from self.do(Job(node, float(amount_ps), width))
 
@@ -141,7 +143,9 @@ class Cores(SharedCores):
         got = 1.0 if self.left is None else self.left.spared(self.env.now, given)
         self.beside(given, got)
         if self.busy is not None:  # a message is one thread more among those of its daemon
-            self.busy({node: threads[node] / (min(most, width) * got) for node, width in wanted.items()})
+            self.busy(
+                {node: threads[node] / (min(most, width) * got) for node, width in wanted.items()}
+            )
 
     def _next(self) -> None:
         super()._next()

@@ -66,7 +66,10 @@ def victims(
     for process, used in taken:
         if used > process.limit:
             most = format_memory(process.limit)
-            yield process, f"its process takes {format_memory(used)}{requests}, and its limit is {most}"
+            yield (
+                process,
+                f"its process takes {format_memory(used)}{requests}, and its limit is {most}",
+            )
         else:
             here[process.node].append((process, used))
     nodes = list(model.nodes.values())
@@ -74,7 +77,9 @@ def victims(
         node, total = nodes[number], sum(used for _, used in residents)
         if node.memory is None:
             continue
-        for process, used in sorted(residents, key=lambda one: (-one[1], -one[0].since_ps, one[0].name)):
+        for process, used in sorted(
+            residents, key=lambda one: (-one[1], -one[0].since_ps, one[0].name)
+        ):
             if total <= node.memory:
                 break
             yield (
@@ -140,7 +145,9 @@ class Memory:
 class Filling:
     """Looks at a data plane, which has run up to then, for what requests take in these ``processes``."""
 
-    def __init__(self, model: Model, processes: Sequence[Process], killed: Sequence[Killed]) -> None:
+    def __init__(
+        self, model: Model, processes: Sequence[Process], killed: Sequence[Killed]
+    ) -> None:
         self.model = model
         self.processes = processes
         self.settled_ps = max((one.at_ps for one in killed), default=-1)

@@ -94,7 +94,9 @@ class Pulls(Shared):
             return
         self.spans[node].append((self.env.now, rate))
         if min(rate, self._own(line)) != min(before, self._own(line)):
-            self.swarm.journal.background("pulls", len(self.rates) + node, min(rate, self._own(line)))
+            self.swarm.journal.background(
+                "pulls", len(self.rates) + node, min(rate, self._own(line))
+            )
         if rate:
             self._told[node] = rate
         else:
@@ -107,7 +109,8 @@ class Pulls(Shared):
             for (since, rate), until in zip(spans, ends, strict=True):
                 least = self.rates[node] * self.swarm.table.heeded_share
                 if rate and any(
-                    rate + float(data[node]) > self.rates[node] + least for data in load.between(since, until)
+                    rate + float(data[node]) > self.rates[node] + least
+                    for data in load.between(since, until)
                 ):
                     return True
         return False

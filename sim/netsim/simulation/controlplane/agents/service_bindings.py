@@ -81,7 +81,11 @@ class Bindings:
         """The services of a network that a node reaches in no other way, and their tasks that it is to know."""
         for name, service in self.swarm.services.items():
             spec = service.spec
-            if network not in spec.networks or spec.endpoint_mode != "vip" or (node, name) in self.waiting:
+            if (
+                network not in spec.networks
+                or spec.endpoint_mode != "vip"
+                or (node, name) in self.waiting
+            ):
                 continue
             if any(port.mode == "ingress" for port in spec.ports):
                 continue

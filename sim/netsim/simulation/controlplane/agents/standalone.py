@@ -92,7 +92,9 @@ class Containers:
     def attached(self, name: str, network: str, present: bool) -> None:
         """One joins or leaves a network."""
         if name in self.by_name:
-            (self.by_name[name].networks.add if present else self.by_name[name].networks.discard)(network)
+            (self.by_name[name].networks.add if present else self.by_name[name].networks.discard)(
+                network
+            )
 
     def kill(self, name: str) -> bool:
         """The process of one ends with a failure, and dockerd starts it again if its policy says so. False: it does not run."""
@@ -117,7 +119,9 @@ class Containers:
             return
         if self.env.now - one.since >= self.table.restart_reset_ps:
             one.wait_ps = 0
-        one.wait_ps = min(2 * one.wait_ps or self.table.restart_first_ps, self.table.restart_most_ps)
+        one.wait_ps = min(
+            2 * one.wait_ps or self.table.restart_first_ps, self.table.restart_most_ps
+        )
         one.tries += 1
         self.env.process(self._start(one, one.wait_ps))
 

@@ -21,7 +21,9 @@ class Bonds:
     def __init__(self, swarm: Swarm) -> None:
         self.swarm = swarm
         self.bonds: dict[int, Bond] = {
-            node.index: node.nic.bond for node in swarm.model.nodes.values() if node.nic.bond is not None
+            node.index: node.nic.bond
+            for node in swarm.model.nodes.values()
+            if node.nic.bond is not None
         }
         self.cut: dict[int, set[int]] = {node: set() for node in self.bonds}
         self.used = {node: first_used(bond) for node, bond in self.bonds.items()}
@@ -41,7 +43,9 @@ class Bonds:
         """The next time that the driver looks at its cables."""
         bond = self.bonds[node]
         name = self.swarm.underlay.names[node]
-        yield self.swarm.env.timeout(round(self.swarm.chance.uniform(name, "miimon", 0, bond.miimon)))
+        yield self.swarm.env.timeout(
+            round(self.swarm.chance.uniform(name, "miimon", 0, bond.miimon))
+        )
         alive = [k for k in range(1, bond.links + 1) if k not in self.cut[node]]
         if not alive:
             return

@@ -97,10 +97,18 @@ class Faults:
 
     def steal(self, nodes: list[int], share: float) -> Callable[[], None]:
         """Take a share of the processor time of nodes; what is returned gives it back."""
-        agents, journal, still = self.swarm.agents, self.swarm.journal, self.swarm.table.stands_still(share)
+        agents, journal, still = (
+            self.swarm.agents,
+            self.swarm.journal,
+            self.swarm.table.stands_still(share),
+        )
         if still:  # for requests, too
             share = 1
-        pools = {id(pool[node]): pool[node] for node in nodes for pool in (agents.cores, agents.computing)}
+        pools = {
+            id(pool[node]): pool[node]
+            for node in nodes
+            for pool in (agents.cores, agents.computing)
+        }
         before = [(cores, cores.cores) for cores in pools.values()]
         for cores, count in before:
             cores.change(count * max(1e-6, 1 - share))

@@ -39,11 +39,15 @@ class Operations:
             self.swarm.log("no target", f"{verb} {target}")
         return node
 
-    def mark(self, text: str, struck: frozenset[int] = frozenset(), counts: tuple[str, ...] = ()) -> None:
+    def mark(
+        self, text: str, struck: frozenset[int] = frozenset(), counts: tuple[str, ...] = ()
+    ) -> None:
         """The clock of an operation."""
         self.swarm.log("operation", text)
         self.swarm.clock.begin(
-            Mark(text, self.env.now, counts=counts, away=struck, finishes=bool(counts) and not struck)
+            Mark(
+                text, self.env.now, counts=counts, away=struck, finishes=bool(counts) and not struck
+            )
         )
 
 
@@ -53,7 +57,12 @@ def _drain(operations: Operations, operation: Operation) -> Steps:
     if node is None:
         return
     hit = sorted(
-        {task.service for name in swarm.services for task in swarm.running(name) if task.node == node}
+        {
+            task.service
+            for name in swarm.services
+            for task in swarm.running(name)
+            if task.node == node
+        }
     )
     operations.mark(f"drain {target}", frozenset([node]), tuple(hit))
     yield from swarm.raft.commit()
@@ -120,7 +129,9 @@ def _update(operations: Operations, operation: Operation) -> Steps:
 def _rollback(operations: Operations, operation: Operation) -> Steps:
     swarm, name = operations.swarm, operation.rollback or ""
     operations.mark(f"rollback {name}", counts=(name,))
-    if swarm.services[name].previous is not None:  # else no task is replaced, and none is waited for
+    if (
+        swarm.services[name].previous is not None
+    ):  # else no task is replaced, and none is waited for
         swarm.clock.marks[-1].tasks = tuple(swarm.running(name))
     yield from swarm.updater.rollback(name)
 
@@ -157,7 +168,9 @@ def _endpoints(operations: Operations, operation: Operation) -> Steps:
     swarm = operations.swarm
     for container, network in (operation.connect or operation.disconnect or {}).items():
         node = swarm.model.tasks[container].node
-        if swarm.underlay.lives(node.index) or (operation.disconnect is not None and swarm.forces()):
+        if swarm.underlay.lives(node.index) or (
+            operation.disconnect is not None and swarm.forces()
+        ):
             yield from swarm.attach(container, network, operation.connect is not None)
         else:
             swarm.log("no target", f"{operation.verb} {container}", f"{node.name} does not answer")

@@ -111,7 +111,9 @@ class Power:
         share = self.swarm.chance.uniform(
             name, "certificate", table.cert_renewal_least, table.cert_renewal_most
         )
-        renewed_after_ps = max(0.0, share * (valid_ps + table.cert_backdate_ps) - table.cert_backdate_ps)
+        renewed_after_ps = max(
+            0.0, share * (valid_ps + table.cert_backdate_ps) - table.cert_backdate_ps
+        )
         age_ps = self.swarm.chance.uniform(name, "certificate", 0, renewed_after_ps)
         return self.swarm.env.now + valid_ps - round(age_ps)
 
@@ -156,6 +158,12 @@ class Power:
     def told(self, nodes: Iterable[int]) -> str:
         """In brackets, how many of these nodes are back and in no swarm; empty for none."""
         reasons = Counter(self.kept_out[node] for node in nodes if node in self.kept_out)
-        words = {LOCKED: "locked until somebody types the key", EXPIRED: "kept out by expired certificates"}
-        told = [f"{count} {'is' if count == 1 else 'are'} {words[why]}" for why, count in reasons.items()]
+        words = {
+            LOCKED: "locked until somebody types the key",
+            EXPIRED: "kept out by expired certificates",
+        }
+        told = [
+            f"{count} {'is' if count == 1 else 'are'} {words[why]}"
+            for why, count in reasons.items()
+        ]
         return f" ({', '.join(told)})" if told else ""

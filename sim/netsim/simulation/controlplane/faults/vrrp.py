@@ -105,7 +105,9 @@ class Vrrp:
         self.luck = swarm.chance.arrays("vrrp")
         now = self.env.now
         names = swarm.model.entry_nodes()
-        self.routers = [self._router(self.underlay.index[name], words.priority(name)) for name in names]
+        self.routers = [
+            self._router(self.underlay.index[name], words.priority(name)) for name in names
+        ]
         self.stopped: set[int] = set()  # nodes that shut down in order, and keepalived with them
         self._woken = self.env.event()
         self._rested: int | None = None  # since when nothing has been simulated
@@ -187,7 +189,11 @@ class Vrrp:
         master = masters[0]
         for router in self.routers:
             outranks = not self.words.nopreempt and self._rank(router) > self._rank(master)
-            if router.again < NEVER_PS or (router is not master and router.state != State.BACKUP) or outranks:
+            if (
+                router.again < NEVER_PS
+                or (router is not master and router.state != State.BACKUP)
+                or outranks
+            ):
                 return False
             if any(not script.good or script.row for script in router.scripts):
                 return False
@@ -207,7 +213,9 @@ class Vrrp:
         last = master.due - self.words.advert_int
         for router in self.routers:
             if router is not master and last > rested:
-                router.due = last + self.underlay.base_ps + master_down_ps(self.words, self.priority(router))
+                router.due = (
+                    last + self.underlay.base_ps + master_down_ps(self.words, self.priority(router))
+                )
 
     def _due(self, router: Router) -> None:
         """What a node does now, if anything."""
@@ -342,7 +350,10 @@ class Vrrp:
         ):
             self.env.process(
                 self._arrives(
-                    node, int(underlay.base_ps + underlay.delay_ps[SENDS, node] + underlay.queue_ps[node])
+                    node,
+                    int(
+                        underlay.base_ps + underlay.delay_ps[SENDS, node] + underlay.queue_ps[node]
+                    ),
                 )
             )
         self._settle()

@@ -87,7 +87,9 @@ class Attachments:
         if self.all_remember:
             return []
         subjects, beliefs = self._beliefs()
-        lost: list[int] = subjects[present[subjects] & beliefs[field][:, present].any(axis=1)].tolist()
+        lost: list[int] = subjects[
+            present[subjects] & beliefs[field][:, present].any(axis=1)
+        ].tolist()
         return lost
 
     def missing(self, present: Bools) -> bool:

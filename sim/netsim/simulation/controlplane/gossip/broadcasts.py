@@ -64,9 +64,16 @@ def broadcasts(
     """Empty queues, from which no message is sent more than so many times; ``key``: of their chance."""
     nodes, per_packet = len(sent_bits) - 1, max(1, packet_bytes // message_bytes)
     return Broadcasts(
-        Counts.one(message_bytes=message_bytes), Draws.one(key=key), np.zeros((nodes, 0), np.int8), np.zeros((nodes, max_times + 1), np.int64),
-        np.zeros(nodes, np.int64), np.zeros(per_packet, np.int64), np.zeros(per_packet, np.int64), Delayed.array(0), sent_bits,
-    )  # fmt: skip
+        Counts.one(message_bytes=message_bytes),
+        Draws.one(key=key),
+        np.zeros((nodes, 0), np.int8),
+        np.zeros((nodes, max_times + 1), np.int64),
+        np.zeros(nodes, np.int64),
+        np.zeros(per_packet, np.int64),
+        np.zeros(per_packet, np.int64),
+        Delayed.array(0),
+        sent_bits,
+    )
 
 
 def longer(array: Any, length: int, axis: int = 0) -> Any:

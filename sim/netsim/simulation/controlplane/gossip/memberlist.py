@@ -25,7 +25,15 @@ from netsim.simulation.controlplane.gossip.broadcasts import (
 )
 from netsim.simulation.controlplane.gossip.draws import arrives
 from netsim.simulation.controlplane.gossip.traffic import push_pull_ps
-from netsim.simulation.controlplane.gossip.views import ALIVE, BURIED, DEAD, FAR, NOBODY, REMEMBERED, UNBURIED
+from netsim.simulation.controlplane.gossip.views import (
+    ALIVE,
+    BURIED,
+    DEAD,
+    FAR,
+    NOBODY,
+    REMEMBERED,
+    UNBURIED,
+)
 from netsim.simulation.controlplane.reachability import Bools, Ints, delay
 
 if TYPE_CHECKING:
@@ -56,7 +64,9 @@ def gossip_to_others(gossip, node, now):
     rules, draws = gossip.rules, gossip.queues.draws
     for place in range(views.choose(gossip, draws, node, REMEMBERED, rules.gossip_nodes, now)):
         other = gossip.chosen[place]
-        takes_ps = delay(gossip.links, node, other) if arrives(gossip.links, draws, node, other) else FAR
+        takes_ps = (
+            delay(gossip.links, node, other) if arrives(gossip.links, draws, node, other) else FAR
+        )
         suspicion.send(gossip, node, other, rules.datagram_bytes, takes_ps, now)
 
 
@@ -73,7 +83,9 @@ def deliver_delayed(gossip, now):
 def step(gossip, own, now):
     """What is due on all nodes; ``own``: those whose tick it is, in their order."""
     queues, members, live = gossip.queues, gossip.members, gossip.links.live
-    if not has_room(queues, slots_needed(gossip), len(own) * (gossip.rules.gossip_nodes + PROBE_PACKETS)):
+    if not has_room(
+        queues, slots_needed(gossip), len(own) * (gossip.rules.gossip_nodes + PROBE_PACKETS)
+    ):
         return NO_ROOM
     deliver_delayed(gossip, now)
     for k in range(len(own)):
@@ -116,7 +128,9 @@ def quiet(gossip):
         own = gossip.members[node]
         if gossip.links.live[node] and gossip.queues.waiting[node] > 0:
             return False
-        if push_pull.under_way(gossip, node, own.join) or push_pull.under_way(gossip, node, own.push):
+        if push_pull.under_way(gossip, node, own.join) or push_pull.under_way(
+            gossip, node, own.push
+        ):
             return False
     return gossip.queues.counts.delayed == 0 and views.agree(gossip, gossip.links.live)
 
@@ -126,9 +140,13 @@ def _rules(table: SwarmTable, count: int) -> tuple[views.Rules, Ints, Ints, Ints
     """Of a swarm of so many: what `views.Gossip` begins and ends with."""
     named = {name: getattr(table, name) for name in views.Rules.FIELDS if hasattr(table, name)}
     rules = views.Rules.one(
-        **named, push_ps=push_pull_ps(table.push_pull_ps, count), round_length=probes.round_length(count)
+        **named,
+        push_ps=push_pull_ps(table.push_pull_ps, count),
+        round_length=probes.round_length(count),
     )
-    transmissions = np.array([retransmits(table.retransmit_multiplier, size) for size in range(count + 1)])
+    transmissions = np.array(
+        [retransmits(table.retransmit_multiplier, size) for size in range(count + 1)]
+    )
     multipliers = table.suspicion_multiplier, table.suspicion_most_multiplier
     return rules, transmissions, *suspicion.suspicions(*multipliers, count, table.probe_ps)
 
@@ -138,18 +156,37 @@ class Memberlist:
 
     def __init__(self, swarm: Swarm) -> None:
         self.swarm = swarm
-        self.env, self.table, self.underlay, self.ticks = swarm.env, swarm.table, swarm.underlay, swarm.ticks
+        self.env, self.table, self.underlay, self.ticks = (
+            swarm.env,
+            swarm.table,
+            swarm.underlay,
+            swarm.ticks,
+        )
         table, count = swarm.table, len(self.underlay.names)
         rules, transmissions, wanted, lasts_ps = _rules(table, count)
         queues = broadcasts(
-            swarm.chance.key("memberlist", "packets"), swarm.traffic.sent_bits, int(transmissions[-1]), table.member_packet_bytes, table.member_message_bytes
-        )  # fmt: skip
+            swarm.chance.key("memberlist", "packets"),
+            swarm.traffic.sent_bits,
+            int(transmissions[-1]),
+            table.member_packet_bytes,
+            table.member_message_bytes,
+        )
         queues.counts.messages = 1  # see `views`
         self.nodes = self._nodes(count, rules.push_ps)
         self.gossip = views.Gossip(
-            rules, self.underlay.links, queues, self.nodes, np.zeros(count, np.int64), np.zeros(count + 1, np.int64), views.Belief.array(1, count),
-            np.zeros(count + 1, np.bool_), np.zeros(max(table.gossip_nodes, table.indirect_checks), np.int64), transmissions, wanted, lasts_ps,
-        )  # fmt: skip
+            rules,
+            self.underlay.links,
+            queues,
+            self.nodes,
+            np.zeros(count, np.int64),
+            np.zeros(count + 1, np.int64),
+            views.Belief.array(1, count),
+            np.zeros(count + 1, np.bool_),
+            np.zeros(max(table.gossip_nodes, table.indirect_checks), np.int64),
+            transmissions,
+            wanted,
+            lasts_ps,
+        )
         self.awake, self.rests = False, 0
         self.quiet_since = self.env.now
 
@@ -159,7 +196,10 @@ class Memberlist:
         shares = self.swarm.chance.arrays("memberlist").random((3, count))
         ticks = (shares[0] * (table.probe_ps // table.gossip_ps)).astype(np.int64)
         nodes["probe"]["next_ps"] = (
-            now - now % table.gossip_ps + ticks * table.gossip_ps + self.ticks.step * self.ticks.step_ps
+            now
+            - now % table.gossip_ps
+            + ticks * table.gossip_ps
+            + self.ticks.step * self.ticks.step_ps
         )
         nodes["join"]["next_ps"] = now + shares[1] * table.reconnect_ps
         nodes["push"]["next_ps"] = now + shares[2] * push_ps
@@ -187,7 +227,9 @@ class Memberlist:
             return
         self.awake, nodes, rules = True, self.nodes, self.gossip.rules
         # Each probe of the quiet time was answered, and all stand anywhere in their intervals.
-        nodes["score"] -= np.minimum(nodes["score"], (self.env.now - self.quiet_since) // rules.probe_ps)
+        nodes["score"] -= np.minimum(
+            nodes["score"], (self.env.now - self.quiet_since) // rules.probe_ps
+        )
         nodes["probe"]["asked"] = NOBODY
         for what, every_ps in (
             ("probe", rules.probe_ps),
@@ -216,7 +258,9 @@ class Memberlist:
         times = int(gossip.transmissions[own.cluster_size])
         enqueue(gossip.queues, node, slot, times)
         self.wake()
-        return min(self.table.leave_timeout_ps, -(-times // self.table.gossip_nodes) * self.table.gossip_ps)
+        return min(
+            self.table.leave_timeout_ps, -(-times // self.table.gossip_nodes) * self.table.gossip_ps
+        )
 
     def enrol(self, node: int) -> int:
         """A member is in the news: its slot."""
@@ -226,7 +270,9 @@ class Memberlist:
     def make_room(self, nodes: int) -> None:
         """For a step that is the tick of so many."""
         queues = with_room(
-            self.gossip.queues, slots_needed(self.gossip), nodes * (self.table.gossip_nodes + PROBE_PACKETS)
+            self.gossip.queues,
+            slots_needed(self.gossip),
+            nodes * (self.table.gossip_nodes + PROBE_PACKETS),
         )
         room = queues.left.shape[1]
         self.gossip = self.gossip._replace(queues=queues, beliefs=longer(self.gossip.beliefs, room))

@@ -46,7 +46,10 @@ class Table(NamedTuple):
 
 def hear(table, gossip, node, message, count):
     """A row gets to a node, which takes it if it knows its owner on the networks, and sends it on; how many are ``learnt`` then."""
-    if table.known[node, message] or views.belief(gossip, node, table.writes[message].owner).forgotten:
+    if (
+        table.known[node, message]
+        or views.belief(gossip, node, table.writes[message].owner).forgotten
+    ):
         return count
     table.known[node, message] = True
     broadcasts.enqueue(table.queues, node, message, gossip.transmissions[-1])
@@ -67,7 +70,9 @@ def send(table, gossip, node, count, now):
             if takes_ps <= rules.gossip_step_ps:
                 count = hear(table, gossip, other, message, count)
             else:
-                broadcasts.postpone(queues, now + takes_ps, other, message, table.writes[message].version)
+                broadcasts.postpone(
+                    queues, now + takes_ps, other, message, table.writes[message].version
+                )
     return count
 
 
@@ -79,7 +84,11 @@ def step(table, gossip, own, now):
         return NO_ROOM
     for k in range(queues.counts.delayed):
         one = queues.delayed[k]
-        if one.due_ps <= now and live[one.node] and one.version == table.writes[one.message].version:
+        if (
+            one.due_ps <= now
+            and live[one.node]
+            and one.version == table.writes[one.message].version
+        ):
             count = hear(table, gossip, one.node, one.message, count)
     broadcasts.forget_arrived(queues, now)
     for k in range(len(own)):
@@ -125,9 +134,15 @@ class NetworkDB:
         self.count = len(self.underlay.names)
         self.times = retransmits(constants.retransmit_multiplier, self.count)
         queues = broadcasts.broadcasts(
-            swarm.chance.key("networkdb", "packets"), swarm.traffic.sent_bits, self.times, constants.table_packet_bytes, constants.table_message_bytes
-        )  # fmt: skip
-        self.table = Table(queues, Write.array(0), np.zeros((self.count, 0), np.bool_), np.zeros(0, np.int64))
+            swarm.chance.key("networkdb", "packets"),
+            swarm.traffic.sent_bits,
+            self.times,
+            constants.table_packet_bytes,
+            constants.table_message_bytes,
+        )
+        self.table = Table(
+            queues, Write.array(0), np.zeros((self.count, 0), np.bool_), np.zeros(0, np.int64)
+        )
         shares = swarm.chance.arrays("networkdb").random(self.count)
         self.next_sync = self.env.now + (shares * constants.bulk_sync_ps).astype(np.int64)
         self._soonest_sync = self.env.now

@@ -8,7 +8,15 @@ import math
 from netsim.simulation.controlplane.gossip.broadcasts import count_sent
 from netsim.simulation.controlplane.gossip.draws import arrives, below, random
 from netsim.simulation.controlplane.gossip.suspicion import send, suspect, tell
-from netsim.simulation.controlplane.gossip.views import DEAD, FAR, LIVING, NOBODY, SUSPECT, belief, choose
+from netsim.simulation.controlplane.gossip.views import (
+    DEAD,
+    FAR,
+    LIVING,
+    NOBODY,
+    SUSPECT,
+    belief,
+    choose,
+)
 from netsim.simulation.controlplane.reachability import both, delay, kept, round_trip
 
 
@@ -26,13 +34,25 @@ def next_member(gossip, node):
     memberlist shuffles its list for each round. Here the order is a random start and stride through a prime number of places, so that it needs no memory; any two
     members are as likely at any two places as in a shuffled list (Carter and Wegman, JCSS 18, 1979).
     """
-    probe, length, draws = gossip.members[node].probe, gossip.rules.round_length, gossip.queues.draws
+    probe, length, draws = (
+        gossip.members[node].probe,
+        gossip.rules.round_length,
+        gossip.queues.draws,
+    )
     for _ in range(2 * length if gossip.members[node].cluster_size > 1 else 0):
         if probe.left == 0:
-            probe.first, probe.stride, probe.left = below(draws, length), 1 + below(draws, length - 1), length
+            probe.first, probe.stride, probe.left = (
+                below(draws, length),
+                1 + below(draws, length - 1),
+                length,
+            )
         probe.left -= 1
         member = (probe.first + probe.left * probe.stride) % length
-        if member < len(gossip.slot) and member != node and belief(gossip, node, member).state != DEAD:
+        if (
+            member < len(gossip.slot)
+            and member != node
+            and belief(gossip, node, member).state != DEAD
+        ):
             return member
     return NOBODY
 
@@ -101,8 +121,13 @@ def pursue(gossip, node, now):
     if probe.reached:
         well(own)
     else:
-        own.score, probe.asked = min(gossip.rules.awareness_most - 1, own.score + probe.missing_nacks), NOBODY
-        suspect(gossip, node, member, belief(gossip, node, member).incarnation, node, probe.decided_ps)
+        own.score, probe.asked = (
+            min(gossip.rules.awareness_most - 1, own.score + probe.missing_nacks),
+            NOBODY,
+        )
+        suspect(
+            gossip, node, member, belief(gossip, node, member).incarnation, node, probe.decided_ps
+        )
 
 
 def answered(gossip, a, b):
@@ -126,7 +151,9 @@ def ask_others(gossip, node, now):
         if not there or back_ps + rules.probe_timeout_ps > probe.decided_ps:
             probe.missing_nacks += 1
         if there and answered(gossip, other, probe.asked):
-            probe.answered_ps = min(probe.answered_ps, back_ps + round_trip(gossip.links, other, probe.asked))
+            probe.answered_ps = min(
+                probe.answered_ps, back_ps + round_trip(gossip.links, other, probe.asked)
+            )
 
 
 def by_tcp(gossip, node, now):

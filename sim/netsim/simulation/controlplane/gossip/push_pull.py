@@ -65,8 +65,14 @@ def go_on(gossip, node, connection, joins, now):
 def redial(gossip, node, connection, now):
     """A connection is tried again, until it is given up: first by repeated SYNs, after twice as long each time, and when ARP has forgotten who is meant, as soon
     as that is found again, which is asked once a second."""
-    forgotten = now >= belief(gossip, node, connection.peer).suspected_ps + gossip.rules.neighbour_ps
-    wait_ps = gossip.rules.redial_ps if forgotten or connection.waited_ps == 0 else 2 * connection.waited_ps
+    forgotten = (
+        now >= belief(gossip, node, connection.peer).suspected_ps + gossip.rules.neighbour_ps
+    )
+    wait_ps = (
+        gossip.rules.redial_ps
+        if forgotten or connection.waited_ps == 0
+        else 2 * connection.waited_ps
+    )
     if gossip.links.live[node] and now + wait_ps <= connection.until_ps:
         connection.due_ps, connection.waited_ps = now + wait_ps, wait_ps
 
@@ -81,7 +87,11 @@ def merge(gossip, node, peer, now):
     """Whom a peer knows to be alive, with a newer incarnation, is alive for the node; whom it suspects or holds for dead becomes a suspect (ML state.go mergeState).
     The node learns who is on the networks, too, but not of whom it holds for dead."""
     for slot in range(1, gossip.queues.counts.messages):
-        member, held, told = gossip.subject[slot], gossip.beliefs[slot, node], gossip.beliefs[slot, peer]
+        member, held, told = (
+            gossip.subject[slot],
+            gossip.beliefs[slot, node],
+            gossip.beliefs[slot, peer],
+        )
         if member == node:
             if told.state != ALIVE:
                 refute(gossip, node, told.incarnation)

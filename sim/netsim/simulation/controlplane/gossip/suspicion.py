@@ -58,7 +58,12 @@ def suspicions(multiplier: int, most: int, members: int, probe_ps: int) -> tuple
 
 def spread(gossip, node, member):
     """A node begins to tell others what it now believes of a member."""
-    enqueue(gossip.queues, node, gossip.slot[member], gossip.transmissions[gossip.members[node].cluster_size])
+    enqueue(
+        gossip.queues,
+        node,
+        gossip.slot[member],
+        gossip.transmissions[gossip.members[node].cluster_size],
+    )
 
 
 def has_accused(held, accuser):

@@ -24,7 +24,9 @@ if TYPE_CHECKING:
 class Ticks:
     """The nodes' clocks. ``step``: which one of a tick's steps is each node's."""
 
-    def __init__(self, env: Environment, luck: np.random.Generator, count: int, table: SwarmTable) -> None:
+    def __init__(
+        self, env: Environment, luck: np.random.Generator, count: int, table: SwarmTable
+    ) -> None:
         self.env = env
         self.step_ps, self.tick_ps = table.gossip_step_ps, table.gossip_ps
         steps = self.tick_ps // self.step_ps
@@ -35,7 +37,8 @@ class Ticks:
         self._now = [(own[k], k == used[0]) for k in range(steps)]
         #: From the begin of each step to the next one that is some node's.
         self._gap_ps = [
-            ([*used, used[0] + steps][bisect_right(used, k)] - k) * self.step_ps for k in range(steps)
+            ([*used, used[0] + steps][bisect_right(used, k)] - k) * self.step_ps
+            for k in range(steps)
         ]
 
     def now(self) -> tuple[Ints, bool]:

@@ -89,7 +89,9 @@ def row_rates(lines: ControlLinks, sends: Floats, receives: Floats) -> Floats:
     return passing
 
 
-def taken(lines: ControlLinks, names: list[str], row: int, rate_bps: int, at_ps: int) -> Iterator[Change]:
+def taken(
+    lines: ControlLinks, names: list[str], row: int, rate_bps: int, at_ps: int
+) -> Iterator[Change]:
     """A row of transmitters carries so much besides the load from then on."""
     if row < 2 * lines.count:
         way = LinkState(direction="sends" if row < lines.count else "receives")
@@ -186,7 +188,11 @@ class Traffic:
         tick_ps = self.table.gossip_ps
         while self.sent_bits[-1] or self._owes:
             # What a row of transmitters gets is no more than what all have sent.
-            if self._owes or not self._usual or self.sent_bits[-1] * PS_PER_S >= self._heeded_bps * tick_ps:
+            if (
+                self._owes
+                or not self._usual
+                or self.sent_bits[-1] * PS_PER_S >= self._heeded_bps * tick_ps
+            ):
                 self.sends += self.sent_bits[:-1]
                 self.receives += self.sent_bits[-1] / self.lines.count
                 now = np.minimum(self._owed, self._most)

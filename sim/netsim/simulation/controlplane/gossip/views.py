@@ -205,6 +205,8 @@ def agree(gossip, present):
         if slot == 0 and present[member]:
             continue
         for node in range(len(present)):
-            if present[node] and gossip.beliefs[slot, node].state != (ALIVE if present[member] else DEAD):
+            if present[node] and gossip.beliefs[slot, node].state != (
+                ALIVE if present[member] else DEAD
+            ):
                 return False
     return True

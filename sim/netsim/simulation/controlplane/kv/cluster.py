@@ -36,16 +36,29 @@ class Cluster(Swarm):
         self.spec: ClusterStore = spec
         self.times = store_table(spec.kind)
         super().__init__(model, seed, replication)
-        self.overlays = {name for name, plan in model.addresses.items() if plan.driver.scope == "swarm"}
+        self.overlays = {
+            name for name, plan in model.addresses.items() if plan.driver.scope == "swarm"
+        }
         self.voters, self.apart = spec.kind, frozenset(self.raft.peers)
-        self.addresses, self.watches, self.sandboxes = Addresses(self), Watches(self), Sandboxes(self)
-        self.telling: Counter[int] = Counter()  # of each node, the names of which it has not heard yet
+        self.addresses, self.watches, self.sandboxes = (
+            Addresses(self),
+            Watches(self),
+            Sandboxes(self),
+        )
+        self.telling: Counter[int] = (
+            Counter()
+        )  # of each node, the names of which it has not heard yet
 
     def _table(self) -> SwarmTable:
         store = self.times
-        return replace(super()._table(), tick_ps=store.tick_ps, election_ticks=store.election_ticks,
-                       election_spread=store.election_spread, campaign_ticks=store.campaign_ticks,
-                       lease_ticks=store.lease_ticks)  # fmt: skip
+        return replace(
+            super()._table(),
+            tick_ps=store.tick_ps,
+            election_ticks=store.election_ticks,
+            election_spread=store.election_spread,
+            campaign_ticks=store.campaign_ticks,
+            lease_ticks=store.lease_ticks,
+        )
 
     def _voters(self) -> list[int]:
         names = self.scenario.store_nodes()
@@ -80,14 +93,20 @@ class Cluster(Swarm):
         super().node_down(node)
         there = [one.name for one in self.alone.on(node) if one.networks & self.overlays]
         for mark in [m for m in self.clock.marks if node in m.struck][-1:] if there else ():
-            why = f"{' and '.join(there)} keeps name and address, until docker network disconnect -f"
+            why = (
+                f"{' and '.join(there)} keeps name and address, until docker network disconnect -f"
+            )
             mark.cause = Cause("endpoints_stay", there[0], why)
 
     def node_ready(self, node: int) -> None:
         """It has its endpoints still."""
         super().node_ready(node)
         for mark in self.clock.marks:
-            if node in mark.struck and mark.cause is not None and mark.cause.code == "endpoints_stay":
+            if (
+                node in mark.struck
+                and mark.cause is not None
+                and mark.cause.code == "endpoints_stay"
+            ):
                 mark.cause = None
 
     def shaken(self) -> None:
@@ -101,10 +120,14 @@ class Cluster(Swarm):
     def forces(self) -> bool:
         """`docker network disconnect -f` works from any host."""
         return any(
-            self.dispatcher.reachable(k) for k in range(len(self.underlay.names)) if k not in self.apart
+            self.dispatcher.reachable(k)
+            for k in range(len(self.underlay.names))
+            if k not in self.apart
         )
 
-    def attach(self, container: str, network: str, present: bool) -> Generator[simpy.Event, object, None]:
+    def attach(
+        self, container: str, network: str, present: bool
+    ) -> Generator[simpy.Event, object, None]:
         """A container joins or leaves a network: first in the store, or not at all."""
         node, env = self.model.tasks[container].node.index, self.env
         verb = "connect" if present else "disconnect"
@@ -120,7 +143,8 @@ class Cluster(Swarm):
             if env.now >= until and not self.dispatcher.reachable(node):
                 cut_off = f"{self.underlay.names[node]} does not reach it"
                 self._refuse(
-                    mark, self.obstacles.no_majority() or Cause("unreachable", self.spec.kind, cut_off)
+                    mark,
+                    self.obstacles.no_majority() or Cause("unreachable", self.spec.kind, cut_off),
                 )
                 return
         yield from self.raft.commit()
@@ -129,7 +153,9 @@ class Cluster(Swarm):
         yield env.timeout(self.times.connect_ps if present else 0)
         self.alone.attached(container, network, present)
         self.endpoint(container, network, present)
-        yield env.timeout(self.times.join_ps if present else 0)  # others know its name before it is there
+        yield env.timeout(
+            self.times.join_ps if present else 0
+        )  # others know its name before it is there
         self.log(f"{verb}ed", container, network)
         misled = self.addresses.misled(container, network) if present else None
         if misled:
@@ -172,7 +198,9 @@ class Cluster(Swarm):
                 told = place if present and other not in misled else None
                 self.env.process(self._watched(other, number, told))
 
-    def _watched(self, node: int, number: int, place: int | None) -> Generator[simpy.Event, object, None]:
+    def _watched(
+        self, node: int, number: int, place: int | None
+    ) -> Generator[simpy.Event, object, None]:
         """An engine that watches the store hears of a name. Who uses it before Serf has told the address asks for it: the
         query goes from engine to engine as any gossip, the answer comes at once."""
         self.telling[node] += 1
@@ -186,6 +214,10 @@ class Cluster(Swarm):
         if place is None:
             return
         rounds = max(1, math.ceil(math.log(len(self.underlay.names), 1 + self.table.gossip_nodes)))
-        first = self.chance.uniform(self.underlay.names[node], "peer lookup", 0, self.table.gossip_ps)
-        yield self.env.timeout(round(first) + (rounds - 1) * self.table.gossip_ps + 2 * self.underlay.base_ps)
+        first = self.chance.uniform(
+            self.underlay.names[node], "peer lookup", 0, self.table.gossip_ps
+        )
+        yield self.env.timeout(
+            round(first) + (rounds - 1) * self.table.gossip_ps + 2 * self.underlay.base_ps
+        )
         self.journal.heard(place, [node], asked=True)

@@ -71,7 +71,9 @@ class Addresses:
     def mislead(self) -> bool:
         """Whether anybody who runs is not reached so."""
         return any(
-            self.misled(name, network) for network, held in self._held.items() for name in held.values()
+            self.misled(name, network)
+            for network, held in self._held.items()
+            for name in held.values()
         )
 
     def restarted(self, node: int) -> list[tuple[str, str]]:
@@ -98,7 +100,9 @@ class Watches:
         """Nodes, links or members of the store have changed."""
         underlay, cluster = self.cluster.underlay, self.cluster
         for node in set(range(len(underlay.names))) - cluster.apart - set(self._ended):
-            if underlay.lives(node) and not any(underlay.both(node, member) for member in cluster.apart):
+            if underlay.lives(node) and not any(
+                underlay.both(node, member) for member in cluster.apart
+            ):
                 self._ended[node] = cluster.env.event()
                 cluster.env.process(self._again(node))
 

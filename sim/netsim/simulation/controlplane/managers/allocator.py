@@ -59,7 +59,9 @@ class Allocator:
         for task, name in zip(tasks, names, strict=True):
             given = self.model.tasks[name].addresses
             self.held[task] = {name: as_number(given[name]) for name in shared if name in given}
-            self.here[task] = {self._place(p, task): as_number(given[p.name]) for p in own if p.name in given}
+            self.here[task] = {
+                self._place(p, task): as_number(given[p.name]) for p in own if p.name in given
+            }
         here = Counter(task.node for task in tasks if task.node is not None)
         for plan in plans:
             if plan.driver.balanced:

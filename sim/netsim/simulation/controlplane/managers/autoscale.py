@@ -71,9 +71,13 @@ class Watcher:
     """Reads what the rules of a scenario need of a data plane, and what requests take of memory in these ``processes``. ``model``: with
     the tasks that begin while the clock runs."""
 
-    def __init__(self, model: Model, processes: Sequence[Process], reactions: Sequence[Reaction]) -> None:
+    def __init__(
+        self, model: Model, processes: Sequence[Process], reactions: Sequence[Reaction]
+    ) -> None:
         self.scenario = scenario = model.scenario
-        self.filling = Filling(model, processes, [one for one in reactions if isinstance(one, Killed)])
+        self.filling = Filling(
+            model, processes, [one for one in reactions if isinstance(one, Killed)]
+        )
         self.rules = {
             name: spec.autoscale
             for name, spec in sorted(scenario.services.items())
@@ -88,15 +92,24 @@ class Watcher:
             name = ""
             if isinstance(one, Decision):
                 name = one.service
-                self.replicas[name], self.free_at[name] = one.replicas, one.at_ps + self.rules[name].cooldown
+                self.replicas[name], self.free_at[name] = (
+                    one.replicas,
+                    one.at_ps + self.rules[name].cooldown,
+                )
             self.settled = max(self.settled, (one.at_ps, name))
         self.before: dict[str, tuple[int, int]] = {}
 
-    def follow(self, plane: DataPlane, advance: Callable[[DataPlane, int], None]) -> Reaction | None:
+    def follow(
+        self, plane: DataPlane, advance: Callable[[DataPlane, int], None]
+    ) -> Reaction | None:
         """Let a data plane run from look to look (by ``advance``), until a rule decides what is not decided yet, or a process
         takes too much memory; None at the end of the measured period."""
         duration = self.scenario.duration
-        looks = {(at, name) for name, rule in self.rules.items() for at in range(0, duration, rule.interval)}
+        looks = {
+            (at, name)
+            for name, rule in self.rules.items()
+            for at in range(0, duration, rule.interval)
+        }
         looks |= {(at, "") for at in self.filling.looks(duration)}
         for at, name in sorted(looks):
             advance(plane, at)

@@ -14,7 +14,16 @@ if TYPE_CHECKING:
 class Session:
     """One agent's session. ``manager``: the node through which it talks, None without a session."""
 
-    __slots__ = ("backoff", "deadline", "epoch", "manager", "node", "registered", "watched", "weights")
+    __slots__ = (
+        "backoff",
+        "deadline",
+        "epoch",
+        "manager",
+        "node",
+        "registered",
+        "watched",
+        "weights",
+    )
 
     def __init__(self, node: int) -> None:
         self.node = node
@@ -61,9 +70,13 @@ class Dispatcher:
         swarm.raft.on_leader.append(self._leader_changed)
         for session in self.sessions:
             session.manager = self._choose(session)
-            first = self.chance.uniform(self.underlay.names[session.node], "heartbeat phase", 0, self.period)
+            first = self.chance.uniform(
+                self.underlay.names[session.node], "heartbeat phase", 0, self.period
+            )
             # The last heartbeat was a period before the next one.
-            session.deadline = self.env.now + round(first) + (self.table.grace_multiplier - 1) * self.period
+            session.deadline = (
+                self.env.now + round(first) + (self.table.grace_multiplier - 1) * self.period
+            )
             self._watch(session)
             self.env.process(self._beats(session, max(1, round(first))))
 
@@ -108,7 +121,9 @@ class Dispatcher:
             return False
         if self.swarm.raft.follows(session.manager) != lead:
             return False
-        return self.underlay.both(node, session.manager) and self.underlay.both(session.manager, lead)
+        return self.underlay.both(node, session.manager) and self.underlay.both(
+            session.manager, lead
+        )
 
     def _choose(self, session: Session) -> int:
         """Weighted random; its own manager is preferred; a failed one loses weight (remotes/remotes.go)."""
@@ -133,7 +148,9 @@ class Dispatcher:
 
     def _draw_period(self, node: int) -> int:
         least, most = (self.period + sign * self.table.heartbeat_epsilon_ps for sign in (-1, 1))
-        return max(1, round(self.chance.uniform(self.underlay.names[node], "heartbeat", least, most)))
+        return max(
+            1, round(self.chance.uniform(self.underlay.names[node], "heartbeat", least, most))
+        )
 
     def _beats(self, session: Session, first: int) -> Generator[simpy.Event, object, None]:
         """Heartbeats of one session until it breaks."""
@@ -180,7 +197,9 @@ class Dispatcher:
         there = self.swarm.streams.late("beat", *path)
         if there:
             yield self.env.timeout(min(there, patience))
-            gone = self.swarm.nodes[session.node].state == "down"  # its session is not known any more
+            gone = (
+                self.swarm.nodes[session.node].state == "down"
+            )  # its session is not known any more
             if there > patience or gone or not self.reachable(session.node):
                 return None
         period = self._heard(session)
@@ -193,7 +212,9 @@ class Dispatcher:
         """Session after session, with back-off, until one stands."""
         name = self.underlay.names[session.node]
         while session.epoch == epoch and self.underlay.lives(session.node):
-            yield self.env.timeout(max(1, round(self.chance.uniform(name, "backoff", 0, session.backoff))))
+            yield self.env.timeout(
+                max(1, round(self.chance.uniform(name, "backoff", 0, session.backoff)))
+            )
             session.backoff = min(
                 self.table.backoff_first_ps + 2 * session.backoff, self.table.backoff_most_ps
             )
@@ -203,7 +224,10 @@ class Dispatcher:
             # SYNs at 0, 1 and 3 s of an attempt that is given up after 5 s.
             given_up, wait = self.env.now + self.table.rpc_timeout_ps, self.table.redial_ps
             while not self.reachable(session.node) and self.env.now < given_up:
-                if self.underlay.both(session.node, manager) and self.swarm.raft.follows(manager) is None:
+                if (
+                    self.underlay.both(session.node, manager)
+                    and self.swarm.raft.follows(manager) is None
+                ):
                     break  # "The swarm does not have a leader", at once
                 yield self.env.timeout(min(wait, given_up - self.env.now))
                 wait *= 2

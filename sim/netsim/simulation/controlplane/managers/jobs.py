@@ -148,7 +148,11 @@ class Jobs:
     def _everywhere(self, service: ServiceRow, run: Iteration) -> None:
         """A task on each node that has none and has not had one; tasks on nodes that are down or drained are given up."""
         for task in sorted(run.active, key=lambda task: task.number):
-            if task.node is not None and self.swarm.nodes[task.node].invalid and task.state <= State.RUNNING:
+            if (
+                task.node is not None
+                and self.swarm.nodes[task.node].invalid
+                and task.state <= State.RUNNING
+            ):
                 run.active.discard(task)
                 self.swarm.want(task, State.SHUTDOWN)
         had = {

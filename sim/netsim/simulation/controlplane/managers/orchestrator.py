@@ -46,7 +46,9 @@ class Orchestrator:
             if not service.others(task):
                 self.swarm.journal.slot_gone(service.name, task.slot)
             return
-        if is_global and (task.node is None or self.swarm.nodes[task.node].invalid or service.others(task)):
+        if is_global and (
+            task.node is None or self.swarm.nodes[task.node].invalid or service.others(task)
+        ):
             return
         if not again:
             self.gives_up(task)
@@ -65,7 +67,9 @@ class Orchestrator:
     def restarts(self, service: ServiceRow, task: TaskRow) -> bool:
         """The restart policy: condition, attempts, window."""
         policy = service.spec.restart_policy
-        if policy.condition == "none" or (policy.condition == "on-failure" and task.state == State.COMPLETE):
+        if policy.condition == "none" or (
+            policy.condition == "on-failure" and task.state == State.COMPLETE
+        ):
             return False
         if not policy.max_attempts:
             return True
@@ -123,11 +127,17 @@ class Orchestrator:
             return
         load = Counter(t.node for tasks in slots.values() for t in tasks)
         order = sorted(
-            slots.values(), key=lambda tasks: (max(t.state == State.RUNNING for t in tasks), tasks[0].slot)
+            slots.values(),
+            key=lambda tasks: (max(t.state == State.RUNNING for t in tasks), tasks[0].slot),
         )
         for _ in range(len(slots) - replicas):
             most = max(
-                order, key=lambda tasks: (tasks[0].state != State.RUNNING, load[tasks[0].node], tasks[0].slot)
+                order,
+                key=lambda tasks: (
+                    tasks[0].state != State.RUNNING,
+                    load[tasks[0].node],
+                    tasks[0].slot,
+                ),
             )
             order.remove(most)
             for task in most:

@@ -104,9 +104,13 @@ class Raft:
         self.links = PeerLinks(swarm)
         self.snapshots = Snapshots(swarm)
         self.peers: dict[int, Peer] = {}
-        self.leading: list[Peer] = []  # who takes itself for the leader: of several, the newest term is right
+        self.leading: list[
+            Peer
+        ] = []  # who takes itself for the leader: of several, the newest term is right
         self.leaders_of: dict[int, int] = {}
-        self.slow: dict[int, float] = {}  # how many times as long a node's disk takes, and how much longer
+        self.slow: dict[
+            int, float
+        ] = {}  # how many times as long a node's disk takes, and how much longer
         self.late_ps: dict[int, int] = {}
         self.on_leader: list[Callable[[int | None], None]] = []
         for node in members:
@@ -156,7 +160,9 @@ class Raft:
         lead = self.leader
         if lead is None:
             return None
-        near = sum(self.links.usable(lead, node) and self.snapshots.counts(node) for node in self.peers)
+        near = sum(
+            self.links.usable(lead, node) and self.snapshots.counts(node) for node in self.peers
+        )
         return lead if near >= self.majority else None
 
     def elected(self, peer: Peer) -> None:
@@ -207,7 +213,9 @@ class Raft:
                 trips = sorted(
                     self._append(lead, node) + self._fsync(node)
                     for node in self.peers
-                    if node != lead and self.links.usable(lead, node) and self.snapshots.counts(node)
+                    if node != lead
+                    and self.links.usable(lead, node)
+                    and self.snapshots.counts(node)
                 )
                 needed = self.majority - 1
                 remote = trips[needed - 1] if needed else 0
@@ -265,7 +273,9 @@ class Raft:
             peer.active = {peer.node}
         for node in self.peers:
             if node != peer.node:
-                self._send(peer.node, node, partial(self._heard, leader=peer, term=peer.term, log=peer.log))
+                self._send(
+                    peer.node, node, partial(self._heard, leader=peer, term=peer.term, log=peer.log)
+                )
 
     def _heard(self, peer: Peer, leader: Peer, term: int, log: Log) -> None:
         """A leader's heartbeat at a peer, and the answer."""
@@ -297,7 +307,9 @@ class Raft:
         for node in self.peers:
             if node != peer.node:
                 self._send(
-                    peer.node, node, partial(self._asked, candidate=peer, term=peer.term, log=peer.log)
+                    peer.node,
+                    node,
+                    partial(self._asked, candidate=peer, term=peer.term, log=peer.log),
                 )
 
     def _asked(self, peer: Peer, candidate: Peer, term: int, log: Log) -> None:

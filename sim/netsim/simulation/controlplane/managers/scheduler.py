@@ -36,7 +36,9 @@ class Scheduler:
         self._counted.update(tasks)
         self._holding.update(tasks)
         for node, count in Counter(task.node for task in tasks if task.node is not None).items():
-            self.ranking.take(self.ranking.nodes[node], tasks[0].spec, self.here[tasks[0].service], count)
+            self.ranking.take(
+                self.ranking.nodes[node], tasks[0].spec, self.here[tasks[0].service], count
+            )
 
     def count(self, task: TaskRow) -> None:
         """A task is on its node; one that is no longer wanted counts there no more, but has its processors and ports until it
@@ -66,7 +68,8 @@ class Scheduler:
         if self._first is None:
             self._first = self.env.now
         wait = min(
-            self.table.scheduler_debounce_ps, self._first + self.table.scheduler_latest_ps - self.env.now
+            self.table.scheduler_debounce_ps,
+            self._first + self.table.scheduler_latest_ps - self.env.now,
         )
         self.env.process(self._later(self._turn, max(1, wait)))
 
@@ -105,7 +108,9 @@ class Scheduler:
         """The nodes that are as good as any for a task; none if it fits nowhere."""
         rows, here = self.swarm.nodes, self.here[task.service]
         candidates = allowed if task.node is None else [self.ranking.nodes[task.node]]
-        fitting = self.ranking.fitting([n for n in candidates if rows[n.index].valid], task.spec, here)
+        fitting = self.ranking.fitting(
+            [n for n in candidates if rows[n.index].valid], task.spec, here
+        )
         if not fitting:
             return []
         failing = self._failing(self.swarm.services[task.service], task.version)

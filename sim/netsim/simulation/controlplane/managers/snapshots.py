@@ -54,7 +54,9 @@ class Snapshots:
         rate_bps = list(self.swarm.model.nodes.values())[node if lead is None else lead].nic.rate
         takes_ps = round(self.size_bytes() * 8 / rate_bps * PS_PER_S)
         self.restoring[node] = now + takes_ps
-        self.swarm.log("snapshot sent", self.swarm.underlay.names[node], format_memory(self.size_bytes()))
+        self.swarm.log(
+            "snapshot sent", self.swarm.underlay.names[node], format_memory(self.size_bytes())
+        )
 
     def counts(self, node: int) -> bool:
         """Whether a manager that can be reached writes new entries to its log."""

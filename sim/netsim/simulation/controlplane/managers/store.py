@@ -72,7 +72,9 @@ class ServiceRow:
     failures: dict[tuple[int, int], list[int]] = field(default_factory=dict)
     updating: int = 0
     made: Counter[int] = field(default_factory=Counter)  # tasks so far, by slot
-    latest: dict[int, list[TaskRow]] = field(default_factory=dict)  # of each slot, those that may be runnable
+    latest: dict[int, list[TaskRow]] = field(
+        default_factory=dict
+    )  # of each slot, those that may be runnable
 
     def add(self, task: TaskRow) -> None:
         """One task more."""

@@ -55,7 +55,9 @@ class Updater:
         monitor = config.monitor if config.delay < config.monitor else config.delay + 10**12
         # A rollback leaves alone what the update had not reached (SK orchestrator/task.go IsTaskDirty).
         dirty = [
-            tasks for tasks in service.slots().values() if any(t.spec is not service.spec for t in tasks)
+            tasks
+            for tasks in service.slots().values()
+            if any(t.spec is not service.spec for t in tasks)
         ]
         total, fresh = len(dirty), []  # type: int, list[TaskRow]
         state = {"failed": False}

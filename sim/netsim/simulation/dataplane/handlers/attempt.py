@@ -20,7 +20,9 @@ def draw(run, kind, where, key, purpose, index=0):
     if kind == Kind.CONSTANT:
         return int(floats[where])
     stream = fold(key ^ run.chance ^ purpose, Tag.DRAW, index)
-    value = sample(kind, floats[where], floats[where + 1], floats[where + 2], floats[where + 3], stream, 0)
+    value = sample(
+        kind, floats[where], floats[where + 1], floats[where + 2], floats[where + 3], stream, 0
+    )
     return NEVER if value > LONGEST_PS else max(0, int(np.rint(value)))
 
 
@@ -58,7 +60,9 @@ def thread_of(run, attempt_id):
 def caller_of(run, attempt_id):
     """The thread of the worker that makes a call and waits for it; -1: nobody does, or it makes several at once."""
     attempt = run.attempts[attempt_id]
-    if attempt.kind != REQUEST or attempt.client < 0 or attempt.over:  # its request's row may be another's
+    if (
+        attempt.kind != REQUEST or attempt.client < 0 or attempt.over
+    ):  # its request's row may be another's
         return -1
     request = run.requests[attempt.request]
     if request.parent < 0 or run.clients[request.client].parallel:

@@ -5,14 +5,24 @@ from netsim.results.records.latency_components import NS, Part
 from netsim.results.records.run_record import Fate
 from netsim.simulation.dataplane.handlers import primitives as rows
 from netsim.simulation.dataplane.handlers.attempt import alive, server_of, thread_of
-from netsim.simulation.dataplane.handlers.connection_pool import give_up_slot, new_slot, spare_thread
+from netsim.simulation.dataplane.handlers.connection_pool import (
+    give_up_slot,
+    new_slot,
+    spare_thread,
+)
 from netsim.simulation.dataplane.handlers.cpu import start_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import take
 from netsim.simulation.dataplane.handlers.messages import begin_transfer, reaches_peer
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Content, Op
 from netsim.simulation.dataplane.handlers.requests import only_attempt, source, write_down
 from netsim.simulation.dataplane.handlers.skb import free_skb
-from netsim.simulation.dataplane.handlers.tcp_send import accepts, data_read, end_cost, pieces_of, ways_of
+from netsim.simulation.dataplane.handlers.tcp_send import (
+    accepts,
+    data_read,
+    end_cost,
+    pieces_of,
+    ways_of,
+)
 from netsim.simulation.dataplane.keys import Phase, Tag, fold
 from netsim.simulation.dataplane.tables import READ_BITS
 

@@ -8,7 +8,11 @@ from netsim.results.records.run_record import Fate
 from netsim.simulation.dataplane.handlers import primitives as rows
 from netsim.simulation.dataplane.handlers.attempt import server_of
 from netsim.simulation.dataplane.handlers.bulk import end_flow, is_flow
-from netsim.simulation.dataplane.handlers.connection_pool import forget_connection, give_up_slot, spare_thread
+from netsim.simulation.dataplane.handlers.connection_pool import (
+    forget_connection,
+    give_up_slot,
+    spare_thread,
+)
 from netsim.simulation.dataplane.handlers.cpu import new_thread, start_work
 from netsim.simulation.dataplane.handlers.link_faults import stands_in
 from netsim.simulation.dataplane.handlers.loop import no_room
@@ -84,7 +88,12 @@ def end_client(run, client_id, room, max_ended):
         return False
     for attempt_id in range(run.attempts.rows):
         attempt = run.attempts[attempt_id]
-        if attempt.refs > 0 and attempt.kind != DATAGRAM and attempt.client == client_id and not attempt.over:
+        if (
+            attempt.refs > 0
+            and attempt.kind != DATAGRAM
+            and attempt.client == client_id
+            and not attempt.over
+        ):
             if no_room(run, room, max_ended):
                 return False
             if is_flow(run, attempt_id):
@@ -200,7 +209,9 @@ def power_off(run, node_id):
         event = run.events[number]
         if event.where == NOWHERE:
             continue
-        if event.operation in (Op.LINK, Op.SOFTIRQ, Op.ARRIVED) and stands_in(run, event.a, node_id):
+        if event.operation in (Op.LINK, Op.SOFTIRQ, Op.ARRIVED) and stands_in(
+            run, event.a, node_id
+        ):
             event.operation = Op.LOST
     node = run.nodes[node_id]
     node.down = 1

@@ -96,7 +96,12 @@ def address(run, attempt_id):
     refused = attempt.looking_up < 0
     attempt.looking_up = 0
     cut = run.clients[client.answer].cut
-    if refused or cut & Cut.DNS or raced(run, attempt_id) == run.dns_tries or not name_known(run, attempt_id):
+    if (
+        refused
+        or cut & Cut.DNS
+        or raced(run, attempt_id) == run.dns_tries
+        or not name_known(run, attempt_id)
+    ):
         end(run, attempt_id, Fate.DNS)
         return True
     return connect(run, attempt_id)
@@ -176,4 +181,6 @@ def new_flow(run, client, via, number, ways_id):
         balancer = run.lists[client.balancers + via]
         towards = run.lists[client.towards + via]
     tables = tables_at(run.flow_table)
-    return steps.begin(tables, who, towards, source, balancer, client.first_port, client.ports, run.now)
+    return steps.begin(
+        tables, who, towards, source, balancer, client.first_port, client.ports, run.now
+    )

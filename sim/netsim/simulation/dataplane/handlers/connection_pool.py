@@ -106,7 +106,9 @@ def release_slot(run, client_id, slot_id, keep):
     while client.waiting.head >= 0:
         attempt_id = pop_front(run, client.waiting).first
         if not run.attempts[attempt_id].over:
-            push_held(run, Op.WITH_SLOT, attempt_id, slot_id, 0)  # which holds its row as the queue did
+            push_held(
+                run, Op.WITH_SLOT, attempt_id, slot_id, 0
+            )  # which holds its row as the queue did
             return
         release_attempt(run, attempt_id)
     slot.next = -1

@@ -50,7 +50,9 @@ def stretched(run, node_id, cost):
     """How long work that begins now takes on a machine that others use, too, or beside other hardware threads."""
     node = run.nodes[node_id]
     if node.smt > 0:
-        cost = longer(cost, smt_loss(min(busy_cores(run, node_id) + 1, node.cores), node.cores, node.smt))
+        cost = longer(
+            cost, smt_loss(min(busy_cores(run, node_id) + 1, node.cores), node.cores, node.smt)
+        )
     return cost if node.steal == 0 else longer(cost, node.steal)
 
 
@@ -281,7 +283,13 @@ def next_thread(run, core_id, thread_id=-1):
                 eevdf.sleep(core, thread)
                 key = fold(thread.key, Tag.THROTTLE, thread.core)
                 rows.at(
-                    run, (period + 1) * QUOTA_PERIOD_PS, Phase.FINISH, key, Op.ENQUEUE, core_id, thread_id
+                    run,
+                    (period + 1) * QUOTA_PERIOD_PS,
+                    Phase.FINISH,
+                    key,
+                    Op.ENQUEUE,
+                    core_id,
+                    thread_id,
                 )
                 thread_id = -1
                 continue

@@ -41,7 +41,11 @@ def look_up(run, attempt_id):
 
 def raced(run, attempt_id):
     """How many tries of a look-up are lost before an answer comes; all of them if the name stays unknown."""
-    race, key, lost = run.lookups[client_of(run, attempt_id).dns_cost].race, run.attempts[attempt_id].key, 0
+    race, key, lost = (
+        run.lookups[client_of(run, attempt_id).dns_cost].race,
+        run.attempts[attempt_id].key,
+        0,
+    )
     while race and lost < run.dns_tries and chance(run, key, RACE, lost) * PER_RACE < race:
         lost += 1
     return lost
@@ -71,7 +75,14 @@ def engine_answered(run, attempt_id, thread_id):
     wait += add_cost(run, attempt_id, Part.DNS_RETRY, raced(run, attempt_id) * run.dns_retry)
     if lookup.max_forwarded and outside:
         wait += forwarded(run, attempt_id, lookup, outside)
-    later(run, wait, Phase.FINISH, fold(run.attempts[attempt_id].key, Tag.LOOKUP, 0), Op.ADDRESS, attempt_id)
+    later(
+        run,
+        wait,
+        Phase.FINISH,
+        fold(run.attempts[attempt_id].key, Tag.LOOKUP, 0),
+        Op.ADDRESS,
+        attempt_id,
+    )
 
 
 def forwarded(run, attempt_id, lookup, takes):

@@ -8,7 +8,13 @@ from netsim.scenario.call_graph import chooses
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.handlers import message_queues, udp
 from netsim.simulation.dataplane.handlers import route_choice as chosen
-from netsim.simulation.dataplane.handlers.bulk import begin_flow, end_flow, flow_arrived, send_flow, skb_read
+from netsim.simulation.dataplane.handlers.bulk import (
+    begin_flow,
+    end_flow,
+    flow_arrived,
+    send_flow,
+    skb_read,
+)
 from netsim.simulation.dataplane.handlers.link_faults import elsewhere, troubled_link, turned_away
 from netsim.simulation.dataplane.handlers.opcodes import Op
 from netsim.simulation.dataplane.handlers.prefetch import look_ahead
@@ -115,8 +121,12 @@ def needed(scenario: Scenario) -> list[Unit]:
     """What a scenario will need, to be compiled beforehand. What is missing here is compiled when it is needed."""
     units = list(from_the_start(scenario).values())
     # Advice lets a node die, if there is another one.
-    if (scenario.changes or scenario.outside.loses or len(scenario.node_names()) > 1) and scenario.load:
+    if (
+        scenario.changes or scenario.outside.loses or len(scenario.node_names()) > 1
+    ) and scenario.load:
         units.append(trouble)
-    for scheduler in {service.ipvs.scheduler for service in scenario.services.values()} & set(dispatch.NAMES):
+    for scheduler in {service.ipvs.scheduler for service in scenario.services.values()} & set(
+        dispatch.NAMES
+    ):
         units += dispatch.units(scheduler).values()
     return units

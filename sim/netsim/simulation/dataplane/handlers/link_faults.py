@@ -42,7 +42,9 @@ def elsewhere(run, skb_id):
             return False
     elif skb.kind not in (Carried.SYN, Carried.UDP):
         return False
-    return run.links[link_before(run, skb_id)].node != run.entry_holder - 1 and from_outside(run, skb_id)
+    return run.links[link_before(run, skb_id)].node != run.entry_holder - 1 and from_outside(
+        run, skb_id
+    )
 
 
 def from_outside(run, skb_id):

@@ -21,9 +21,21 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import fill, worked
 from netsim.simulation.dataplane.handlers.nic_rx import receive
 from netsim.simulation.dataplane.handlers.nic_tx import link
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Content, Op, Serving, Status
-from netsim.simulation.dataplane.handlers.primitives import find_slice, free_row, push, push_held, release
+from netsim.simulation.dataplane.handlers.primitives import (
+    find_slice,
+    free_row,
+    push,
+    push_held,
+    release,
+)
 from netsim.simulation.dataplane.handlers.skb import datagram, next_visit, spend, untold
-from netsim.simulation.dataplane.handlers.tcp_handshake import NO_WAYS, balance_syn, hindered, launch, syn
+from netsim.simulation.dataplane.handlers.tcp_handshake import (
+    NO_WAYS,
+    balance_syn,
+    hindered,
+    launch,
+    syn,
+)
 from netsim.simulation.dataplane.handlers.tcp_loss import acked, thinned, timer
 from netsim.simulation.dataplane.handlers.tcp_send import paid, pump, start_transfer
 from netsim.simulation.dataplane.keys import Tag, fold
@@ -156,7 +168,9 @@ def rare(run, op, a, b, c):
     elif op == Op.DID_SERVER_TLS:
         worked(run, a)
         free_row(run, run.threads, b)
-        messages.begin_transfer(run, a, 1, run.tls_answer_bytes, Tag.HELLO_ANSWER, Content.HELLO_ANSWER)
+        messages.begin_transfer(
+            run, a, 1, run.tls_answer_bytes, Tag.HELLO_ANSWER, Content.HELLO_ANSWER
+        )
     elif op == Op.DID_CLIENT_TLS:
         worked(run, a)
         if alive(run, a):
@@ -185,7 +199,9 @@ def rare(run, op, a, b, c):
         request_id = call_at(run.bulk_code, run, op, a, b)
         if request_id >= 0:
             count(run, request_id)
-            run.open_requests -= run.requests[request_id].counted  # nobody waits for it at the end of a run
+            run.open_requests -= run.requests[
+                request_id
+            ].counted  # nobody waits for it at the end of a run
     elif op == Op.ABORT:
         if not run.transfers[a].sending:
             messages.release_writer(run, a)
@@ -218,7 +234,11 @@ def timed_out(run, fifo_id, due, key):
         return
     attempt_id = fifo.first
     fifo.time = NEVER
-    if attempt_id >= 0 and run.attempts[attempt_id].due == due and run.attempts[attempt_id].due_key == key:
+    if (
+        attempt_id >= 0
+        and run.attempts[attempt_id].due == due
+        and run.attempts[attempt_id].due_key == key
+    ):
         give_up(run, attempt_id)
     requests.look_at(run, fifo_id)
 
@@ -247,7 +267,11 @@ def softirq_visit(run, skb_id, visit_id):
         return True
     if visit.chooses and skb.kind in (Carried.SYN, Carried.UDP):
         is_syn = skb.kind == Carried.SYN
-        met = balance_syn(run, skb) if is_syn else call_at(run.datagram_code, run, Op.SOFTIRQ, skb_id, 0)
+        met = (
+            balance_syn(run, skb)
+            if is_syn
+            else call_at(run.datagram_code, run, Op.SOFTIRQ, skb_id, 0)
+        )
         if met == NO_WAYS:
             return False
         visit = next_visit(run, skb)

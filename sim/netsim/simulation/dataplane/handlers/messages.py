@@ -5,10 +5,21 @@ from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.conntrack.steps import reset, use
 from netsim.results.records.latency_components import Part
 from netsim.results.records.run_record import Fate
-from netsim.simulation.dataplane.handlers.attempt import alive, client_of, server_ended, server_of, thread_of
+from netsim.simulation.dataplane.handlers.attempt import (
+    alive,
+    client_of,
+    server_ended,
+    server_of,
+    thread_of,
+)
 from netsim.simulation.dataplane.handlers.connection_pool import spare_thread
 from netsim.simulation.dataplane.handlers.cpu import start_work
-from netsim.simulation.dataplane.handlers.latency_breakdown import add_cost, message_cost, stages_cost, take
+from netsim.simulation.dataplane.handlers.latency_breakdown import (
+    add_cost,
+    message_cost,
+    stages_cost,
+    take,
+)
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Content, Op, Peer, Serving
 from netsim.simulation.dataplane.handlers.primitives import push, release_transfer
 from netsim.simulation.dataplane.handlers.requests import message_ended
@@ -58,7 +69,9 @@ def send_request(run, attempt_id):
     client = client_of(run, attempt_id)
     thread_id = thread_of(run, attempt_id)
     if thread_id < 0 or client.request > run.send_buffer_bytes:
-        transfer_id = begin_transfer(run, attempt_id, 0, client.request, Tag.REQUEST, Content.REQUEST)
+        transfer_id = begin_transfer(
+            run, attempt_id, 0, client.request, Tag.REQUEST, Content.REQUEST
+        )
         run.transfers[transfer_id].thread = thread_id
         return
     conn_id = run.attempts[attempt_id].connection
@@ -68,7 +81,9 @@ def send_request(run, attempt_id):
 
 def record_cost(run, attempt_id, node_id, size):
     node = run.nodes[node_id]
-    return add_cost(run, attempt_id, Part.TLS_RECORD, node.tls_record + node.tls_record_fs * size // 1000)
+    return add_cost(
+        run, attempt_id, Part.TLS_RECORD, node.tls_record + node.tls_record_fs * size // 1000
+    )
 
 
 def transferred(run, transfer_id, skb_id):
@@ -105,7 +120,9 @@ def transferred(run, transfer_id, skb_id):
     elif kind == Content.HELLO:
         server_id = conn.server
         if server_id < 0:
-            begin_transfer(run, attempt_id, 1, run.tls_answer_bytes, Tag.HELLO_ANSWER, Content.HELLO_ANSWER)
+            begin_transfer(
+                run, attempt_id, 1, run.tls_answer_bytes, Tag.HELLO_ANSWER, Content.HELLO_ANSWER
+            )
             return
         node_id = run.servers[server_id].node
         cost = add_cost(run, attempt_id, Part.TLS_HANDSHAKE, run.nodes[node_id].tls)
@@ -118,7 +135,9 @@ def transferred(run, transfer_id, skb_id):
             return
         cost = add_cost(run, attempt_id, Part.TLS_HANDSHAKE, run.nodes[client.node].tls)
         route = run.routes[ways_of(run, conn_id).reply]
-        cost += stages_cost(run, attempt_id, route, route.first_recv, route.recvs, run.tls_answer_bytes)
+        cost += stages_cost(
+            run, attempt_id, route, route.first_recv, route.recvs, run.tls_answer_bytes
+        )
         start_work(run, thread_id, cost, Op.DID_CLIENT_TLS, attempt_id)
 
 
@@ -132,7 +151,9 @@ def reset_flow(run, conn_id):
 def send_reset(run, conn_id, key):
     """The server's kernel says that its end is gone."""
     route_id = ways_of(run, conn_id).request_ack
-    skb_id = new_skb(run, route_id, 0, key, run.connections[conn_id].hash, Carried.RESET, conn_id, 0, 0, 0)
+    skb_id = new_skb(
+        run, route_id, 0, key, run.connections[conn_id].hash, Carried.RESET, conn_id, 0, 0, 0
+    )
     onward(run, skb_id, run.now)
 
 

@@ -5,9 +5,22 @@ from netsim.network.path.stage import backlog_of
 from netsim.results.records.latency_components import Part
 from netsim.simulation.dataplane.handlers.cpu import softirq, stretched
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Content
-from netsim.simulation.dataplane.handlers.primitives import append, busy, came, dropped, pop_front, waited
+from netsim.simulation.dataplane.handlers.primitives import (
+    append,
+    busy,
+    came,
+    dropped,
+    pop_front,
+    waited,
+)
 from netsim.simulation.dataplane.handlers.run_queue import core_row
-from netsim.simulation.dataplane.handlers.skb import crowded_cost, onward, spend, spend_stages, visit_cost
+from netsim.simulation.dataplane.handlers.skb import (
+    crowded_cost,
+    onward,
+    spend,
+    spend_stages,
+    visit_cost,
+)
 from netsim.simulation.dataplane.tables import TURN_BITS
 
 

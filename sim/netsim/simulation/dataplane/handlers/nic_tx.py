@@ -12,7 +12,14 @@ from netsim.network.path.stage import lane
 from netsim.results.records.latency_components import Part
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.opcodes import Carried
-from netsim.simulation.dataplane.handlers.primitives import append, busy, came, dropped, pop_front, waited
+from netsim.simulation.dataplane.handlers.primitives import (
+    append,
+    busy,
+    came,
+    dropped,
+    pop_front,
+    waited,
+)
 from netsim.simulation.dataplane.handlers.skb import onward, spend
 from netsim.simulation.dataplane.handlers.tsq import leaves
 from netsim.simulation.dataplane.keys import Tag, fold
@@ -74,7 +81,9 @@ def ring_full(link, packets):
 
 def wait_for_credit(link, start, wire):
     """Picoseconds that an skb waits for burst credit, which is then used."""
-    credit, since = shaping.credit_now(link.credit, link.credit_since, start, link.baseline, link.max_credit)
+    credit, since = shaping.credit_now(
+        link.credit, link.credit_since, start, link.baseline, link.max_credit
+    )
     credit, since, wait = shaping.spend(credit, since, wire, link.baseline)
     if wait > 0 and link.credit_out == tables.NEVER:
         link.credit_out = start
@@ -178,7 +187,13 @@ def link(run, skb_id, visit_id, troubled):
     limits = link.limits
     over = no_room(run, link, wire)
     full = ring_full(link, packets)
-    if over and packets > 1 and not full and not limits & tables.LIMIT_SHARED and skb.kind == Carried.DATA:
+    if (
+        over
+        and packets > 1
+        and not full
+        and not limits & tables.LIMIT_SHARED
+        and skb.kind == Carried.DATA
+    ):
         over = not cut_short(run, skb_id, link, each)
         packets = skb.packets
         wire = max(skb.payload + packets * each, MIN_FRAME_BYTES * packets)

@@ -38,7 +38,9 @@ def look_ahead(run):
         event_id = memory[run.buckets.first + (word << 6 & NEAR - 1) + lowest_bit(bits)]
         bits &= bits - 1
         ask(run, run.events[event_id], 1, EVENT, event_id)
-    for place in range(run.heap.first, run.heap.first + W_HEAP * min(run.in_heap, HEAP_TOP), W_HEAP):
+    for place in range(
+        run.heap.first, run.heap.first + W_HEAP * min(run.in_heap, HEAP_TOP), W_HEAP
+    ):
         if memory[place] < run.looked_until:
             ask(run, run.events[memory[place + 2]], 1, EVENT, memory[place + 2])
     while done < run.asked:
@@ -58,7 +60,13 @@ def on_route(run, kind, n):
         op, a = event.operation, event.a
         ask(run, run.events[event.next], 1, EVENT, event.next if event.where == WHEEL else -1)
         if op <= Op.SOFTIRQ or op == Op.ARRIVED:
-            ask(run, run.skbs[a], 2, ARRIVED if op == Op.ARRIVED else AT_VISIT, a if op == Op.ARRIVED else n)
+            ask(
+                run,
+                run.skbs[a],
+                2,
+                ARRIVED if op == Op.ARRIVED else AT_VISIT,
+                a if op == Op.ARRIVED else n,
+            )
             prefetch(run.skb_parts[a], PART_LINES)
             prefetch(run.visit_rows[event.b], 2)
         elif op == Op.CORE_END:

@@ -201,7 +201,9 @@ def fill_slice(run):
     for station_id in range(run.stations.rows):
         station = run.stations[station_id]
         if station.busy != station.sliced:
-            run.slices_busy[station_id * run.slices + run.slice_now][0] += station.busy - station.sliced
+            run.slices_busy[station_id * run.slices + run.slice_now][0] += (
+                station.busy - station.sliced
+            )
             station.sliced = station.busy
 
 

@@ -89,7 +89,11 @@ def change_rate(run, link_id, share):
     move_units(run, -1, link_id, share)
     for transfer_id in range(run.transfers.rows):
         transfer = run.transfers[transfer_id]
-        if transfer.refs > 0 and transfer.leaving.head >= 0 and leaves_by(run, transfer_id, link_id):
+        if (
+            transfer.refs > 0
+            and transfer.leaving.head >= 0
+            and leaves_by(run, transfer_id, link_id)
+        ):
             move_queue(run, transfer.leaving, share)
             if transfer.waits:
                 key = fold(transfer.key, Tag.PACE, -transfer.waited)

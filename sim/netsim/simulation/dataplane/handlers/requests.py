@@ -225,7 +225,11 @@ def owner_ended(run, attempt_id, fate):
         retries = call_at(run.choice_code, run, Op.OWNER_ENDED, attempt_id, fate)
     if fate == Fate.COMPLETED:
         add_parts(
-            run, request, run.request_parts[request_id], run.attempt_parts[attempt_id], Part.QUEUE_OTHER
+            run,
+            request,
+            run.request_parts[request_id],
+            run.attempt_parts[attempt_id],
+            Part.QUEUE_OTHER,
         )
         finished(run, request_id, fate)
         return
@@ -233,11 +237,17 @@ def owner_ended(run, attempt_id, fate):
     if request.tries > retries:
         finished(run, request_id, fate)
         return
-    wait = client.backoff << min(request.tries - 1, 20) if client.backoff >= 0 else -client.backoff - spent
+    wait = (
+        client.backoff << min(request.tries - 1, 20)
+        if client.backoff >= 0
+        else -client.backoff - spent
+    )
     jitter = floats_at(run.floats)[client.jitter]
     if jitter != 0.0 and wait:
         wait = int(np.rint(wait * (1 - jitter * chance(run, request.key, BACKOFF, request.tries))))
-    rows.later(run, wait, Phase.TIMEOUT, fold(request.key, Tag.RETRY, request.tries), Op.RETRY, request_id)
+    rows.later(
+        run, wait, Phase.TIMEOUT, fold(request.key, Tag.RETRY, request.tries), Op.RETRY, request_id
+    )
 
 
 def finished(run, request_id, fate):

@@ -136,7 +136,9 @@ def kind_of(run, client, entry_id, where):
     like = 0 if entry_id < 0 else run.nodes[entry_id].like
     there = 0 if where < 0 else run.nodes[where].like
     src = client.node
-    common = shared(run, src, entry_id) + 8 * shared(run, src, where) + 64 * shared(run, entry_id, where)
+    common = (
+        shared(run, src, entry_id) + 8 * shared(run, src, where) + 64 * shared(run, entry_id, where)
+    )
     return PATTERN << KIND | client.alike << OF | like << 20 | there, common
 
 
@@ -159,7 +161,9 @@ def make(run, client, entry_id, target):
     ways, pattern = run.ways[ways_id], run.patterns[pattern_id]
     if old_id < 0:
         for place in range(Routes.WIDTH):
-            memory_of(ways)[place] = filled(run, memory_of(pattern)[place], client.node, entry_id, where)
+            memory_of(ways)[place] = filled(
+                run, memory_of(pattern)[place], client.node, entry_id, where
+            )
         note(run, to_node(BETWEEN, client, where), between, ways_id)
     else:
         copy_numbers(memory_of(ways), memory_of(run.ways[old_id]), Routes.WIDTH)
@@ -176,7 +180,9 @@ def make(run, client, entry_id, target):
     ways.namespaces = namespaces(run, pattern, client.node, entry_id, target)
     ways.space = pattern.space
     if pattern.space >= SPACE_OF:
-        ways.space = mix(whose(pattern.space - SPACE_OF, client.node, entry_id, where), ways.towards)
+        ways.space = mix(
+            whose(pattern.space - SPACE_OF, client.node, entry_id, where), ways.towards
+        )
     return ways_id
 
 
@@ -212,7 +218,9 @@ def placed(run, number, source, entry_id, where):
     placed_id = recall(run, VISIT << KIND | visit_id, place)
     if placed_id < 0:
         placed_id = add_rows(run.visit_rows, 1)
-        copy_numbers(memory_of(run.visit_rows[placed_id]), memory_of(run.visit_rows[visit_id]), Visit.WIDTH)
+        copy_numbers(
+            memory_of(run.visit_rows[placed_id]), memory_of(run.visit_rows[visit_id]), Visit.WIDTH
+        )
         run.visit_rows[placed_id].where = place
         note(run, VISIT << KIND | visit_id, place, placed_id)
     return placed_id

@@ -92,7 +92,9 @@ def ended(run, attempt_id, fate):
         elif one.checked > one.failed:
             one.fails = 0
     unopened = attempt.opening or fate == Fate.NO_BACKEND
-    if (manner.repeats == AFTER_SILENCE and answered) or (manner.repeats == AFTER_CONNECT and not unopened):
+    if (manner.repeats == AFTER_SILENCE and answered) or (
+        manner.repeats == AFTER_CONNECT and not unopened
+    ):
         return 0
     if not manner.each:
         return client.retries

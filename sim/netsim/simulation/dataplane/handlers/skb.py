@@ -61,7 +61,9 @@ def datagram(run, stream_id, number):
     if following < stream.until:
         at(run, following, Phase.ARRIVAL, key, Op.DATAGRAM, stream_id, number + 1)
     stream.sent += 1
-    skb_id = new_skb(run, stream.route, stream.bytes, key, number, Carried.DATAGRAM, stream_id, 0, 0, 0)
+    skb_id = new_skb(
+        run, stream.route, stream.bytes, key, number, Carried.DATAGRAM, stream_id, 0, 0, 0
+    )
     onward(run, skb_id, run.now)
 
 

@@ -26,7 +26,9 @@ def choose(run, conn_id):
     if met != FINE:
         return met
     conn, ways = run.connections[conn_id], ways_of(run, conn_id)
-    conn.met = steps.pass_tables(tables_at(run.flow_table), conn.flow, ways.namespaces, ways.space, run.now)
+    conn.met = steps.pass_tables(
+        tables_at(run.flow_table), conn.flow, ways.namespaces, ways.space, run.now
+    )
     return conn.met
 
 
@@ -178,10 +180,14 @@ def syn_arrived(run, attempt_id, number, skb_id):
         server = run.servers[server_id]
         if port_closed(run, attempt_id, conn, server) or full_of_connections(run, server):
             steps.refused(tables_at(run.flow_table), conn.flow, run.now)
-            rst = new_skb(run, ways.syn_ack, 0, key, conn.hash, Carried.REFUSED, attempt_id, number, 0, 0)
+            rst = new_skb(
+                run, ways.syn_ack, 0, key, conn.hash, Carried.REFUSED, attempt_id, number, 0, 0
+            )
             onward(run, rst, run.now)
             return
-        if server.waiting > server.backlog:  # as many and one more wait (sk_acceptq_is_full in net/sock.h)
+        if (
+            server.waiting > server.backlog
+        ):  # as many and one more wait (sk_acceptq_is_full in net/sock.h)
             conn.backlog_full = 1
             syn_again(run, attempt_id, number)
             return
@@ -192,7 +198,9 @@ def syn_arrived(run, attempt_id, number, skb_id):
     conn.server = server_id
     conn.peer = Peer.ALIVE
     steps.answered(tables_at(run.flow_table), conn.flow, run.now)
-    syn_ack = new_skb(run, ways.syn_ack, 0, key, conn.hash, Carried.SYN_ACK, attempt_id, number, 0, 1)
+    syn_ack = new_skb(
+        run, ways.syn_ack, 0, key, conn.hash, Carried.SYN_ACK, attempt_id, number, 0, 1
+    )
     copy_numbers(run.skb_parts[syn_ack], run.skb_parts[skb_id], NS)
     onward(run, syn_ack, run.now)
 

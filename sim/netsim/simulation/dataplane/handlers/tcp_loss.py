@@ -7,7 +7,14 @@ from netsim.network.linux.conntrack.steps import use
 from netsim.results.records.run_record import Fate
 from netsim.simulation.dataplane.handlers.opcodes import Op
 from netsim.simulation.dataplane.handlers.primitives import append, at, pop_front, push
-from netsim.simulation.dataplane.handlers.tcp_send import grow, mss_of, pump, rto, send_skb, window_of
+from netsim.simulation.dataplane.handlers.tcp_send import (
+    grow,
+    mss_of,
+    pump,
+    rto,
+    send_skb,
+    window_of,
+)
 from netsim.simulation.dataplane.keys import Phase, Tag, fold
 from netsim.simulation.dataplane.tables import NEVER
 
@@ -81,14 +88,21 @@ def due(run, transfer_id):
     a probe."""
     transfer = run.transfers[transfer_id]
     entry = run.queued[transfer.unknown.head]
-    return max(entry.third, transfer.probed) + rto(run, window_of(run, transfer_id).srtt, transfer.backoff)
+    return max(entry.third, transfer.probed) + rto(
+        run, window_of(run, transfer_id).srtt, transfer.backoff
+    )
 
 
 def probe_due(run, transfer_id):
     """When a tail loss probe is sent; NEVER: none."""
     transfer = run.transfers[transfer_id]
-    window, packets = window_of(run, transfer_id), -(-transfer.in_flight // mss_of(run, transfer_id))
-    return steps.probe_due(window, transfer.heard, packets, transfer.probed, run.tlp_min, run.rto_min)
+    window, packets = (
+        window_of(run, transfer_id),
+        -(-transfer.in_flight // mss_of(run, transfer_id)),
+    )
+    return steps.probe_due(
+        window, transfer.heard, packets, transfer.probed, run.tlp_min, run.rto_min
+    )
 
 
 def arm(run, transfer_id):

@@ -112,7 +112,11 @@ def start_transfer(run, transfer_id):
 def pump(run, transfer_id, writing):
     """Send what is lost and then what is new, as far as the windows allow; ``writing``: new data are not there before the
     thread writes them. Of a sender that had to wait for its window, the next skb is full whatever it writes."""
-    transfer, window, mss = run.transfers[transfer_id], window_of(run, transfer_id), mss_of(run, transfer_id)
+    transfer, window, mss = (
+        run.transfers[transfer_id],
+        window_of(run, transfer_id),
+        mss_of(run, transfer_id),
+    )
     conn = run.connections[transfer.connection]
     skbs, held, most = 0, False, 0
     while not conn.closed:
@@ -249,7 +253,11 @@ def send_skb(run, transfer_id, size, number, losses):
 
 def grow(run, transfer_id, size, sent, rtt, again):
     """An acknowledgement of what is still counted as on its way."""
-    transfer, window, mss = run.transfers[transfer_id], window_of(run, transfer_id), mss_of(run, transfer_id)
+    transfer, window, mss = (
+        run.transfers[transfer_id],
+        window_of(run, transfer_id),
+        mss_of(run, transfer_id),
+    )
     if steps.keeps(window):
         recall(run, window, sent, rtt)
     steps.acked(window, run.now, -(-size // mss), -(-transfer.in_flight // mss), sent, rtt, again)

@@ -33,7 +33,9 @@ def throttled(run, transfer_id, window, size, mss):
     transfer = run.transfers[transfer_id]
     while transfer.leaving.head >= 0 and run.queued[transfer.leaving.head].first <= run.now:
         transfer.queued -= pop_front(run, transfer.leaving).second
-    limit = steps.queue_limit(window, size, mss, transfer.small) << (1 if transfer.lost.head >= 0 else 0)
+    limit = steps.queue_limit(window, size, mss, transfer.small) << (
+        1 if transfer.lost.head >= 0 else 0
+    )
     if transfer.queued <= limit:
         return False
     left, until, q = transfer.queued, run.now + 1, transfer.leaving.head

@@ -10,7 +10,15 @@ goes on as a new flow by another node, since that is what a proxy in front of a 
 """
 
 from netsim.network.linux.conntrack.datagrams import meet, pass_datagram
-from netsim.network.linux.conntrack.layout import FINE, NOBODY, STREAM, UNKNOWN, flow_at, state_at, tables_at
+from netsim.network.linux.conntrack.layout import (
+    FINE,
+    NOBODY,
+    STREAM,
+    UNKNOWN,
+    flow_at,
+    state_at,
+    tables_at,
+)
 from netsim.network.linux.conntrack.names import has_name, is_offered
 from netsim.network.linux.udp import takes
 from netsim.network.path.stage import Context
@@ -35,7 +43,14 @@ from netsim.simulation.dataplane.handlers.tcp_handshake import (
 )
 from netsim.simulation.dataplane.handlers.tcp_send import ways_of
 from netsim.simulation.dataplane.keys import Tag, fold
-from netsim.simulation.dataplane.tables import BY_NOBODY, BY_TABLES, DATAGRAM, DNS_NONE, MESHED, NEVER
+from netsim.simulation.dataplane.tables import (
+    BY_NOBODY,
+    BY_TABLES,
+    DATAGRAM,
+    DNS_NONE,
+    MESHED,
+    NEVER,
+)
 
 
 def socket_of(run, attempt_id):
@@ -76,7 +91,9 @@ def left(run, conn_id):
         return not not_out(run, client.entries, conn.via)
     if not client.host:
         return False
-    if client.names >= 0 and not is_offered(tables_at(run.flow_table), client.names, conn.candidate, run.now):
+    if client.names >= 0 and not is_offered(
+        tables_at(run.flow_table), client.names, conn.candidate, run.now
+    ):
         return True
     return not not_out(run, client.entries, conn.candidate)
 

@@ -87,8 +87,14 @@ class Builder:
         add_nodes(self)
         self._servers(list(world.servers.values()))
         for stream in streams:
-            route, key, size = self.routes.route(stream.route), name_key(stream.name), stream.payload_bytes
-            self.streams.add(route=route, bytes=size, gap=stream.gap_ps, key=key, until=stream.until_ps)
+            route, key, size = (
+                self.routes.route(stream.route),
+                name_key(stream.name),
+                stream.payload_bytes,
+            )
+            self.streams.add(
+                route=route, bytes=size, gap=stream.gap_ps, key=key, until=stream.until_ps
+            )
         self.sources = Sources(proxy(self))
         self._other_networks()
 
@@ -127,28 +133,41 @@ class Builder:
         """Rows of tasks, and of the clients by which they call, ask the tasks that managers tell, and take messages to consumers."""
         works = [self._calls_and_works(server) for server in servers]
         self.servers.extend(
-            [self._common(one) for one in servers], key=[one.key for one in servers], node=[self.node_index[one.node] for one in servers],
-            first_work=works, quota=[-1 if one.quota_ps is None else self._quota(one.quota_ps) for one in servers],
-            station=[one.station.row for one in servers], listens=[one.listens for one in servers],
+            [self._common(one) for one in servers],
+            key=[one.key for one in servers],
+            node=[self.node_index[one.node] for one in servers],
+            first_work=works,
+            quota=[-1 if one.quota_ps is None else self._quota(one.quota_ps) for one in servers],
+            station=[one.station.row for one in servers],
+            listens=[one.listens for one in servers],
             bound=[self.bound_rows.get(one.name, 0) for one in servers],
-        )  # fmt: skip
+        )
         for server in servers:
             for client, takers in server.takers.items():
                 rows = [self.client(taker) for taker in takers]
                 self.clients.set(self.client_rows[client], takers=self.listed(rows))
         for at, clients in self.world.deliveries.items():
-            rows = [self.client_rows[one] if one in self.client_rows else self.client(one) for one in clients]
+            rows = [
+                self.client_rows[one] if one in self.client_rows else self.client(one)
+                for one in clients
+            ]
             first = self.listed(rows)
-            self.change("message_queues", self.queue_rows[at], first_consumer=first, consumers=len(rows))
+            self.change(
+                "message_queues", self.queue_rows[at], first_consumer=first, consumers=len(rows)
+            )
 
     def _queue(self, name: str, server: Server) -> int:
         """The row of a queue at a broker's task."""
         spec = self.world.scenario.queues[name]
         self.queue_rows[name, server.name] = self.message_queues.add(
-            key=name_key(f"{name}@{server.name}"), server=self.server_index[server.name], station=self.world.stations.all[name].row,
-            size=tables.NEVER if spec.size is None else spec.size, full=("reject", "block", "drop").index(spec.full),
-            messages=-1, blocked=-1,
-        )  # fmt: skip
+            key=name_key(f"{name}@{server.name}"),
+            server=self.server_index[server.name],
+            station=self.world.stations.all[name].row,
+            size=tables.NEVER if spec.size is None else spec.size,
+            full=("reject", "block", "drop").index(spec.full),
+            messages=-1,
+            blocked=-1,
+        )
         return self.queue_rows[name, server.name]
 
     def _calls_and_works(self, server: Server) -> int:
@@ -171,9 +190,17 @@ class Builder:
         if alike not in self.same_servers:
             own, kernel = work.receive_buffer, profile.kernel
             self.same_servers[alike] = self.servers.row(
-                workers=work.workers, blocking=work.blocking, backlog=work.backlog, cpu_purpose=name_key(f"{party}.cpu"), wait_purpose=name_key(f"{party}.wait"),
-                newest=-1, free=-1, queued=-1, buffer=int(kernel["rmem_default"]) if own is None else own, has_to_fit=has_to_fit(kernel["version"]),
-            )  # fmt: skip
+                workers=work.workers,
+                blocking=work.blocking,
+                backlog=work.backlog,
+                cpu_purpose=name_key(f"{party}.cpu"),
+                wait_purpose=name_key(f"{party}.wait"),
+                newest=-1,
+                free=-1,
+                queued=-1,
+                buffer=int(kernel["rmem_default"]) if own is None else own,
+                has_to_fit=has_to_fit(kernel["version"]),
+            )
         return self.same_servers[alike]
 
     def _works(self, server: Server, first: int) -> int:
@@ -205,16 +232,27 @@ class Builder:
         wait_kind, wait = self.spread(one.wait)
         clients = server.clients[one.first : one.first + len(one.calls)]
         return self.works.add(
-            cpu_kind=cpu_kind, cpu=cpu, wait_kind=wait_kind, wait=wait, first_call=first + one.first, calls=len(clients),
+            cpu_kind=cpu_kind,
+            cpu=cpu,
+            wait_kind=wait_kind,
+            wait=wait,
+            first_call=first + one.first,
+            calls=len(clients),
             choosy=any(client.share < 1 or not client.waits for client in clients),
-        )  # fmt: skip
+        )
 
     def _asked(self, client: Client) -> dict[str, int]:
         """The columns of a client that say which routes of its target it asks for, and how often."""
-        columns: dict[str, int] = {"share": round(client.share * DRAW_STEPS), "unwaited": not client.waits}
+        columns: dict[str, int] = {
+            "share": round(client.share * DRAW_STEPS),
+            "unwaited": not client.waits,
+        }
         if client.takes_from is not None:
             columns["queue"] = 1 + self.queue_rows[client.takes_from, client.source]
-            columns |= {"consumer": self.server_index[client.ask.target], "free_workers": client.limit}
+            columns |= {
+                "consumer": self.server_index[client.ask.target],
+                "free_workers": client.limit,
+            }
         party = party_of(self.world.scenario, client.ask.target, client.node)
         service = self.world.scenario.services.get(party)
         if service is not None and client.ask.publish is not None:
@@ -225,7 +263,9 @@ class Builder:
         works = served(service)
         if client.ask.route is not None:
             return {**columns, "route": [one.route for one in works].index(client.ask.route)}
-        shares = self.listed(round(share * DRAW_STEPS) for share in accumulate(one.share for one in works))
+        shares = self.listed(
+            round(share * DRAW_STEPS) for share in accumulate(one.share for one in works)
+        )
         return {**columns, "routes": len(works), "shares": shares}
 
     def client(self, client: Client) -> int:
@@ -238,19 +278,43 @@ class Builder:
             self._bound(source.name)
         row = self.client_rows[client] = self._client_row(client, client.networks[0])
         return self.clients.add(
-            node=self.node_index.get(client.node, -1), server=-1 if source is None else self.server_index[source.name],
-            request=ask.request, response=ask.response, pooled=(spec.kind == "pool") * (tables.IDLE_FIRST if client.taker else tables.IN_TURN),
-            limit=client.limit, requests=or_none(spec.requests),
-            idle=or_none(spec.idle), tls=spec.tls, timeout=or_none(ask.timeout),
-            retries=ask.retries.max, backoff=ask.retries.backoff if ask.retries.doubles else -ask.retries.backoff, jitter=len(self.floats) - 1, count=client.count,
-            parallel=client.parallel, has_thread=not outside, clients=world.model.outside.clients if outside else 1,
-            fifo=-1 if ask.timeout is None else self.time_outs.setdefault(ask.timeout, len(self.time_outs)),
-            who=-1 if outside else name_key(client.source), first_port=first_port, ports=ports,
-            dns_cost=-1 if asked is None else self._lookup(asked), cache=tables.KEPT if ask.dns.once else ask.dns.cache, known_until=-tables.NEVER,
-            control=congestion_number(spec.congestion), first_free=-1, waiting=-1, hash=client.hash_key, by=row, answer=row,
-            connect_timeout=or_none(ask.connect_timeout), manner=self._manner(ask),
-            **self._asked(client), **self._way_in(client, client.networks[0]),
-        )  # fmt: skip
+            node=self.node_index.get(client.node, -1),
+            server=-1 if source is None else self.server_index[source.name],
+            request=ask.request,
+            response=ask.response,
+            pooled=(spec.kind == "pool") * (tables.IDLE_FIRST if client.taker else tables.IN_TURN),
+            limit=client.limit,
+            requests=or_none(spec.requests),
+            idle=or_none(spec.idle),
+            tls=spec.tls,
+            timeout=or_none(ask.timeout),
+            retries=ask.retries.max,
+            backoff=ask.retries.backoff if ask.retries.doubles else -ask.retries.backoff,
+            jitter=len(self.floats) - 1,
+            count=client.count,
+            parallel=client.parallel,
+            has_thread=not outside,
+            clients=world.model.outside.clients if outside else 1,
+            fifo=-1
+            if ask.timeout is None
+            else self.time_outs.setdefault(ask.timeout, len(self.time_outs)),
+            who=-1 if outside else name_key(client.source),
+            first_port=first_port,
+            ports=ports,
+            dns_cost=-1 if asked is None else self._lookup(asked),
+            cache=tables.KEPT if ask.dns.once else ask.dns.cache,
+            known_until=-tables.NEVER,
+            control=congestion_number(spec.congestion),
+            first_free=-1,
+            waiting=-1,
+            hash=client.hash_key,
+            by=row,
+            answer=row,
+            connect_timeout=or_none(ask.connect_timeout),
+            manner=self._manner(ask),
+            **self._asked(client),
+            **self._way_in(client, client.networks[0]),
+        )
 
     def _manner(self, ask: Ask) -> int:
         """One more than the row that says which addresses and attempts a client chooses; 0 if it does so as usual."""
@@ -258,17 +322,24 @@ class Builder:
             return 0
         retries, passive = ask.retries, ask.passive_check
         return 1 + self.manners.add(
-            nearest=ask.dns.takes == "nearest", repeats=("any", "no-answer", "no-connection").index(retries.after),
-            stays=retries.same, each=retries.each, max_fails=0 if passive is None else passive.max_fails,
-            fail_timeout=0 if passive is None else passive.fail_timeout, failed=-tables.NEVER, checked=-tables.NEVER,
-        )  # fmt: skip
+            nearest=ask.dns.takes == "nearest",
+            repeats=("any", "no-answer", "no-connection").index(retries.after),
+            stays=retries.same,
+            each=retries.each,
+            max_fails=0 if passive is None else passive.max_fails,
+            fail_timeout=0 if passive is None else passive.fail_timeout,
+            failed=-tables.NEVER,
+            checked=-tables.NEVER,
+        )
 
     def _other_networks(self) -> None:
         """A row more for each further network by which new clients can go."""
         for client in self.world.clients[self._with_networks :]:
             for network in client.networks[1:]:
                 self._client_row(client, network)
-                self.clients.add(self.clients.rows[self.client_rows[client]], **self._way_in(client, network))
+                self.clients.add(
+                    self.clients.rows[self.client_rows[client]], **self._way_in(client, network)
+                )
         self._with_networks = len(self.world.clients)
 
     def _client_row(self, client: Client, network: str) -> int:
@@ -290,17 +361,30 @@ class Builder:
         if ask.discovery is not None:
             drawn = stream_key(world.seed, world.replication, client.source, "discovery")
             first = 0 if ask.discovery == ONCE else drawn % ask.discovery
-            dns, names = tables.DNS_SHOWN, state.shown(client.source, ask.target, reach, ask.discovery, first)
+            dns, names = (
+                tables.DNS_SHOWN,
+                state.shown(client.source, ask.target, reach, ask.discovery, first),
+            )
         if client.source == OUTSIDE:
             names = state.entries(ask.target, reach)
         return {
-            "balanced": tables.MESHED if balanced and reach.network == world.model.mesh else balanced,
-            "at_send": not balanced or reach.kind == "vip", "vias": len(reach.vias), "candidates": len(reach.candidates),
-            "alike": self.patterns.alike(client.node, reach, ask.udp), "targets": self._listed_once(self.target, reach.candidates),
-            "balancers": balancers, "towards": towards, "entries": entries, "dns": dns,
-            "address": state.address(client.source, reach.network), "host": reach.kind == "host" and not balanced,
-            "names": names, "at_node": stands_for_node(world.model, reach),
-        }  # fmt: skip
+            "balanced": tables.MESHED
+            if balanced and reach.network == world.model.mesh
+            else balanced,
+            "at_send": not balanced or reach.kind == "vip",
+            "vias": len(reach.vias),
+            "candidates": len(reach.candidates),
+            "alike": self.patterns.alike(client.node, reach, ask.udp),
+            "targets": self._listed_once(self.target, reach.candidates),
+            "balancers": balancers,
+            "towards": towards,
+            "entries": entries,
+            "dns": dns,
+            "address": state.address(client.source, reach.network),
+            "host": reach.kind == "host" and not balanced,
+            "names": names,
+            "at_node": stands_for_node(world.model, reach),
+        }
 
     def target(self, name: str) -> int:
         """Who is asked, as `netsim.simulation.dataplane.handlers.route_cache.target_node` knows it."""
@@ -320,13 +404,23 @@ class Builder:
 
     def _lookup(self, asked: Asking) -> int:
         """The row of what it costs to look up a name."""
-        none, one, two = (lookup_cost(self.world.model, replace(asked, over_udp=1), n) for n in range(3))
+        none, one, two = (
+            lookup_cost(self.world.model, replace(asked, over_udp=1), n) for n in range(3)
+        )
         over = asked.over_udp if asked.engine else MANY
         key = (none, one, two, over)
         if key not in self.lookup_cache:
             self.lookup_cache[key] = self.lookups.add(
-                query=one.query_ps, tcp=two.tcp_ps, answer=none.answer_ps, record=one.answer_ps - none.answer_ps,
-                wake=one.wake_ps, upstream=one.upstream_ps, absent=none.upstream_ps, over=over, race=one.race_ppb,
-                max_forwarded=dns_table().forwarded if asked.engine else 0, patience=dns_table().patience_ps,
-            )  # fmt: skip
+                query=one.query_ps,
+                tcp=two.tcp_ps,
+                answer=none.answer_ps,
+                record=one.answer_ps - none.answer_ps,
+                wake=one.wake_ps,
+                upstream=one.upstream_ps,
+                absent=none.upstream_ps,
+                over=over,
+                race=one.race_ppb,
+                max_forwarded=dns_table().forwarded if asked.engine else 0,
+                patience=dns_table().patience_ps,
+            )
         return self.lookup_cache[key]

@@ -40,9 +40,18 @@ class Client:
     of the requests that make this call, and whether it ``waits`` for answers. ``networks``: by which it can go."""
 
     def __init__(
-        self, world: World, name: str, source: str, ask: Ask, *, pool: int, count: int = 1,
-        parallel: bool = False, share: float = 1.0, waits: bool = True,
-    ) -> None:  # fmt: skip
+        self,
+        world: World,
+        name: str,
+        source: str,
+        ask: Ask,
+        *,
+        pool: int,
+        count: int = 1,
+        parallel: bool = False,
+        share: float = 1.0,
+        waits: bool = True,
+    ) -> None:
         self.world: World = proxy(world)  # no cycle: a world goes as soon as its run is over
         self.source, self.ask = source, ask
         self.node = world.servers[source].node if source in world.servers else source
@@ -53,7 +62,9 @@ class Client:
         self.hash_key = world.stream(name, "flow")
         self.asked: Asking | None = None
         if ask.discovery is None:
-            self.asked = asking(world.model, world.reach(source, ask.target, None), source, ask.target)
+            self.asked = asking(
+                world.model, world.reach(source, ask.target, None), source, ask.target
+            )
         self.networks = choices(world.model, source, ask.target)
         world.clients.append(self)
 

@@ -26,9 +26,14 @@ from netsim.simulation.dataplane.keys import name_key
 FIRST_OUTSIDE = as_number("198.18.0.0")
 HOST, SANDBOX, TASK = "host", "sandbox", "task"
 WHATS = {
-    What.BACKEND_ADD: y.ADD, What.BACKEND_WEIGHT: y.WEIGHT, What.BACKEND_REMOVE: y.REMOVE,
-    What.PORT_ADD: y.ADD, What.PORT_REMOVE: y.REMOVE, What.SHOWN_ADD: y.ADD, What.SHOWN_REMOVE: y.REMOVE,
-}  # fmt: skip
+    What.BACKEND_ADD: y.ADD,
+    What.BACKEND_WEIGHT: y.WEIGHT,
+    What.BACKEND_REMOVE: y.REMOVE,
+    What.PORT_ADD: y.ADD,
+    What.PORT_REMOVE: y.REMOVE,
+    What.SHOWN_ADD: y.ADD,
+    What.SHOWN_REMOVE: y.REMOVE,
+}
 PORTS = (What.PORT_ADD, What.PORT_REMOVE)
 SHOWN = (What.SHOWN_ADD, What.SHOWN_REMOVE)
 _FLAGS = {"fallback": FALLBACK, "port": BY_PORT}
@@ -56,8 +61,12 @@ def passed(path: Path) -> Passed:
     for stage, after in zip(stages, (*stages[1:], None), strict=True):
         if stage.stage == "conntrack.new":
             following = "" if after is None else after.stage
-            entries.append((stage.node, {"ipvs.new": SANDBOX, "nat.redirect": TASK}.get(following, HOST)))
-    return Passed(tuple(entries), next((stage.node for stage in stages if stage.stage == "nat.snat"), None))
+            entries.append(
+                (stage.node, {"ipvs.new": SANDBOX, "nat.redirect": TASK}.get(following, HOST))
+            )
+    return Passed(
+        tuple(entries), next((stage.node for stage in stages if stage.stage == "nat.snat"), None)
+    )
 
 
 @dataclass(slots=True)
@@ -86,12 +95,18 @@ class NetState:
         self._balancers: dict[Virtual, int] = {}
         self._groups: dict[Virtual, list[Lists]] = {}
         self._changes: list[Change] = []
-        self._asked: dict[Virtual, tuple[int, int]] = {}  # of lists that managers tell: how often, when first
+        self._asked: dict[
+            Virtual, tuple[int, int]
+        ] = {}  # of lists that managers tell: how often, when first
         self._lists: dict[tuple[str, tuple[str, ...]], Ints] = {}
 
     def setting(self, node: str, name: str) -> float:
         """What a node's kernel is set to; the outside has the defaults."""
-        kernel = self.model.nodes[node].profile.kernel if node in self.model.nodes else sysctls.settings()
+        kernel = (
+            self.model.nodes[node].profile.kernel
+            if node in self.model.nodes
+            else sysctls.settings()
+        )
         return kernel[name]
 
     def ports(self, node: str) -> tuple[int, int]:
@@ -123,7 +138,10 @@ class NetState:
             flags = 0 if service is None else sum(_FLAGS[word] for word in service.ipvs.flags)
             vip = self.model.addresses[reach.network].vips.get(party, "")
             row = self.table.balancer(
-                name_key(_virtual(where, target, reach)), scheduler, flags, as_number(vip) if vip else 0,
+                name_key(_virtual(where, target, reach)),
+                scheduler,
+                flags,
+                as_number(vip) if vip else 0,
                 len(reach.candidates) if scheduler == "rr" else self._list(reach),
                 reuse_mode=int(self.setting(where, "conn_reuse_mode")),
                 drops=sysctls.drops_reused_syn(self.setting(where, "version")),
@@ -132,7 +150,7 @@ class NetState:
                 random_drop=self.setting(where, "drop_entry") == sysctls.DROP_ALWAYS,
                 node=self.nodes[where],
                 lingers=sysctls.keeps_without_destination(self.setting(where, "version")),
-            )  # fmt: skip
+            )
             self._keep(key, row, reach)
         return self._balancers[key]
 
@@ -142,7 +160,11 @@ class NetState:
         if reach.kind == "vip":
             return self.balancer(where, target, reach)
         name = target.partition(":")[0]
-        service = self.model.tasks[name].service if name in self.model.tasks else party_of(self.model, name)
+        service = (
+            self.model.tasks[name].service
+            if name in self.model.tasks
+            else party_of(self.model, name)
+        )
         if reach.kind != "direct" or service not in self.model.services or where not in self.nodes:
             return -1
         return self._addresses(where, target, reach)
@@ -162,9 +184,16 @@ class NetState:
         key = (where, target, reach.by)
         if key not in self._balancers:
             row = self.table.balancer(
-                name_key(_virtual(where, target, reach)), "rr", 0, 0, self._list(reach),
-                reuse_mode=0, drops=False, expire_nodest=False, node=self.nodes.get(where, 0),
-            )  # fmt: skip
+                name_key(_virtual(where, target, reach)),
+                "rr",
+                0,
+                0,
+                self._list(reach),
+                reuse_mode=0,
+                drops=False,
+                expire_nodest=False,
+                node=self.nodes.get(where, 0),
+            )
             self._keep(key, row, reach)
         return self._balancers[key]
 
@@ -175,7 +204,9 @@ class NetState:
         groups = self._groups.setdefault(alike, [])
         group = next((one for one in groups if one.are_of(reach)), None)
         if group is None:
-            group = Lists(reach, {name: place for place, name in enumerate(reach.candidates)}, [], [])
+            group = Lists(
+                reach, {name: place for place, name in enumerate(reach.candidates)}, [], []
+            )
             groups.append(group)
         self._balancers[key] = row
         index = self.model.nodes[where].index if where in self.nodes else 0
@@ -204,16 +235,27 @@ class NetState:
         task = self.model.tasks[change.subject]
         groups = [(key, group) for key, groups in self._groups.items() for group in groups]
         for key, group in groups:
-            there = self._told(key, change) and group.reach.network in (*task.networks, self.model.mesh)
-            if key[1].partition(":")[0] == task.party and change.subject not in group.places and there:
-                raise ValueError(f"{change.subject} came at run time and cannot enter the lists of {key[1]}")
+            there = self._told(key, change) and group.reach.network in (
+                *task.networks,
+                self.model.mesh,
+            )
+            if (
+                key[1].partition(":")[0] == task.party
+                and change.subject not in group.places
+                and there
+            ):
+                raise ValueError(
+                    f"{change.subject} came at run time and cannot enter the lists of {key[1]}"
+                )
         self._changes.append(change)
         for key, group in groups:
             self._later(key, group, change)
 
     def boot(self, node: str, now_ps: int) -> None:
         """A node that lost power is up again, with empty tables of connections."""
-        balancers = [row for (where, *_), row in self._balancers.items() if where == node and row >= 0]
+        balancers = [
+            row for (where, *_), row in self._balancers.items() if where == node and row >= 0
+        ]
         self.table.boot(self.nodes[node], balancers, now_ps)
 
     def _told(self, key: Virtual, change: Change) -> bool:
@@ -239,7 +281,11 @@ class NetState:
                 later = first - (first - due) // (every or 1) * (every or 1)
             due = np.where(known | (due >= NEVER_PS), due, later)
         self.table.later(
-            np.array(group.rows), group.places[change.subject], WHATS[change.what], change.value, due
+            np.array(group.rows),
+            group.places[change.subject],
+            WHATS[change.what],
+            change.value,
+            due,
         )
 
     def limits(self, node: str) -> dict[str, int]:
@@ -260,10 +306,15 @@ class NetState:
     def warnings(self) -> list[str]:
         """What broke connections without a request's error naming it, and what helps."""
         broken = self.table.tables.broken
-        own = plugged_warnings({service.ipvs.scheduler for service in self.model.scenario.services.values()})
+        own = plugged_warnings(
+            {service.ipvs.scheduler for service in self.model.scenario.services.values()}
+        )
         if not broken:
             return own
-        if self.model.scenario.duration + self.model.scenario.warmup_ps < sysctls.timeouts_ps()["idle"]:
+        if (
+            self.model.scenario.duration + self.model.scenario.warmup_ps
+            < sysctls.timeouts_ps()["idle"]
+        ):
             why = "their back end had been removed; who keeps connections has to open new ones and ask again (retries: 1)"
         else:
             why = (

@@ -28,15 +28,23 @@ def add_links(builder: Builder) -> None:
     # It matters whose packets alternate on the wires where some card polls and something moves in bulk.
     bulk = any(load.bulk is not None for load in model.scenario.load.values())
     merges = bulk and any(node.profile.cost("nic.rx").poll_ps > 0 for node in model.nodes.values())
-    shared = {name: number for number, memory in enumerate(stations.shared) for name in memory.links}
+    shared = {
+        name: number for number, memory in enumerate(stations.shared) for name in memory.links
+    }
     for name, spec in stations.links.items():
         station = stations.all[name]
         builder.link_index[name] = builder.links.add(
-            station=station.row, rate=spec.rate_bps or 0, buffer=or_none(spec.buffer_bytes),
-            ring=or_none(spec.ring_packets), free_at=-tables.NEVER, queued=-1, ahead_at=-tables.NEVER,
-            node=builder.node_index.get(station.node, -1), port=station.kind == "switch",
+            station=station.row,
+            rate=spec.rate_bps or 0,
+            buffer=or_none(spec.buffer_bytes),
+            ring=or_none(spec.ring_packets),
+            free_at=-tables.NEVER,
+            queued=-1,
+            ahead_at=-tables.NEVER,
+            node=builder.node_index.get(station.node, -1),
+            port=station.kind == "switch",
             **_limits(builder, station, spec, shared.get(name, -1), merges),
-        )  # fmt: skip
+        )
     for group, count, spread in lane_groups(model):
         first = builder.link_index[f"{group}1"]
         builder.links.set(first, lanes=count if spread else 1)
@@ -50,14 +58,18 @@ def add_links(builder: Builder) -> None:
         )
 
 
-def _limits(builder: Builder, station: Station, spec: LinkSpec, shared: int, merges: bool) -> dict[str, int]:
+def _limits(
+    builder: Builder, station: Station, spec: LinkSpec, shared: int, merges: bool
+) -> dict[str, int]:
     """The columns of a transmitter that `Link.limits` tells of."""
     columns = {"packet": spec.packet_ps, "shared": shared}
     limits = tables.LIMIT_PACKETS * (spec.packet_ps > 0) | tables.LIMIT_SHARED * (shared >= 0)
     if merges:
         cpus = builder.world.stations.cpus.get(station.node) if station.kind == "nic_tx" else None
         builder.turns.append(numbers([-tables.NEVER] * TURNS))
-        flows = TURNS if cpus is None else min(TURNS, len(cpus.cores))  # a transmit queue for each core (XPS)
+        flows = (
+            TURNS if cpus is None else min(TURNS, len(cpus.cores))
+        )  # a transmit queue for each core (XPS)
         columns |= {"turns": len(builder.turns), "alternate": flows}
         limits |= tables.LIMIT_TURNS
     if spec.baseline_bps is not None:
@@ -65,7 +77,10 @@ def _limits(builder: Builder, station: Station, spec: LinkSpec, shared: int, mer
         most = max(spec.credit_bytes, MAX_SKB_BYTES) * MILLION
         baseline = max(1, spec.baseline_bps // 8)
         columns |= {"baseline": baseline, "max_credit": most, "credit_out": tables.NEVER}
-        columns |= {"credit": spec.credit_bytes * MILLION, "credit_since": -builder.world.scenario.warmup_ps}
+        columns |= {
+            "credit": spec.credit_bytes * MILLION,
+            "credit_since": -builder.world.scenario.warmup_ps,
+        }
         limits |= tables.LIMIT_CREDIT
     elif spec.queues:
         columns |= {"fair": len(builder.fair) + 1, "queues": spec.queues}
@@ -81,23 +96,43 @@ def add_nodes(builder: Builder) -> None:
     empty = builder.rings.row(queued=-1, raised=-tables.NEVER)
     cores = [core for machine in stations.cores.values() for core in machine]
     builder.cores.extend(
-        [idle] * len(cores), key=[name_key(one.name) for one in cores], station=[one.row for one in cores]
-    )  # fmt: skip
+        [idle] * len(cores),
+        key=[name_key(one.name) for one in cores],
+        station=[one.row for one in cores],
+    )
     rows, all_rings = {core: row for row, core in enumerate(cores)}, list[Ring]()
     for name, node in builder.world.model.nodes.items():
         cpu, rings, cost = stations.cpus[name], stations.rings[name], node.profile.cost
         machine = stations.cores[cpu.cores[0].node]
         builder.nodes.add(
-            first_core=rows[machine[0]], cores=len(cpu.cores), core_shift=rows[cpu.cores[0]] - rows[machine[0]],
-            core_wrap=len(machine), shared=cpu.shared, smt=round((node.smt or 0) * 1e6), quantum=cpu.quantum_ps,
-            first_ring=len(all_rings), rings=len(rings), queues=stations.queues[name], rfs="rfs" in node.nic.offloads,
-            tls=cost("tls.handshake").fixed_ps, tls_record=cost("tls.record").fixed_ps,
-            tls_record_fs=cost("tls.record").per_byte_fs, socket=cost("tcp.socket").fixed_ps,
-            key=name_key(name), group=-1, tracked=state.nodes[name], buckets=state.tracked(name)[1],
-            strict=refuses_late(node.profile.kernel["version"]), **builder.patterns.columns(node), **state.limits(name),
-        )  # fmt: skip
+            first_core=rows[machine[0]],
+            cores=len(cpu.cores),
+            core_shift=rows[cpu.cores[0]] - rows[machine[0]],
+            core_wrap=len(machine),
+            shared=cpu.shared,
+            smt=round((node.smt or 0) * 1e6),
+            quantum=cpu.quantum_ps,
+            first_ring=len(all_rings),
+            rings=len(rings),
+            queues=stations.queues[name],
+            rfs="rfs" in node.nic.offloads,
+            tls=cost("tls.handshake").fixed_ps,
+            tls_record=cost("tls.record").fixed_ps,
+            tls_record_fs=cost("tls.record").per_byte_fs,
+            socket=cost("tcp.socket").fixed_ps,
+            key=name_key(name),
+            group=-1,
+            tracked=state.nodes[name],
+            buckets=state.tracked(name)[1],
+            strict=refuses_late(node.profile.kernel["version"]),
+            **builder.patterns.columns(node),
+            **state.limits(name),
+        )
         all_rings += rings
     builder.rings.extend(
-        [empty] * len(all_rings), station=[one.station.row for one in all_rings], size=[one.size_packets for one in all_rings],
-        core=[one.core for one in all_rings], moderation=[one.moderation_ps for one in all_rings],
-    )  # fmt: skip
+        [empty] * len(all_rings),
+        station=[one.station.row for one in all_rings],
+        size=[one.size_packets for one in all_rings],
+        core=[one.core for one in all_rings],
+        moderation=[one.moderation_ps for one in all_rings],
+    )

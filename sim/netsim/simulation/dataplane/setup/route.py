@@ -20,16 +20,31 @@ def stage_cost_ps(stage: PathStage, payload_bytes: int, packets: int) -> int:
     """Picoseconds of one stage for one skb."""
     if payload_bytes <= stage.over_bytes:
         return 0
-    return stage.fixed_ps + stage.per_packet_ps * packets + stage.per_byte_fs * payload_bytes // FS_PER_PS
+    return (
+        stage.fixed_ps
+        + stage.per_packet_ps * packets
+        + stage.per_byte_fs * payload_bytes // FS_PER_PS
+    )
 
 
 class Visit:
     """Consecutive stages on one station."""
 
     __slots__ = (
-        "context", "station", "node", "stages", "overhead_bytes", "chooses", "max_bytes", "fragments", "crowded", "poll_ps", "steered",
-        "stations", "_costs",
-    )  # fmt: skip
+        "context",
+        "station",
+        "node",
+        "stages",
+        "overhead_bytes",
+        "chooses",
+        "max_bytes",
+        "fragments",
+        "crowded",
+        "poll_ps",
+        "steered",
+        "stations",
+        "_costs",
+    )
 
     def __init__(self, first: PathStage, overhead_bytes: int, mss_bytes: int) -> None:
         self.context = first.context
@@ -75,7 +90,9 @@ class Visit:
         """Time by stage, at least 1 ps in all. Kept, since most messages have one of a few sizes."""
         if payload_bytes not in self._costs:
             kept = [(s.stage, stage_cost_ps(s, payload_bytes, packets)) for s in self.stages]
-            self._costs[payload_bytes] = kept if any(ps for _, ps in kept) else [(kept[0][0], 1), *kept[1:]]
+            self._costs[payload_bytes] = (
+                kept if any(ps for _, ps in kept) else [(kept[0][0], 1), *kept[1:]]
+            )
         return self._costs[payload_bytes]
 
     def station_of(self, flow: int, used: Sequence[int] | None = None) -> str:

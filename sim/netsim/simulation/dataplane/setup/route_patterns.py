@@ -62,7 +62,10 @@ class Patterns:
     def columns(self, node: Node) -> dict[str, int]:
         """What a node's row says of what it has in common with others, and of its links."""
         model, links = self.builder.world.model, self.builder.link_index
-        place, machine = f"{rack_of(model, node)} {site_of(model, node)}", node.machine if node.uplink else ""
+        place, machine = (
+            f"{rack_of(model, node)} {site_of(model, node)}",
+            node.machine if node.uplink else "",
+        )
         alike = {
             "like": self.like(node.name),
             "place": self._places.setdefault(place, len(self._places)),
@@ -76,7 +79,11 @@ class Patterns:
     def _links(self, node: Node) -> tuple[tuple[str, ...], ...]:
         """By which names visits may know a node's links; of several side by side, that of the first one, too."""
         model = self.builder.world.model
-        ports = ((rack_of(model, node), UP), (rack_of(model, node), DOWN), (site_of(model, node), WAN))
+        ports = (
+            (rack_of(model, node), UP),
+            (rack_of(model, node), DOWN),
+            (site_of(model, node), WAN),
+        )
         above: tuple[tuple[str, ...], ...] = ((), ())
         if node.uplink is not None:
             above = (card_station(node.machine, node.uplink),), (f"switch/{node.machine}",)
@@ -87,10 +94,16 @@ class Patterns:
             *above,
         )
 
-    def learn(self, client: Client, reach: Reach, entry: str | None, target: str) -> tuple[int, bool]:
+    def learn(
+        self, client: Client, reach: Reach, entry: str | None, target: str
+    ) -> tuple[int, bool]:
         """The row of the pattern of a client's ways to a target, and whether it holds for these nodes alone, since the way passes others."""
         world, rows = self.builder.world, self.builder.routes
-        nodes = client.node, entry, world.servers[target].node if target in world.servers else target
+        nodes = (
+            client.node,
+            entry,
+            world.servers[target].node if target in world.servers else target,
+        )
         ways = Ways(world.model, reach, client.source, target, entry, client.ask.udp)
         places, alone = self._open(nodes), False
         row = self.rows.add(space=self._space(ways.passed, reach, nodes), hides=self._hides(reach))
@@ -114,11 +127,17 @@ class Patterns:
     def _kind(self, kind: str, network: str) -> int:
         """Of a namespace: the node's, a task's, or that of a network's balancer."""
         if kind == SANDBOX:
-            return self._balancers.setdefault(network, route_cache.TASK_SPACE + 1 + len(self._balancers))
+            return self._balancers.setdefault(
+                network, route_cache.TASK_SPACE + 1 + len(self._balancers)
+            )
         return route_cache.TASK_SPACE if kind == TASK else route_cache.HOST_SPACE
 
     def _role(self, node: str, nodes: Nodes) -> int:
-        return nodes.index(node) if node in nodes else route_cache.ROLES + self.builder.node_index[node]
+        return (
+            nodes.index(node)
+            if node in nodes
+            else route_cache.ROLES + self.builder.node_index[node]
+        )
 
     def _space(self, met: Passed, reach: Reach, nodes: Nodes) -> int:
         """The tuples that a translated source is one of; none without translation, as by direct routing."""

@@ -27,7 +27,9 @@ class RouteTables:
 
     def route(self, route: Route) -> int:
         """A route's row with its visits and stages; equal routes share theirs."""
-        return self.route_row(tuple(self.visit_row(self.fields(v)) for v in route.visits), self.rest(route))
+        return self.route_row(
+            tuple(self.visit_row(self.fields(v)) for v in route.visits), self.rest(route)
+        )
 
     def rest(self, route: Route) -> tuple[int, ...]:
         """The fields of `netsim.simulation.dataplane.tables.Route` from ``mss`` on, which are the same wherever the route leads."""
@@ -51,7 +53,9 @@ class RouteTables:
         row = self._known_visits.get(visit)
         if row is None:
             row = self._known_visits[visit] = len(self.visits.rows)
-            self.visits.rows.append(numbers((*visit, -1, *[0] * (tables.Visit.WIDTH - len(visit) - 1))))
+            self.visits.rows.append(
+                numbers((*visit, -1, *[0] * (tables.Visit.WIDTH - len(visit) - 1)))
+            )
         return row
 
     def fields(self, visit: Visit) -> tuple[int, ...]:
@@ -64,19 +68,37 @@ class RouteTables:
     def anywhere(self, visit: Visit) -> tuple[int, ...]:
         """The fields from ``overhead`` on, which are the same wherever the visit is."""
         return (
-            visit.overhead_bytes, int(visit.chooses), visit.max_bytes, int(visit.crowded), *self.stage_rows(visit.stages), visit.poll_ps,
-            visit.fragments, visit.steered, visit.again_ps if visit.context == Context.SOFTIRQ else 0,
-        )  # fmt: skip
+            visit.overhead_bytes,
+            int(visit.chooses),
+            visit.max_bytes,
+            int(visit.crowded),
+            *self.stage_rows(visit.stages),
+            visit.poll_ps,
+            visit.fragments,
+            visit.steered,
+            visit.again_ps if visit.context == Context.SOFTIRQ else 0,
+        )
 
     def stage_rows(self, stages: Sequence[PathStage]) -> tuple[int, int]:
         """Where equal stages in a row stand (`netsim.simulation.dataplane.tables.Stage`), and how many they are."""
         key = tuple(
-            (PART[s.stage], s.fixed_ps, s.per_packet_ps, s.per_byte_fs, s.per_core_ppt, s.chain_ps, s.over_bytes,
-             s.poll_ps if s.context == Context.THREAD else 0, s.held_ps)
+            (
+                PART[s.stage],
+                s.fixed_ps,
+                s.per_packet_ps,
+                s.per_byte_fs,
+                s.per_core_ppt,
+                s.chain_ps,
+                s.over_bytes,
+                s.poll_ps if s.context == Context.THREAD else 0,
+                s.held_ps,
+            )
             for s in stages
-        )  # fmt: skip
+        )
         first = self._known_stages.get(key)
         if first is None:
             first = self._known_stages[key] = len(self.stages.rows)
-            self.stages.rows += [numbers((*row, *[0] * (tables.Stage.WIDTH - len(row)))) for row in key]
+            self.stages.rows += [
+                numbers((*row, *[0] * (tables.Stage.WIDTH - len(row)))) for row in key
+            ]
         return first, len(key)

@@ -89,10 +89,15 @@ class Stations:
         backlog = int(node.profile.kernel["netdev_max_backlog"]) if node.rps else 0
         moderation = node.profile.cost("irq.moderation").fixed_ps
         self.rings[node.name] = [
-            Ring(self.add(f"{node.name}/{node.nic.name}.rx{q}", "nic_rx", node.name), node.nic.ring, q % cores, moderation)
+            Ring(
+                self.add(f"{node.name}/{node.nic.name}.rx{q}", "nic_rx", node.name),
+                node.nic.ring,
+                q % cores,
+                moderation,
+            )
             for q in range(node.rx_queues)
         ] + [
             Ring(self.add(f"{node.name}/backlog{k}", "nic_rx", node.name), backlog, k)
             for k in range(cores if backlog else 0)
-        ]  # fmt: skip
+        ]
         self.queues[node.name] = node.rx_queues

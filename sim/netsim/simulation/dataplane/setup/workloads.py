@@ -33,7 +33,9 @@ class Sources:
             self._workload(name)
             self._share(name)
         rows = builder.workloads
-        for number, name in enumerate(self.names):  # rows behind these count what becomes of each route
+        for number, name in enumerate(
+            self.names
+        ):  # rows behind these count what becomes of each route
             if routes := routes_of(self.world.scenario, name):
                 rows.set(number, routes=len(rows.rows))
                 for _ in routes:
@@ -45,15 +47,32 @@ class Sources:
         begin = -world.scenario.warmup_ps if load.start == 0 else load.start
         think_kind, think = self.builder.spread(load.think)
         row = self.builder.workloads.add(
-            key=name_key(name), gap_kind=-1, think_kind=think_kind, think=think, begin=begin, end=world.scenario.duration,
-            response=load.response if load.datagram is None else load.datagram, bulk=load.bulk or 0, flows=load.flows,
-            write=load.write or 0, routes=-1,
-        )  # fmt: skip
+            key=name_key(name),
+            gap_kind=-1,
+            think_kind=think_kind,
+            think=think,
+            begin=begin,
+            end=world.scenario.duration,
+            response=load.response if load.datagram is None else load.datagram,
+            bulk=load.bulk or 0,
+            flows=load.flows,
+            write=load.write or 0,
+            routes=-1,
+        )
         if load.arrivals is not None:
             kind, key = GAPS[load.arrivals.kind], world.stream(name, "arrivals")
-            self.builder.workloads.set(row, gap_kind=kind, gap_key=key, cv=len(floats), line=len(floats) + 1)
+            self.builder.workloads.set(
+                row, gap_kind=kind, gap_key=key, cv=len(floats), line=len(floats) + 1
+            )
             line = Line(load.arrivals.points, begin)
-            floats += [load.arrivals.cv, len(line.times), line.segment, 0.0, *line.times, *line.rates]
+            floats += [
+                load.arrivals.cv,
+                len(line.times),
+                line.segment,
+                0.0,
+                *line.times,
+                *line.rates,
+            ]
 
     def _first_clients(self, workload: str) -> None:
         """The outside or a node as one, or one for each task that a workload comes from. Those of tasks that are still awaited are put by."""
@@ -62,18 +81,29 @@ class Sources:
         names = [load.from_] if tasks is None else [task.name for task in tasks]
         awaited = {name for name in names if name in servers and servers[name].awaited}
         pool = max(1, -(-load.connection.pool // max(1, len(names) - len(awaited))))
-        self.clients[workload] = [self._client(workload, name, pool) for name in names if name not in awaited]
+        self.clients[workload] = [
+            self._client(workload, name, pool) for name in names if name not in awaited
+        ]
         for name in names:
             if name in awaited:
-                self._awaited.setdefault(name, []).append((workload, self._client(workload, name, pool)))
+                self._awaited.setdefault(name, []).append(
+                    (workload, self._client(workload, name, pool))
+                )
 
     def _client(self, workload: str, source: str, pool: int) -> Client:
         """A new client of a workload, with its row; a datagram is a request that nobody answers."""
         load = self.world.scenario.load[workload]
         ask = Ask(
-            load.to, *load.sizes, load.connection, load.timeout, load.retries, load.dns,
-            udp=load.datagram is not None, route=load.route, connect_timeout=load.connect_timeout,
-        )  # fmt: skip
+            load.to,
+            *load.sizes,
+            load.connection,
+            load.timeout,
+            load.retries,
+            load.dns,
+            udp=load.datagram is not None,
+            route=load.route,
+            connect_timeout=load.connect_timeout,
+        )
         name = workload if source == OUTSIDE else f"{workload}@{source}"
         client = Client(self.world, name, source, ask, pool=pool)
         if source in self.world.servers:
@@ -93,12 +123,20 @@ class Sources:
                 client = rows[flow % len(rows)]
                 if socket < 0 or builder.sockets.get(socket, "client") != client:
                     flows[flow] = builder.sockets.add(
-                        client=client, slot=-1, queued=-1, number=flow + 1, bytes=size, latency=-1,
-                        truesize=truesize_bytes(size, False), truesize_by_card=truesize_bytes(size, True),
-                    )  # fmt: skip
+                        client=client,
+                        slot=-1,
+                        queued=-1,
+                        number=flow + 1,
+                        bytes=size,
+                        latency=-1,
+                        truesize=truesize_bytes(size, False),
+                        truesize_by_card=truesize_bytes(size, True),
+                    )
             sockets = builder.listed(flows)
         number = self.names.index(workload)
-        builder.change("workloads", number, sources=builder.listed(rows), clients=len(rows), sockets=sockets)
+        builder.change(
+            "workloads", number, sources=builder.listed(rows), clients=len(rows), sockets=sockets
+        )
 
     def add_task(self, server: Server) -> None:
         """Workloads that come from a new task's service come from it, too."""
@@ -116,7 +154,9 @@ class Sources:
     def _stand(self, workload: str, new: Client) -> None:
         """Put a client where that of its task's slot stands (of a global service: its node), or at the end."""
         clients = self.clients[workload]
-        place = next((i for i, old in enumerate(clients) if self._slot(old) == self._slot(new)), len(clients))
+        place = next(
+            (i for i, old in enumerate(clients) if self._slot(old) == self._slot(new)), len(clients)
+        )
         clients[place : place + 1] = [new]
         self._share(workload)
 

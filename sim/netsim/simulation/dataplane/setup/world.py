@@ -28,7 +28,12 @@ class World:
     """The stations, the servers and clients on them, and the tables that connections pass."""
 
     def __init__(
-        self, scenario: Scenario, model: Model, seed: int, replication: int, keep_requests: bool = False
+        self,
+        scenario: Scenario,
+        model: Model,
+        seed: int,
+        replication: int,
+        keep_requests: bool = False,
     ) -> None:
         self.scenario = scenario
         self.stations = Stations(model)
@@ -46,11 +51,16 @@ class World:
         self.clients: list[Client] = []
         self.state = NetState(model)
         self._written: dict[int, list[Call]] = {}  # by the identity of a service's words
-        self.servers = {name: Server(self.stations, model.tasks[name]) for name in sorted(model.tasks)}
+        self.servers = {
+            name: Server(self.stations, model.tasks[name]) for name in sorted(model.tasks)
+        }
         for server in self.servers.values():
             self._calls(server)
         for name, queue in scenario.queues.items():
-            at = next((task.node.name for task in model.tasks.values() if task.party == queue.at), queue.at)
+            at = next(
+                (task.node.name for task in model.tasks.values() if task.party == queue.at),
+                queue.at,
+            )
             self.stations.add(name, "queue", at, queue.size or ANY)
         #: Clients by which messages go from brokers to consumers: queue and broker's task -> one for each task of a consumer.
         self.deliveries: dict[tuple[str, str], list[Client]] = {}
@@ -89,19 +99,38 @@ class World:
     def _taker(self, client: Client, number: int, task: str) -> Client:
         """The client by which a task is asked that a manager told, with connections of its own."""
         ask = replace(client.ask, target=task, discovery=None)
-        taker = Client(self, f"{client.source}/{number}>{task}", client.source, ask, pool=client.limit)
+        taker = Client(
+            self, f"{client.source}/{number}>{task}", client.source, ask, pool=client.limit
+        )
         taker.asked, taker.taker = None, True
         return taker
 
     def _call(self, server: Server, number: int, call: Call) -> Client:
         ask = Ask(
-            call.to, call.request, call.response, call.connection, call.timeout, call.retries, call.dns, route=call.route, discovery=call.discovery, publish=call.publish,
-            passive_check=call.passive_check, connect_timeout=call.connect_timeout,
-        )  # fmt: skip
+            call.to,
+            call.request,
+            call.response,
+            call.connection,
+            call.timeout,
+            call.retries,
+            call.dns,
+            route=call.route,
+            discovery=call.discovery,
+            publish=call.publish,
+            passive_check=call.passive_check,
+            connect_timeout=call.connect_timeout,
+        )
         return Client(
-            self, f"{server.name}/{number}", server.name, ask, pool=call.connection.pool, count=call.count,
-            parallel=call.parallel, share=call.share, waits=call.wait,
-        )  # fmt: skip
+            self,
+            f"{server.name}/{number}",
+            server.name,
+            ask,
+            pool=call.connection.pool,
+            count=call.count,
+            parallel=call.parallel,
+            share=call.share,
+            waits=call.wait,
+        )
 
     def more_deliveries(self, new: Server) -> None:
         """A task has come. If it is a broker, it has clients by which its messages go to all consumers; if it is a consumer, those that
@@ -125,8 +154,12 @@ class World:
         """A client by which a broker's task takes messages to a task. That has asked for them, so no name is looked up."""
         calls = [call for one in self.scenario.services.values() for _, call in written_calls(one)]
         size = max((call.request for call in calls if call.publish == queue), default=0)
-        ask = Ask(to.name, size, ACK_BYTES, Connection("pool", to.work.workers, None), None, Retries())
-        client = Client(self, f"{queue}@{broker.name}/{to.name}", broker.name, ask, pool=to.work.workers)
+        ask = Ask(
+            to.name, size, ACK_BYTES, Connection("pool", to.work.workers, None), None, Retries()
+        )
+        client = Client(
+            self, f"{queue}@{broker.name}/{to.name}", broker.name, ask, pool=to.work.workers
+        )
         client.takes_from, client.asked = queue, None
         broker.sources.append(client)
         self.deliveries[queue, broker.name].append(client)

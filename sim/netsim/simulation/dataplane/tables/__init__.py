@@ -12,18 +12,75 @@ from __future__ import annotations
 
 from netsim.results.records.latency_components import NS
 from netsim.simulation.dataplane.tables.hosts import (
-    LIMIT_CREDIT, LIMIT_FAIR, LIMIT_PACKETS, LIMIT_SHARED, LIMIT_TURNS, Core, Link, Node, Quota, Ring, SharedBuffer, Station, Thread,
-)  # fmt: skip
+    LIMIT_CREDIT,
+    LIMIT_FAIR,
+    LIMIT_PACKETS,
+    LIMIT_SHARED,
+    LIMIT_TURNS,
+    Core,
+    Link,
+    Node,
+    Quota,
+    Ring,
+    SharedBuffer,
+    Station,
+    Thread,
+)
 from netsim.simulation.dataplane.tables.applications import (
-    AFTER_ANY, AFTER_CONNECT, AFTER_SILENCE, BLOCK, DNS_NONE, DNS_ONE, DNS_PICK, DNS_SHOWN, DROP, IDLE_FIRST, IN_TURN, KEPT, MESHED,
-    REJECT, Bound, Client, Fifo, Lookup, Manner, MessageQueue, Server, Slot, Socket, Stream, Work, Worker, Workload,
-)  # fmt: skip
+    AFTER_ANY,
+    AFTER_CONNECT,
+    AFTER_SILENCE,
+    BLOCK,
+    DNS_NONE,
+    DNS_ONE,
+    DNS_PICK,
+    DNS_SHOWN,
+    DROP,
+    IDLE_FIRST,
+    IN_TURN,
+    KEPT,
+    MESHED,
+    REJECT,
+    Bound,
+    Client,
+    Fifo,
+    Lookup,
+    Manner,
+    MessageQueue,
+    Server,
+    Slot,
+    Socket,
+    Stream,
+    Work,
+    Worker,
+    Workload,
+)
 from netsim.simulation.dataplane.tables.routes import (
-    BY_DESTINATION, NO_SPACE, SPACE_OF, Known, Pattern, Route, Routes, Stage, Visit, Ways,
-)  # fmt: skip
+    BY_DESTINATION,
+    NO_SPACE,
+    SPACE_OF,
+    Known,
+    Pattern,
+    Route,
+    Routes,
+    Stage,
+    Visit,
+    Ways,
+)
 from netsim.simulation.dataplane.tables.in_flight import (
-    BY_NOBODY, BY_STATION, BY_TABLES, DATAGRAM, REQUEST, SPLIT_QUEUED, TURN_BITS, Attempt, Connection, Request, Skb, Transfer,
-)  # fmt: skip
+    BY_NOBODY,
+    BY_STATION,
+    BY_TABLES,
+    DATAGRAM,
+    REQUEST,
+    SPLIT_QUEUED,
+    TURN_BITS,
+    Attempt,
+    Connection,
+    Request,
+    Skb,
+    Transfer,
+)
 from netsim.simulation.dataplane.request_stats import W_ROW
 from netsim.network.linux.congestion.window import Window as Window
 from netsim.network.linux.gro import TURNS
@@ -90,7 +147,9 @@ class Run(Row):
     entry_kind: int  # how the entry in front of the swarm chooses
     entry_turn: int  # how often it has
     entry_key: int
-    entry_holder: int  # 0: it is no address that moves; -1: nobody has it; else the node's number + 1
+    entry_holder: (
+        int  # 0: it is no address that moves; -1: nobody has it; else the node's number + 1
+    )
     entries_out: int
     outside_loss: int  # of packets from outside, in units of 2**-52,
     outside_late: int  # and those that come when they were sent again

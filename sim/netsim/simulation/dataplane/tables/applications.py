@@ -32,7 +32,9 @@ class Client(Row):
     routes: int  # how many these are; 0: none is drawn
     manner: int  # one more than its row of manners; 0: it has none
     # So far the three cache lines that a request on an open connection needs.
-    balanced: int  # whether IPVS chooses; MESHED: at a port whose rules are there while anybody serves it
+    balanced: (
+        int  # whether IPVS chooses; MESHED: at a port whose rules are there while anybody serves it
+    )
     at_send: int  # whether the back end is chosen as the SYN leaves
     by: int  # the row by which new connections go,
     vias: int  # entries that it may choose among
@@ -122,9 +124,7 @@ class Lookup(Row, line=False):
     absent: int  # and for a name without records
     over: int  # the most records over UDP
     race: int  # answers that are lost to a race in the resolver (1/10**9)
-    max_forwarded: (
-        int  # queries for names outside that the engine has in flight for one container; 0: it is not asked
-    )
+    max_forwarded: int  # queries for names outside that the engine has in flight for one container; 0: it is not asked
     patience: int  # how long one waits for its turn
 
 
@@ -237,7 +237,9 @@ class Workload(Row):
     jitter: int  # of datagrams: summed differences of latencies,
     jitters: int  # and how many
     write: int  # bytes that a thread of a bulk flow writes at a time
-    routes: int  # the row of the first of the same for each route that it asks for; -1: there are none
+    routes: (
+        int  # the row of the first of the same for each route that it asks for; -1: there are none
+    )
 
 
 class Stream(Row):

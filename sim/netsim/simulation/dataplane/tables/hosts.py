@@ -124,9 +124,7 @@ class Node(Row):
     socket: int  # of a connection that a task there accepts
     like: int  # nodes of one number differ by their names only, and by
     place: int  # rack and site,
-    machine: (
-        int  # and hypervisor. Its links, as `netsim.simulation.dataplane.setup.route_patterns` names them:
-    )
+    machine: int  # and hypervisor. Its links, as `netsim.simulation.dataplane.setup.route_patterns` names them:
     card: int
     port: int
     rack_up: int

@@ -28,7 +28,9 @@ class Skb(Row):
 
 
 TURN_BITS = 7  # of Skb.turns
-SPLIT_QUEUED = 2  # Skb.split of an skb whose time is split and that counts as in its sender's own queues
+SPLIT_QUEUED = (
+    2  # Skb.split of an skb whose time is split and that counts as in its sender's own queues
+)
 # Of a datagram that is lost, in Skb.code: where no station had room, nobody told, or by the tables
 BY_STATION, BY_NOBODY, BY_TABLES = range(3)
 
@@ -87,7 +89,9 @@ class Request(Row):
     call: int
     copy: int
     workload: int
-    user: int  # of a call: the client by which it went last, where its caller knows several addresses
+    user: (
+        int  # of a call: the client by which it went last, where its caller knows several addresses
+    )
     index: int
     accounted: int  # up to when its time is
     start: int
