@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 from typing import Any
 
-from netsim.core.formatting import found_text
+from netsim.core.old_formatting import found_text
 from netsim.network.build import build_model
 from netsim.results.build import build_result
 from netsim.results.result import Result

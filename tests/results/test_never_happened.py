@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from netsim.core.cause import Cause
-from netsim.core.formatting import found_text
+from netsim.core.old_formatting import found_text
 from netsim.network.build import build_model
 from netsim.results.build import build_result
 from netsim.results.metrics.failovers import failover_table

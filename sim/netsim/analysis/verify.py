@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from netsim.core.formatting import quantity
+from netsim.core.old_formatting import quantity
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.as_stack import short_names
 from netsim.importers.live.costs import rate_during, regression

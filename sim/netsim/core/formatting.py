@@ -1,113 +1,119 @@
-"""Numbers of a result as people read them."""
+"""Formatting of numbers, quantities and lists for people to read.
+
+Every function that takes an optional value formats `None` as `MISSING`.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Callable, Iterable, Sequence
 
-from netsim.core.time_units import PS_PER_S
-from netsim.core.units import DURATION_UNITS
+#: Shown in place of a value that is not known.
+MISSING = "-"
 
-#: What is said of a quantile over the replications.
-OVER = {
-    0.5: " in the median replication",
-    0.95: " in 95 of 100 replications",
-    1.0: " in the worst replication",
-}
-
-
-def found_text(expectation: Mapping[str, Any]) -> str:
-    """``found 61 ms (95 %: 58 ms to 64 ms)``, in the kind of unit of the limit; and why it is undecided."""
-    show = _change if expectation.get("relative") else quantity
-    unit, reason = expectation["unit"], expectation.get("reason")
-    if expectation["value"] is None and expectation["status"] == "fail":
-        return str(reason)
-    if expectation["value"] is None:
-        return f"no such number was found: {reason}" if reason else "no such number was found"
-    text = f"found {show(expectation['value'], unit)}"
-    if expectation.get("where"):
-        text += f" of {expectation['where']}"
-    text += OVER.get(expectation.get("over_replications") or 0.0, "")
-    if expectation["low"] is None or expectation["high"] is None:
-        return f"{text}, without an interval" + (f": {reason}" if reason else "")
-    text += f" (95 %: {show(expectation['low'], unit)} to {show(expectation['high'], unit)})"
-    if expectation["status"] != "inconclusive":
-        return text
-    more = expectation.get("more_replications")
-    if more:
-        return f"{text}; about {more:,} more replication{'' if more == 1 else 's'} would decide it"
-    return f"{text}; too close to the limit for replications to decide it" if reason else text
+_DURATION_UNITS = ((1.0, "s"), (1e-3, "ms"), (1e-6, "µs"), (1e-9, "ns"))
+_BIT_RATE_UNITS = (
+    (1e12, "Tbit/s"),
+    (1e9, "Gbit/s"),
+    (1e6, "Mbit/s"),
+    (1e3, "kbit/s"),
+    (1, "bit/s"),
+)
+_SIZE_UNITS = ((2**40, "TiB"), (2**30, "GiB"), (2**20, "MiB"), (2**10, "KiB"), (1, "B"))
 
 
-def _change(value: float, unit: str) -> str:
-    return signed_share(value)
+def format_number(value: float | None, digits: int = 3) -> str:
+    """Format a number with `digits` significant digits, but never round its integer part.
 
-
-def with_interval(estimate: Mapping[str, float | None], unit: str) -> str:
-    """``13 ms (12 ms to 14 ms)``."""
-    text = quantity(estimate["value"], unit)
-    if estimate["low"] is None or estimate["high"] is None:
-        return text
-    return f"{text} ({quantity(estimate['low'], unit)} to {quantity(estimate['high'], unit)})"
-
-
-def signed_share(value: float) -> str:
-    """A change: ``+5.2 %``, ``-0.031 %``."""
-    return f"{100 * value:+.3g} %" if abs(value) < 10 else f"{100 * value:+.0f} %"
-
-
-def quantity(value: float | None, unit: str) -> str:
-    """A number as people read it: ``12.3 ms``, ``0.12 %``, ``240/s``, ``9.41 Gbit/s``; ``-`` if unknown."""
+    Example:
+        >>> format_number(0.12345), format_number(12345.6)
+        ('0.123', '12,346')
+    """
     if value is None:
-        return "-"
-    if unit == "s":
-        return duration(value)
-    if unit == "share":
-        return f"{100 * value:.3g} %" if abs(value) < 10 else f"{100 * value:.0f} %"
-    if unit == "/s":
-        return f"{value:,.4g}/s" if abs(value) < 10_000 else f"{value:,.0f}/s"
-    if unit == "bit/s":
-        for factor, prefix in ((1e12, "T"), (1e9, "G"), (1e6, "M"), (1e3, "k")):
-            if abs(value) >= factor:
-                return f"{value / factor:.4g} {prefix}bit/s"
-        return f"{value:.4g} bit/s"
-    return f"{value:,.4g}" if abs(value) < 10_000 else f"{value:,.0f}"
+        return MISSING
+    if abs(value) >= 10 ** (digits - 1):
+        return f"{value:,.0f}"
+    return f"{value + 0.0:,.{digits}g}"  # Adding 0.0 turns -0.0 into 0.0.
 
 
-def roughly(per_s: float) -> str:
-    """A rate that rests on guesses, with two digits: ``860/s``."""
-    return quantity(float(f"{per_s:.2g}"), "/s")
+def _format_scaled(value: float | None, units: Sequence[tuple[float, str]]) -> str:
+    """Format a value in the largest unit that keeps it at or above 1 after rounding."""
+    if value is None:
+        return MISSING
+    scale, unit = next((row for row in units if abs(value) >= 0.9995 * row[0]), units[-1])
+    return f"{format_number(value / scale)} {unit}"
 
 
-def requests(count: float) -> str:
-    """``1 request``, ``2,345 requests``, ``no request``: a mean, told as a whole number."""
-    whole = round(count)
-    return "no request" if not whole else "1 request" if whole == 1 else f"{whole:,} requests"
+def format_duration(seconds: float | None) -> str:
+    """Format a duration in seconds, such as `12.3 ms` or `1,090 s`."""
+    return "0 s" if seconds == 0 else _format_scaled(seconds, _DURATION_UNITS)
 
 
-def times(factor: float) -> str:
-    """How many times as much: ``1.42``, ``2,270``."""
-    return f"{factor:.3g}" if factor < 1000 else f"{factor:,.0f}"
+def format_bit_rate(bits_per_s: float | None) -> str:
+    """Format a rate in bit/s, such as `9.41 Gbit/s`."""
+    return _format_scaled(bits_per_s, _BIT_RATE_UNITS)
 
 
-def duration(seconds: float) -> str:
-    """Three digits and the unit that fits, from ns to s."""
-    if seconds == 0:
-        return "0 s"
-    if abs(seconds) >= 1000:
-        return f"{seconds:,.0f} s"
-    for unit in ("s", "ms", "us"):
-        if abs(seconds) * PS_PER_S >= DURATION_UNITS[unit]:
-            return (
-                f"{seconds * PS_PER_S / DURATION_UNITS[unit]:.3g} {'µs' if unit == 'us' else unit}"
-            )
-    return f"{seconds * 1e9:.3g} ns"
+def format_bytes(size_bytes: float | None) -> str:
+    """Format a size in bytes with binary prefixes, such as `1.5 GiB`."""
+    return _format_scaled(size_bytes, _SIZE_UNITS)
 
 
-def limit_text(limit: Mapping[str, Any]) -> str:
-    """How much of a limit is used, and what counts: ``200 of 254: 1 gateway, 199 tasks``, or where there is no maximum ``60 cores are wanted``."""
-    used, most, detail = limit["used"], limit["max"], limit.get("detail") or ""
-    if most is None or used is None:
-        counted = used and not limit["id"].startswith("single-point")  # whose words say how many
-        return f"{used:,.6g} {detail}" if counted else detail
-    return ": ".join(part for part in (f"{used:,.6g} of {most:,.6g}", detail) if part)
+def format_rps(requests_per_s: float | None, digits: int = 3) -> str:
+    """Format a request rate, rounded to `digits` significant digits, such as `2,260 req/s`."""
+    if requests_per_s is None:
+        return MISSING
+    return f"{format_number(float(f'{requests_per_s:.{digits}g}'), digits)} req/s"
+
+
+def format_percent(fraction: float | None, digits: int = 3) -> str:
+    """Format a fraction as a percentage: 0.0512 becomes `5.12%`."""
+    return MISSING if fraction is None else f"{format_number(100 * fraction, digits)}%"
+
+
+def format_change(fraction: float | None) -> str:
+    """Format a relative change with its sign: 0.052 becomes `+5.2%`."""
+    return ("+" if fraction and fraction > 0 else "") + format_percent(fraction)
+
+
+def format_quantity(value: float | None, unit: str) -> str:
+    """Format a value according to its unit.
+
+    Args:
+        value: The value, in the given unit.
+        unit: "s", "share" (a fraction from 0 to 1), "/s" (requests per second), "bit/s" or "B".
+            Any other unit is formatted as a plain number.
+    """
+    formatters: dict[str, Callable[[float | None], str]] = {
+        "s": format_duration,
+        "share": format_percent,
+        "/s": format_rps,
+        "bit/s": format_bit_rate,
+        "B": format_bytes,
+    }
+    return formatters.get(unit, format_number)(value)
+
+
+def format_count(count: float, noun: str, plural: str | None = None) -> str:
+    """Format a count, rounded to an integer, with its noun: `1 task`, `2,345 tasks`.
+
+    Args:
+        count: The number of things.
+        noun: The singular form.
+        plural: The plural form. Defaults to `noun` followed by "s".
+    """
+    rounded = round(count)
+    return f"{rounded:,} {noun if rounded == 1 else plural or noun + 's'}"
+
+
+def format_list(items: Iterable[object], conjunction: str = "and", limit: int | None = None) -> str:
+    """Join items as in a sentence: `a, b and c`.
+
+    Args:
+        items: The items, in the order to show them.
+        conjunction: The word before the last item.
+        limit: The maximum number of items to name. The others are counted: `a, b and 3 more`.
+    """
+    names = [str(item) for item in items]
+    if limit is not None and len(names) > limit:
+        names[limit:] = [f"{len(names) - limit:,} more"]
+    return f"{', '.join(names[:-1])} {conjunction} {names[-1]}" if names[1:] else "".join(names)

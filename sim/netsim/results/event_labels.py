@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from netsim.core.formatting import duration
+from netsim.core.old_formatting import duration
 from netsim.scenario.faults.registry import KINDS
 
 #: By the verb of an operation, to stand after "after" or before a colon.

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Literal, NamedTuple
 from urllib.parse import quote
 
-from netsim.core.formatting import found_text, quantity
+from netsim.core.old_formatting import found_text, quantity
 from netsim.network.model.station_labels import station_text
 from netsim.results.result import Result
 from netsim.scenario.problems import PathTuple

@@ -25,8 +25,8 @@ from netsim.analysis.advice.steady_state import steady
 from netsim.analysis.advice.sustainability import carried, failing
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import Bench
-from netsim.core.formatting import requests as lost_requests
-from netsim.core.formatting import roughly
+from netsim.core.old_formatting import requests as lost_requests
+from netsim.core.old_formatting import roughly
 from netsim.core.stats.intervals import rounded
 from netsim.core.time_units import PS_PER_S
 

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.analysis.advice.capacity import MAX_FACTOR, Capacity, Trials
-from netsim.core.formatting import roughly
+from netsim.core.old_formatting import roughly
 from netsim.core.stats.intervals import rounded
 from netsim.importers.stack.guess_comments import with_guesses
 from netsim.scenario.problems import PathTuple, ScenarioError, show_path

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.analysis.advice.remedies import REMEDIES, call_time_outs, lists_of_tasks
 from netsim.core.cause import Cause
-from netsim.core.formatting import duration, quantity
+from netsim.core.old_formatting import duration, quantity
 from netsim.core.stats.intervals import Estimate, rounded
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import OUTSIDE

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from netsim.analysis.advice.remedies import call_time_outs
 from netsim.analysis.advice.steady_state import steady
-from netsim.core.formatting import duration, requests
+from netsim.core.old_formatting import duration, requests
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.node_loss import stranding
 from netsim.results.metrics.failovers import failover_rows

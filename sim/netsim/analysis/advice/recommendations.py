@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from netsim.analysis.advice.capacity import Capacity, Trials, find_capacity
 from netsim.analysis.advice.objectives import Kept
 from netsim.analysis.advice.root_cause import find_cause
-from netsim.core.formatting import quantity, times
+from netsim.core.old_formatting import quantity, times
 from netsim.core.stats.intervals import rounded
 from netsim.scenario.replace import replaced
 

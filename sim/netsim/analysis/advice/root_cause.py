@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from netsim.analysis.advice.capacity import Capacity, Trials
 from netsim.analysis.advice.sustainability import HARDWARE
-from netsim.core.formatting import quantity
+from netsim.core.old_formatting import quantity
 from netsim.scenario.replace import replaced
 
 if TYPE_CHECKING:

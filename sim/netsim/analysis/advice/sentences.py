@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Literal
 
 from netsim.analysis.advice.objectives import IMPLIED
 from netsim.analysis.advice.remedies import listed
-from netsim.core.formatting import quantity, roughly, times
+from netsim.core.old_formatting import quantity, roughly, times
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.capacity import Capacity

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from netsim.analysis.compare.input_diff import InputChange, changed_inputs
 from netsim.core.errors import ResultError
-from netsim.core.formatting import quantity, signed_share
+from netsim.core.old_formatting import quantity, signed_share
 from netsim.core.stats.compare import Change, change, holm
 from netsim.core.stats.intervals import rounded
 from netsim.results.engine_diff import upgrade_lines

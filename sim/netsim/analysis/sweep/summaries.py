@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from netsim.analysis.sweep.quantity import size
 from netsim.analysis.sweep.sizing import PRICE, chosen_text, open_text, sizes, values_text
 from netsim.analysis.sweep.table import verdict
-from netsim.core.formatting import quantity
+from netsim.core.old_formatting import quantity
 
 if TYPE_CHECKING:
     from netsim.analysis.sweep.table import Point, Sweep

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from xml.etree import ElementTree
 
-from netsim.core.formatting import found_text
+from netsim.core.old_formatting import found_text
 from netsim.results.result import Result
 from netsim.results.source_locations import relative
 

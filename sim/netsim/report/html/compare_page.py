@@ -7,7 +7,7 @@ from html import escape
 from typing import Any
 
 from netsim.analysis.compare.diff import Comparison, Difference, input_rows, row_text, verdict_text
-from netsim.core.formatting import quantity, with_interval
+from netsim.core.old_formatting import quantity, with_interval
 from netsim.network.model.station_labels import station_text
 from netsim.report.html.chart import Chart
 from netsim.report.html.data import parts

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from netsim.core.formatting import duration, found_text, quantity, with_interval
+from netsim.core.old_formatting import duration, found_text, quantity, with_interval
 from netsim.report.html.chart import Chart
 from netsim.report.html.curve import curve_chart
 from netsim.report.html.data import error_share

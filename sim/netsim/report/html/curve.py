@@ -6,7 +6,7 @@ import math
 from html import escape
 from typing import Any
 
-from netsim.core.formatting import duration, quantity, times
+from netsim.core.old_formatting import duration, quantity, times
 from netsim.report.html.chart import Chart
 from netsim.report.html.drawing import Drawing, stacked
 from netsim.report.html.load_axis import LoadAxis

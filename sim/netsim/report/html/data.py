@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from netsim.core.formatting import quantity
+from netsim.core.old_formatting import quantity
 from netsim.report.html.glossary import stage_text
 
 #: Stages below this share of a latency are shown together.

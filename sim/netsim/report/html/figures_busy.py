@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from html import escape
 
-from netsim.core.formatting import quantity
+from netsim.core.old_formatting import quantity
 from netsim.report.html.drawing import Drawing
 from netsim.report.html.palette import HEAT, WHISKER
 from netsim.report.html.style import bars_px, label_bars, styled

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from html import escape
 
-from netsim.core.formatting import duration
+from netsim.core.old_formatting import duration
 from netsim.report.html.drawing import Drawing, stacked
 from netsim.report.html.palette import FAILS, SUM, WHISKER
 from netsim.report.html.style import bars_px, label_bars, styled

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from html import escape
 from typing import Any
 
-from netsim.core.formatting import duration
+from netsim.core.old_formatting import duration
 from netsim.report.html.data import Part
 from netsim.report.html.drawing import Drawing, stacked
 from netsim.report.html.latencies import spread as steps_of

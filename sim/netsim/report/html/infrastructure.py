@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from netsim.core.formatting import quantity, with_interval
+from netsim.core.old_formatting import quantity, with_interval
 from netsim.network.model.station_labels import station_text
 from netsim.results.result import Result
 from netsim.results.scenario_summary import size_text

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from netsim.core.formatting import duration, quantity
+from netsim.core.old_formatting import duration, quantity
 from netsim.report.html.chart import Chart
 from netsim.report.html.data import OTHER, Part, parts
 from netsim.results.result import Result

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from netsim.core.formatting import limit_text
+from netsim.core.old_formatting import limit_text
 from netsim.results.result import Result
 
 #: What a limit counts, and what happens beyond it, by the pattern of its name.

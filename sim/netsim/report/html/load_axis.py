@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from netsim.core.formatting import quantity, times
+from netsim.core.old_formatting import quantity, times
 
 
 class LoadAxis(NamedTuple):

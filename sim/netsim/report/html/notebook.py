@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from html import escape
 from typing import TYPE_CHECKING, Any
 
-from netsim.core.formatting import duration, quantity, with_interval
+from netsim.core.old_formatting import duration, quantity, with_interval
 from netsim.report.html.load_axis import LoadAxis
 from netsim.report.text.verdict import answer_lines, expectation_lines
 

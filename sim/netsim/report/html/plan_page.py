@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING, Any
 
-from netsim.core.formatting import quantity
+from netsim.core.old_formatting import quantity
 from netsim.network.model.station_labels import named_place
 from netsim.report.html.chart import Cell, Chart
 from netsim.report.html.drawing import Drawing

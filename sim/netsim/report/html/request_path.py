@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from netsim.core.formatting import duration
+from netsim.core.old_formatting import duration
 from netsim.network.model.station_labels import station_text
 from netsim.report.html.chart import Chart
 from netsim.report.html.glossary import stage_text

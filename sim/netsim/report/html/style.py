@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from html import escape
 from typing import Any
 
-from netsim.core.formatting import duration
+from netsim.core.old_formatting import duration
 from netsim.report.html.drawing import Drawing
 from netsim.report.html.palette import GRID, INK
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from netsim.analysis.advice.node_loss import DIES_S, WATCHED_S
-from netsim.core.formatting import duration, quantity, requests, times
+from netsim.core.old_formatting import duration, quantity, requests, times
 from netsim.report.text.verdict import (
     comes_back_empty,
     finding_lines,

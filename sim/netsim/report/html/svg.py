@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import Any
 
-from netsim.core.formatting import duration, quantity
+from netsim.core.old_formatting import duration, quantity
 from netsim.network.model.station_labels import station_text
 from netsim.report.html.data import Part, parts
 from netsim.report.html.glossary import stage_text

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from netsim.core.formatting import duration, quantity
+from netsim.core.old_formatting import duration, quantity
 from netsim.report.html.chart import Chart
 from netsim.report.html.glossary import error_text
 from netsim.results.event_labels import event_text

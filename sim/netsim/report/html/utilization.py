@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import NamedTuple
 
-from netsim.core.formatting import quantity, with_interval
+from netsim.core.old_formatting import quantity, with_interval
 from netsim.network.model.station_labels import place_text, station_text
 from netsim.report.html.chart import Chart
 from netsim.results.result import Result

@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 
 from netsim.analysis.verify import FEW_CORES, Row, Verification
-from netsim.core.formatting import quantity
+from netsim.core.old_formatting import quantity
 from netsim.report.html.chart import Chart
 from netsim.report.html.drawing import Drawing
 from netsim.report.html.pages import embedded, rendered

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 
 from netsim.analysis.compare.diff import Comparison, input_rows, row_text, verdict_text
-from netsim.core.formatting import found_text, quantity, with_interval
+from netsim.core.old_formatting import found_text, quantity, with_interval
 from netsim.report.text.verdict import answer_lines
 from netsim.results.result import Result
 

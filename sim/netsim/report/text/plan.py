@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.core.formatting import quantity
+from netsim.core.old_formatting import quantity
 from netsim.network.model.station_labels import named_place
 
 #: What is less in use has hardly to do with what ended the search (1).

@@ -8,7 +8,7 @@ import textwrap
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from netsim.core.formatting import quantity, with_interval
+from netsim.core.old_formatting import quantity, with_interval
 from netsim.report.text.verdict import answer_lines, expectation_lines
 from netsim.results.metrics.failovers import failover_table
 from netsim.results.metrics.queues import queue_lines

@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from netsim.core.formatting import found_text, limit_text, quantity, requests, roughly
+from netsim.core.old_formatting import found_text, limit_text, quantity, requests, roughly
 from netsim.results.engine_diff import mended_later
 from netsim.results.result import Result
 from netsim.scenario.overrides import as_text

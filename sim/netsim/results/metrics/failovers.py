@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 
 from netsim.core.cause import why
-from netsim.core.formatting import quantity
+from netsim.core.old_formatting import quantity
 from netsim.core.stats.intervals import across, rounded
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.outage import outage_s

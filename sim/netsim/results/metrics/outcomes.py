@@ -12,7 +12,7 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.cause import Cause, why
-from netsim.core.formatting import duration, quantity
+from netsim.core.old_formatting import duration, quantity
 from netsim.core.stats.intervals import Estimate, rank
 from netsim.core.time_units import PS_PER_S
 from netsim.results.expectations.verdict import OVER_REPLICATIONS, Judged

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from netsim.core.formatting import duration, quantity
+from netsim.core.old_formatting import duration, quantity
 from netsim.core.stats.intervals import across
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import QueueRecord, RunRecord

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from netsim.core.formatting import quantity, with_interval
+from netsim.core.old_formatting import quantity, with_interval
 from netsim.core.stats.intervals import across, rounded
 from netsim.results.records.run_record import RunRecord
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.core.errors import EngineError
-from netsim.core.formatting import quantity, signed_share
+from netsim.core.old_formatting import quantity, signed_share
 from netsim.core.stats.compare import change
 from netsim.core.stats.intervals import rounded
 from netsim.core.time_units import PS_PER_S

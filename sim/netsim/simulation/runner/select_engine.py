@@ -65,6 +65,6 @@ def _short(count: float) -> str:
 
 
 def _time(seconds: float) -> str:
-    from netsim.core.formatting import quantity
+    from netsim.core.old_formatting import quantity
 
     return quantity(seconds, "s") if seconds < 120 else f"{seconds / 60:.0f} min"

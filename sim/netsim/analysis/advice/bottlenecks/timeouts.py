@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from netsim.analysis.advice.bottlenecks.base import Change, Suspect, suspects
 from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE
-from netsim.core.formatting import duration
+from netsim.core.old_formatting import duration
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.mtu_checks import fitting_mtu, largest_sent
 from netsim.results.records.latency_components import PART

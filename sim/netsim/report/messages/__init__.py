@@ -1,0 +1,66 @@
+"""The message catalog: the English wording of every `netsim.core.messages.Message`.
+
+Each YAML file in this folder maps names to Jinja templates. The template of the code `limit.ports`
+is the entry `ports` in `limit.yaml`. A template can use the message's parameters and the filters
+in `FILTERS`. A parameter that is itself a message arrives as rendered text.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache
+from importlib.resources import files
+
+import jinja2
+import yaml
+
+from netsim.core import formatting
+from netsim.core.messages import Message, Param
+
+#: The formatters that templates can use, as in `{{ timeout_s | duration }}`.
+FILTERS: dict[str, Callable[..., str]] = {
+    "number": formatting.format_number,
+    "duration": formatting.format_duration,
+    "bit_rate": formatting.format_bit_rate,
+    "bytes": formatting.format_bytes,
+    "rps": formatting.format_rps,
+    "percent": formatting.format_percent,
+    "change": formatting.format_change,
+    "quantity": formatting.format_quantity,
+    "plural": formatting.format_count,
+    "listed": formatting.format_list,
+}
+
+ENVIRONMENT = jinja2.Environment(undefined=jinja2.StrictUndefined)
+ENVIRONMENT.filters.update(FILTERS)
+
+
+def render(message: Message) -> str:
+    """Return a message in English, as plain text that still has to be escaped for HTML.
+
+    A message that was read from a file keeps the text that it was stored with.
+    """
+    if message.text:
+        return message.text
+    params = {name: _render_param(value) for name, value in message.params.items()}
+    return _compile_template(message.code).render(params)
+
+
+def _render_param(value: Param) -> object:
+    if isinstance(value, tuple):
+        return [_render_param(item) for item in value]
+    return render(value) if isinstance(value, Message) else value
+
+
+@cache
+def _compile_template(code: str) -> jinja2.Template:
+    group, _, name = code.partition(".")
+    return ENVIRONMENT.from_string(load_catalog(group)[name])
+
+
+@cache
+def load_catalog(group: str) -> dict[str, str]:
+    """Return the templates in `GROUP.yaml` by name."""
+    text = (files(__name__) / f"{group}.yaml").read_text(encoding="utf-8")
+    templates: dict[str, str] = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+    return templates

@@ -1,0 +1,56 @@
+"""Checks every `message(...)` call in the source against the catalog, without running it."""
+
+from __future__ import annotations
+
+import ast
+from pathlib import Path
+
+import pytest
+from jinja2 import meta
+
+import netsim
+from netsim.report.messages import ENVIRONMENT, load_catalog
+
+PACKAGE = Path(netsim.__file__).parent
+GROUPS = sorted(path.stem for path in (PACKAGE / "report" / "messages").glob("*.yaml"))
+
+
+@pytest.fixture(scope="module")
+def calls() -> list[tuple[str, ast.Call]]:
+    """Return the location and syntax tree of every call of `message`."""
+    sources = {path: path.read_text(encoding="utf-8") for path in PACKAGE.rglob("*.py")}
+    return [
+        (f"{path.relative_to(PACKAGE)}:{node.lineno}", node)
+        for path, source in sources.items()
+        if "netsim.core.messages import" in source
+        for node in ast.walk(ast.parse(source))
+        if isinstance(node, ast.Call) and getattr(node.func, "id", "") == "message"
+    ]
+
+
+@pytest.fixture(scope="module")
+def variables() -> dict[str, set[str]]:
+    """Return the variables that each template uses, by code."""
+    return {
+        f"{group}.{name}": meta.find_undeclared_variables(ENVIRONMENT.parse(template))
+        for group in GROUPS
+        for name, template in load_catalog(group).items()
+    }
+
+
+def test_every_call_names_a_template_and_passes_its_variables(calls, variables) -> None:
+    problems = []
+    for location, call in calls:
+        code = getattr(call.args[0], "value", None)
+        if code not in variables:
+            problems.append(f"{location}: {ast.unparse(call.args[0])} is not in the catalog")
+        elif missing := variables[code] - {keyword.arg for keyword in call.keywords}:
+            problems.append(f"{location}: {code} needs {sorted(missing)}")
+
+    assert problems == []
+
+
+def test_every_template_is_used(calls, variables) -> None:
+    used = {getattr(call.args[0], "value", None) for _, call in calls}
+
+    assert sorted(set(variables) - used) == []
