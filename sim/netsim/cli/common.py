@@ -201,7 +201,7 @@ def explain(error: BaseException) -> Code:
             from netsim.results.source_locations import github_command
 
             for problem in error.problems:
-                text = f"{problem.path}: expected {problem.expected}, got {problem.found}"
+                text = problem.summary
                 say(
                     github_command(
                         "error", text, problem.code, problem.file, problem.line, problem.col

@@ -9,7 +9,15 @@ from itertools import islice
 from typing import Any
 
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.problems import PathTuple, Problem, ScenarioError, nearest, show, show_path
+from netsim.scenario.problems import (
+    PathTuple,
+    Problem,
+    ScenarioError,
+    describe_mismatch,
+    nearest,
+    show,
+    show_path,
+)
 from netsim.scenario.schema.introspection import keys_at
 from netsim.scenario.yaml_tree import Entry, Node, parse
 
@@ -81,7 +89,9 @@ class _Change:
     def _refuse(
         self, expected: str, found: str, help: str | None = None, code: str = "BAD_PATH"
     ) -> None:
-        self.problems.append(Problem(self.file, 0, 0, code, self.path, expected, found, help))
+        self.problems.append(
+            Problem(self.file, 0, 0, code, self.path, describe_mismatch(expected, found), help)
+        )
 
     def _way(self, parts: list[str]) -> PathTuple | None:
         """The keys and indices that the path stands for; None if there is no such place, which is told."""

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from netsim.core.units import MAX_PER_S, MAX_SIZE_BYTES
-from netsim.scenario.problems import Problem, ScenarioError
+from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch
 from netsim.scenario.schema.load import MAX_FLOWS, MAX_USERS, Load
 from netsim.scenario.schema.root import Scenario
 
@@ -71,8 +71,7 @@ def _too_much(scenario: Scenario, name: str, load: Load, factor: float) -> list[
                     col,
                     "OUT_OF_RANGE",
                     f"load.{name}.{key}",
-                    f"at most {most:.16g}{unit}",
-                    text,
+                    describe_mismatch(f"at most {most:.16g}{unit}", text),
                 )
             )
     return problems

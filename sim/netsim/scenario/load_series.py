@@ -15,7 +15,7 @@ from datetime import datetime
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_per_second
-from netsim.scenario.problems import Problem, ScenarioError, show, show_path
+from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch, show, show_path
 from netsim.scenario.yaml_tree import Entry, Node, read_text
 
 #: More lines than any sensible table has: a day of seconds.
@@ -51,8 +51,7 @@ def with_series(tree: Node, problems: list[Problem]) -> str:
                             node.col,
                             error.code,
                             path,
-                            error.expected,
-                            error.found or "",
+                            describe_mismatch(error.expected, error.found or ""),
                             error.help,
                         )
                     )
@@ -84,7 +83,7 @@ def _put(node: Node) -> str:
     try:
         text = read_text(file)
     except ScenarioError as error:
-        found = f"{named} ({error.problems[0].found})"
+        found = f"{named} ({error.problems[0].message})"
         raise UnitError(
             error.problems[0].code, "a table of times and rates beside the scenario", found=found
         ) from None

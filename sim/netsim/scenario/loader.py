@@ -23,7 +23,15 @@ from netsim.scenario.key_paths import apply
 from netsim.scenario.load_factor import with_load
 from netsim.scenario.load_series import with_series
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.problems import PathTuple, Problem, ScenarioError, show, show_path, suggest
+from netsim.scenario.problems import (
+    PathTuple,
+    Problem,
+    ScenarioError,
+    describe_mismatch,
+    show,
+    show_path,
+    suggest,
+)
 from netsim.scenario.queues import at_brokers
 from netsim.scenario.schema.introspection import described, keys_of, model_at
 from netsim.scenario.schema.root import Scenario
@@ -223,7 +231,7 @@ def _problem(
     of_key: bool = False,
 ) -> Problem:
     file, line, col = tree.place(path, of_key=of_key)
-    return Problem(file, line, col, code, show_path(path), expected, found, help)
+    return Problem(file, line, col, code, show_path(path), describe_mismatch(expected, found), help)
 
 
 def _in_order(problems: list[Problem], file: str) -> list[Problem]:
@@ -232,4 +240,7 @@ def _in_order(problems: list[Problem], file: str) -> list[Problem]:
     if len(unique) <= MAX_PROBLEMS:
         return unique
     more = f"{len(unique) - MAX_PROBLEMS} more"
-    return [*unique[:MAX_PROBLEMS], Problem(file, 0, 0, "MORE", "", "fewer problems", more)]
+    return [
+        *unique[:MAX_PROBLEMS],
+        Problem(file, 0, 0, "MORE", "", describe_mismatch("fewer problems", more)),
+    ]

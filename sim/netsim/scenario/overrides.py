@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from netsim.scenario.engine_versions import written_at
-from netsim.scenario.problems import Problem
+from netsim.scenario.problems import Problem, describe_mismatch
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +93,13 @@ def _texts(values: Mapping[str, object], option: str, problems: list[Problem]) -
         except (TypeError, ValueError) as error:
             expected = "a text, a number, true or false, a list or a mapping"
             problems.append(
-                Problem(f"{option} {path}", 0, 0, "WRONG_TYPE", path, expected, str(error))
+                Problem(
+                    f"{option} {path}",
+                    0,
+                    0,
+                    "WRONG_TYPE",
+                    path,
+                    describe_mismatch(expected, str(error)),
+                )
             )
     return texts

@@ -1,4 +1,4 @@
-"""What can be wrong with a scenario, and how it is told: one line with the place, one line of help."""
+"""Validation problems: their type, the exception that carries them, and helpers to word them."""
 
 from __future__ import annotations
 
@@ -6,40 +6,57 @@ import difflib
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
+from netsim.core.errors import NetsimError
 from netsim.scenario.sanitize import legible_lines
 
-MAX_FOUND = 60
-MAX_LISTED = 12
+MAX_SHOWN_CHARS = 60
+MAX_LISTED_NAMES = 12
 
-#: The way to a value: keys of mappings and indices of lists, from the top of the file.
+#: The mapping keys and list indices that lead from the top of a file to a value.
 PathTuple = tuple[str | int, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """One thing that is wrong. ``line`` and ``col`` count from 1; 0 where there is no place in a file."""
+    """An error in an input file or a command-line override.
+
+    Attributes:
+        file: The file name, or the option (`--set PATH`) that supplied the value.
+        line: The line, counted from 1, or 0 if the problem has no position.
+        col: The column, counted from 1, or 0 if the problem has no position.
+        code: A stable identifier, such as `UNKNOWN_KEY`.
+        path: The key path, such as `services.web.replicas`. Empty for the file as a whole.
+        message: What is wrong, in lower case and without a final period.
+        help: What to do about it.
+    """
 
     file: str
     line: int
     col: int
     code: str
     path: str
-    expected: str
-    found: str
+    message: str
     help: str | None = None
 
+    @property
+    def summary(self) -> str:
+        """The key path and the message, without position and help."""
+        return f"{self.path}: {self.message}" if self.path else self.message
+
     def text(self) -> str:
-        """``file:line:col: CODE path: expected ..., got ...`` and, if there is one, a line of help."""
-        place = f"{self.file}:{self.line}:{self.col}: " if self.line else f"{self.file}: "
+        """Format as `file:line:col: CODE path: message`, followed by a help line if any."""
+        position = f"{self.file}:{self.line}:{self.col}" if self.line else self.file
         path = f" {self.path}" if self.path else ""
-        first = legible_lines(
-            f"{place}{self.code}{path}: expected {self.expected}, got {self.found}"
-        )
-        return f"{first}\n  help: {legible_lines(self.help)}" if self.help else str(first)
+        first_line: str = legible_lines(f"{position}: {self.code}{path}: {self.message}")
+        return f"{first_line}\n  help: {legible_lines(self.help)}" if self.help else first_line
 
 
-class ScenarioError(ValueError):
-    """The scenario cannot be used. ``problems`` holds all of them, in the order of the file."""
+class ScenarioError(NetsimError, ValueError):
+    """The scenario is invalid.
+
+    Attributes:
+        problems: Every problem that was found, in file order.
+    """
 
     def __init__(self, problems: Sequence[Problem]) -> None:
         self.problems = list(problems)
@@ -49,8 +66,13 @@ class ScenarioError(ValueError):
         return "\n".join(problem.text() for problem in self.problems)
 
 
+def describe_mismatch(expected: str, found: str) -> str:
+    """Word the message for a wrong value. Use a free sentence for every other problem."""
+    return f"expected {expected}, got {found}"
+
+
 def show(value: object) -> str:
-    """A value as the user would write it, short and on one line."""
+    """Format a YAML value for an error message, shortened and on one line."""
     if value is None:
         return "nothing"
     if isinstance(value, bool):
@@ -63,15 +85,15 @@ def show(value: object) -> str:
         return {"nan": ".nan", "inf": ".inf", "-inf": "-.inf"}.get(str(value), str(value))
     text = str(value)
     if text == "":
-        return "an empty text"
-    short = text if len(text) <= MAX_FOUND else text[: MAX_FOUND - 3] + "..."
+        return "an empty string"
+    short = text if len(text) <= MAX_SHOWN_CHARS else text[: MAX_SHOWN_CHARS - 3] + "..."
     if isinstance(value, str) and not short.isprintable():
         short = short.encode("unicode_escape").decode("ascii")
     return f'"{short}"' if isinstance(value, str) and short != short.strip() else short
 
 
 def show_path(path: Iterable[str | int]) -> str:
-    """``services.web.ports[0].target``."""
+    """Format a key path as users write it, such as `services.web.ports[0].target`."""
     text = ""
     for part in path:
         if isinstance(part, int):
@@ -81,25 +103,30 @@ def show_path(path: Iterable[str | int]) -> str:
     return text
 
 
-def nearest(word: object, names: Iterable[str]) -> str | None:
-    """The valid name most like ``word``, if any is like it."""
-    valid = list(names)
-    if not isinstance(word, str) or len(word) > 200:
+def nearest(name: object, valid_names: Iterable[str]) -> str | None:
+    """Return the valid name that is most similar to a misspelled one, or None if none is close."""
+    valid = list(valid_names)
+    if not isinstance(name, str) or len(name) > 200:
         return None
-    close = difflib.get_close_matches(word, valid, n=1, cutoff=0.6)
-    if close:
+    if close := difflib.get_close_matches(name, valid, n=1):
         return close[0]
-    folded = {name.lower().replace("-", "_"): name for name in valid}
-    close = difflib.get_close_matches(word.lower().replace("-", "_"), list(folded), n=1, cutoff=0.6)
+    folded = {other.lower().replace("-", "_"): other for other in valid}
+    close = difflib.get_close_matches(name.lower().replace("-", "_"), list(folded), n=1)
     return folded[close[0]] if close else None
 
 
-def suggest(word: object, names: Iterable[str], what: str = "names") -> str | None:
-    """The line of help for a wrong name: the nearest one, or all of them when they are few."""
-    valid = list(names)
-    close = nearest(word, valid)
-    if close is not None:
+def suggest(name: object, valid_names: Iterable[str], what: str = "names") -> str | None:
+    """Build the help line for an unknown name.
+
+    Args:
+        name: The name that the user wrote.
+        valid_names: The names that would have been accepted.
+        what: A plural noun for these names, such as "services".
+
+    Returns:
+        The closest match if there is one, else all valid names if they are few, else None.
+    """
+    valid = list(valid_names)
+    if (close := nearest(name, valid)) is not None:
         return f"did you mean {close}?"
-    if valid and len(valid) <= MAX_LISTED:
-        return f"valid {what}: {', '.join(valid)}"
-    return None
+    return f"valid {what}: {', '.join(valid)}" if 0 < len(valid) <= MAX_LISTED_NAMES else None

@@ -10,7 +10,7 @@ from netsim.scenario.schema.services import Container, Service
 from netsim.scenario.schema.work import Call
 
 if TYPE_CHECKING:
-    from netsim.scenario.validation.validate import Finder
+    from netsim.scenario.validation.collector import ProblemCollector
 
 Spec = TypeVar("Spec", Service, Container)
 
@@ -45,17 +45,19 @@ def at_brokers(scenario: Scenario) -> Scenario:
     return scenario.model_copy(update={"services": services, "containers": containers})
 
 
-def check_queues(finder: Finder) -> None:
+def check_queues(collector: ProblemCollector) -> None:
     """Brokers, publishers and consumers have to be there, and on one network."""
     from netsim.scenario.validation.validate import shares_network
 
-    scenario = finder.scenario
+    scenario = collector.scenario
     for name, queue in scenario.queues.items():
-        if not finder.reference(("queues", name, "at"), queue.at, scenario.services, "service"):
+        if not collector.check_reference(
+            ("queues", name, "at"), queue.at, scenario.services, "service"
+        ):
             continue
         if not any(service.consume == name for service in scenario.services.values()):
             help = f"say consume: {name} at a service"
-            finder.add(
+            collector.report_mismatch(
                 ("queues", name),
                 "BAD_VALUE",
                 "a queue that somebody works off",
@@ -65,9 +67,9 @@ def check_queues(finder: Finder) -> None:
             )
     for name, service in scenario.services.items():
         path: PathTuple = ("services", name, "consume")
-        if service.consume is not None and finder.reference(
+        if service.consume is not None and collector.check_reference(
             path, service.consume, scenario.queues, "queue"
         ):
             at = scenario.queues[service.consume].at
             if at in scenario.services:
-                shares_network(finder, path, name, at)
+                shares_network(collector, path, name, at)

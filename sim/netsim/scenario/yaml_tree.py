@@ -15,7 +15,14 @@ from typing import Any, NamedTuple, NoReturn
 
 import yaml
 
-from netsim.scenario.problems import PathTuple, Problem, ScenarioError, show, show_path
+from netsim.scenario.problems import (
+    PathTuple,
+    Problem,
+    ScenarioError,
+    describe_mismatch,
+    show,
+    show_path,
+)
 from netsim.scenario.sanitize import legible
 
 MAX_BYTES = 4 * 2**20
@@ -416,7 +423,9 @@ class _Builder:
         help: str | None = None,
         path: str = "",
     ) -> None:
-        self.problems.append(Problem(self.file, line, col, code, path, expected, found, help))
+        self.problems.append(
+            Problem(self.file, line, col, code, path, describe_mismatch(expected, found), help)
+        )
 
 
 def _scalar(event: yaml.ScalarEvent) -> Scalar:
@@ -461,4 +470,4 @@ def _line_col(text: str, index: int) -> tuple[int, int]:
 def _refuse(
     file: str, code: str, expected: str, found: str, line: int = 0, col: int = 0
 ) -> NoReturn:
-    raise ScenarioError([Problem(file, line, col, code, "", expected, found)])
+    raise ScenarioError([Problem(file, line, col, code, "", describe_mismatch(expected, found))])

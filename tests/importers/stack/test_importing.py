@@ -135,7 +135,8 @@ def test_something_else_is_told_by_what_it_looks_like(text: str, what: str, tmp_
     with pytest.raises(ScenarioError) as told:
         netsim.load(tmp_path / "file")
     (problem,) = told.value.problems
-    assert problem.found == what
+    assert problem.code == "ANOTHER_KIND"
+    assert what in problem.message
     assert problem.help
 
 

@@ -27,6 +27,8 @@ def test_the_corpus_is_large() -> None:
 
 @pytest.mark.parametrize("path", BAD, ids=lambda p: p.stem)
 def test_exact_message(path: Path) -> None:
+    if os.environ.get("NETSIM_UPDATE_CORPUS"):
+        path.with_suffix(".txt").write_text(messages(path), encoding="utf-8")
     assert messages(path) == path.with_suffix(".txt").read_text(encoding="utf-8")
 
 

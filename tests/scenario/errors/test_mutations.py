@@ -64,7 +64,7 @@ def survive(count: int, seed: int) -> None:
             assert error.problems
             for problem in error.problems:
                 assert problem.code
-                assert problem.expected
+                assert problem.message
                 assert "\n" not in problem.text().replace("\n  help: ", "")
     assert 0 < read < count
 

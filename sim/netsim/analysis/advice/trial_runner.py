@@ -88,9 +88,7 @@ class Bench:
             model = build_model(scenario)
         except ScenarioError as error:
             first = error.problems[0]
-            return Outcome(
-                "bad", reason=f"{first.path}: expected {first.expected}, got {first.found}"
-            )
+            return Outcome("bad", reason=first.summary)
         table = used_up(model) if self.engine == "flow" else None
         if table is not None:
             return Outcome("bad", reason=f"exceeds the limit {table.id} ({table.where})")

@@ -390,7 +390,7 @@ class _Planner:
 
 def _first(error: ScenarioError) -> str:
     first = error.problems[0]
-    return f"{first.path}: expected {first.expected}, got {first.found}"
+    return first.summary
 
 
 def _exceeded(scenario: Scenario) -> str | None:

@@ -114,7 +114,7 @@ def _points(
             first = error.problems[0]
             point.status, point.reason = (
                 INVALID,
-                f"{first.path}: expected {first.expected}, got {first.found}",
+                first.summary,
             )
             continue
         used = scenario.seed if seed is None else seed

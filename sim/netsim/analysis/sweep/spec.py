@@ -11,7 +11,15 @@ from netsim.analysis.sweep.axes import DESIGNS, MAX_POINTS, Axis, AxisError, Lis
 from netsim.analysis.sweep.constraints import Constraint, ConstraintError
 from netsim.scenario.engine_versions import written_at
 from netsim.scenario.key_paths import wrong_paths
-from netsim.scenario.problems import PathTuple, Problem, ScenarioError, show, show_path, suggest
+from netsim.scenario.problems import (
+    PathTuple,
+    Problem,
+    ScenarioError,
+    describe_mismatch,
+    show,
+    show_path,
+    suggest,
+)
 from netsim.scenario.yaml_tree import Node, decode, parse, read_text
 
 KEYS = ("scenario", "vary", "design", "points", "seed", "where", "replications")
@@ -58,7 +66,15 @@ class _Reader:
     ) -> None:
         file, line, col = self.tree.place(path, of_key=of_key)
         self.problems.append(
-            Problem(file, line, col + column, code, show_path(path), expected, found, help)
+            Problem(
+                file,
+                line,
+                col + column,
+                code,
+                show_path(path),
+                describe_mismatch(expected, found),
+                help,
+            )
         )
 
     def whole(self, path: PathTuple, value: object, low: int, high: int) -> int:

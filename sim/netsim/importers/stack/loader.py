@@ -18,7 +18,7 @@ from netsim.importers.stack.normalize import Normal, items, listed, pairs
 from netsim.importers.stack.notes import Note, Notes
 from netsim.importers.stack.scalars import DIALECT, as_text
 from netsim.importers.stack.service import StackService
-from netsim.scenario.problems import PathTuple, Problem, ScenarioError
+from netsim.scenario.problems import PathTuple, Problem, ScenarioError, describe_mismatch
 from netsim.scenario.yaml_tree import Entry, Node, decode, parse, read_text
 
 SECTIONS = ("networks", "volumes", "configs", "secrets")
@@ -159,11 +159,20 @@ def _tree(file: str, text: str, notes: Notes) -> Node:
         decode(text.encode("utf-8", "surrogatepass"), file), file, problems, dialect=DIALECT
     )
     for problem in problems:
-        said = f"expected {problem.expected}, got {problem.found}"
+        said = problem.message
         notes.refuse((problem.file, problem.line), said, problem.help or "")
     if not isinstance(tree.value, dict):
         raise ScenarioError(
-            [Problem(file, 1, 1, "WRONG_TYPE", "", "a stack file with services", "something else")]
+            [
+                Problem(
+                    file,
+                    1,
+                    1,
+                    "WRONG_TYPE",
+                    "",
+                    describe_mismatch("a stack file with services", "something else"),
+                )
+            ]
         )
     return tree
 

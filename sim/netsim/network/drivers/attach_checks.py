@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 def check_members(facts: DriverFacts) -> None:
     """One problem for each operation that Docker would refuse at its time."""
-    scenario, add = facts.finder.scenario, facts.finder.add
+    scenario, add = facts.finder.scenario, facts.finder.report_mismatch
     joined = {name: set(spec.networks) for name, spec in scenario.containers.items()}
     for i, operation in sorted(enumerate(scenario.operations), key=lambda pair: pair[1].at):
         for name, network in (operation.connect or operation.disconnect or {}).items():

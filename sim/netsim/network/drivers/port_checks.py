@@ -18,7 +18,7 @@ HOST = "host"
 
 def check_publishing(facts: DriverFacts) -> None:
     """One problem for each port that would never be reached where it is published."""
-    scenario, add = facts.finder.scenario, facts.finder.add
+    scenario, add = facts.finder.scenario, facts.finder.report_mismatch
     for name, service in scenario.services.items():
         for i, port in enumerate(service.ports):
             path: PathTuple = ("services", name, "ports", i)
@@ -65,12 +65,12 @@ def _carried(
         return
     if driver is None or not driver.exposed:
         help = f"attach {name} to a network that is not internal"
-        facts.finder.add(
+        facts.finder.report_mismatch(
             path, "NOT_CARRIED", "a network that carries published ports", ", ".join(networks), help
         )
     elif port.published not in (None, port.target):
         found = f"{port.published} for the port {port.target}"
         help = f"nothing rewrites ports there, and Docker drops them: publish {port.target}"
-        facts.finder.add(
+        facts.finder.report_mismatch(
             path, "NOT_CARRIED", f"the process's own port on the network {door}", found, help
         )

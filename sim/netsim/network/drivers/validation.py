@@ -27,7 +27,7 @@ from netsim.scenario.engine_versions import fact
 from netsim.scenario.problems import PathTuple, suggest
 from netsim.scenario.schema.attachments import fixed_address
 from netsim.scenario.schema.networks import Network
-from netsim.scenario.validation.validate import Finder
+from netsim.scenario.validation.collector import ProblemCollector
 
 #: Options that are true or false; those that Docker takes as true where they are there without a value.
 FLAGS = {ICC, MASQUERADE, DSR, "encrypted"}
@@ -46,7 +46,7 @@ _WORDS = ("encrypted", "attachable", "ingress", "parent", "icc")
 class DriverFacts:
     """What the checks of a scenario ask about its networks; names that are not there answer no."""
 
-    def __init__(self, finder: Finder) -> None:
+    def __init__(self, finder: ProblemCollector) -> None:
         self.finder = finder
         self.networks = {**OWN_NETWORKS, **finder.scenario.networks}
         self.known = drivers()
@@ -86,7 +86,7 @@ class DriverFacts:
 
     def _network(self, name: str, network: Network) -> None:
         path: PathTuple = ("networks", name)
-        add = self.finder.add
+        add = self.finder.report_mismatch
         if network.driver not in self.known:
             names = list(self.known)
             add(
@@ -195,7 +195,7 @@ class DriverFacts:
             theirs = OWN_NETWORKS[own].subnet
             if theirs is not None and IPv4Network(theirs).overlaps(IPv4Network(network.subnet)):
                 expected = f"a subnet apart from {theirs}, which Docker gives to {own}"
-                self.finder.add(
+                self.finder.report_mismatch(
                     ("networks", name, "subnet"), "SUBNET_OVERLAP", expected, network.subnet
                 )
 
@@ -205,7 +205,7 @@ class DriverFacts:
         ]
         for name in meshes[1:]:
             help = f"{meshes[0]} is the swarm's ingress network"
-            self.finder.add(
+            self.finder.report_mismatch(
                 ("networks", name, "ingress"), "INGRESS_TWICE", "one ingress network", name, help
             )
 
@@ -225,7 +225,7 @@ class DriverFacts:
                 continue
             path: PathTuple = ("networks", name, "parent")
             if interface(network) not in cards:
-                self.finder.add(
+                self.finder.report_mismatch(
                     path,
                     "UNKNOWN_INTERFACE",
                     "a card of the nodes",
@@ -246,7 +246,7 @@ class DriverFacts:
                     if alone
                     else f"a parent without {other[1].driver}"
                 )
-                self.finder.add(
+                self.finder.report_mismatch(
                     path, "PARENT_CLASH", what, network.parent, f"{other[0]} stands on it"
                 )
 
@@ -268,7 +268,7 @@ class DriverFacts:
         network, driver = self.networks.get(name), self.driver(name)
         if network is None or driver is None:
             return
-        add, party = self.finder.add, path[1]
+        add, party = self.finder.report_mismatch, path[1]
         service = path[0] != "containers"
         if name == GWBRIDGE:
             help = "Docker itself attaches what needs a way out"
@@ -335,7 +335,7 @@ class DriverFacts:
                 container, path = scenario.containers[party], (*where_said, "ipv4_address")
                 expected = self._wrong_address(name, network, address)
                 if expected is not None:
-                    self.finder.add(path, "STATIC_ADDRESS", expected, address)
+                    self.finder.report_mismatch(path, "STATIC_ADDRESS", expected, address)
                     continue
                 driver = self.driver(name)
                 where = container.node if driver is not None and driver.per_node else ""
@@ -345,7 +345,7 @@ class DriverFacts:
                 )
                 for begin, end, other in held:
                     if other != party and begin < until and since < end:
-                        self.finder.add(
+                        self.finder.report_mismatch(
                             path,
                             "STATIC_ADDRESS",
                             "an address that is free",

@@ -15,7 +15,7 @@ from importlib import resources
 
 from netsim.core.data_files import table
 from netsim.network.linux.sysctl import RANGES, WRITTEN, Version, in_version, numbers, settings
-from netsim.scenario.problems import Problem, ScenarioError, show, suggest
+from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch, show, suggest
 from netsim.scenario.yaml_tree import Node, parse, read_text
 
 PS_PER = {"ps": 1, "ns": 1000, "us": 10**6, "ms": 10**9, "s": 10**12}
@@ -100,8 +100,7 @@ def load_profile(name: str, base_dir: str | os.PathLike[str] = ".") -> HostProfi
                     0,
                     "UNKNOWN_PROFILE",
                     "",
-                    "stock, tuned, lab or a YAML file",
-                    show(name),
+                    describe_mismatch("stock, tuned, lab or a YAML file", show(name)),
                     help,
                 )
             ]
@@ -151,7 +150,15 @@ class _Reader:
     ) -> None:
         file, line, col = self.tree.place(path, of_key=of_key)
         self.problems.append(
-            Problem(file, line, col, code, ".".join(path), expected, show(found), help)
+            Problem(
+                file,
+                line,
+                col,
+                code,
+                ".".join(path),
+                describe_mismatch(expected, show(found)),
+                help,
+            )
         )
 
     def known(self, path: tuple[str, ...], keys: object, valid: tuple[str, ...]) -> bool:

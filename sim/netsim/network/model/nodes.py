@@ -11,7 +11,7 @@ from netsim.network.linux.sysctl import Version, in_version
 from netsim.network.model.entities import Node
 from netsim.network.model.fabric import check_labels
 from netsim.network.model.problems import Problems
-from netsim.scenario.problems import ScenarioError, show
+from netsim.scenario.problems import Problem, ScenarioError, show
 from netsim.scenario.schema.nodes import Nic
 from netsim.scenario.schema.root import Scenario
 
@@ -87,11 +87,10 @@ def _profile(name: str, base_dir: str, group: str, problems: Problems) -> HostPr
             if problem.line:
                 problems.found.append(problem)
             else:
-                shown = (
-                    show(name) if problem.found == show(name) else f"{show(name)} ({problem.found})"
-                )
-                expected = "a profile: stock, tuned, lab or a YAML file that can be read"
-                problems.add(
-                    ("nodes", group, "profile"), problem.code, expected, shown, problem.help
+                line, col = problems.scenario.line_of(("nodes", group, "profile"))
+                file, path = problems.scenario.source or "<scenario>", f"nodes.{group}.profile"
+                text = f"cannot load profile {show(name)}: {problem.message}"
+                problems.found.append(
+                    Problem(file, line, col, problem.code, path, text, problem.help)
                 )
         return None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.scenario.problems import PathTuple, Problem, ScenarioError, show_path
+from netsim.scenario.problems import PathTuple, Problem, ScenarioError, describe_mismatch, show_path
 from netsim.scenario.schema.root import Scenario
 
 
@@ -23,7 +23,11 @@ class Problems:
         """One problem with the value at ``path``; ``found`` is told as it is."""
         line, col = self.scenario.line_of(path)
         file = self.scenario.source or "<scenario>"
-        self.found.append(Problem(file, line, col, code, show_path(path), expected, found, help))
+        self.found.append(
+            Problem(
+                file, line, col, code, show_path(path), describe_mismatch(expected, found), help
+            )
+        )
 
     def raise_if_any(self) -> None:
         """Raises `ModelError` with all of them, in the order of the file."""

@@ -14,7 +14,7 @@ from netsim.results.metrics.stations import StationNumbers
 from netsim.results.metrics.summary import Numbers
 from netsim.results.metrics.workloads import WorkloadNumbers
 from netsim.scenario.expectations import Expectation, is_pattern
-from netsim.scenario.problems import Problem, ScenarioError, suggest
+from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch, suggest
 from netsim.scenario.schema.root import Scenario
 
 
@@ -70,7 +70,13 @@ def check_stations(scenario: Scenario, names: Iterable[str]) -> None:
         )
         problems.append(
             Problem(
-                file, line, col, "UNKNOWN_STATION", f"expect[{k}]", expected, expectation.name, help
+                file,
+                line,
+                col,
+                "UNKNOWN_STATION",
+                f"expect[{k}]",
+                describe_mismatch(expected, expectation.name),
+                help,
             )
         )
     if problems:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     import simpy
 
-    from netsim.scenario.validation.validate import Finder
+    from netsim.scenario.validation.collector import ProblemCollector
     from netsim.simulation.controlplane.faults.injection import Faults
 
     Steps = Generator[simpy.Event, object, None]
@@ -58,7 +58,7 @@ class Kind(Event):
         """The target, if the managers miss its nodes as long as it lasts."""
         return None
 
-    def check(self, finder: Finder, path: PathTuple) -> None:
+    def check(self, finder: ProblemCollector, path: PathTuple) -> None:
         """Adds the problems of its words; ``path`` leads to the fault."""
         check_nodes(finder, (*path, self.verb), self.target)
 

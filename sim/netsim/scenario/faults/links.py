@@ -12,7 +12,7 @@ from netsim.scenario.schema.types import Duration, Flag, PositiveDuration, Rate,
 
 if TYPE_CHECKING:
     from netsim.scenario.faults.base import Steps
-    from netsim.scenario.validation.validate import Finder
+    from netsim.scenario.validation.collector import ProblemCollector
     from netsim.simulation.controlplane.faults.injection import Faults
 
 FLAP_TIMES, FLAP_PERIOD_PS = 5, 2 * 10**12
@@ -32,7 +32,7 @@ class Cut(Kind):
     def away(self) -> str | None:
         return self.cut if self.cable is None else None
 
-    def check(self, finder: Finder, path: PathTuple) -> None:
+    def check(self, finder: ProblemCollector, path: PathTuple) -> None:
         """Some node that it can mean has so many cables."""
         super().check(finder, path)
         if self.cable is None:
@@ -43,7 +43,7 @@ class Cut(Kind):
         most = max(1 if spec.nic.bond is None else spec.nic.bond.links for spec in specs)
         if self.cable > most or most == 1:
             expected = f"a cable of a bond (nic.bond); {target} has {most}"
-            finder.add((*path, "cable"), "OUT_OF_RANGE", expected, self.cable)
+            finder.report_mismatch((*path, "cable"), "OUT_OF_RANGE", expected, self.cable)
 
     def strike(self, faults: Faults) -> Steps:
         nodes = faults.nodes(self)
@@ -131,16 +131,16 @@ class Partition(Kind):
         default=None, description="Groups of nodes that cannot reach each other."
     )
 
-    def check(self, finder: Finder, path: PathTuple) -> None:
+    def check(self, finder: ProblemCollector, path: PathTuple) -> None:
         seen: set[str] = set()
         for g, group in enumerate(self.partition or ()):
             for k, name in enumerate(group):
                 at = (*path, "partition", g, k)
                 if (
-                    finder.reference(at, name, finder.scenario.node_names(), "node")
+                    finder.check_reference(at, name, finder.scenario.node_names(), "node")
                     and name in seen
                 ):
-                    finder.add(at, "BAD_VALUE", "every node in one group", name)
+                    finder.report_mismatch(at, "BAD_VALUE", "every node in one group", name)
                 seen.add(name)
 
     def strike(self, faults: Faults) -> Steps:
@@ -175,7 +175,7 @@ class SwitchDown(Kind):
         description="All switches fail (true), or the leaf of a rack, by the rack's name.",
     )
 
-    def check(self, finder: Finder, path: PathTuple) -> None:
+    def check(self, finder: ProblemCollector, path: PathTuple) -> None:
         """A leaf switch is called like its rack; the one switch that joins all nodes is called switch."""
         fabric, rack = finder.scenario.fabric, self.switch_down
         racks = (
@@ -189,7 +189,7 @@ class SwitchDown(Kind):
                 suggest(rack, racks, "racks") if racks else "racks are those of fabric.leaf_spine"
             )
             expected = "true, for all switches, or the name of a rack"
-            finder.add((*path, "switch_down"), "UNKNOWN_SWITCH", expected, rack, help)
+            finder.report_mismatch((*path, "switch_down"), "UNKNOWN_SWITCH", expected, rack, help)
 
     def strike(self, faults: Faults) -> Steps:
         """All switches, or the leaf of a rack, which cuts that off."""

@@ -14,7 +14,7 @@ from netsim.scenario.validation.targets import check_task
 if TYPE_CHECKING:
     from netsim.scenario.faults.base import Steps
     from netsim.scenario.schema.services import Service
-    from netsim.scenario.validation.validate import Finder
+    from netsim.scenario.validation.collector import ProblemCollector
     from netsim.simulation.controlplane.faults.injection import Faults
 
 
@@ -26,7 +26,7 @@ class KillTask(Kind):
         default=None, description="The process of a task or of a container ends."
     )
 
-    def check(self, finder: Finder, path: PathTuple) -> None:
+    def check(self, finder: ProblemCollector, path: PathTuple) -> None:
         check_task(
             finder, (*path, "kill_task"), self.kill_task or "", tuple(finder.scenario.containers)
         )
@@ -57,7 +57,7 @@ class Unhealthy(Kind):
     )
     delay: Duration | None = None
 
-    def check(self, finder: Finder, path: PathTuple) -> None:
+    def check(self, finder: ProblemCollector, path: PathTuple) -> None:
         """A task of a service with a health check, from the start or by an update."""
         at, target = (*path, "unhealthy"), self.unhealthy or ""
         service = check_task(finder, at, target)
@@ -67,7 +67,9 @@ class Unhealthy(Kind):
         checked = _is_checked(finder.scenario.services[service])
         if not checked and not any("healthcheck" in words for words in updates):
             help = f"give {service} a health check, like healthcheck: {{interval: 10s}}"
-            finder.add(at, "BAD_VALUE", "a task of a service with a health check", target, help)
+            finder.report_mismatch(
+                at, "BAD_VALUE", "a task of a service with a health check", target, help
+            )
 
     def strike(self, faults: Faults) -> Steps:
         """Checks of one container fail; it serves on. Found out too late or not at all, nothing has to be replaced."""

@@ -13,7 +13,7 @@ from netsim.scenario.validation.targets import RANDOM
 
 if TYPE_CHECKING:
     from netsim.scenario.faults.base import Steps
-    from netsim.scenario.validation.validate import Finder
+    from netsim.scenario.validation.collector import ProblemCollector
     from netsim.simulation.controlplane.faults.injection import Faults
 
 
@@ -35,12 +35,12 @@ class Random(Kind):
         """The group or service, written alone or as ``random(web)``."""
         return RANDOM.sub(r"\1", self.random or "")
 
-    def check(self, finder: Finder, path: PathTuple) -> None:
+    def check(self, finder: ProblemCollector, path: PathTuple) -> None:
         scenario = finder.scenario
         words = [*scenario.nodes, *scenario.services, *scenario.node_names(), "worker", "manager"]
         if self.word not in words:
             help = suggest(self.random, words, "names")
-            finder.add(
+            finder.report_mismatch(
                 (*path, "random"),
                 "UNKNOWN_TARGET",
                 "a group of nodes or a service",
@@ -48,9 +48,9 @@ class Random(Kind):
                 help,
             )
         if self.mtbf is None:
-            finder.add(path, "MISSING", "the key mtbf", "nothing")
+            finder.report_mismatch(path, "MISSING", "the key mtbf", "nothing")
         if self.mttr is None and self.random not in scenario.services:
-            finder.add(path, "MISSING", "the key mttr", "nothing")
+            finder.report_mismatch(path, "MISSING", "the key mttr", "nothing")
 
     def strike(self, faults: Faults) -> Steps:
         """Each machine of a group, or each slot of a service, fails by itself: exponential times between and to repair."""

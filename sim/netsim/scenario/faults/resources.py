@@ -12,7 +12,7 @@ from netsim.scenario.schema.types import Duration, Flag, Share, Text, number
 
 if TYPE_CHECKING:
     from netsim.scenario.faults.base import Steps
-    from netsim.scenario.validation.validate import Finder
+    from netsim.scenario.validation.collector import ProblemCollector
     from netsim.simulation.controlplane.faults.injection import Faults
 
 
@@ -65,7 +65,7 @@ class RegistryDown(Kind):
 
     registry_down: Flag | Text | None = Field(default=None, description="Images cannot be pulled.")
 
-    def check(self, finder: Finder, path: PathTuple) -> None:
+    def check(self, finder: ProblemCollector, path: PathTuple) -> None:
         """There is one registry, however it is called."""
 
     def strike(self, faults: Faults) -> Steps:

@@ -11,7 +11,7 @@ from netsim.scenario.schema.services import Container, Service
 from netsim.scenario.schema.work import TASKS, Call
 
 if TYPE_CHECKING:
-    from netsim.scenario.validation.validate import Finder
+    from netsim.scenario.validation.collector import ProblemCollector
 
 #: A party and the place of a route among what it serves.
 Served = tuple[str, int]
@@ -19,38 +19,38 @@ Served = tuple[str, int]
 Edges = dict[Served, list[tuple[Served, float, int, PathTuple]]]
 
 
-def check_calls(finder: Finder) -> None:
+def check_calls(collector: ProblemCollector) -> None:
     """All problems of routes and calls."""
     from netsim.scenario.validation.validate import shares_network
 
-    scenario = finder.scenario
+    scenario = collector.scenario
     parties = scenario.parties
     known: set[int] = set()
     for name, party in parties.items():
         room = "services" if name in scenario.services else "containers"
-        _shares(finder, name)
+        _shares(collector, name)
         for way, call in written_calls(party):
             path: PathTuple = (room, name, *way, "to")
             if call.publish is not None and call.publish not in scenario.queues:
-                finder.reference(
+                collector.check_reference(
                     (room, name, *way, "publish"), call.publish, scenario.queues, "queue"
                 )
                 continue
-            target = _target(finder, path, call, parties)
+            target = _target(collector, path, call, parties)
             if target is not None:
                 known.add(id(call))
                 if call.discovery is not None and not call.to.startswith(TASKS):
                     help = f"write to: {TASKS}{call.to}"
-                    finder.add(
+                    collector.report_mismatch(
                         path,
                         "BAD_VALUE",
                         "the tasks of a service, since a manager tells no other addresses",
                         call.to,
                         help,
                     )
-                check_route(finder, (room, name, *way), target, call.route)
-                shares_network(finder, path, name, target)
-    edges = _edges(finder, parties, known)
+                check_route(collector, (room, name, *way), target, call.route)
+                shares_network(collector, path, name, target)
+    edges = _edges(collector, parties, known)
     sure = {
         who: [(to, path) for to, share, _, path in targets if share >= 1]
         for who, targets in edges.items()
@@ -59,33 +59,42 @@ def check_calls(finder: Finder) -> None:
     for cycle, path in _cycles(sure):
         told = True
         help = "give one of them a share below 100%, or wait: false"
-        finder.add(path, "CALL_CYCLE", "calls without a cycle", " -> ".join(cycle), help)
+        collector.report_mismatch(
+            path, "CALL_CYCLE", "calls without a cycle", " -> ".join(cycle), help
+        )
     if not told:
-        _growing(finder, edges)
+        _growing(collector, edges)
 
 
 def _target(
-    finder: Finder, path: PathTuple, call: Call, parties: dict[str, Service | Container]
+    collector: ProblemCollector,
+    path: PathTuple,
+    call: Call,
+    parties: dict[str, Service | Container],
 ) -> str | None:
     """The service or container that a call asks; None if there is no such thing, which is told."""
     target, _, port = call.to.partition(":")
     if port and not (port.isascii() and port.isdigit() and 0 < int(port[:9]) < 65536):
-        finder.add(path, "BAD_VALUE", "a port from 1 to 65535 after the colon", call.to)
+        collector.report_mismatch(
+            path, "BAD_VALUE", "a port from 1 to 65535 after the colon", call.to
+        )
     short = target.removeprefix(TASKS)
-    if target not in parties and short in finder.scenario.services:
+    if target not in parties and short in collector.scenario.services:
         return short
-    if short != target and short in finder.scenario.containers:
+    if short != target and short in collector.scenario.containers:
         help = f"names with {TASKS} are those of a service's tasks: call {short}"
-        finder.add(path, "UNKNOWN_SERVICE", "the name of a service", target, help)
+        collector.report_mismatch(path, "UNKNOWN_SERVICE", "the name of a service", target, help)
         return None
-    return target if finder.reference(path, target, parties, "service") else None
+    return target if collector.check_reference(path, target, parties, "service") else None
 
 
-def check_route(finder: Finder, path: PathTuple, target: str, route: str | None) -> None:
+def check_route(
+    collector: ProblemCollector, path: PathTuple, target: str, route: str | None
+) -> None:
     """A route that is asked for is one that the target has."""
     if route is None:
         return
-    service = finder.scenario.services.get(target)
+    service = collector.scenario.services.get(target)
     routes = list(service.routes) if service is not None else []
     if route not in routes:
         help = (
@@ -93,21 +102,23 @@ def check_route(finder: Finder, path: PathTuple, target: str, route: str | None)
             if routes
             else f"say routes: {{{route}: {{}}}} at {target}"
         )
-        way = finder.tree.place((*path, "route"))
-        place = "route" if way != finder.tree.place(path) else "to"
-        finder.add((*path, place), "UNKNOWN_ROUTE", f"a route of {target}", route, help)
+        way = collector.tree.place((*path, "route"))
+        place = "route" if way != collector.tree.place(path) else "to"
+        collector.report_mismatch(
+            (*path, place), "UNKNOWN_ROUTE", f"a route of {target}", route, help
+        )
 
 
-def _shares(finder: Finder, name: str) -> None:
+def _shares(collector: ProblemCollector, name: str) -> None:
     """The shares of a service's routes are all of its requests."""
-    service = finder.scenario.services.get(name)
+    service = collector.scenario.services.get(name)
     if service is None or not service.routes:
         return
     total = sum(route.share or 0.0 for route in service.routes.values())
     rest = any(route.share is None for route in service.routes.values())
     if total > 1 + LEAST or (total < 1 - LEAST and not rest):
         help = None if total > 1 else "a route without a share gets what is left"
-        finder.add(
+        collector.report_mismatch(
             ("services", name, "routes"),
             "BAD_VALUE",
             "shares of 100 % together",
@@ -117,9 +128,11 @@ def _shares(finder: Finder, name: str) -> None:
         )
 
 
-def _edges(finder: Finder, parties: dict[str, Service | Container], known: set[int]) -> Edges:
+def _edges(
+    collector: ProblemCollector, parties: dict[str, Service | Container], known: set[int]
+) -> Edges:
     """Of each route, which others it waits for."""
-    scenario, edges = finder.scenario, Edges()
+    scenario, edges = collector.scenario, Edges()
     for name, party in parties.items():
         room = "services" if name in scenario.services else "containers"
         ways = list(written_calls(party))
@@ -138,7 +151,7 @@ def _edges(finder: Finder, parties: dict[str, Service | Container], known: set[i
     return edges
 
 
-def _growing(finder: Finder, edges: Edges) -> None:
+def _growing(collector: ProblemCollector, edges: Edges) -> None:
     """Circles that may end, but in the mean lead to more requests with each round."""
     now, rounds = dict.fromkeys(edges, 1.0), 0
     while now and rounds <= MAX_ROUNDS and sum(now.values()) < 1 / LEAST:
@@ -153,7 +166,7 @@ def _growing(finder: Finder, edges: Edges) -> None:
         help = (
             "calls in a circle wait for each other: make their shares smaller, or say wait: false"
         )
-        finder.add(
+        collector.report_mismatch(
             path,
             "CALL_CYCLE",
             "calls in a circle that becomes less with each round",

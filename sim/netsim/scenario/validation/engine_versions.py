@@ -8,18 +8,18 @@ from netsim.scenario.engine_versions import fact, releases
 from netsim.scenario.problems import PathTuple
 
 if TYPE_CHECKING:
-    from netsim.scenario.validation.validate import Finder
+    from netsim.scenario.validation.collector import ProblemCollector
 
 
-def check_releases(finder: Finder) -> None:
+def check_releases(collector: ProblemCollector) -> None:
     """Words that the engines of the nodes do not know, or no longer."""
-    scenario = finder.scenario
+    scenario = collector.scenario
     running = {group: scenario.release(group) for group in scenario.nodes}
     old = [name for name in dict.fromkeys(running.values()) if not fact("start_interval", name)]
     for name, service in scenario.services.items():
         check = service.healthcheck
         if old and check is not None and "start_interval" in check.model_fields_set:
-            finder.add(
+            collector.report_mismatch(
                 ("services", name, "healthcheck", "start_interval"),
                 "ENGINE",
                 "no start_interval before Docker Engine 25.0",
@@ -35,7 +35,7 @@ def check_releases(finder: Finder) -> None:
             path: PathTuple = (
                 ("nodes", group, "engine") if scenario.nodes[group].engine else ("swarm", "engine")
             )
-            finder.add(
+            collector.report_mismatch(
                 path,
                 "ENGINE",
                 f"Docker Engine {first} beside cluster_store, which 23.0 took away",

@@ -15,32 +15,32 @@ from netsim.scenario.schema.services import Service
 from netsim.scenario.validation.targets import check_node
 
 if TYPE_CHECKING:
-    from netsim.scenario.validation.validate import Finder
+    from netsim.scenario.validation.collector import ProblemCollector
 
 NODE_VERBS = ("drain", "pause", "activate", "promote", "demote", "unlock")
 
 
-def check_events(finder: Finder) -> None:
+def check_events(collector: ProblemCollector) -> None:
     """All problems of faults and operations."""
-    for i, fault in enumerate(finder.scenario.faults):
-        _fault(finder, ("faults", i), fault)
-    for i, operation in enumerate(finder.scenario.operations):
-        _operation(finder, ("operations", i), operation)
+    for i, fault in enumerate(collector.scenario.faults):
+        _fault(collector, ("faults", i), fault)
+    for i, operation in enumerate(collector.scenario.operations):
+        _operation(collector, ("operations", i), operation)
 
 
-def _fault(finder: Finder, path: PathTuple, fault: Fault) -> None:
-    _late(finder, path, fault)
+def _fault(collector: ProblemCollector, path: PathTuple, fault: Fault) -> None:
+    _late(collector, path, fault)
     for word in FAULT_WORDS:
         verbs = verbs_with(word)
         if word in fault.model_fields_set and fault.verb not in verbs:
             expected, found = f"{word} with {' or '.join(verbs)}", f"{word} with {fault.verb}"
-            finder.add((*path, word), "BAD_VALUE", expected, found)
-    fault.kind.check(finder, path)
+            collector.report_mismatch((*path, word), "BAD_VALUE", expected, found)
+    fault.kind.check(collector, path)
 
 
-def _late(finder: Finder, path: PathTuple, event: Event) -> None:
-    if event.at >= finder.scenario.duration:
-        finder.add(
+def _late(collector: ProblemCollector, path: PathTuple, event: Event) -> None:
+    if event.at >= collector.scenario.duration:
+        collector.report_mismatch(
             (*path, "at"),
             "OUT_OF_RANGE",
             "a time before the end of the duration",
@@ -48,21 +48,21 @@ def _late(finder: Finder, path: PathTuple, event: Event) -> None:
         )
 
 
-def _operation(finder: Finder, path: PathTuple, operation: Operation) -> None:
-    _late(finder, path, operation)
-    services = finder.scenario.services
+def _operation(collector: ProblemCollector, path: PathTuple, operation: Operation) -> None:
+    _late(collector, path, operation)
+    services = collector.scenario.services
     verb = operation.verb
     if verb in NODE_VERBS:
-        check_node(finder, (*path, verb), getattr(operation, verb))
+        check_node(collector, (*path, verb), getattr(operation, verb))
     elif verb == "rollback":
-        finder.reference((*path, verb), operation.rollback or "", services, "service")
+        collector.check_reference((*path, verb), operation.rollback or "", services, "service")
     elif verb == "scale":
         for name in operation.scale or {}:
             if (
-                finder.reference((*path, verb, name), name, services, "service")
+                collector.check_reference((*path, verb, name), name, services, "service")
                 and services[name].is_global
             ):
-                finder.add(
+                collector.report_mismatch(
                     (*path, verb, name),
                     "BAD_VALUE",
                     "a replicated service or job",
@@ -70,13 +70,15 @@ def _operation(finder: Finder, path: PathTuple, operation: Operation) -> None:
                 )
     elif verb == "update":
         for name, words in (operation.update or {}).items():
-            if finder.reference((*path, verb, name), name, services, "service"):
-                _words(finder, (*path, verb, name), words)
+            if collector.check_reference((*path, verb, name), name, services, "service"):
+                _words(collector, (*path, verb, name), words)
                 for i, network in enumerate(dict(operation.new_networks()).get(name, ())):
-                    known = (*finder.scenario.networks, "bridge", "host", "none")
-                    finder.reference((*path, verb, name, "networks", i), network, known, "network")
+                    known = (*collector.scenario.networks, "bridge", "host", "none")
+                    collector.check_reference(
+                        (*path, verb, name, "networks", i), network, known, "network"
+                    )
                 if words.get("mode", services[name].mode) != services[name].mode:
-                    finder.add(
+                    collector.report_mismatch(
                         (*path, verb, name, "mode"),
                         "BAD_VALUE",
                         f"{services[name].mode}, which it is",
@@ -85,11 +87,15 @@ def _operation(finder: Finder, path: PathTuple, operation: Operation) -> None:
                     )
     elif verb in ("connect", "disconnect"):
         for name, network in (operation.connect or operation.disconnect or {}).items():
-            if finder.reference((*path, verb, name), name, finder.scenario.containers, "container"):
-                finder.reference((*path, verb, name), network, finder.scenario.networks, "network")
+            if collector.check_reference(
+                (*path, verb, name), name, collector.scenario.containers, "container"
+            ):
+                collector.check_reference(
+                    (*path, verb, name), network, collector.scenario.networks, "network"
+                )
 
 
-def _words(finder: Finder, path: PathTuple, words: dict[str, Any]) -> None:
+def _words(collector: ProblemCollector, path: PathTuple, words: dict[str, Any]) -> None:
     """What an update says must be words of a service with valid values."""
     try:
         Service.model_validate(words)
@@ -98,7 +104,7 @@ def _words(finder: Finder, path: PathTuple, words: dict[str, Any]) -> None:
             at = tuple(part for part in detail["loc"] if isinstance(part, (str, int)))
             known = [field.alias or name for name, field in Service.model_fields.items()]
             if detail["type"] == "extra_forbidden" and len(at) == 1:
-                finder.add(
+                collector.report_mismatch(
                     (*path, *at),
                     "UNKNOWN_KEY",
                     "a word of a service",
@@ -108,7 +114,7 @@ def _words(finder: Finder, path: PathTuple, words: dict[str, Any]) -> None:
                 )
             else:
                 context = detail.get("ctx", {})
-                finder.add(
+                collector.report_mismatch(
                     (*path, *at),
                     str(context.get("code", "BAD_VALUE")),
                     str(context.get("expected", "a valid value")),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from netsim.scenario.problems import Problem, ScenarioError
+from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch
 
 _BEGIN = "netsim init writes a first scenario"
 #: All patterns have to be somewhere in the file.
@@ -59,5 +59,15 @@ def refuse_another_kind(text: str, file: str) -> None:
     for patterns, what, help in _KINDS:
         if all(re.search(pattern, text, re.MULTILINE) for pattern in patterns):
             raise ScenarioError(
-                [Problem(file, 1, 1, "ANOTHER_KIND", "", "a scenario or a stack file", what, help)]
+                [
+                    Problem(
+                        file,
+                        1,
+                        1,
+                        "ANOTHER_KIND",
+                        "",
+                        describe_mismatch("a scenario or a stack file", what),
+                        help,
+                    )
+                ]
             )

@@ -9,7 +9,7 @@ from netsim.core.units import format_duration
 from netsim.scenario.problems import PathTuple, suggest
 
 if TYPE_CHECKING:
-    from netsim.scenario.validation.validate import Finder
+    from netsim.scenario.validation.collector import ProblemCollector
 
 HERE: PathTuple = ("outside", "entry")
 #: Unit and limits of the interval between advertisements: RFC 3768, 5.3.7 (8 bits of seconds) and RFC 5798, 5.2.7 (12 bits of
@@ -17,29 +17,31 @@ HERE: PathTuple = ("outside", "entry")
 INTERVALS = {2: (PS_PER_S, 255 * PS_PER_S), 3: (PS_PER_S // 100, 4095 * PS_PER_S // 100)}
 
 
-def check_entry(finder: Finder) -> None:
+def check_entry(collector: ProblemCollector) -> None:
     """All problems of ``outside.entry``."""
-    scenario = finder.scenario
+    scenario = collector.scenario
     entry, names = scenario.outside.entry, scenario.node_names()
     if isinstance(entry.nodes, tuple):
         for i, name in enumerate(entry.nodes):
-            finder.reference((*HERE, "nodes", i), name, names, "node")
+            collector.check_reference((*HERE, "nodes", i), name, names, "node")
     if entry.vrrp is not None:
-        _vrrp(finder, names if isinstance(entry.nodes, str) else list(entry.nodes))
+        _vrrp(collector, names if isinstance(entry.nodes, str) else list(entry.nodes))
 
 
-def _vrrp(finder: Finder, holders: list[str]) -> None:
-    scenario = finder.scenario
+def _vrrp(collector: ProblemCollector, holders: list[str]) -> None:
+    scenario = collector.scenario
     entry, path = scenario.outside.entry, (*HERE, "vrrp")
     vrrp = entry.vrrp
     assert vrrp is not None
     for word in ("choose", "check"):
         if word in entry.model_fields_set:
             why = "its holder is the only node that traffic enters by; what checks it are advertisements and track_script"
-            finder.add((*HERE, word), "BAD_VALUE", f"no {word} beside vrrp", word, why, of_key=True)
+            collector.report_mismatch(
+                (*HERE, word), "BAD_VALUE", f"no {word} beside vrrp", word, why, of_key=True
+            )
     unit, most = INTERVALS[vrrp.version]
     if vrrp.advert_int % unit or vrrp.advert_int > most:
-        finder.add(
+        collector.report_mismatch(
             (*path, "advert_int"),
             "OUT_OF_RANGE",
             f"a multiple of {format_duration(unit)} up to {format_duration(most)} with version {vrrp.version}",
@@ -48,7 +50,7 @@ def _vrrp(finder: Finder, holders: list[str]) -> None:
         )
     for name in vrrp.priorities:
         if name not in holders:
-            finder.add(
+            collector.report_mismatch(
                 (*path, "priorities", name),
                 "UNKNOWN_NODE",
                 "a node of the entry",
@@ -57,7 +59,7 @@ def _vrrp(finder: Finder, holders: list[str]) -> None:
                 of_key=True,
             )
     if vrrp.nopreempt and vrrp.preempt_delay:
-        finder.add(
+        collector.report_mismatch(
             (*path, "preempt_delay"),
             "BAD_VALUE",
             "no preempt_delay with nopreempt",
@@ -72,7 +74,7 @@ def _vrrp(finder: Finder, holders: list[str]) -> None:
     workers = [name for name in holders if name in scenario.node_names() and name not in managers]
     for i, script in enumerate(vrrp.track_script):
         if script.script == "quorum" and workers:
-            finder.add(
+            collector.report_mismatch(
                 (*path, "track_script", i, "script"),
                 "BAD_VALUE",
                 "dockerd, or managers alone as the entry's nodes",

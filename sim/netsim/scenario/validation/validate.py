@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import replace
 from ipaddress import IPv4Network, collapse_addresses
-from pkgutil import resolve_name
-from typing import Protocol
 
 from netsim.scenario.expectations import BASELINE, ExpectError, parse_expectation
-from netsim.scenario.problems import PathTuple, Problem, show, show_path, suggest
+from netsim.scenario.problems import PathTuple, Problem
 from netsim.scenario.queues import check_queues
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import Container, Service
 from netsim.scenario.validation.calls import check_calls
+from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.engine_versions import check_releases
 from netsim.scenario.validation.events import check_events
 from netsim.scenario.validation.ingress import check_entry
@@ -26,127 +24,70 @@ BUILT_IN_NETWORKS = ("bridge", "host", "none")
 RESERVED_NETWORKS = (*BUILT_IN_NETWORKS, "ingress", "docker_gwbridge")
 
 
-#: Who knows about network drivers. A later room, so it is named here and imported when a scenario is checked.
-NETWORK_FACTS = "netsim.network.drivers.validation:DriverFacts"
-
-
-class NetworkFacts(Protocol):
-    """What the drivers say of the scenario's networks, by name."""
-
-    def check(self) -> None:
-        """Add all problems of networks and attachments."""
-
-    def named(self, network: str) -> bool:
-        """Whether endpoints on it can be called."""
-        ...
-
-    def exposed(self, network: str) -> bool:
-        """Whether the outside reaches endpoints on it without a published port."""
-        ...
-
-
-class Finder:
-    """Collects problems and finds their places."""
-
-    def __init__(self, scenario: Scenario, tree: Node) -> None:
-        self.scenario = scenario
-        self.tree = tree
-        self.problems: list[Problem] = []
-        self.facts: NetworkFacts = resolve_name(NETWORK_FACTS)(self)
-
-    def add(
-        self,
-        path: PathTuple,
-        code: str,
-        expected: str,
-        found: object = None,
-        help: str | None = None,
-        *,
-        of_key: bool = False,
-    ) -> None:
-        """One problem at ``path``; ``found`` is shown as the user wrote it."""
-        file, line, col = self.tree.place(path, of_key=of_key)
-        self.problems.append(
-            Problem(file, line, col, code, show_path(path), expected, show(found), help)
-        )
-
-    def reference(self, path: PathTuple, name: str, valid: Iterable[str], what: str) -> bool:
-        """Whether ``name`` is one of ``valid``; a problem if not."""
-        names = list(valid)
-        if name in names:
-            return True
-        self.add(
-            path,
-            f"UNKNOWN_{what.upper()}",
-            f"the name of a {what}",
-            name,
-            suggest(name, names, f"{what}s"),
-        )
-        return False
-
-
 def check(scenario: Scenario, tree: Node) -> list[Problem]:
     """All problems of a scenario whose single values are valid."""
-    finder = Finder(scenario, tree)
-    _budget(finder)
-    check_nodes(finder)
-    check_releases(finder)
-    check_entry(finder)
-    _networks(finder)
-    finder.facts.check()
-    _members(finder)
-    _ports(finder)
-    check_calls(finder)
-    check_queues(finder)
-    check_load(finder)
-    check_events(finder)
-    _expectations(finder)
+    collector = ProblemCollector(scenario, tree)
+    _budget(collector)
+    check_nodes(collector)
+    check_releases(collector)
+    check_entry(collector)
+    _networks(collector)
+    collector.facts.check()
+    _members(collector)
+    _ports(collector)
+    check_calls(collector)
+    check_queues(collector)
+    check_load(collector)
+    check_events(collector)
+    _expectations(collector)
     for path, what, help in unsupported(scenario):
-        finder.add(path, "UNSUPPORTED", "what can be simulated", what, help)
-    return finder.problems
+        collector.report_mismatch(path, "UNSUPPORTED", "what can be simulated", what, help)
+    return collector.problems
 
 
-def _budget(finder: Finder) -> None:
+def _budget(collector: ProblemCollector) -> None:
     """A budget belongs to a precision."""
-    scenario = finder.scenario
+    scenario = collector.scenario
     for word in ("max_replications", "max_time"):
         if getattr(scenario, word) is not None and scenario.precision is None:
             help = "write precision: 5%, or replications: for a fixed number"
-            finder.add(
+            collector.report_mismatch(
                 (word,), "MISSING", "the key precision beside it", "nothing", help, of_key=True
             )
     most = scenario.max_replications
     if scenario.precision is not None and most is not None and most < scenario.replications:
         expected = f"at least the {scenario.replications} replications of the first round"
-        finder.add(("max_replications",), "OUT_OF_RANGE", expected, most)
+        collector.report_mismatch(("max_replications",), "OUT_OF_RANGE", expected, most)
 
 
-def _networks(finder: Finder) -> None:
-    scenario = finder.scenario
+def _networks(collector: ProblemCollector) -> None:
+    scenario = collector.scenario
     placed: list[tuple[IPv4Network, str]] = []
     for name, network in scenario.networks.items():
         path = ("networks", name)
         if name in RESERVED_NETWORKS:
             help = "Docker makes this network itself"
-            finder.add(path, "RESERVED_NAME", "another name for a network", name, help, of_key=True)
+            collector.report_mismatch(
+                path, "RESERVED_NAME", "another name for a network", name, help, of_key=True
+            )
         if network.subnet is None:
             continue
         subnet = IPv4Network(network.subnet)
         other = next((known for net, known in placed if net.overlaps(subnet)), None)
         if other is not None:
-            finder.add(
+            collector.report_mismatch(
                 (*path, "subnet"),
                 "SUBNET_OVERLAP",
                 f"a subnet apart from that of {other}",
                 network.subnet,
             )
         placed.append((subnet, name))
-    _pool(finder)
+    _pool(collector)
 
 
-def _pool(finder: Finder) -> None:
+def _pool(collector: ProblemCollector) -> None:
     """Networks without their own subnet get one of the pool's: there must be enough."""
-    scenario = finder.scenario
+    scenario = collector.scenario
     swarm = scenario.swarm
     without = [
         n for n, net in scenario.networks.items() if net.driver == "overlay" and net.subnet is None
@@ -155,7 +96,7 @@ def _pool(finder: Finder) -> None:
     pools = collapse_addresses(IPv4Network(pool) for pool in swarm.default_addr_pool)
     subnets = sum(2 ** max(0, mask - pool.prefixlen) for pool in pools if pool.prefixlen <= mask)
     if len(without) + 1 > subnets:
-        finder.add(
+        collector.report_mismatch(
             ("swarm", "default_addr_pool"),
             "SUBNET_SMALL",
             f"room for {len(without) + 1} subnets of /{mask}",
@@ -164,44 +105,48 @@ def _pool(finder: Finder) -> None:
         )
 
 
-def _members(finder: Finder) -> None:
-    scenario = finder.scenario
+def _members(collector: ProblemCollector) -> None:
+    scenario = collector.scenario
     known = [*scenario.networks, *BUILT_IN_NETWORKS]
     for name, service in scenario.services.items():
-        _own_name(finder, "services", name)
+        _own_name(collector, "services", name)
         for i, network in enumerate(service.networks):
             if network not in RESERVED_NETWORKS:  # what may not be attached is told by the drivers
-                finder.reference(("services", name, "networks", i), network, known, "network")
-        _no_repeats(finder, ("services", name, "networks"), service.networks)
-        _job(finder, name, service)
-        _autoscale(finder, name, service)
+                collector.check_reference(
+                    ("services", name, "networks", i), network, known, "network"
+                )
+        _no_repeats(collector, ("services", name, "networks"), service.networks)
+        _job(collector, name, service)
+        _autoscale(collector, name, service)
     nodes = scenario.node_names()
     for name, container in scenario.containers.items():
         if name in scenario.services:
-            finder.add(
+            collector.report_mismatch(
                 ("containers", name), "NAME_CLASH", "a name that no service has", name, of_key=True
             )
-        _own_name(finder, "containers", name)
-        finder.reference(("containers", name, "node"), container.node, nodes, "node")
+        _own_name(collector, "containers", name)
+        collector.check_reference(("containers", name, "node"), container.node, nodes, "node")
         for i, network in enumerate(container.networks):
             if network not in RESERVED_NETWORKS:
-                finder.reference(("containers", name, "networks", i), network, known, "network")
-        _links(finder, name, container)
-        _no_repeats(finder, ("containers", name, "networks"), container.networks)
+                collector.check_reference(
+                    ("containers", name, "networks", i), network, known, "network"
+                )
+        _links(collector, name, container)
+        _no_repeats(collector, ("containers", name, "networks"), container.networks)
 
 
-def _own_name(finder: Finder, room: str, name: str) -> None:
+def _own_name(collector: ProblemCollector, room: str, name: str) -> None:
     """Loads, faults and traces name services, containers and nodes alike."""
-    if name in ("outside", "leader") or name in finder.scenario.node_names():
+    if name in ("outside", "leader") or name in collector.scenario.node_names():
         own = name in ("outside", "leader")
         expected = "a name that is no word of the language" if own else "a name that no node has"
-        finder.add((room, name), "NAME_CLASH", expected, name, of_key=True)
+        collector.report_mismatch((room, name), "NAME_CLASH", expected, name, of_key=True)
 
 
-def _links(finder: Finder, name: str, container: Container) -> None:
+def _links(collector: ProblemCollector, name: str, container: Container) -> None:
     """What is linked runs already on the same node, and on docker0 as well if the container is there: the engine refuses others
     (``cannot link to``, daemon/container_operations.go)."""
-    scenario = finder.scenario
+    scenario = collector.scenario
     others = list(scenario.containers)
     here = [
         other
@@ -211,18 +156,20 @@ def _links(finder: Finder, name: str, container: Container) -> None:
     for i, link in enumerate(container.links):
         path: PathTuple = ("containers", name, "links", i)
         if link == name:
-            finder.add(path, "BAD_VALUE", "another container", link)
+            collector.report_mismatch(path, "BAD_VALUE", "another container", link)
             continue
         if link in others and link not in here:
             expected = f"a container on {container.node}, since links are of one node"
-            finder.add(path, "OTHER_NODE", expected, f"{link} on {scenario.containers[link].node}")
+            collector.report_mismatch(
+                path, "OTHER_NODE", expected, f"{link} on {scenario.containers[link].node}"
+            )
             continue
-        if not finder.reference(path, link, here, "container"):
+        if not collector.check_reference(path, link, here, "container"):
             continue
         other = scenario.containers[link]
         mine, theirs = (set(spec.networks or ("bridge",)) for spec in (container, other))
         if name in other.links and others.index(link) > others.index(name):
-            finder.add(
+            collector.report_mismatch(
                 path,
                 "LINK_CYCLE",
                 f"a container that runs before {name}",
@@ -231,13 +178,15 @@ def _links(finder: Finder, name: str, container: Container) -> None:
             )
         elif not mine & theirs:
             found = f"{link} on {', '.join(sorted(theirs))}"
-            finder.add(path, "NO_COMMON_NETWORK", f"a container on a network of {name}", found)
+            collector.report_mismatch(
+                path, "NO_COMMON_NETWORK", f"a container on a network of {name}", found
+            )
 
 
-def _job(finder: Finder, name: str, service: Service) -> None:
+def _job(collector: ProblemCollector, name: str, service: Service) -> None:
     """Words of jobs belong to jobs, and jobs end."""
     if service.is_job and service.image.run is None:
-        finder.add(
+        collector.report_mismatch(
             ("services", name),
             "MISSING",
             "how long a task of a job runs",
@@ -245,7 +194,7 @@ def _job(finder: Finder, name: str, service: Service) -> None:
             "say image: {run: 30s}",
         )
     if service.max_concurrent and service.mode != "replicated-job":
-        finder.add(
+        collector.report_mismatch(
             ("services", name, "max_concurrent"),
             "BAD_VALUE",
             "max_concurrent with mode: replicated-job",
@@ -253,40 +202,42 @@ def _job(finder: Finder, name: str, service: Service) -> None:
         )
 
 
-def _autoscale(finder: Finder, name: str, service: Service) -> None:
+def _autoscale(collector: ProblemCollector, name: str, service: Service) -> None:
     """A rule has room, a target, and the service for itself."""
     rule, path = service.autoscale, ("services", name, "autoscale")
     if rule is None:
         return
     if service.mode != "replicated":
-        finder.add(
+        collector.report_mismatch(
             path,
             "BAD_VALUE",
             "a rule for a replicated service",
             f"one for a service that is {service.mode}",
         )
     if rule.min > rule.max:
-        finder.add((*path, "min"), "BAD_VALUE", f"at most max, which is {rule.max}", str(rule.min))
+        collector.report_mismatch(
+            (*path, "min"), "BAD_VALUE", f"at most max, which is {rule.max}", str(rule.min)
+        )
     elif not rule.min <= service.replicas <= rule.max:
-        finder.add(
+        collector.report_mismatch(
             ("services", name),
             "BAD_VALUE",
             f"replicas from {rule.min} to {rule.max}, as autoscale allows",
             f"{service.replicas} replicas",
         )
     if not rule.target.per_task:
-        finder.add((*path, "target"), "BAD_VALUE", "a target above 0", "0")
+        collector.report_mismatch((*path, "target"), "BAD_VALUE", "a target above 0", "0")
     if rule.target.workers is not None and "workers" not in service.work.model_fields_set:
-        finder.add(
+        collector.report_mismatch(
             (*path, "target", "workers"),
             "MISSING",
             "how many workers a task has",
             "nothing",
             "say work: {workers: 8} at the service, or follow its requests: {requests: 50/s}",
         )
-    for i, operation in enumerate(finder.scenario.operations):
+    for i, operation in enumerate(collector.scenario.operations):
         if name in (operation.scale or {}):
-            finder.add(
+            collector.report_mismatch(
                 ("operations", i, "scale", name),
                 "BAD_VALUE",
                 "a service without autoscale",
@@ -295,22 +246,22 @@ def _autoscale(finder: Finder, name: str, service: Service) -> None:
             )
 
 
-def _no_repeats(finder: Finder, path: PathTuple, names: tuple[str, ...]) -> None:
+def _no_repeats(collector: ProblemCollector, path: PathTuple, names: tuple[str, ...]) -> None:
     for i, name in enumerate(names):
         if name in names[:i]:
-            finder.add((*path, i), "BAD_VALUE", "every network once", name)
+            collector.report_mismatch((*path, i), "BAD_VALUE", "every network once", name)
 
 
-def _ports(finder: Finder) -> None:
+def _ports(collector: ProblemCollector) -> None:
     """A published port belongs to one service in the mesh; in host mode, to one task of a node."""
     taken: dict[tuple[int, str], tuple[str, str]] = {}
     mesh = {
         port.published
-        for s in finder.scenario.services.values()
+        for s in collector.scenario.services.values()
         for port in s.ports
         if port.mode == "ingress"
     }
-    for name, service in finder.scenario.services.items():
+    for name, service in collector.scenario.services.items():
         own: set[tuple[int, str]] = set()
         for i, port in enumerate(service.ports):
             if port.published is None:
@@ -322,7 +273,7 @@ def _ports(finder: Finder) -> None:
             # manager/controlapi/service.go).
             apart = other != name and mode == port.mode == "host"
             if key in own or (other != name and not apart):
-                finder.add(
+                collector.report_mismatch(
                     path,
                     "PORT_CLASH",
                     "a port that is not published yet",
@@ -333,7 +284,7 @@ def _ports(finder: Finder) -> None:
         if service.endpoint_mode == "dnsrr":
             for i, port in enumerate(service.ports):
                 if port.mode == "ingress":
-                    finder.add(
+                    collector.report_mismatch(
                         ("services", name, "ports", i),
                         "DNSRR_INGRESS",
                         "ports with mode: host under endpoint_mode dnsrr",
@@ -341,7 +292,7 @@ def _ports(finder: Finder) -> None:
                         "the mesh balances by a virtual address, and dnsrr has none",
                     )
     on_node: dict[tuple[str, int, str], str] = {}
-    for name, container in finder.scenario.containers.items():
+    for name, container in collector.scenario.containers.items():
         for i, port in enumerate(container.ports):
             if port.published is None:
                 continue
@@ -350,7 +301,7 @@ def _ports(finder: Finder) -> None:
                 other if other != name else taken.get((port.published, port.protocol), (None,))[0]
             )
             if owner is not None and (other != name or port.published in mesh):
-                finder.add(
+                collector.report_mismatch(
                     ("containers", name, "ports", i),
                     "PORT_CLASH",
                     "a port that is not published yet",
@@ -359,15 +310,15 @@ def _ports(finder: Finder) -> None:
                 )
 
 
-def shares_network(finder: Finder, path: PathTuple, source: str, target: str) -> bool:
+def shares_network(collector: ProblemCollector, path: PathTuple, source: str, target: str) -> bool:
     """Whether two services or containers have a network in common; a problem if not."""
-    scenario = finder.scenario
+    scenario = collector.scenario
     parties = scenario.parties
     known = {name: scenario.container_networks(name) for name in scenario.containers}
     mine = known.get(source) or parties[source].networks
     theirs = known.get(target) or parties[target].networks
     shared = [network for network in mine if network in theirs]
-    if source == target or any(finder.facts.named(network) for network in shared):
+    if source == target or any(collector.facts.named(network) for network in shared):
         return True
     if theirs == ("host",) and not shared:  # asked at an address of its node
         return True
@@ -381,7 +332,7 @@ def shares_network(finder: Finder, path: PathTuple, source: str, target: str) ->
             else ""
         )
         help = f"attach both to a network of your own{linked}"
-        finder.add(
+        collector.report_mismatch(
             path,
             "NO_NAME",
             f"a network that knows the name {target}",
@@ -389,7 +340,7 @@ def shares_network(finder: Finder, path: PathTuple, source: str, target: str) ->
             help,
         )
         return False
-    finder.add(
+    collector.report_mismatch(
         path,
         "NO_COMMON_NETWORK",
         f"a network that {source} and {target} share",
@@ -399,25 +350,25 @@ def shares_network(finder: Finder, path: PathTuple, source: str, target: str) ->
     return False
 
 
-def _expectations(finder: Finder) -> None:
-    scenario = finder.scenario
+def _expectations(collector: ProblemCollector) -> None:
+    scenario = collector.scenario
     for i, text in enumerate(scenario.expect):
         try:
             parse_expectation(text, scenario.load, scenario.node_names())
         except ExpectError as error:
-            _at_column(finder, i, error)
+            _at_column(collector, i, error)
 
 
-def _at_column(finder: Finder, number: int, error: ExpectError) -> None:
+def _at_column(collector: ProblemCollector, number: int, error: ExpectError) -> None:
     """The problem points into the text, where the text stands on one line as it is."""
     path: PathTuple = ("expect", number)
-    item = finder.tree.child("expect")
+    item = collector.tree.child("expect")
     node = item.child(number) if item is not None else None
     before = 0
     if node is not None and isinstance(node.value, dict):
         node, before = node.child("baseline"), len(BASELINE)
         path = (*path, "baseline")
-    finder.add(path, error.code, error.expected, error.found, error.help)
+    collector.report_mismatch(path, error.code, error.expected, error.found, error.help)
     if node is not None and node.quote is not None and error.column > before:
         column = node.col + node.quote + error.column - 1 - before
-        finder.problems[-1] = replace(finder.problems[-1], line=node.line, col=column)
+        collector.problems[-1] = replace(collector.problems[-1], line=node.line, col=column)

@@ -1,0 +1,99 @@
+"""The collector that validation checks report their problems to."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pkgutil import resolve_name
+from typing import TYPE_CHECKING, Protocol
+
+from netsim.scenario.problems import PathTuple, Problem, describe_mismatch, show, show_path, suggest
+from netsim.scenario.yaml_tree import Node
+
+if TYPE_CHECKING:
+    from netsim.scenario.schema.root import Scenario
+
+NETWORK_FACTS = "netsim.network.drivers.validation:DriverFacts"
+
+
+class NetworkFacts(Protocol):
+    """The checks and properties of a scenario's networks that depend on their drivers."""
+
+    def check(self) -> None:
+        """Report all problems of networks and attachments."""
+
+    def named(self, network: str) -> bool:
+        """Return whether endpoints on the network can reach each other by name."""
+
+    def exposed(self, network: str) -> bool:
+        """Return whether external clients reach endpoints on it without a published port."""
+
+
+class ProblemCollector:
+    """Collects the problems of a scenario and looks up their positions in the file.
+
+    Attributes:
+        scenario: The scenario being checked. Each of its values is valid on its own.
+        tree: The YAML tree that the scenario was read from.
+        problems: The problems reported so far.
+        facts: What the network drivers know about the scenario's networks.
+    """
+
+    def __init__(self, scenario: Scenario, tree: Node) -> None:
+        self.scenario = scenario
+        self.tree = tree
+        self.problems: list[Problem] = []
+        self.facts: NetworkFacts = resolve_name(NETWORK_FACTS)(self)
+
+    def report(
+        self,
+        path: PathTuple,
+        code: str,
+        message: str,
+        help: str | None = None,
+        *,
+        of_key: bool = False,
+    ) -> None:
+        """Record a problem.
+
+        Args:
+            path: The key path of the offending value.
+            code: A stable identifier, such as `PORT_CLASH`.
+            message: What is wrong, in lower case and without a final period.
+            help: What to do about it.
+            of_key: Point at the key instead of its value.
+        """
+        position = self.tree.place(path, of_key=of_key)
+        self.problems.append(Problem(*position, code, show_path(path), message, help))
+
+    def report_mismatch(
+        self,
+        path: PathTuple,
+        code: str,
+        expected: str,
+        found: object = None,
+        help: str | None = None,
+        *,
+        of_key: bool = False,
+    ) -> None:
+        """Record a wrong value as "expected X, got Y". See `report` for the other arguments."""
+        self.report(path, code, describe_mismatch(expected, show(found)), help, of_key=of_key)
+
+    def check_reference(
+        self, path: PathTuple, name: str, valid_names: Iterable[str], kind: str
+    ) -> bool:
+        """Report `UNKNOWN_<KIND>` unless a name is one of the valid names.
+
+        Args:
+            path: The key path of the reference.
+            name: The name that the user wrote.
+            valid_names: The names that exist.
+            kind: What is named, in the singular, such as "service".
+
+        Returns:
+            True if the name exists.
+        """
+        names = list(valid_names)
+        if name not in names:
+            help = suggest(name, names, f"{kind}s")
+            self.report(path, f"UNKNOWN_{kind.upper()}", f'unknown {kind} "{show(name)}"', help)
+        return name in names
