@@ -1,0 +1,163 @@
+"""The result of `netsim plan`, which also defines `plan.json`."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from netsim.analysis.document import AnalysisModel, ScenarioIdentity
+from netsim.core.messages import Message
+
+PointResult = Literal["pass", "fail", "inconclusive"]
+PlanStatus = Literal["found", "impossible", "pass", "fail", "inconclusive"]
+
+
+class PlanQuestion(AnalysisModel):
+    """The question that a plan answers.
+
+    Attributes:
+        max_load: Name of the workload whose maximum load was searched for.
+        min_nodes: Name of the node group whose minimum size was searched for.
+        n_plus: Number of nodes that may be down. Without the other two fields, the question is
+            whether the scenario as it is meets its thresholds with that many nodes down.
+    """
+
+    max_load: str | None
+    min_nodes: str | None
+    n_plus: int
+
+
+class PlanSummary(AnalysisModel):
+    """The load or node count that the search found. Unknown values are None.
+
+    Attributes:
+        unit: "/s" (requests per second), "users" or "nodes".
+        current: The load or node count in the scenario.
+        value: The highest load, or the lowest node count, that was simulated and passed.
+        low: Lower end of the 95% confidence interval.
+        high: Upper end of the 95% confidence interval.
+    """
+
+    unit: Literal["/s", "users", "nodes"]
+    current: float | None = None
+    value: float | None = None
+    low: float | None = None
+    high: float | None = None
+
+
+class ThresholdReading(AnalysisModel):
+    """The value of a threshold's metric at one point, with its 95% confidence interval."""
+
+    text: str
+    value: float | None
+    low: float | None
+    high: float | None
+    limit: float
+    unit: str
+    status: PointResult
+
+
+class PlanPoint(AnalysisModel):
+    """One load or node count that the search evaluated, with its worst set of failed nodes.
+
+    Attributes:
+        at: The load or node count. None if the plan only checks redundancy.
+        status: Whether the scenario sustains its load and meets all thresholds at this point.
+        nodes_down: Hostnames of the nodes that were removed.
+        runs: Number of runs. 0 if the point was rejected without simulation.
+        reason: Why the point failed or is inconclusive, unless a threshold explains it.
+        thresholds: One reading for each of `Plan.thresholds`. Empty without runs.
+        worst_threshold: The reading that is closest to its limit, or furthest beyond it.
+        bottleneck: Name of the busiest resource, such as `worker-1/cpu`.
+        utilization: Utilization of that resource, from 0 to 1.
+        errors: Number of failed requests by cause.
+    """
+
+    at: float | None
+    status: PointResult
+    nodes_down: tuple[str, ...] = ()
+    runs: int = 0
+    reason: Message | None = None
+    thresholds: tuple[ThresholdReading, ...] = ()
+    worst_threshold: ThresholdReading | None = None
+    bottleneck: str | None = None
+    utilization: float | None = None
+    errors: dict[str, int] = {}
+
+
+class GrowthForecast(AnalysisModel):
+    """The time until a growing load reaches the maximum load.
+
+    Attributes:
+        rate: Compound growth per period: 0.03 is 3%.
+        per: The period: "day", "week", "month", "quarter" or "year".
+        value: Number of periods. 0 if the current load is already too high, None if unknown.
+        low: Lower end of the 95% confidence interval, in periods.
+        high: Upper end of the 95% confidence interval, in periods.
+    """
+
+    rate: float
+    per: str
+    value: float | None
+    low: float | None
+    high: float | None
+
+
+class PlanPrice(AnalysisModel):
+    """The cost of all nodes, in the currency of the scenario's prices.
+
+    Attributes:
+        per_h: Cost per hour of the planned cluster.
+        current_per_h: Cost per hour of the cluster in the scenario.
+        per_million_requests: Cost of a million requests at the maximum load, if that is a rate.
+    """
+
+    per_h: float
+    current_per_h: float
+    per_million_requests: float | None = None
+
+
+class PlanManifest(AnalysisModel):
+    """How a search was run. `runs` and `events` are totals over all points."""
+
+    seed: int
+    engine: str
+    runs: int
+    events: int
+    wall_s: float
+    tolerance: float
+    interrupted: bool = False
+
+
+class PlanData(AnalysisModel):
+    """The answer to a capacity question, with the evidence for it.
+
+    Attributes:
+        thresholds: The thresholds that every point had to meet.
+        implicit_thresholds: Number of thresholds at the end of the list that netsim added.
+        status: For a search, "found", "impossible" (no value passes) or "inconclusive". For a
+            redundancy check, "pass", "fail" or "inconclusive".
+        limited_by: The failing point next to the answer, which shows what sets the limit.
+        growth: The forecast, if a growth rate was given.
+        price: The cost, if every node group has a price.
+        contradictions: Pairs of a passing and a failing point that are in the wrong order. The
+            search assumes that there are none.
+        points: All evaluated points in ascending order.
+        notes: Caveats about the answer.
+    """
+
+    schema_version: int = Field(default=2, serialization_alias="schema")
+    scenario: ScenarioIdentity
+    question: PlanQuestion
+    thresholds: tuple[str, ...]
+    implicit_thresholds: int
+    status: PlanStatus
+    summary: PlanSummary
+    limited_by: PlanPoint | None = None
+    growth: GrowthForecast | None = None
+    price: PlanPrice | None = None
+    contradictions: tuple[tuple[float, float], ...] = ()
+    points: tuple[PlanPoint, ...] = ()
+    notes: tuple[Message, ...] = ()
+    manifest: PlanManifest

@@ -1,0 +1,127 @@
+"""The result of `netsim sweep`, which also defines `sweep.json`."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from netsim.analysis.document import AnalysisModel
+from netsim.core.messages import Message
+
+#: The metric with the hourly cost of all nodes. It exists only if every node group has a price.
+PRICE_METRIC = "price_per_h"
+UTILIZATION_METRIC = "bottleneck.utilization"
+
+PointStatus = Literal["ok", "invalid", "limit", "error", "not run"]
+MetricValues = dict[str, int | float | str | None]
+
+
+class SweepPoint(AnalysisModel):
+    """One combination of values and its results.
+
+    Attributes:
+        point: Position in the design, counted from 0.
+        values: The value of each varied path, as YAML text.
+        status: "ok" (simulated), "invalid" (not a valid scenario), "limit" (exceeds a hard
+            limit), "error" (the simulation failed) or "not run" (the sweep was interrupted).
+        reason: Why the point is invalid, exceeds a limit or failed.
+        thresholds: "pass", "fail" or "inconclusive" for each threshold of the scenario.
+        sustained: Whether every workload is served without a growing backlog or many errors.
+            None if the scenario has no workload, or has faults or operations.
+        metrics: Values by metric path, such as `users.latency.p99` (seconds). The paths that end
+            in `.low` and `.high` hold the 95% confidence interval.
+        cached: Whether the results come from an earlier sweep.
+    """
+
+    point: int
+    values: dict[str, str]
+    status: PointStatus = "not run"
+    reason: Message | None = None
+    thresholds: dict[str, str] = {}
+    sustained: bool | None = None
+    metrics: MetricValues = {}
+    cached: bool = Field(default=False, exclude=True)
+
+    @property
+    def result(self) -> str | None:
+        """The overall result: "pass", "fail", "inconclusive", or None if nothing was checked."""
+        results = set(self.thresholds.values())
+        if self.sustained is not None:
+            results.add("pass" if self.sustained else "fail")
+        return next((name for name in ("fail", "inconclusive", "pass") if name in results), None)
+
+    def get_number(self, metric: str) -> float | None:
+        """Return the value of a metric, or None if it is missing or not a number."""
+        value = self.metrics.get(metric)
+        return float(value) if isinstance(value, (int, float)) else None
+
+
+class ParameterEffect(AnalysisModel):
+    """The influence of one varied path on a metric.
+
+    Attributes:
+        path: The varied path.
+        effect: For Morris, mu*: the mean absolute change of the metric over the whole range of
+            the path, in the metric's unit. For Sobol, the total-order index: the fraction of the
+            metric's variance that involves the path, including interactions.
+        effect_half_width: Half the width of the 95% confidence interval of `effect`.
+        sigma: For Morris, the standard deviation of the change. It is large if the effect is
+            nonlinear or depends on other paths.
+        first_order: For Sobol, the fraction of the variance that the path explains alone.
+        first_order_half_width: Half the width of the 95% confidence interval of `first_order`.
+    """
+
+    path: str
+    effect: float
+    effect_half_width: float
+    sigma: float | None = None
+    first_order: float | None = None
+    first_order_half_width: float | None = None
+
+
+class SensitivityRanking(AnalysisModel):
+    """The varied paths, ranked by their influence on one metric.
+
+    Attributes:
+        method: "morris" or "sobol".
+        metric: Path of the metric.
+        samples: Number of Morris trajectories or Sobol base samples.
+        fields: The effect of each path, largest first.
+    """
+
+    method: str
+    metric: str
+    samples: int
+    fields: tuple[ParameterEffect, ...]
+
+
+class SweepData(AnalysisModel):
+    """The results of all points of a sweep.
+
+    Attributes:
+        scenario: File name of the scenario.
+        design: "grid", "lhs", "sobol" or "morris".
+        varied: The scenario paths that the sweep varies.
+        interrupted: Whether some points were not run because of Ctrl-C.
+        sensitivity: The ranking, if a sensitivity analysis was requested and completed.
+        points: The points in the order of the design.
+    """
+
+    schema_version: int = Field(default=2, serialization_alias="schema")
+    scenario: str
+    design: str
+    varied: tuple[str, ...]
+    interrupted: bool = False
+    sensitivity: SensitivityRanking | None = None
+    points: tuple[SweepPoint, ...]
+
+    @property
+    def simulated_points(self) -> list[SweepPoint]:
+        """The points that have results."""
+        return [point for point in self.points if point.status == "ok"]
+
+    @property
+    def metric_names(self) -> list[str]:
+        """The paths of all metrics that at least one point has."""
+        return list(dict.fromkeys(name for point in self.points for name in point.metrics))
