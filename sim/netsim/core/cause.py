@@ -1,28 +1,65 @@
-"""Why something is as it is: one form for all who find causes, tell them, or try what would mend them."""
+"""The cause of a failure, an outage or a capacity limit."""
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Any
+
+from pydantic import BaseModel, ConfigDict, Field, SerializationInfo, field_serializer
+
+from netsim.core.messages import Message, message
 
 
-class Cause(NamedTuple):
-    """``code``: a word of the list in docs/report.md, like ``no_majority``; ``where``: the service, network or node that it is
-    about, or ``managers``; ``text``: what a person acts on, as ``WHAT: WHY``, like
-    "redis was never replaced: 1 of 2 managers is no majority"."""
+class Cause(BaseModel):
+    """Why something failed or what limits the load.
 
-    code: str
-    where: str
-    text: str
+    Causes are hashable, and equal if their code, location and message are equal.
+    """
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    code: str = Field(description="The kind of cause, such as cpu or no_majority.")
+    where: str = Field(
+        description="The service, workload, network, node or node group concerned, or managers."
+    )
+    message: Message = Field(description="The explanation, as a code with parameters.")
+    text: str = Field(
+        default="",
+        description="The explanation in English. The wording can change between releases.",
+    )
+
+    def __init__(self, *args: Any, **fields: Any) -> None:
+        """Also accept the code, the location and an English text as positional arguments."""
+        if args:
+            wrapped = message("verbatim.text", text=args[2])
+            fields = {"code": args[0], "where": args[1], "message": wrapped, "text": args[2]}
+        super().__init__(**fields)
+
+    @field_serializer("text")
+    def _render_text(self, text: str, info: SerializationInfo) -> str:
+        """Use the renderer that `report` passes as the serialization context, if there is one."""
+        return info.context(self.message) if callable(info.context) else text
+
+    def __hash__(self) -> int:
+        """Hash everything but the text, which is derived from the message."""
+        return hash((self.code, self.where, self.message))
+
+    def __eq__(self, other: object) -> bool:
+        """Compare everything but the text, which is derived from the message."""
+        return isinstance(other, Cause) and (self.code, self.where, self.message) == (
+            other.code,
+            other.where,
+            other.message,
+        )
 
     def of(self, what: str) -> Cause:
-        """The cause of something that is named now; until then the text is the why alone."""
+        """Put the consequence in front of the text."""
         return Cause(self.code, self.where, f"{what}: {self.text}")
 
     def to_dict(self) -> dict[str, str]:
-        """As in ``result.json``."""
+        """Return the code, the location and the text."""
         return {"code": self.code, "where": self.where, "text": self.text}
 
 
 def why(text: str) -> str:
-    """The part of a cause's text that says why."""
+    """Return the part of a cause's text that follows the consequence."""
     return text.partition(": ")[2] or text

@@ -65,7 +65,10 @@ def troubles(rows: Sequence[Row], requests: float, scenario: Scenario) -> list[T
     for k, row in enumerate(rows):
         cause, gone_s = row.get("cause"), row["gossip_removed_s"]["value"]
         if row.get("outcome") in ("never", "degraded") and cause is not None:
-            by_cause.setdefault(cause["text"], Trouble(k, event_text(row), Cause(**cause)))
+            by_cause.setdefault(
+                cause["text"],
+                Trouble(k, event_text(row), Cause(cause["code"], cause["where"], cause["text"])),
+            )
         elif row.get("lost", 0.0) > FEW * requests and lists:
             told = re.findall(r"[\w.-]+", str(row["fault"]))
             where = next((name for name in lists if name in told), next(iter(lists)))

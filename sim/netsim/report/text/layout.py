@@ -1,0 +1,69 @@
+"""Plain-text building blocks that all terminal output shares: tables, sections and wrapping."""
+
+from __future__ import annotations
+
+import shutil
+import textwrap
+from collections.abc import Collection, Sequence
+
+INDENT = 2
+COLUMN_GAP = "   "
+MIN_WIDTH, MAX_WIDTH = 60, 100
+
+
+def get_width() -> int:
+    """Return the number of columns to fill: the terminal's width, within readable limits."""
+    return min(max(shutil.get_terminal_size((MAX_WIDTH, 24)).columns, MIN_WIDTH), MAX_WIDTH)
+
+
+def wrap(text: str, prefix: str = " " * INDENT) -> str:
+    """Wrap prose to the terminal's width. Do not use it for commands, which must stay copyable.
+
+    Args:
+        text: One paragraph.
+        prefix: Starts the first line. The other lines are indented by its length.
+    """
+    return textwrap.fill(
+        text,
+        max(get_width(), len(prefix) + 30),
+        initial_indent=prefix,
+        subsequent_indent=" " * len(prefix),
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+
+
+def format_table(
+    rows: Sequence[Sequence[str]], right: Collection[int] = (), indent: int = INDENT
+) -> str:
+    """Align cells in columns. The last column wraps if it is left-aligned and too long.
+
+    Args:
+        rows: Rows of equal length, including the header if there is one.
+        right: Indexes of the right-aligned columns.
+        indent: Number of spaces before each row.
+
+    Returns:
+        The table without a final newline; an empty string if there are no rows.
+    """
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    lines = []
+    for row in rows:
+        *cells, last = (
+            cell.rjust(width) if index in right else cell.ljust(width)
+            for index, (cell, width) in enumerate(zip(row, widths, strict=True))
+        )
+        prefix = " " * indent + "".join(cell + COLUMN_GAP for cell in cells)
+        can_wrap = len(cells) not in right and last.strip()
+        lines.append(wrap(last, prefix) if can_wrap else (prefix + last).rstrip())
+    return "\n".join(lines)
+
+
+def format_section(title: str, *blocks: str) -> str:
+    """Put a heading above the non-empty blocks. Return an empty string if there are none."""
+    return "\n".join([title, *filter(None, blocks)]) if any(blocks) else ""
+
+
+def join_sections(*sections: str) -> str:
+    """Separate the non-empty sections with blank lines."""
+    return "\n\n".join(filter(None, sections))
