@@ -38,7 +38,6 @@ def test_the_way_to_a_result_needs_no_heavy_library() -> None:
 @pytest.mark.parametrize(
     "first",
     [
-        "netsim.scenario.faults",
         "netsim.scenario.schema.fault_spec",
         "netsim.simulation.controlplane",
         "netsim.network.path",

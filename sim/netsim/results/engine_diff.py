@@ -78,7 +78,7 @@ def _overlaid(scenario: Scenario, model: Model) -> bool:
 #: Whether something that differs matters to a scenario, by what `data/engines.yaml` calls it.
 MATTERS: dict[str, Callable[[Scenario, Model], bool]] = {
     "unreachable nodes": lambda scenario, _: any(
-        fault.kind.unreachable for fault in scenario.faults
+        fault.kind.isolates_nodes for fault in scenario.faults
     ),
     "stops behind the mesh": _meshed_stop,
     "health checks with a start period": _start_period,

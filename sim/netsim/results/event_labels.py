@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from netsim.core.old_formatting import duration
-from netsim.scenario.faults.registry import KINDS
+from netsim.scenario.schema.fault_spec import FAULT_KINDS
 
 #: By the verb of an operation, to stand after "after" or before a colon.
 _OPERATIONS = {
@@ -22,6 +22,8 @@ _OPERATIONS = {
 def event_text(row: Mapping[str, Any]) -> str:
     """``the crash of worker-3 at 5 s`` for a row of ``failovers``."""
     verb, _, target = str(row["fault"]).partition(" ")
-    noun = KINDS[verb].noun if verb in KINDS else _OPERATIONS.get(verb, str(row["fault"]))
+    noun = (
+        FAULT_KINDS[verb].noun if verb in FAULT_KINDS else _OPERATIONS.get(verb, str(row["fault"]))
+    )
     who = {"leader": "the leader"}.get(target, target.replace("=", " "))
     return f"{noun.format(who).strip()} at {duration(row['at_s'])}"

@@ -6,13 +6,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.scenario.faults.registry import KINDS
+from netsim.scenario.schema.fault_spec import FAULT_KINDS
 from netsim.scenario.validation.events import NODE_VERBS
 from netsim.scenario.yaml_tree import Node
 
 #: Where nodes are named; None stands for every key or item.
 _PLACES: tuple[tuple[str | None, ...], ...] = (
-    *(("faults", None, verb) for verb, kind in KINDS.items() if kind.of_nodes),
+    *(("faults", None, verb) for verb, kind in FAULT_KINDS.items() if kind.targets_nodes),
     ("faults", None, "partition", None, None),
     *(("operations", None, verb) for verb in NODE_VERBS),
     ("containers", None, "node"),

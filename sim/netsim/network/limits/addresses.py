@@ -131,7 +131,7 @@ def _lost(model: Model) -> tuple[dict[str, int], bool]:
         swarm_table().grace_multiplier * model.scenario.swarm.dispatcher_heartbeat,
     )
     for number, fault in enumerate(model.scenario.faults):
-        target = fault.kind.away
+        target = fault.down_target
         if target is None or (fault.for_ is not None and fault.for_ <= missed_ps):
             continue
         nodes = aimed_at(model, target)

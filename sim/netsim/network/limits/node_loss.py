@@ -59,7 +59,7 @@ def places(model: Model) -> Iterator[Limit]:
 @rule
 def addresses(model: Model) -> Iterator[Limit]:
     """The node whose tasks need most new addresses, for each network that would not have them."""
-    if any(fault.kind.away for fault in model.scenario.faults):
+    if any(fault.down_target for fault in model.scenario.faults):
         return  # counted for these nodes
     moving = endpoints(_moving(model))
     for plan in model.addresses.values():

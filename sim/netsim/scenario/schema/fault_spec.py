@@ -1,50 +1,172 @@
-"""A fault as a scenario writes it: the words of all kinds in one form."""
+"""The entries of a scenario's `faults` list.
 
-from typing import Any, ClassVar
+To add a kind of fault, add its key to `Fault` and `FAULT_KINDS`, and a method with the same name
+to `netsim.simulation.controlplane.faults.injection.FaultInjector`. Targets that are not nodes
+also need a check in `netsim.scenario.validation.faults`.
+"""
 
-from pydantic import create_model
+from typing import Annotated, Any, ClassVar, NamedTuple
 
-from netsim.scenario.faults.base import Kind
-from netsim.scenario.faults.registry import KINDS, verbs_with
+from pydantic import Field
+
 from netsim.scenario.schema.events import Event
-
-#: The reference tells these words in this order, and then those of other kinds.
-_ORDER = (
-    "loss",
-    "delay",
-    "rate",
-    "one_way",
-    "cable",
-    "share",
-    "factor",
-    "period",
-    "times",
-    "mtbf",
-    "mttr",
+from netsim.scenario.schema.types import (
+    Duration,
+    Flag,
+    PositiveDuration,
+    Rate,
+    Share,
+    Text,
+    number,
+    whole,
 )
-_WORDS = {word for kind in KINDS.values() for word in kind.model_fields} - {
-    *KINDS,
-    *Kind.model_fields,
+
+
+class FaultKind(NamedTuple):
+    """Properties shared by all faults with the same key, such as `crash`.
+
+    Attributes:
+        noun: Noun phrase that names the fault; `{}` stands for the target.
+        options: Keys that may accompany the fault, in addition to `at` and `for`.
+        targets_nodes: Whether the target selects nodes, as opposed to tasks or devices.
+        isolates_nodes: Whether nodes keep running while other nodes cannot reach them.
+    """
+
+    noun: str
+    options: tuple[str, ...] = ()
+    targets_nodes: bool = True
+    isolates_nodes: bool = False
+
+
+FAULT_KINDS = {
+    "crash": FaultKind("the crash of {}"),
+    "reboot": FaultKind("the reboot of {}"),
+    "kill_daemon": FaultKind("the dockerd failure on {}"),
+    "cut": FaultKind("the link failure of {}", ("one_way", "cable"), isolates_nodes=True),
+    "flap": FaultKind(
+        "the link flapping of {}", ("one_way", "period", "times"), isolates_nodes=True
+    ),
+    "link": FaultKind("the link degradation of {}", ("loss", "delay", "rate", "one_way")),
+    "partition": FaultKind("the partition", targets_nodes=False, isolates_nodes=True),
+    "switch_down": FaultKind(
+        "the failure of the switch {}", targets_nodes=False, isolates_nodes=True
+    ),
+    "kill_task": FaultKind("the exit of {}", targets_nodes=False),
+    "unhealthy": FaultKind("the failed health checks of {}", ("delay",), targets_nodes=False),
+    "random": FaultKind("random failures of {}", ("mtbf", "mttr"), targets_nodes=False),
+    "steal": FaultKind("the CPU steal on {}", ("share",)),
+    "slow_disk": FaultKind("the slow disk of {}", ("delay", "factor")),
+    "registry_down": FaultKind("the registry outage", targets_nodes=False),
 }
-#: Words beside the verbs.
-FAULT_WORDS = sorted(
-    _WORDS, key=lambda word: (_ORDER.index(word) if word in _ORDER else len(_ORDER), word)
-)
-_FIELDS = {
-    word: KINDS[verbs_with(word)[0]].model_fields[word] for word in ("for_", *KINDS, *FAULT_WORDS)
-}
-_DEFINED: dict[str, Any] = {word: (field.annotation, field) for word, field in _FIELDS.items()}
-_Words: Any = create_model("_Words", __base__=Event, **_DEFINED)
 
 
-class Fault(_Words, Event):  # type: ignore[misc]
-    """Something that breaks. Targets: a name, leader, random(worker), random(web), a label like rack=a."""
+class Fault(Event):
+    """A failure to inject during the run.
 
-    verbs: ClassVar[tuple[str, ...]] = tuple(KINDS)
+    The target is a name, `leader`, `random(worker)`, `random(web)` or a label such as `rack=a`.
+    """
+
+    verbs: ClassVar[tuple[str, ...]] = tuple(FAULT_KINDS)
     example: ClassVar[str] = "{at: 30s, crash: worker-3, for: 60s}"
 
+    for_: PositiveDuration | None = Field(
+        default=None,
+        alias="for",
+        description="How long the fault lasts. Default: until the end of the run.",
+    )
+    crash: Text | None = Field(default=None, description="Node that loses power.")
+    reboot: Text | None = Field(
+        default=None, description="Node that reboots gracefully: its containers are stopped first."
+    )
+    kill_daemon: Text | None = Field(default=None, description="Node whose dockerd is killed.")
+    cut: Text | None = Field(default=None, description="Node whose network link goes down.")
+    flap: Text | None = Field(
+        default=None, description="Node whose network link goes down and up repeatedly."
+    )
+    link: Text | None = Field(
+        default=None,
+        description="Node whose network link is degraded by `loss`, `delay` or `rate`.",
+    )
+    partition: tuple[tuple[Text, ...], ...] | None = Field(
+        default=None, description="Groups of nodes that cannot reach each other."
+    )
+    switch_down: Flag | Text | None = Field(
+        default=None,
+        description="Name of the rack whose leaf switch fails, or `true` for all switches.",
+    )
+    kill_task: Text | None = Field(
+        default=None, description="Task or standalone container whose process is killed."
+    )
+    unhealthy: Text | None = Field(
+        default=None,
+        description="Task whose health checks fail. It keeps serving requests until it is stopped.",
+    )
+    random: Text | None = Field(
+        default=None,
+        description="Node group or service whose members fail at random. See `mtbf` and `mttr`.",
+    )
+    steal: Text | None = Field(
+        default=None,
+        description="Node that loses CPU time to its hypervisor. At 99% or more, the node freezes.",
+    )
+    slow_disk: Text | None = Field(
+        default=None, description="Manager whose disk slows down, which delays Raft commits."
+    )
+    registry_down: Flag | Text | None = Field(
+        default=None, description="Set to `true` to make image pulls fail."
+    )
+    loss: Share | None = Field(default=None, description="With `link`: packet loss rate.")
+    delay: Duration | None = Field(
+        default=None,
+        description="With `link` or `slow_disk`: added latency. With `unhealthy`: time that a "
+        "health check takes to fail, up to its timeout.",
+    )
+    rate: Rate | None = Field(default=None, description="With `link`: remaining bandwidth.")
+    one_way: Flag = Field(
+        default=False,
+        description="With `link`, `cut` or `flap`: affect only the packets that the node sends.",
+    )
+    cable: Annotated[int, whole(1, 8)] | None = Field(
+        default=None,
+        description="With `cut`: take down only this link of a bonded NIC, counting from 1.",
+    )
+    share: Share | None = Field(
+        default=None, description="With `steal`: fraction of CPU time lost. Default: 50%."
+    )
+    factor: Annotated[float, number(1, 1e6)] | None = Field(
+        default=None,
+        description="With `slow_disk`: slowdown factor. Default: 10, or 1 if `delay` is set.",
+    )
+    period: PositiveDuration | None = Field(
+        default=None, description="With `flap`: length of one down-and-up cycle. Default: 2s."
+    )
+    times: Annotated[int, whole(1, 100_000)] | None = Field(
+        default=None,
+        description="With `flap`: number of cycles. Default: as many as fit in `for`, or 5.",
+    )
+    mtbf: PositiveDuration | None = Field(
+        default=None, description="With `random`: mean time between failures of each node or task."
+    )
+    mttr: PositiveDuration | None = Field(
+        default=None, description="With `random`: mean time to repair a node."
+    )
+
     @property
-    def kind(self) -> Kind:
-        """The same as what it is, with its own words alone."""
-        kind = KINDS[self.verb]
-        return kind.model_construct(**{word: getattr(self, word) for word in kind.model_fields})
+    def kind(self) -> FaultKind:
+        """The entry of `FAULT_KINDS` for this fault."""
+        return FAULT_KINDS[self.verb]
+
+    @property
+    def target(self) -> Any:
+        """The value of the key that selects the fault, such as `"worker-3"`."""
+        return getattr(self, self.verb)
+
+    @property
+    def label(self) -> str:
+        """The fault's name in results, such as `crash worker-3` or `crash leader`."""
+        return f"{self.verb} {self.target}" if isinstance(self.target, str) else self.verb
+
+    @property
+    def down_target(self) -> str | None:
+        """The target if its nodes are down for the duration of the fault, otherwise None."""
+        return self.crash or self.kill_daemon or (self.cut if self.cable is None else None)

@@ -7,10 +7,8 @@ from typing import TYPE_CHECKING, Any
 from pydantic import ValidationError
 
 from netsim.core.units import format_duration
-from netsim.scenario.faults.registry import verbs_with
 from netsim.scenario.problems import PathTuple, show, suggest
 from netsim.scenario.schema.events import Event, Operation
-from netsim.scenario.schema.fault_spec import FAULT_WORDS, Fault
 from netsim.scenario.schema.services import Service
 from netsim.scenario.validation.targets import check_node
 
@@ -23,19 +21,10 @@ NODE_VERBS = ("drain", "pause", "activate", "promote", "demote", "unlock")
 def check_events(collector: ProblemCollector) -> None:
     """All problems of faults and operations."""
     for i, fault in enumerate(collector.scenario.faults):
-        _fault(collector, ("faults", i), fault)
+        _late(collector, ("faults", i), fault)
+        check_fault(collector, ("faults", i), fault)
     for i, operation in enumerate(collector.scenario.operations):
         _operation(collector, ("operations", i), operation)
-
-
-def _fault(collector: ProblemCollector, path: PathTuple, fault: Fault) -> None:
-    _late(collector, path, fault)
-    for word in FAULT_WORDS:
-        verbs = verbs_with(word)
-        if word in fault.model_fields_set and fault.verb not in verbs:
-            expected, found = f"{word} with {' or '.join(verbs)}", f"{word} with {fault.verb}"
-            collector.report_mismatch((*path, word), "BAD_VALUE", expected, found)
-    fault.kind.check(collector, path)
 
 
 def _late(collector: ProblemCollector, path: PathTuple, event: Event) -> None:

@@ -209,7 +209,7 @@ def _still(swarm: Swarm) -> bool:
     """Whether nothing would happen any more if the run went on: no fault ends, no operation comes, nothing stops or ends."""
     scenario, now = swarm.scenario, swarm.env.now
     if any(
-        f.kind.again or (f.for_ is not None and f.at + f.for_ + swarm.table.boot_ps > now)
+        f.random is not None or (f.for_ is not None and f.at + f.for_ + swarm.table.boot_ps > now)
         for f in scenario.faults
     ):
         return False

@@ -8,7 +8,7 @@ from netsim.network.model.entities import Model
 from netsim.results.records.run_record import FAILOVER_TIMES, RunRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.cpu_feedback import Use
-from netsim.simulation.controlplane.faults.injection import Faults
+from netsim.simulation.controlplane.faults.injection import FaultInjector
 from netsim.simulation.controlplane.faults.operations import Operations
 from netsim.simulation.controlplane.link_feedback import Load, Replay
 from netsim.simulation.controlplane.managers.autoscale import Reaction, carry_out
@@ -93,7 +93,7 @@ def build(
     else:
         swarm = Swarm(model, seed, replication)
     carry_out(swarm, reactions)
-    Faults(swarm)
+    FaultInjector(swarm)
     Operations(swarm)
     if load is not None:
         Replay(swarm, load)

@@ -157,7 +157,7 @@ def _started(model: Model) -> Demand:
     """Tasks that are started while the clock runs, by service or container; under the empty name one for each fault that takes no node away."""
     scenario, started, emptied = model.scenario, defaultdict[str, float](float), 0
     for fault in scenario.faults:
-        if away := fault.kind.away:
+        if away := fault.down_target:
             emptied += len(aimed_at(model, away)) or 1
         else:
             started[""] += 1

@@ -1,27 +1,35 @@
-"""Makes the scenario's faults happen, and gives them what they act on; what each does stands in `netsim.scenario.faults`."""
+"""Injects the scenario's faults into a running swarm and reverts them when they end."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable
-from typing import TYPE_CHECKING
 
 import simpy
 
 from netsim.network.model.fabric import racks
-from netsim.scenario.faults.base import Kind
+from netsim.scenario.schema.fault_spec import Fault
+from netsim.scenario.validation.targets import RANDOM
 from netsim.simulation.controlplane.failover_timeline import Mark
 from netsim.simulation.controlplane.faults.bonds import Bonds
 from netsim.simulation.controlplane.faults.targets import nodes_of, task_of
 from netsim.simulation.controlplane.managers.store import TaskRow
-
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.swarm import Swarm
 
 Steps = Generator[simpy.Event, object, None]
 
+DEFAULT_FLAP_CYCLES = 5
+DEFAULT_FLAP_PERIOD_PS = 2 * 10**12
+DEFAULT_STEAL_FRACTION = 0.5
+DEFAULT_DISK_SLOWDOWN = 10.0
 
-class Faults:
-    """What a fault acts on: the swarm, its links (``underlay``), machines and daemons (``power``), bonded cards."""
+
+class FaultInjector:
+    """Runs one SimPy process for each fault of the scenario.
+
+    Each public method is named after a fault's key in the scenario. It starts the fault, waits
+    for its duration and reverts it. Faults that target nodes also receive the node indices, which
+    are resolved when the fault starts.
+    """
 
     def __init__(self, swarm: Swarm) -> None:
         self.swarm = swarm
@@ -30,99 +38,271 @@ class Faults:
         self.power = swarm.power
         self.bonds = Bonds(swarm)
         for fault in swarm.scenario.faults:
-            self.env.process(self._at(fault.kind))
+            self.env.process(self._inject(fault))
 
-    def _at(self, fault: Kind) -> Steps:
+    def _inject(self, fault: Fault) -> Steps:
         yield self.env.timeout(max(0, fault.at - self.env.now))
-        yield from fault.strike(self)
+        inject = getattr(self, fault.verb)
+        if not fault.kind.targets_nodes:
+            yield from inject(fault)
+        elif nodes := nodes_of(self.swarm, fault.target):
+            yield from inject(fault, nodes)
+        else:
+            self.swarm.log("no target", fault.label)
 
-    def lasts(self, fault: Kind) -> Steps:
-        """Wait for the end of the fault that has just begun; without ``for`` that is never."""
-        mark = self.swarm.clock.marks[-1]
-        mark.lasts = True
-        yield self.env.timeout(fault.for_) if fault.for_ is not None else self.env.event()
-        mark.lasts = False
+    def crash(self, fault: Fault, nodes: list[int]) -> Steps:
+        """Cut the power of the nodes, and boot them when the fault ends."""
+        yield from self._take_down(
+            fault, nodes, self.power.off, lambda node: self.env.process(self.power.on(node))
+        )
 
-    def mark(self, text: str, struck: Iterable[int] = (), tasks: Iterable[TaskRow] = ()) -> Mark:
-        """Starts the failover clock of a fault that takes nodes away or ends tasks."""
-        swarm, nodes = self.swarm, frozenset(struck)
-        ended = tuple(tasks)
-        hit = {t.service for name in swarm.services for t in swarm.running(name) if t.node in nodes}
-        hit |= {task.service for task in ended}
-        led = swarm.raft.leader in nodes
-        swarm.log("fault", text)
-        return swarm.clock.begin(Mark(text, self.env.now, nodes, ended, tuple(sorted(hit)), led))
+    def reboot(self, fault: Fault, nodes: list[int]) -> Steps:
+        """Shut the nodes down gracefully, and boot them after the fault's duration, if any."""
+        self._start_failover(fault.label, nodes)
+        for node in nodes:
+            self.env.process(self.power.reboot(node, fault.for_ or 0))
+        yield self.env.timeout(0)
 
-    def nodes(self, fault: Kind) -> list[int]:
-        """The nodes that the fault is aimed at now: one, or all with a label like ``rack=a``. Nobody fits: the timeline
-        says so."""
-        struck = nodes_of(self.swarm, fault.target)
-        if not struck:
-            self.swarm.log("no target", fault.told)
-        return struck
+    def kill_daemon(self, fault: Fault, nodes: list[int]) -> Steps:
+        """Kill dockerd on the nodes, and start it again when the fault ends."""
+        yield from self._take_down(fault, nodes, self.power.daemon_off, self.power.daemon_on)
 
-    def rack(self, name: str) -> list[int]:
-        """The nodes of a rack; none where one switch joins all."""
-        return [node.index for node in racks(self.swarm.model).get(name, ())]
-
-    def task(self, target: str) -> TaskRow | None:
-        """The running task that a target means now."""
-        return task_of(self.swarm, target)
-
-    def gone(self, fault: Kind, off: Callable[[int], None], on: Callable[[int], None]) -> Steps:
-        """Nodes that are gone for the fault's time, all at once."""
-        nodes = self.nodes(fault)
-        if not nodes:
+    def cut(self, fault: Fault, nodes: list[int]) -> Steps:
+        """Take down the network links of the nodes, or one link of their bonds."""
+        if fault.cable is None:
+            self._start_failover(fault.label, nodes)
+            self._set_links(nodes, up=False, one_way=fault.one_way)
+            yield from self._wait_for_end(fault)
+            self._set_links(nodes, up=True, one_way=fault.one_way)
             return
-        self.mark(fault.told, nodes)
-        for node in nodes:
-            off(node)
-        yield from self.lasts(fault)
-        for node in nodes:
-            on(node)
+        bonded = [node for node in nodes if node in self.bonds.bonds]
+        self._start_failover(f"{fault.label} cable {fault.cable}")
+        for node in bonded:
+            self.bonds.plug(node, fault.cable, False)
+        yield from self._wait_for_end(fault)
+        for node in bonded:
+            self.bonds.plug(node, fault.cable, True)
 
-    def cables(self, nodes: list[int], up: bool, one_way: bool = False) -> None:
-        """Plug the cables of nodes in or out; ``one_way``: only what they send."""
+    def flap(self, fault: Fault, nodes: list[int]) -> Steps:
+        """Take the links of the nodes down for the first half of each period."""
+        period_ps = fault.period or DEFAULT_FLAP_PERIOD_PS
+        cycles = DEFAULT_FLAP_CYCLES if fault.for_ is None else max(1, fault.for_ // period_ps)
+        self._start_failover(fault.label, nodes)
+        for _ in range(fault.times or cycles):
+            self._set_links(nodes, up=False, one_way=fault.one_way)
+            yield self.env.timeout(max(1, period_ps // 2))
+            self._set_links(nodes, up=True, one_way=fault.one_way)
+            yield self.env.timeout(max(1, period_ps - period_ps // 2))
+
+    def link(self, fault: Fault, nodes: list[int]) -> Steps:
+        """Add loss or delay to the links of the nodes, or limit their bandwidth."""
+        underlay = self.underlay
+        self._start_failover(fault.label, nodes)
+        links = underlay.directions(nodes, fault.one_way)
+        saved = [
+            column[links].copy() for column in (underlay.loss, underlay.delay_ps, underlay.rate_bps)
+        ]
+        underlay.loss[links] = fault.loss or 0.0
+        underlay.delay_ps[links] += fault.delay or 0
+        if fault.rate is not None:
+            underlay.rate_bps[links] = fault.rate
+        self.swarm.rewired()
+        yield from self._wait_for_end(fault)
+        underlay.loss[links], underlay.delay_ps[links], underlay.rate_bps[links] = saved
+        self.swarm.rewired()
+
+    def partition(self, fault: Fault) -> Steps:
+        """Split the network. Nodes that the Raft quorum cannot reach count as failed."""
+        underlay, raft = self.underlay, self.swarm.raft
+        saved = underlay.group.copy()
+        underlay.partition([underlay.index[name] for name in group] for group in fault.target)
+        sides = underlay.group.tolist()
+        if raft.acting is not None:
+            quorum_side = sides[raft.acting]
+        else:
+            manager_sides = [sides[node] for node in raft.peers]
+            quorum_side = max(sorted(set(manager_sides)), key=manager_sides.count)
+            if manager_sides.count(quorum_side) < raft.majority:
+                quorum_side = None
+        isolated = [node for node, side in enumerate(sides) if quorum_side not in (None, side)]
+        self._start_failover(fault.label, isolated)
+        self.swarm.rewired()
+        yield from self._wait_for_end(fault)
+        underlay.group[:] = saved
+        self.swarm.rewired()
+
+    def switch_down(self, fault: Fault) -> Steps:
+        """Take down the leaf switch of a rack, or all switches."""
+        if rack := racks(self.swarm.model).get(str(fault.target)):
+            yield from self.cut(fault, [node.index for node in rack])
+            return
+        self._start_failover(fault.verb, range(len(self.underlay.names)))
+        self.underlay.switch = False
+        self.swarm.rewired()
+        yield from self._wait_for_end(fault)
+        self.underlay.switch = True
+        self.swarm.rewired()
+
+    def kill_task(self, fault: Fault) -> Steps:
+        """Kill the process of a task or of a standalone container."""
+        swarm = self.swarm
+        if fault.target in swarm.alone.by_name:
+            self._start_failover(fault.label)
+            if not swarm.alone.kill(fault.target):
+                swarm.log("no target", fault.label)
+        elif task := task_of(swarm, fault.target):
+            self._start_failover(fault.label, tasks=[task])
+            swarm.agents.kill(task)
+            yield self.env.timeout(0)
+        else:
+            swarm.log("no target", fault.label)
+
+    def unhealthy(self, fault: Fault) -> Steps:
+        """Make the health checks of a task fail while it keeps serving requests."""
+        swarm, check_ps = self.swarm, fault.delay or 0
+        task = task_of(swarm, fault.target)
+        healthcheck = task and task.spec.healthcheck
+        container = task and swarm.agents.container(task)
+        if not (task and container and healthcheck) or healthcheck.disable:
+            swarm.log("no target", fault.label)
+            return
+        failover = self._start_failover(fault.label, tasks=[task])
+        swarm.agents.checks.falls_ill(container, check_ps)
+        yield from self._wait_for_end(fault)
+        yield from swarm.agents.checks.recovers(container, check_ps)
+        if container.alive and not container.unhealthy:
+            # Too few checks failed, so there is no replacement to wait for.
+            failover.tasks = failover.counts = ()
+            swarm.log("healthy again", swarm.label(task))
+
+    def random(self, fault: Fault) -> Steps:
+        """Fail the nodes of a group or the tasks of a service independently of each other.
+
+        The times between failures and the repair times are exponentially distributed.
+        """
+        name = RANDOM.sub(r"\1", fault.target)
+        if name in self.swarm.services:
+            yield from self._stop_at_end(fault, self._kill_tasks_at_random(fault, name))
+            return
+        for node in self.swarm.model.nodes.values():
+            if name in (node.group, node.role, node.name):
+                self.env.process(self._stop_at_end(fault, self._crash_at_random(fault, node.index)))
+        yield self.env.timeout(0)
+
+    def steal(self, fault: Fault, nodes: list[int]) -> Steps:
+        """Take a fraction of the nodes' CPU time. Close to 100%, freeze the nodes."""
+        agents, journal = self.swarm.agents, self.swarm.journal
+        fraction = DEFAULT_STEAL_FRACTION if fault.share is None else fault.share
+        freezes = self.swarm.table.stands_still(fraction)
+        self._start_failover(fault.label, nodes if freezes else ())
+        if freezes:
+            fraction = 1
+        pools = (pool[node] for node in nodes for pool in (agents.cores, agents.computing))
+        saved_cores = {pool: pool.cores for pool in pools}
+        for pool, cores in saved_cores.items():
+            pool.change(cores * max(1e-6, 1 - fraction))
+        for node in nodes:
+            journal.steals(node, fraction)
+            if freezes:
+                self.power.halt(node)
+        yield from self._wait_for_end(fault)
+        for pool, cores in saved_cores.items():
+            pool.change(cores)
+        for node in nodes:
+            journal.steals(node, 0)
+            if freezes:
+                self.power.resume(node)
+
+    def slow_disk(self, fault: Fault, nodes: list[int]) -> Steps:
+        """Slow down the Raft log writes of the nodes."""
+        raft = self.swarm.raft
+        self._start_failover(fault.label)
+        slowdown = fault.factor or (DEFAULT_DISK_SLOWDOWN if fault.delay is None else 1.0)
+        raft.slow |= dict.fromkeys(nodes, slowdown)
+        raft.late_ps |= dict.fromkeys(nodes, fault.delay or 0)
+        yield from self._wait_for_end(fault)
+        for node in nodes:
+            raft.slow.pop(node, None)
+            raft.late_ps.pop(node, None)
+
+    def registry_down(self, fault: Fault) -> Steps:
+        """Make all image pulls fail."""
+        self._start_failover(fault.verb)
+        self.swarm.agents.registry = False
+        yield from self._wait_for_end(fault)
+        self.swarm.agents.registry = True
+
+    def _start_failover(
+        self, label: str, nodes: Iterable[int] = (), tasks: Iterable[TaskRow] = ()
+    ) -> Mark:
+        """Log a fault and start timing the recovery from the loss of `nodes` and `tasks`."""
+        swarm, failed, killed = self.swarm, frozenset(nodes), tuple(tasks)
+        services = {
+            task.service
+            for name in swarm.services
+            for task in swarm.running(name)
+            if task.node in failed
+        } | {task.service for task in killed}
+        hits_leader = swarm.raft.leader in failed
+        swarm.log("fault", label)
+        return swarm.clock.begin(
+            Mark(label, self.env.now, failed, killed, tuple(sorted(services)), hits_leader)
+        )
+
+    def _wait_for_end(self, fault: Fault) -> Steps:
+        """Wait until the fault that has just started ends, or forever if it has no duration."""
+        failover = self.swarm.clock.marks[-1]
+        failover.lasts = True
+        yield self.env.timeout(fault.for_) if fault.for_ is not None else self.env.event()
+        failover.lasts = False
+
+    def _take_down(
+        self,
+        fault: Fault,
+        nodes: list[int],
+        stop: Callable[[int], object],
+        start: Callable[[int], object],
+    ) -> Steps:
+        self._start_failover(fault.label, nodes)
+        for node in nodes:
+            stop(node)
+        yield from self._wait_for_end(fault)
+        for node in nodes:
+            start(node)
+
+    def _set_links(self, nodes: list[int], *, up: bool, one_way: bool) -> None:
+        """Bring the links of nodes up or down; with `one_way`, only their transmit direction."""
         self.underlay.sends[nodes] = up
         if not one_way:
             self.underlay.receives[nodes] = up
         self.swarm.rewired()
 
-    def unplugged(self, fault: Kind, nodes: list[int], one_way: bool = False) -> Steps:
-        """Nodes without their cables for the fault's time."""
-        self.mark(fault.told, nodes)
-        self.cables(nodes, False, one_way)
-        yield from self.lasts(fault)
-        self.cables(nodes, True, one_way)
+    def _stop_at_end(self, fault: Fault, steps: Steps) -> Steps:
+        """Run `steps` until the fault's duration has passed."""
+        for event in steps:
+            if fault.for_ is not None and self.env.now >= fault.at + fault.for_:
+                return
+            yield event
 
-    def steal(self, nodes: list[int], share: float) -> Callable[[], None]:
-        """Take a share of the processor time of nodes; what is returned gives it back."""
-        agents, journal, still = (
-            self.swarm.agents,
-            self.swarm.journal,
-            self.swarm.table.stands_still(share),
-        )
-        if still:  # for requests, too
-            share = 1
-        pools = {
-            id(pool[node]): pool[node]
-            for node in nodes
-            for pool in (agents.cores, agents.computing)
-        }
-        before = [(cores, cores.cores) for cores in pools.values()]
-        for cores, count in before:
-            cores.change(count * max(1e-6, 1 - share))
-        for node in nodes:
-            journal.steals(node, share)
-            if still:
-                self.power.halt(node)
+    def _exponential_timeout(self, entity: str, purpose: str, mean_ps: float) -> simpy.Timeout:
+        delay_ps = self.swarm.chance.exponential(entity, purpose, mean_ps)
+        return self.env.timeout(max(1, round(delay_ps)))
 
-        def give_back() -> None:
-            for cores, count in before:
-                cores.change(count)
-            for node in nodes:
-                journal.steals(node, 0)
-                if still:
-                    self.power.resume(node)
+    def _crash_at_random(self, fault: Fault, node: int) -> Steps:
+        name = self.underlay.names[node]
+        while True:
+            yield self._exponential_timeout(name, "mtbf", fault.mtbf or 0)
+            if self.underlay.on[node]:
+                self._start_failover(f"crash {name}", [node])
+                self.power.off(node)
+                yield self._exponential_timeout(name, "mttr", fault.mttr or 0)
+                yield from self.power.on(node)
 
-        return give_back
+    def _kill_tasks_at_random(self, fault: Fault, service: str) -> Steps:
+        swarm = self.swarm
+        mean_ps = (fault.mtbf or 0) / max(1, swarm.services[service].replicas)
+        while True:
+            yield self._exponential_timeout(service, "mtbf", mean_ps)
+            if task := task_of(swarm, f"random({service})"):
+                self._start_failover(f"kill_task {swarm.label(task)}", tasks=[task])
+                swarm.agents.kill(task)

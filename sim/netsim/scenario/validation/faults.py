@@ -1,0 +1,134 @@
+"""Checks that the target of a fault exists and that its options belong to its kind."""
+
+from __future__ import annotations
+
+from netsim.scenario.problems import PathTuple, suggest
+from netsim.scenario.schema.fault_spec import FAULT_KINDS, Fault
+from netsim.scenario.validation.collector import ProblemCollector
+from netsim.scenario.validation.targets import RANDOM, check_nodes, check_task
+
+
+def check_fault(collector: ProblemCollector, path: PathTuple, fault: Fault) -> None:
+    """Report the problems of one fault.
+
+    Args:
+        collector: Collects the problems.
+        path: Location of the fault in the scenario, such as `("faults", 0)`.
+        fault: The fault to check.
+    """
+    for option in Fault.model_fields:
+        verbs = sorted(verb for verb, kind in FAULT_KINDS.items() if option in kind.options)
+        if verbs and option in fault.model_fields_set and fault.verb not in verbs:
+            collector.report(
+                (*path, option),
+                "BAD_VALUE",
+                f"{option} does not apply to a {fault.verb} fault",
+                f"remove it; it applies only to {' or '.join(verbs)}",
+            )
+    target_path = (*path, fault.verb)
+    if fault.kind.targets_nodes:
+        check_nodes(collector, target_path, fault.target)
+    match fault.verb:
+        case "cut" if fault.cable is not None:
+            _check_bond_link(collector, (*path, "cable"), fault.target, fault.cable)
+        case "partition":
+            _check_partition(collector, target_path, fault.target)
+        case "switch_down":
+            _check_switch(collector, target_path, fault)
+        case "kill_task":
+            check_task(collector, target_path, fault.target, tuple(collector.scenario.containers))
+        case "unhealthy":
+            _check_has_healthcheck(collector, target_path, fault.target)
+        case "random":
+            _check_random(collector, path, fault)
+
+
+def _check_bond_link(collector: ProblemCollector, path: PathTuple, target: str, cable: int) -> None:
+    """Check that a node which `target` can select has a bond with at least `cable` links."""
+    groups = collector.scenario.nodes
+    group = target.rpartition("-")[0]
+    specs = [groups[group]] if group in groups else groups.values()
+    max_links = max(1 if spec.nic.bond is None else spec.nic.bond.links for spec in specs)
+    if cable > max_links or max_links == 1:
+        collector.report(
+            path,
+            "OUT_OF_RANGE",
+            f"{target} has no bonded NIC with a link number {cable}",
+            "configure the node's nic.bond, or remove cable to take down the whole NIC",
+        )
+
+
+def _check_partition(
+    collector: ProblemCollector, path: PathTuple, groups: tuple[tuple[str, ...], ...]
+) -> None:
+    seen: set[str] = set()
+    for group_index, group in enumerate(groups):
+        for index, name in enumerate(group):
+            name_path = (*path, group_index, index)
+            exists = collector.check_reference(
+                name_path, name, collector.scenario.node_names(), "node"
+            )
+            if exists and name in seen:
+                collector.report(
+                    name_path,
+                    "BAD_VALUE",
+                    f"{name} appears more than once in the partition",
+                    "list each node in only one group",
+                )
+            seen.add(name)
+
+
+def _check_switch(collector: ProblemCollector, path: PathTuple, fault: Fault) -> None:
+    """Accept `true`, the name of a rack, or `switch` if a single switch connects all nodes."""
+    fabric, rack = collector.scenario.fabric, fault.target
+    leaf_spine = fabric.leaf_spine
+    racks = [] if leaf_spine is None else collector.scenario.label_values(leaf_spine.label)
+    has_single_switch = leaf_spine is None and fabric.wan is None
+    if rack is not True and rack not in racks and not (has_single_switch and rack == "switch"):
+        hint = suggest(rack, racks, "racks") if racks else "define racks with fabric.leaf_spine"
+        collector.report_mismatch(
+            path, "UNKNOWN_SWITCH", "the name of a rack, or true for all switches", rack, hint
+        )
+
+
+def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target: str) -> None:
+    """Check that the task's service has a health check, from the start or after an update."""
+    service = check_task(collector, path, target)
+    if service is None:
+        return
+    healthcheck = collector.scenario.services[service].healthcheck
+    updates = [(o.update or {}).get(service, {}) for o in collector.scenario.operations]
+    if (healthcheck is None or healthcheck.disable) and not any(
+        "healthcheck" in update for update in updates
+    ):
+        hint = f"add a health check to {service}, such as healthcheck: {{interval: 10s}}"
+        collector.report(
+            path,
+            "BAD_VALUE",
+            f"{target} cannot become unhealthy because it has no health check",
+            hint,
+        )
+
+
+def _check_random(collector: ProblemCollector, path: PathTuple, fault: Fault) -> None:
+    scenario, target = collector.scenario, fault.target
+    names = [*scenario.nodes, *scenario.services, *scenario.node_names(), "worker", "manager"]
+    if RANDOM.sub(r"\1", target) not in names:
+        hint = suggest(target, names, "names")
+        collector.report_mismatch(
+            (*path, "random"), "UNKNOWN_TARGET", "a node group or a service", target, hint
+        )
+    if fault.mtbf is None:
+        collector.report(
+            path,
+            "MISSING",
+            "a random fault needs a mean time between failures",
+            "add a key such as mtbf: 1h",
+        )
+    if fault.mttr is None and target not in scenario.services:
+        collector.report(
+            path,
+            "MISSING",
+            "random node failures need a mean time to repair",
+            "add a key such as mttr: 5m",
+        )
