@@ -10,6 +10,7 @@ from netsim.core.units import format_duration
 from netsim.scenario.problems import PathTuple, show, suggest
 from netsim.scenario.schema.events import Event, Operation
 from netsim.scenario.schema.services import Service
+from netsim.scenario.validation.faults import check_fault
 from netsim.scenario.validation.targets import check_node
 
 if TYPE_CHECKING:
