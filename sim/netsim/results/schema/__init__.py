@@ -1,1 +1,12 @@
-"""The pydantic models that define `result.json`."""
+"""The models that define `result.json`. Its JSON Schema is generated from them.
+
+`netsim.results.result.Result` is the root. Its sections are in these modules:
+
+1. `base`: the settings that all models share, and estimates that keep their samples.
+2. `summary`: the verdict, the capacity and the recommendations.
+3. `workloads`, `resources`, `failovers` and `services`: the measured metrics.
+4. `thresholds`: the verdict on each threshold.
+5. `setup` and `manifest`: what was simulated, and how.
+
+Field descriptions are the reference documentation of the file format.
+"""

@@ -1,0 +1,173 @@
+"""Simulate a scenario from start to finish: the runs, their statistics and the advice."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from netsim.analysis.advice.advise import LEVELS, Level, Simulated, answer
+from netsim.core.errors import EngineError
+from netsim.network.build import build_model
+from netsim.network.model.entities import Model
+from netsim.results.build import build_result
+from netsim.results.command_line import command_of
+from netsim.results.expectations.evaluate import check_stations
+from netsim.results.io import load_result
+from netsim.results.metrics.stations import station_names
+from netsim.results.result import Result
+from netsim.scenario.loader import load
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.run import prepare_runs, run_replications, stop_flag
+from netsim.simulation.runner.stopping import rounds
+
+#: The fraction of the total time that the runs take if advice trials follow them.
+RUN_TIME_FRACTION = 0.5
+#: The number of advice trials is not known in advance, so each one shrinks the remaining part of
+#: the progress bar by this factor.
+_REMAINING_PER_TRIAL = 0.85
+
+
+@dataclass(frozen=True, kw_only=True)
+class Stopping:
+    """A rule that adds runs until the results are precise enough.
+
+    A field that is None defaults to the scenario's setting.
+
+    Attributes:
+        precision: The target half-width of the 95% confidence intervals of each workload's
+            throughput, mean latency and p99 latency, as a fraction of the value.
+        max_runs: The maximum number of runs.
+        max_time_s: The wall-clock time after which no more runs are started.
+    """
+
+    precision: float | None = None
+    max_runs: int | None = None
+    max_time_s: float | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Execution:
+    """Where the runs are simulated. This never affects the results.
+
+    Attributes:
+        jobs: The number of local processes.
+        dask_address: The address of a Dask scheduler whose workers are used instead.
+    """
+
+    jobs: int = 1
+    dask_address: str | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class ProgressCallbacks:
+    """Functions that are called while a simulation is in progress.
+
+    Attributes:
+        on_progress: Receives the fraction of the work that is done, from 0 to 1.
+        on_compile: Receives the fraction of the engine that is compiled and the estimated seconds
+            left. The engine is compiled only on first use.
+        on_forecast: Receives the estimated total time in seconds before the first run starts.
+    """
+
+    on_progress: Callable[[float], None] | None = None
+    on_compile: Callable[[float, float], None] | None = None
+    on_forecast: Callable[[float], None] | None = None
+
+
+def resolve_advice(name: str | None) -> Level:
+    """Return the advice level `name`, which defaults to `$NETSIM_ADVICE` and then to `quick`.
+
+    Raises:
+        EngineError: There is no such level.
+    """
+    name = name or os.environ.get("NETSIM_ADVICE") or "quick"
+    for level in LEVELS:
+        if name == level:
+            return level
+    raise EngineError(f'unknown advice level "{name}": use none, quick or full')
+
+
+def run(
+    scenario: Scenario | Model | str | os.PathLike[str],
+    *,
+    seed: int | None = None,
+    runs: int | None = None,
+    engine: str = "auto",
+    advice: str | None = None,
+    baseline: Result | str | os.PathLike[str] | None = None,
+    stopping: Stopping | None = None,
+    execution: Execution | None = None,
+    progress: ProgressCallbacks | None = None,
+) -> Result:
+    """Simulate a scenario. `netsim.run` documents the arguments and exceptions.
+
+    In addition to what `netsim.run` accepts, `scenario` can be a model that is already built.
+    """
+    stopping, execution = stopping or Stopping(), execution or Execution()
+    progress = progress or ProgressCallbacks()
+    level = resolve_advice(advice)
+    if isinstance(baseline, (str, os.PathLike)):
+        baseline = load_result(baseline)
+    if isinstance(scenario, (str, os.PathLike)):
+        scenario = load(scenario)
+    model = scenario if isinstance(scenario, Model) else build_model(scenario)
+    scenario = model.scenario
+    seed = scenario.seed if seed is None else seed
+    rule = rounds(scenario, runs, stopping.precision, stopping.max_runs, stopping.max_time_s)
+    check_stations(scenario, station_names(model))
+    local_jobs = 0 if execution.dask_address else execution.jobs
+    work, cost = prepare_runs(model, engine, seed, rule.total, local_jobs, progress.on_compile)
+
+    run_fraction = 1.0 if level == "none" else RUN_TIME_FRACTION
+    on_progress = progress.on_progress or (lambda fraction: None)
+    if progress.on_forecast is not None:
+        progress.on_forecast(cost.seconds(rule.total, execution.jobs) / run_fraction)
+    records, interrupted = run_replications(
+        work,
+        rule,
+        execution.dask_address or execution.jobs,
+        cost,
+        progress.on_progress and (lambda fraction: on_progress(fraction * run_fraction)),
+    )
+    warnings = []
+    if interrupted:
+        warnings.append(
+            f"Interrupted: {len(records)} of {rule.total} replications are complete and reported."
+        )
+    wall_s = time.perf_counter() - rule.began
+    engine_used = work.engine.removesuffix("-swarm")
+    result = build_result(
+        scenario, model, records, engine_used, wall_s, warnings, baseline, interrupted
+    )
+    count = rule.total if interrupted else len(records)
+    requested = engine_used if engine == "auto" and scenario.load else engine
+    result.data["manifest"]["command"] = command_of(scenario, seed, count, requested, level)
+    result.data["answer"], is_complete = _summarize(
+        Simulated(scenario, model, records, work.engine, result.data["failovers"]),
+        "none" if interrupted else level,
+        lambda trials: on_progress(1 - (1 - run_fraction) * _REMAINING_PER_TRIAL**trials),
+    )
+    if not is_complete:
+        result.data["manifest"]["warnings"].append(
+            "Interrupted: the numbers are complete, but what limits the load was not looked for."
+        )
+    if not interrupted:
+        if rule.precision is not None:
+            result.data["manifest"]["precision"] = rule.to_dict()
+        on_progress(1.0)
+    return result
+
+
+def _summarize(
+    completed: Simulated, level: Level, on_trial: Callable[[int], None]
+) -> tuple[dict[str, Any], bool]:
+    """Return the summary and whether its trials finished. Ctrl-C discards the trials."""
+    with stop_flag() as flag:
+        summary = answer(completed, level, flag.is_set, on_trial)
+        is_complete = not flag.is_set()
+    if not is_complete:
+        summary = answer(completed, "none", lambda: False)
+    return summary.to_dict(), is_complete

@@ -1,0 +1,76 @@
+"""The `failovers` and `timeline` sections: how the cluster reacted to faults and operations."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from netsim.core.stats.intervals import RoundedFloat
+from netsim.results.schema.base import ResultModel, SampledEstimate
+
+RecoveryState = Literal["recovered", "degraded", "not_recovered"]
+
+
+class FailoverMetrics(ResultModel):
+    """The recovery from one fault or operation. Milestones are in seconds after `at_s`."""
+
+    fault: str
+    """The kind of event and its target, such as `crash worker-3`."""
+    at_s: float
+    """The time of the event."""
+    exit_detected_s: SampledEstimate
+    """The time until the agent noticed that a container had exited."""
+    gossip_removed_s: SampledEstimate
+    """The time until all nodes had removed the lost tasks from load balancing."""
+    node_down_s: SampledEstimate
+    """The time until the managers marked the node as Down."""
+    leader_elected_s: SampledEstimate
+    """The time until a new Raft leader was elected."""
+    replaced_s: SampledEstimate
+    """The time until the replacement tasks were running."""
+    recovered_s: SampledEstimate
+    """The time until the cluster had fully recovered."""
+    node_back_s: SampledEstimate
+    """The time until the node was Ready again."""
+    takeover_s: SampledEstimate | None = None
+    """The time until another node received the traffic of the VRRP address. Null without VRRP."""
+    outcome: RecoveryState | None
+    """The worst state at the end of any run. `degraded` means that all tasks run, but clients are
+    not served as before, the cluster lost redundancy or an update was rolled back. Null if
+    recovery was still in progress."""
+    cause: Any
+    """What prevented or delayed recovery. Null if nothing did."""
+    failed_requests: RoundedFloat
+    """The number of requests per run that failed because of the event: the failures until the
+    next event, minus those expected at the earlier error rate, plus requests that hang."""
+    total_failures: int
+    """All failed requests that started between this event and the next, summed over all runs."""
+    outage_s: SampledEstimate
+    """The longest outage of any workload between this event and the next."""
+    error_budget_min: SampledEstimate
+    """The error budget used by the worst-hit workload, in minutes of complete outage."""
+    removed_by_node_s: dict[str, RoundedFloat]
+    """First run only: when each node removed the lost tasks from load balancing, earliest first.
+    At most 100 evenly spaced nodes are listed."""
+
+    @property
+    def kind(self) -> str:
+        """The scenario key of the fault or operation, such as `crash`."""
+        return self.fault.partition(" ")[0]
+
+    @property
+    def target(self) -> str:
+        """The node, service or label that the event was aimed at, such as `worker-3`."""
+        return self.fault.partition(" ")[2]
+
+
+class TimelineEvent(ResultModel):
+    """An event in the control plane during the first run."""
+
+    t_s: float
+    """The time since the end of the warm-up."""
+    what: str
+    """The kind of event, such as `fault`, `node down` or `running`."""
+    who: str
+    """The node, task or service that the event is about."""
+    detail: str
+    """Further information, or an empty string."""

@@ -1,0 +1,101 @@
+"""The `scenario` and `manifest` sections: how a result was produced and how to reproduce it."""
+
+from __future__ import annotations
+
+import shlex
+from typing import Literal
+
+from netsim.core.messages import Message
+from netsim.core.stats.intervals import RoundedFloat
+from netsim.results.schema.base import ResultModel
+
+
+class ScenarioIdentity(ResultModel):
+    """The scenario that was simulated."""
+
+    name: str
+    """The name of the scenario."""
+    sha256: str
+    """SHA-256 hash of the scenario's text, including overrides, in hexadecimal."""
+
+
+class RunCommand(ResultModel):
+    """The arguments of `netsim run` that reproduce the result exactly."""
+
+    file: str | None
+    """The scenario file, as it was given. Null if the scenario did not come from a file."""
+    set: dict[str, str]
+    """The `--set` overrides: YAML values by key path."""
+    add: dict[str, str]
+    """The `--add` overrides: YAML values by key path."""
+    load: str | None
+    """The `--load` factor, such as `3x`. Null if the load was not scaled."""
+    seed: int
+    """The value of `--seed`."""
+    runs: int
+    """The value of `--runs`."""
+    engine: str
+    """The value of `--engine`."""
+    advice: str
+    """The value of `--advice`."""
+    ignore_limits: bool
+    """Whether `--ignore-limits` was given."""
+
+    def format_for_shell(self) -> str:
+        """Return the complete command line, quoted for a POSIX shell."""
+        args = ["netsim", "run", self.file or "FILE"]
+        for flag, overrides in (("--add", self.add), ("--set", self.set)):
+            for path, value in overrides.items():
+                args += [flag, f"{path}={value}"]
+        for option in ("load", "seed", "runs", "engine", "advice"):
+            if (setting := getattr(self, option)) is not None:
+                args += [f"--{option}", str(setting)]
+        if self.ignore_limits:
+            args.append("--ignore-limits")
+        return shlex.join(args)
+
+
+class PrecisionReport(ResultModel):
+    """The outcome of adding runs until the confidence intervals were narrow enough."""
+
+    target: float
+    """The requested half-width of the confidence intervals, as a fraction of the value."""
+    achieved: RoundedFloat | None
+    """The relative half-width of the least precise metric. Null if nothing was measured."""
+    metric: str | None
+    """The path of the least precise metric, such as `workloads.users.latency_s.p99`."""
+    stopped_by: Literal["precision", "max_runs", "max_time", "no_data"]
+    """The reason why no more runs were added."""
+    runs_at_checks: list[int]
+    """The number of completed runs each time the precision was checked."""
+
+
+class Manifest(ResultModel):
+    """How the result was produced."""
+
+    seed: int
+    """The random seed."""
+    runs: int
+    """The number of completed runs."""
+    engine: str
+    """The simulation engine: `fast`, `reference`, `flow`, or `swarm` if there is no load."""
+    versions: dict[str, str]
+    """The versions of netsim, Python and the libraries that affect the numbers."""
+    wall_s: RoundedFloat
+    """The wall-clock time of the runs. This is the only value that differs on a repeat."""
+    simulated_s: RoundedFloat
+    """The simulated time, summed over all runs."""
+    events: int
+    """The number of times that a packet or job used a resource, summed over all runs."""
+    warnings: list[Message]
+    """Problems that affect how far the numbers can be trusted."""
+    confidence_level: float
+    """The level of all confidence intervals, from 0 to 1."""
+    interval_method: Literal["t_interval", "batch_means"]
+    """A t interval across several runs, or batch means within a single run."""
+    interrupted: bool
+    """Whether the simulation was stopped before its last run."""
+    command: RunCommand | None = None
+    """The command that reproduces the result."""
+    precision: PrecisionReport | None = None
+    """Null unless a target precision was requested."""

@@ -1,0 +1,51 @@
+"""The `services` and `queues` sections: jobs, autoscaled services and message queues."""
+
+from __future__ import annotations
+
+from netsim.core.stats.intervals import Estimate
+from netsim.results.schema.base import ResultModel, SampledEstimate
+
+
+class JobMetrics(ResultModel):
+    """The progress of a service that runs as a job."""
+
+    completed: SampledEstimate
+    """The number of tasks that completed since the job last started."""
+    failed: SampledEstimate
+    """The number of tasks that failed since the job last started."""
+    finished_at_s: SampledEstimate
+    """The time at which the job finished. Null in runs in which it did not."""
+
+
+class AutoscalingMetrics(ResultModel):
+    """The decisions of a service's autoscaler."""
+
+    replicas_mean: SampledEstimate
+    """The desired number of replicas, averaged over time."""
+    replicas_max: SampledEstimate
+    """The highest desired number of replicas."""
+    decisions: SampledEstimate
+    """The number of times that the service was scaled."""
+
+
+class QueueMetrics(ResultModel):
+    """A message queue during the measured period. Counts are per run."""
+
+    depth: dict[str, Estimate]
+    """The number of waiting messages: the `mean` over time, the `max`, and at the `end`."""
+    wait_s: dict[str, Estimate]
+    """The `mean` time that a message waited for a consumer."""
+    oldest_s: Estimate
+    """The longest that any message waited, including messages that are still waiting."""
+    published: Estimate
+    """The number of messages that were published."""
+    acknowledged: Estimate
+    """The number of messages that a consumer processed successfully."""
+    failed: Estimate
+    """The number of messages that a consumer failed to process."""
+    rejected: Estimate
+    """The number of new messages that were refused because the queue was full."""
+    dropped: Estimate
+    """The number of old messages that were discarded to make room."""
+    lost: Estimate
+    """The number of messages that were lost when the broker exited."""

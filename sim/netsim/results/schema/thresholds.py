@@ -1,0 +1,50 @@
+"""The `thresholds` section: the verdict on each threshold of the scenario."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from netsim.core.messages import Message
+from netsim.core.stats.intervals import Estimate, RoundedFloat
+from netsim.results.schema.base import ResultModel
+
+Status = Literal["pass", "fail", "inconclusive"]
+
+
+class ThresholdResult(ResultModel):
+    """A threshold, the value that was measured for it and the verdict."""
+
+    text: str
+    """The threshold as written in the scenario."""
+    value: RoundedFloat | None
+    """The measured value, in `unit`. Null if it is unknown."""
+    low: RoundedFloat | None
+    """The lower end of the confidence interval."""
+    high: RoundedFloat | None
+    """The upper end of the confidence interval."""
+    status: Status
+    """`pass` if the entire confidence interval meets the limit, `fail` if none of it does, and
+    `inconclusive` otherwise."""
+    limit: float
+    """The limit, in `unit`. For a relative threshold, the allowed change."""
+    unit: str
+    """`s`, `/s`, `bit/s`, `share` (a fraction), or an empty string for counts and ratios."""
+    relative: bool = False
+    """Whether the numbers are changes from a baseline result: 0.05 means 5% higher."""
+    worst_match: str | None = None
+    """If the threshold covers several workloads, nodes or resources: the one that is reported."""
+    run_quantile: float | None = None
+    """The quantile across runs that was used for an outage or failover time. Null for a mean."""
+    more_runs: int | None = None
+    """The estimated number of additional runs that would decide an inconclusive threshold."""
+    reason: Message | None = None
+    """Why the verdict is inconclusive, or why an expected event never happened."""
+    line: int = 0
+    """The line of the threshold in the scenario, or 0 if there is none."""
+    column: int = 0
+    """The column in that line, or 0."""
+
+    @property
+    def estimate(self) -> Estimate:
+        """The measured value with its confidence interval."""
+        return Estimate(self.value, self.low, self.high)

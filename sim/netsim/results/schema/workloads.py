@@ -1,0 +1,94 @@
+"""The `workloads` section: the metrics that clients observe."""
+
+from __future__ import annotations
+
+from typing import Any, Self
+
+from pydantic import Field, model_validator
+
+from netsim.core.metrics import LATENCY_STATISTICS
+from netsim.core.stats.intervals import Estimate
+from netsim.results.schema.base import ResultModel, SamplesByMetric
+
+
+class LatencyHistogram(ResultModel):
+    """The completed requests of all runs by latency. Empty bins are left out."""
+
+    low_s: list[float] = []
+    """The lower edge of each bin."""
+    high_s: list[float] = []
+    """The upper edge of each bin."""
+    counts: list[int] = []
+    """The number of requests in each bin."""
+
+    @model_validator(mode="after")
+    def _check_lengths(self) -> Self:
+        if not len(self.low_s) == len(self.high_s) == len(self.counts):
+            raise ValueError("low_s, high_s and counts must have the same length")
+        return self
+
+
+class ErrorsOverTime(ResultModel):
+    """The failed requests of all runs, by the time slice in which they started."""
+
+    slice_s: float = 0.0
+    """The length of a time slice."""
+    counts: dict[str, list[int]] = {}
+    """The number of failures in each slice, for each error that occurred."""
+
+    @model_validator(mode="after")
+    def _check_lengths(self) -> Self:
+        if len({len(column) for column in self.counts.values()}) > 1:
+            raise ValueError("all lists in counts must have the same length")
+        return self
+
+
+def _list_latency_statistics(schema: dict[str, Any]) -> None:
+    """Name the statistics in the JSON Schema. None is required, so that older results load."""
+    schema["properties"] = dict.fromkeys(LATENCY_STATISTICS, schema["additionalProperties"])
+
+
+class WorkloadMetrics(ResultModel):
+    """The metrics of one workload or route, over all runs."""
+
+    offered_per_s: Estimate
+    """The rate at which requests were started."""
+    throughput_per_s: Estimate
+    """The rate at which requests completed successfully."""
+    goodput_bps: Estimate
+    """The payload delivered per second, without headers and retransmissions."""
+    sent: int
+    """The number of requests started in the measured period, summed over all runs."""
+    completed: int
+    """The number of sent requests that succeeded."""
+    failed: int
+    """The number of sent requests that failed after all retries."""
+    errors: dict[str, int]
+    """The number of failed requests by error, such as `timeout` or `refused`."""
+    error_rate: Estimate
+    """The fraction of finished requests that failed, from 0 to 1."""
+    latency_s: dict[str, Estimate] = Field(json_schema_extra=_list_latency_statistics)
+    """The mean, percentiles and maximum of the latency of successful requests."""
+    outage_s: Estimate
+    """The total time during which more than 1% of the requests failed."""
+    jitter_s: Estimate | None = None
+    """Datagrams only: the mean latency difference between consecutive datagrams of a socket."""
+    transfer_time_s: Estimate | None = None
+    """Bulk transfers only: the time until the last flow finished."""
+    speed_bps: Estimate | None = None
+    """Bulk transfers only: the goodput while the transfer was in progress."""
+    attribution: dict[str, dict[str, Estimate]] = {}
+    """For p50 and p99: the seconds spent in each stage. `queue:KIND` is time spent waiting."""
+    latency_histogram: LatencyHistogram = Field(default_factory=LatencyHistogram)
+    """The latency distribution."""
+    errors_over_time: ErrorsOverTime = Field(default_factory=ErrorsOverTime)
+    """When requests failed, and with which error."""
+    routes: dict[str, WorkloadMetrics] = {}
+    """The same metrics for each route, if the target service has routes."""
+    samples: SamplesByMetric = Field(default_factory=dict, exclude=True)
+    """The unrounded value of each run by metric path. Empty in a result loaded from a file."""
+
+    def get_estimates(self) -> dict[str, Estimate]:
+        """Return the estimates by path, such as `error_rate` or `latency_s.p99`."""
+        scalars = {name: value for name, value in self if isinstance(value, Estimate)}
+        return scalars | {f"latency_s.{name}": value for name, value in self.latency_s.items()}
