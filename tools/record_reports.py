@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from netsim.analysis.run import Execution, run
 from netsim.core.process_pool import usable_cores
 from netsim.network.build import build_model
 from netsim.network.limits import audit
@@ -21,7 +22,6 @@ from netsim.report.html.pages import write_report
 from netsim.results.io import RESULT, STATIONS, TIMESERIES, save, write_atomic
 from netsim.results.result import Result
 from netsim.scenario.loader import load
-from netsim.simulation.runner.run import run
 
 KEPT = (RESULT, TIMESERIES, STATIONS, "latency.svg")
 FIRST = "first.json"
@@ -29,7 +29,7 @@ FIRST = "first.json"
 
 def first(file: Path) -> Result:
     """A scenario's first replication alone. Raises `ScenarioError`."""
-    return run(file, replications=1, advice="none")
+    return run(file, runs=1, advice="none")
 
 
 def counts(result: Result) -> dict[str, Any]:
@@ -60,7 +60,7 @@ def record(scenarios: Path, reports: Path, names: Sequence[str] = ()) -> list[st
         scenario = load(file)
         if any(limit.refused for limit in audit(build_model(scenario, audit=True))):
             continue  # what it shows is that it cannot work
-        result = run(scenario, jobs=usable_cores())
+        result = run(scenario, execution=Execution(jobs=usable_cores()))
         folder = reports / file.stem
         folder.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory() as scratch:

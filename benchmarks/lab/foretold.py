@@ -14,13 +14,13 @@ from pathlib import Path
 from statistics import fmean
 from typing import Any
 
+from netsim.analysis.run import run
 from netsim.analysis.verify import way_s
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
 from netsim.scenario.loader import loads
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import run
 
 #: How far a forecast may be off (share).
 WITHIN = {"use": 0.10, "p50": 0.15, "p99": 0.30, "breaks": 0.15, "failed": 0.25}

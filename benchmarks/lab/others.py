@@ -16,6 +16,7 @@ from typing import Any
 
 import numpy as np
 
+from netsim.analysis.run import run
 from netsim.analysis.verify import way_s
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
@@ -23,7 +24,6 @@ from netsim.scenario.load_factor import with_load
 from netsim.scenario.loader import loads
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import run
 
 RECORDED = Path(__file__).resolve().parents[2] / "tests" / "data" / "lab" / "forecasts"
 #: Standard deviation over mean of the work that shop.py and forum.py do for a request.

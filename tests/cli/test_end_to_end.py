@@ -51,19 +51,17 @@ def test_run_report_and_again_the_same(file: Path, tmp_path: Path) -> None:
 
 def test_from_python(file: Path) -> None:
     told: list[float] = []
-    found = netsim.run(file, replications=2, on_progress=told.append)
+    found = netsim.run(file, runs=2, progress=netsim.ProgressCallbacks(on_progress=told.append))
     assert told == sorted(told)
     assert told[-1] == 1.0
     assert found.workloads.loc["users", "failed"] == 0
-    assert (
-        netsim.run(netsim.load(file), replications=2).data["workloads"] == found.data["workloads"]
-    )
-    assert netsim.run(file, seed=2, replications=2).data["workloads"] != found.data["workloads"]
+    assert netsim.run(netsim.load(file), runs=2).data["workloads"] == found.data["workloads"]
+    assert netsim.run(file, seed=2, runs=2).data["workloads"] != found.data["workloads"]
 
 
 def test_a_scenario_without_load_is_valid(tmp_path: Path) -> None:
     text = TEXT.split("load:")[0].replace("duration: 10s", "duration: 2s\nwarmup: 0s")
-    found = netsim.run(loads(text), replications=2)
+    found = netsim.run(loads(text), runs=2)
     assert found.data["workloads"] == {}
     assert found.data["bottleneck"]["station"] is None
     found.save(tmp_path)

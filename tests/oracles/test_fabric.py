@@ -99,7 +99,7 @@ def test_what_crosses_is_what_the_flows_were() -> None:
         scenario = loads(
             text(", leaf_spine: {spines: 4, uplink: 1Gbit, buffer: 4MiB}", load, "500ms")
         )
-        result = netsim.run(scenario, seed=seed, replications=1)
+        result = netsim.run(scenario, seed=seed, runs=1)
         uses = [
             result.stations_all[f"switch/a.up{k}"]["utilisation"]["value"] or 0.0
             for k in range(1, 5)

@@ -19,7 +19,7 @@ def test_burst_credit_is_told_by_card_and_direction(credit: str, duration: str, 
         "nodes.node.nic.burst.credit": credit,
         "expect": "[]",
     }
-    result = netsim.run(netsim.load(ROOT / "scenarios" / "cloud-burst.yaml", given), replications=1)
+    result = netsim.run(netsim.load(ROOT / "scenarios" / "cloud-burst.yaml", given), runs=1)
     table = credit_table(result)
     assert len(table) == 7  # two directions of three cards
     assert table[1][0].startswith("the link from")
@@ -28,7 +28,7 @@ def test_burst_credit_is_told_by_card_and_direction(credit: str, duration: str, 
 
 def test_places_are_told_with_their_busiest_link() -> None:
     given = {"duration": "2s", "load.copy.start": "1999ms", "expect": "[]"}
-    result = netsim.run(netsim.load(ROOT / "scenarios" / "leaf-spine.yaml", given), replications=2)
+    result = netsim.run(netsim.load(ROOT / "scenarios" / "leaf-spine.yaml", given), runs=2)
     table = place_table(result)
     assert [row[:3] for row in table[1:]] == [["rack a", "8", "7"], ["rack b", "8", "7"]]
     assert "the link from b up to the spine" in table[2][4]

@@ -13,6 +13,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from netsim.analysis.run import run
 from netsim.report.html.data import parts
 from netsim.report.html.figures import FIGURES, figure
 from netsim.report.html.glossary import ERRORS, stage_text
@@ -22,7 +23,6 @@ from netsim.report.html.svg import latency_svg
 from netsim.results.metrics.station_columns import StationColumns
 from netsim.results.result import Result
 from netsim.scenario import loads
-from netsim.simulation.runner.run import run
 from tests.report.answers import answered
 from tests.report.large import large
 from tests.results.fake_results import result
@@ -236,7 +236,7 @@ networks: {shop: {}}
 services: {web: {networks: [shop], ports: ["80:80"], work: {cpu: 10ms, workers: 1, wait: 1h}}}
 load: {users: {from: outside, to: "web:80", arrivals: {poisson: 50/s}}}
 """
-    found = run(loads(text), engine=engine, replications=1, advice="quick")
+    found = run(loads(text), engine=engine, runs=1, advice="quick")
     told = found.data["answer"]["text"]
     assert told.startswith("It fails at any load" if engine == "fast" else "No request ended")
     assert "".join(told.split()) in "".join("".join(Page(render(found)).words).split())

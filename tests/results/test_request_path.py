@@ -34,7 +34,7 @@ def test_a_way_sums_up_and_calls_follow() -> None:
 def test_every_live_node_has_a_view_of_a_dead_one() -> None:
     """The slowest view is what the clock calls rows gone, since the managers reach every node that lives."""
     scenario = load(ROOT / "scenarios" / "failover-only.yaml")
-    data = netsim.run(scenario, replications=2).data
+    data = netsim.run(scenario, runs=2).data
     jsonschema.validate(data, schema())
     (row,) = (row for row in data["failovers"] if row["fault"].startswith("crash"))
     dead = row["fault"].split()[1]

@@ -56,15 +56,15 @@ def test_seed_and_replications(engine: Fake) -> None:
     assert netsim.run(scenario()).data["manifest"]["replications"] == 3
     assert engine.calls == [(1, 0), (1, 1), (1, 2)]
     engine.calls.clear()
-    netsim.run(scenario(), seed=7, replications=2)
+    netsim.run(scenario(), seed=7, runs=2)
     assert engine.calls == [(7, 0), (7, 1)]
     with pytest.raises(ValueError, match="1 to 10000 replications"):
-        netsim.run(scenario(), replications=0)
+        netsim.run(scenario(), runs=0)
 
 
 def test_progress_rises_to_one(engine: Fake) -> None:
     told: list[float] = []
-    netsim.run(scenario(), replications=2, on_progress=told.append)
+    netsim.run(scenario(), runs=2, progress=netsim.ProgressCallbacks(on_progress=told.append))
     assert told == [0.0, 0.5, 0.5, 1.0, 1.0]
 
 

@@ -33,7 +33,7 @@ load: {users: {from: outside, to: 'web:8080', arrivals: {constant: 60/s}, connec
 
 
 def ran(text: str, folder: Path) -> Result:
-    result = netsim.run(scenario_from(text, folder), replications=3)
+    result = netsim.run(scenario_from(text, folder), runs=3)
     schema = json.loads(
         (files("netsim") / "data" / "result.schema.json").read_text(encoding="utf-8")
     )

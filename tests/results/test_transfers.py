@@ -30,7 +30,7 @@ PAYLOAD = (1500 - 50 - 52) / 1538
 
 
 def test_a_transfer_has_a_speed_whether_it_is_over_or_not(tmp_path: Path) -> None:
-    result = netsim.run(scenario_from(TEXT, tmp_path), replications=2, advice="none")
+    result = netsim.run(scenario_from(TEXT, tmp_path), runs=2, advice="none")
     copy, long = (result.data["workloads"][name] for name in ("copy", "long"))
     assert copy["speed_bps"]["value"] == pytest.approx(1e9 * PAYLOAD, rel=0.03)
     assert copy["took_s"]["value"] == pytest.approx(50e6 * 8 / copy["speed_bps"]["value"])

@@ -28,7 +28,7 @@ def test_who_calls_and_who_is_called_share_the_network_of_the_stack() -> None:
         "api": ("default",),
         "alone": (),
     }
-    result = netsim.run(scenario, advice="none", replications=1)
+    result = netsim.run(scenario, advice="none", runs=1)
     assert result.to_dict()["workloads"]["users"]["failed"] == 0
 
 

@@ -15,7 +15,7 @@ def test_uplinks_of_the_rack_of_answers_are_half_full_and_then_a_copy_comes() ->
     scenario = netsim.load(
         ROOT / "scenarios" / "leaf-spine.yaml", {"duration": "3s", "load.copy.start": "2999ms"}
     )
-    data = netsim.run(scenario, replications=2)
+    data = netsim.run(scenario, runs=2)
     expected = 4500 * 262_144 * 8 * 1538 / 1398 / 20e9
     for k in (1, 2):
         use = data.stations_all[f"switch/b.up{k}"]["utilisation"]["value"]
@@ -31,7 +31,7 @@ def test_beyond_the_knee_the_uplinks_are_full() -> None:
         "load.copy.start": "999ms",
         "load.users.arrivals": "{poisson: 9500/s}",
     }
-    result = netsim.run(netsim.load(ROOT / "scenarios" / "leaf-spine.yaml", given), replications=1)
+    result = netsim.run(netsim.load(ROOT / "scenarios" / "leaf-spine.yaml", given), runs=1)
     assert result.data["bottleneck"]["station"].startswith(("switch/b.up", "switch/a.down"))
     done = result.data["workloads"]["users"]["throughput_per_s"]["value"]
     assert 0.93 * 8_669 < done < 1.01 * 8_669
@@ -44,13 +44,13 @@ def test_calls_over_the_wan_take_its_round_trip_longer() -> None:
     scenario = netsim.load(
         ROOT / "scenarios" / "two-sites.yaml", {"faults": "[]", "duration": "10s"}
     )
-    far = netsim.run(scenario, replications=1).data["workloads"]["users"]["latency_s"]
+    far = netsim.run(scenario, runs=1).data["workloads"]["users"]["latency_s"]
     near = netsim.run(
         netsim.load(
             ROOT / "scenarios" / "two-sites.yaml",
             {"faults": "[]", "duration": "10s", "fabric.wan.latency": "1us"},
         ),
-        replications=1,
+        runs=1,
     ).data["workloads"]["users"]["latency_s"]
     assert far["p50"]["value"] - near["p50"]["value"] == pytest.approx(0.030, abs=0.001)
     assert far["p99"]["value"] - near["p99"]["value"] == pytest.approx(0.060, abs=0.003)

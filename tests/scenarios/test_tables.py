@@ -19,7 +19,7 @@ def found(name: str, **given: str) -> dict[str, Any]:
         return once(name).to_dict()
     given = {key.replace("__", "."): value for key, value in given.items()}
     scenario = netsim.load(ROOT / "scenarios" / f"{name}.yaml", given)
-    result: dict[str, Any] = netsim.run(scenario, replications=1).to_dict()
+    result: dict[str, Any] = netsim.run(scenario, runs=1).to_dict()
     return result
 
 

@@ -89,7 +89,7 @@ def test_without_the_queue_the_flow_engine_says_the_same() -> None:
         text = text.replace(words, "")
     found = []
     for engine in ("flow", "fast"):
-        data = netsim.run(loads(text), engine=engine, replications=3, advice="none").data
+        data = netsim.run(loads(text), engine=engine, runs=3, advice="none").data
         found.append(
             [
                 sum(

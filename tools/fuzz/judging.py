@@ -118,7 +118,8 @@ def scenario_read(text: str, folder: Path) -> Verdict:
 
 def scenario(text: str, folder: Path) -> Verdict:
     """Read, checked, and run on all engines that take it."""
-    from netsim.simulation.runner.run import _unfit_for_flow, run
+    from netsim.analysis.run import run
+    from netsim.simulation.runner.run import _unfit_for_flow
     from netsim.simulation.runner.workload_size import demand
 
     parsed, model = _set_up(text, folder)
@@ -129,7 +130,7 @@ def scenario(text: str, folder: Path) -> Verdict:
     plain = ("reference",) if visits <= MAX_PLAIN_VISITS else ()
     told = {}
     for engine in ("fast", *plain) + (() if unfit else ("flow",)):
-        result = run(parsed, seed=7, replications=1, engine=engine, advice="none")
+        result = run(parsed, seed=7, runs=1, engine=engine, advice="none")
         told[engine] = result.data
         for wrong in impossible(result.data):
             raise Impossible(f"{engine}: {wrong}")

@@ -118,14 +118,16 @@ def command(
     What cannot work is refused first (exit code 4), as netsim check tells it.
     """
     with all_stays():
+        from netsim.analysis.run import Execution, ProgressCallbacks, Stopping, resolve_advice
+        from netsim.api.run import run as run_scenario
         from netsim.cli.ci import tell_servers
         from netsim.core.process_pool import usable_cores
         from netsim.results.io import load_result
         from netsim.scenario.loader import load
-        from netsim.simulation.runner import run as runner
+        from netsim.simulation.runner.run import resolve_engine
 
-        runner.resolve_engine(engine)
-        runner.resolve_advice(advice)
+        resolve_engine(engine)
+        resolve_advice(advice)
         stored = load_result(baseline) if baseline is not None else None
         scenario = load(str(file), parse_overrides(overrides, additions, load_factor))
         budget = read_budget(scenario, precision, max_replications, max_time)
@@ -133,21 +135,20 @@ def command(
     if out is not None:
         prepare_folder(out)
     with progress_bar(not quiet and terminal()) as progress:
-        result = runner.run(
+        result = run_scenario(
             model,
-            seed,
-            replications,
-            engine,
-            progress,
-            None if quiet else Compiling().told,
-            jobs or usable_cores(),
-            stored,
-            *budget,
-            check=check,
+            seed=seed,
+            runs=replications,
+            engine=engine,
             advice=advice,
-            on_choice=(lambda line: say(f"netsim: {line}")) if terminal() and not quiet else None,
-            dask_address=dask,
-            on_forecast=None if progress is None else progress.expect,
+            baseline=stored,
+            stopping=Stopping(precision=budget[0], max_runs=budget[1], max_time_s=budget[2]),
+            execution=Execution(jobs=jobs or usable_cores(), dask_address=dask),
+            progress=ProgressCallbacks(
+                on_progress=progress,
+                on_compile=None if quiet else Compiling().told,
+                on_forecast=None if progress is None else progress.expect,
+            ),
         )
     with writing(out):
         paths = result.save(out) if out is not None else []

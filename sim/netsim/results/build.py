@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-import platform
-import re
 from collections.abc import Mapping, Sequence
-from functools import cache
-from importlib import metadata
 from typing import Any
 
 from netsim.core.stats.intervals import LEVEL, rounded
@@ -32,9 +28,8 @@ from netsim.results.result import MAX_STATIONS, SCHEMA_VERSION, Result
 from netsim.results.scenario_summary import setup
 from netsim.results.source_locations import place_of_station
 from netsim.results.validity import validity
+from netsim.results.versions import get_versions
 from netsim.scenario.schema.root import Scenario
-
-_LIBRARIES = ("simpy", "numpy", "llvmlite", "scipy")
 
 
 def build_result(
@@ -116,23 +111,6 @@ def _limits(model: Model) -> list[dict[str, object]]:
     return [to_dict(limit, model) for limit in audit(model)]
 
 
-def versions() -> dict[str, str]:
-    """Versions of netsim, Python and the libraries that results depend on."""
-    by_package = {"netsim": _version("swarm-netsim"), "python": platform.python_version()}
-    return by_package | {name: _version(name) for name in _LIBRARIES}
-
-
-@cache
-def _version(distribution: str) -> str:
-    """As `importlib.metadata.version`, which reads the package's whole description for it."""
-    try:
-        package = metadata.distribution(distribution)
-    except metadata.PackageNotFoundError:
-        return "unknown"
-    told = re.search(r"^Version: (.+)$", package.read_text("METADATA") or "", re.MULTILINE)
-    return package.version if told is None else told[1]
-
-
 def _manifest(
     records: Sequence[RunRecord],
     engine: str,
@@ -148,7 +126,7 @@ def _manifest(
         "seed": records[0].seed,
         "replications": len(records),
         "engine": engine,
-        "versions": versions(),
+        "versions": get_versions(),
         "wall_s": rounded(wall_s),
         "simulated_s": rounded(sum(record.simulated_ps for record in records) / PS_PER_S),
         "events": sum(record.visits for record in records),

@@ -133,7 +133,7 @@ def relative(file: str) -> str:
 
 def sarif_text(result: Result) -> str:
     """The findings in SARIF 2.1.0 (OASIS Standard, 2020), for views of code scanning."""
-    from netsim.results.build import versions
+    from netsim.results.versions import get_versions
 
     ids = list(RULES)
     rules = [{"id": key, "shortDescription": {"text": text}} for key, text in RULES.items()]
@@ -152,7 +152,7 @@ def sarif_text(result: Result) -> str:
                 place["region"] = {"startLine": one.line, "startColumn": max(one.column, 1)}
             entry["locations"] = [{"physicalLocation": place}]
         results.append(entry)
-    driver = {"name": "netsim", "version": versions()["netsim"], "rules": rules}
+    driver = {"name": "netsim", "version": get_versions()["netsim"], "rules": rules}
     run = {"tool": {"driver": driver}, "columnKind": "unicodeCodePoints", "results": results}
     log = {
         "$schema": "https://json.schemastore.org/sarif-2.1.0.json",

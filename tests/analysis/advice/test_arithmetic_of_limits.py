@@ -38,7 +38,7 @@ def at(case: LimitCase, factor: float, folder: Path) -> Result:
     scenario = yaml.safe_load(text)
     for service in scenario["services"].values():
         service.setdefault("work", {}).setdefault("workers", 10_000)
-    return netsim.run(replace(case, text=yaml.safe_dump(scenario)).load(folder), replications=1)
+    return netsim.run(replace(case, text=yaml.safe_dump(scenario)).load(folder), runs=1)
 
 
 @pytest.mark.slow

@@ -7,6 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim.analysis.run import run
 from netsim.analysis.verify import way_s
 from netsim.importers.live.api_models import Container, Look, Node, Swarm
 from netsim.importers.live.importer import import_swarm
@@ -14,7 +15,6 @@ from netsim.importers.live.service_times import PERIOD_S, fit, limited
 from netsim.importers.logs.reader import read_log
 from netsim.importers.logs.traffic import Traffic, traffic_of
 from netsim.scenario.loader import loads
-from netsim.simulation.runner.run import run
 
 
 def lognormal(rng: np.random.Generator, mean: float, cv: float, count: int) -> np.ndarray:
@@ -51,7 +51,7 @@ services:
   web: {{networks: [front], ports: ["80:80"], resources: {{limits: {{cpus: {cores}}}}}, work: {{cpu: {work_s * 1000:g}ms}}}}
 load: {{users: {{from: outside, to: "web:80", arrivals: 0.02/s, connection: new}}}}
 """)
-    found = run(scenario, replications=3, advice="none").data["workloads"]["users"]["latency_s"]
+    found = run(scenario, runs=3, advice="none").data["workloads"]["users"]["latency_s"]
     alone = limited(
         np.full(100_000, work_s), PERIOD_S * np.random.default_rng(1).random(100_000), cores
     )

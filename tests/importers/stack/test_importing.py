@@ -110,7 +110,7 @@ def test_json_has_services_findings_and_guesses(
 
 
 def test_the_first_answer_is_a_range_and_what_decides_it(shop: Path) -> None:
-    result = netsim.run(netsim.load(shop, {"duration": "5s"}), replications=1, advice="quick")
+    result = netsim.run(netsim.load(shop, {"duration": "5s"}), runs=1, advice="quick")
     answer = result.to_dict()["answer"]
     assert answer["range_per_s"]["low"] < answer["range_per_s"]["high"]
     # Two tasks of one processor each, and 10 ms a request: a fifth with 50 ms.
@@ -151,7 +151,7 @@ def test_users_of_a_proxy_wait_for_what_is_behind_it(tmp_path: Path) -> None:
         "/one",
         "/two",
     ]
-    users = netsim.run(scenario, replications=1, advice="none").to_dict()["workloads"]["users"]
+    users = netsim.run(scenario, runs=1, advice="none").to_dict()["workloads"]["users"]
     assert set(users["routes"]) == {"/one", "/two"}
     assert (
         users["latency_s"]["mean"]["value"] > 0.04 + 0.01

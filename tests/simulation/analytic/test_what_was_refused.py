@@ -48,9 +48,7 @@ load: {users: {from: SOURCE, to: web, ARRIVALS, timeout: 1s, connection: {pool: 
 
 
 def both(scenario: Scenario) -> tuple[Result, Result]:
-    fast, flow = (
-        netsim.run(scenario, engine=engine, replications=1) for engine in ("fast", "flow")
-    )
+    fast, flow = (netsim.run(scenario, engine=engine, runs=1) for engine in ("fast", "flow"))
     return fast, flow
 
 

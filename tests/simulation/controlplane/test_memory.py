@@ -121,7 +121,7 @@ def test_requests_take_memory(engine: str) -> None:
     """By Little's law a task has 400/s / 2 * 0.52 s = 104 requests at a time: 308 MiB."""
     text = HEAD.format(duration="16s") + CROWD
     found = netsim.run(
-        loads(text.replace("LIMIT", "256M")), replications=1, engine=engine, advice="none"
+        loads(text.replace("LIMIT", "256M")), runs=1, engine=engine, advice="none"
     ).to_dict()
     kills = [line for line in found["timeline"] if line["what"] == "oom_kill"]
     assert kills
@@ -129,6 +129,6 @@ def test_requests_take_memory(engine: str) -> None:
     assert "with its requests, and its limit is 256MiB" in kills[0]["detail"]
     assert found["failovers"][0]["cause"]["code"] in ("memory", "run_ended")
     calm = netsim.run(
-        loads(text.replace("LIMIT", "350M")), replications=1, engine=engine, advice="none"
+        loads(text.replace("LIMIT", "350M")), runs=1, engine=engine, advice="none"
     ).to_dict()
     assert not calm["timeline"]

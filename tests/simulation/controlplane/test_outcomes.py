@@ -316,7 +316,7 @@ services:
     update_config: {failure_action: rollback}
 operations: [{at: 2s, update: {api: {image: {name: "api:2", start: 40s, stop: 1s}}}}]
 """
-    timeline = netsim.run(loads(text), replications=1).data["timeline"]
+    timeline = netsim.run(loads(text), runs=1).data["timeline"]
     assert "update failed, rolls back" in {line["what"] for line in timeline}
     assert "rollback completed" in {line["what"] for line in timeline}
     (stopped,) = {line["who"] for line in timeline if line["what"] in ("shutdown", "failed")}
@@ -329,7 +329,7 @@ def test_under_load_the_requests_are_counted_that_it_cost() -> None:
         "services: {db: {", 'services: {db: {ports: ["80:80"], work: {cpu: 100us}, '
     ).replace("5s", "4s")
     text += 'load: {users: {from: outside, to: "db:80", arrivals: {constant: 100/s}, connection: new, timeout: 1s}}\n'
-    result = netsim.run(loads(HEAD.format(duration="10s", mask=24) + text), replications=2)
+    result = netsim.run(loads(HEAD.format(duration="10s", mask=24) + text), runs=2)
     (row,) = result.to_dict()["failovers"]
     assert row["outcome"] is None
     assert row["cause"]["code"] == "run_ended"

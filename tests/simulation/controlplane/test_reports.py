@@ -37,7 +37,7 @@ def test_an_expectation_on_what_never_ends_fails_and_says_why() -> None:
     """It is not undecided."""
     name = "full-cluster-start-first"
     text = scenario(name) + "expect: [failover.replaced < 60s]\n"
-    result = netsim.run(loads(text), replications=1, advice="none").to_dict()
+    result = netsim.run(loads(text), runs=1, advice="none").to_dict()
     (found,) = result["expectations"]
     assert found["status"] == "fail"
     assert REPORTS[name]["ends"][0][1] in str(result["failovers"][0]["cause"])

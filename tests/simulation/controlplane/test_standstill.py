@@ -116,7 +116,7 @@ def test_requests_go_elsewhere_when_the_machine_is_taken_for_dead(engine: str) -
     )
     text += "outside: {entry: {nodes: [manager-1, manager-2, manager-3]}}\n"
     text += 'load: {users: {from: outside, to: "web:8080", arrivals: 60/s, timeout: 2s, connection: new}}\n'
-    result = netsim.run(loads(text), engine=engine, advice="none", replications=1)
+    result = netsim.run(loads(text), engine=engine, advice="none", runs=1)
     rows = result.timeseries[result.timeseries["t_s"] >= 20]
     assert not rows["failed_per_s"].any()
     assert 50 <= result.data["workloads"]["users"]["failed"] <= 250

@@ -32,7 +32,11 @@ def numbers(jobs: int, engine: str, told: Callable[[float], None]) -> str:
         update={"duration": S // 4 if engine == "fast" else S // 20, "warmup": S // 20}
     )
     data = netsim.run(
-        scenario, replications=3, engine=engine, jobs=jobs, on_progress=told
+        scenario,
+        runs=3,
+        engine=engine,
+        execution=netsim.Execution(jobs=jobs),
+        progress=netsim.ProgressCallbacks(on_progress=told),
     ).to_dict()
     data["manifest"].pop("wall_s")
     return json.dumps(data)
@@ -112,7 +116,10 @@ def test_a_dask_cluster_that_loses_a_worker_gives_the_same_bytes() -> None:
                 os.kill(next(iter(cluster.workers.values())).process.pid, signal.SIGKILL)
 
         there = netsim.run(
-            scenario, advice="none", dask_address=cluster.scheduler_address, on_progress=progress
+            scenario,
+            advice="none",
+            execution=netsim.Execution(dask_address=cluster.scheduler_address),
+            progress=netsim.ProgressCallbacks(on_progress=progress),
         ).to_dict()
     assert killed[0] < 1
     assert here["manifest"].pop("wall_s") != there["manifest"].pop("wall_s")

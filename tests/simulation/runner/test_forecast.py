@@ -122,12 +122,12 @@ def test_what_flow_cannot_run_is_named() -> None:
 def test_the_choice_is_told_and_recorded() -> None:
     told: list[str] = []
     scenario = busy(100, "2s")
-    result = netsim.run(scenario, replications=1, engine="auto", on_choice=told.append)
+    result = netsim.run(scenario, runs=1, engine="auto", on_choice=told.append)
     jsonschema.validate(result.data, schema())
     choice = result.data["manifest"]["choice"]
     assert told == [f"auto: fast, since {choice['why']}"]
     assert result.data["manifest"]["engine"] == "fast"
-    assert "choice" not in netsim.run(scenario, replications=1, engine="fast").data["manifest"]
+    assert "choice" not in netsim.run(scenario, runs=1, engine="fast").data["manifest"]
     assert not told[1:]
 
 
@@ -138,7 +138,7 @@ def test_flow_refuses_what_fills_a_table() -> None:
         netsim.EngineError, match=r"cannot run what exceeds the limit ipvs-idle \(outside to db\)"
     ):
         netsim.run(scenario, engine="flow")
-    assert netsim.run(scenario, engine="auto", replications=1).data["manifest"]["engine"] == "fast"
+    assert netsim.run(scenario, engine="auto", runs=1).data["manifest"]["engine"] == "fast"
 
 
 def test_calls_by_the_names_of_tasks_count() -> None:
@@ -284,7 +284,9 @@ def test_who_calls_thousands_of_tasks_costs_no_more_than_who_calls_one() -> None
 def test_progress_knows_that_a_large_swarm_is_set_up_before_its_clock_moves() -> None:
     shares, foretold = list[float](), list[float]()
     netsim.run(
-        loads(large(300)), advice="none", on_progress=shares.append, on_forecast=foretold.append
+        loads(large(300)),
+        advice="none",
+        progress=netsim.ProgressCallbacks(on_progress=shares.append, on_forecast=foretold.append),
     )
     assert len(foretold) == 1
     assert foretold[0] > costs()["start_s"]

@@ -36,7 +36,7 @@ def told(result: Result) -> dict[str, Any]:
 
 
 def test_it_stops_when_every_number_is_known(engine: list[int]) -> None:
-    found = netsim.run(loads(TEXT), precision=0.02)
+    found = netsim.run(loads(TEXT), stopping=netsim.Stopping(precision=0.02))
     said = told(found)
     assert said["stopped"] == "precision"
     assert said["reached"] <= 0.02
@@ -51,7 +51,7 @@ def test_it_stops_when_every_number_is_known(engine: list[int]) -> None:
         users["latency_s"]["p99"],
     ):
         assert (number["high"] - number["low"]) / 2 <= 0.02 * number["value"] * (1 + 1e-9)
-    same = netsim.run(loads(TEXT), replications=said["rounds"][-1])
+    same = netsim.run(loads(TEXT), runs=said["rounds"][-1])
     assert same.data["workloads"] == found.data["workloads"]
 
 
@@ -59,7 +59,7 @@ def test_words_of_the_scenario_and_a_fixed_number(engine: list[int]) -> None:
     text = TEXT + "precision: 0.1%\nmax_replications: 12\n"
     found = netsim.run(loads(text))
     assert (told(found)["stopped"], told(found)["rounds"]) == ("max_replications", [5, 12])
-    exactly = netsim.run(loads(text), replications=3)
+    exactly = netsim.run(loads(text), runs=3)
     assert exactly.data["manifest"]["replications"] == 3
     assert "precision" not in exactly.data["manifest"]
 
@@ -67,7 +67,7 @@ def test_words_of_the_scenario_and_a_fixed_number(engine: list[int]) -> None:
 def test_the_budget_of_time(engine: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
     clock = count()
     monkeypatch.setattr(stopping.time, "perf_counter", lambda: float(next(clock)))
-    found = netsim.run(loads(TEXT), precision=0.0001, max_time_s=8.0)
+    found = netsim.run(loads(TEXT), stopping=netsim.Stopping(precision=0.0001, max_time_s=8.0))
     said = told(found)
     assert said["stopped"] == "max_time"
     assert not found.interrupted
@@ -75,7 +75,7 @@ def test_the_budget_of_time(engine: list[int], monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_nothing_to_measure(engine: list[int]) -> None:
-    found = netsim.run(loads(TEXT.split("load:")[0]), precision=0.05)
+    found = netsim.run(loads(TEXT.split("load:")[0]), stopping=netsim.Stopping(precision=0.05))
     assert told(found)["stopped"] == "nothing to measure"
     assert told(found)["reached"] is None
 
@@ -83,7 +83,7 @@ def test_nothing_to_measure(engine: list[int]) -> None:
 @pytest.mark.parametrize("bad", [0.0, 1.0, -0.1])
 def test_no_precision(bad: float) -> None:
     with pytest.raises(ValueError, match="a precision between 0 and 1"):
-        netsim.run(loads(TEXT), precision=bad)
+        netsim.run(loads(TEXT), stopping=netsim.Stopping(precision=bad))
 
 
 def test_any_number_of_jobs_gives_the_same_bytes() -> None:
@@ -91,7 +91,11 @@ def test_any_number_of_jobs_gives_the_same_bytes() -> None:
     scenario = scenario.model_copy(update={"duration": S // 2, "warmup": S // 10})
 
     def numbers(jobs: int) -> str:
-        data = netsim.run(scenario, precision=0.003, max_replications=12, jobs=jobs).to_dict()
+        data = netsim.run(
+            scenario,
+            stopping=netsim.Stopping(precision=0.003, max_runs=12),
+            execution=netsim.Execution(jobs=jobs),
+        ).to_dict()
         data["manifest"].pop("wall_s")
         assert len(data["manifest"]["precision"]["rounds"]) > 1
         return json.dumps(data)

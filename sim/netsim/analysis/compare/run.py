@@ -8,13 +8,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from netsim.analysis.compare.diff import Comparison, compare_results
+from netsim.analysis.run import Execution, ProgressCallbacks, run
 from netsim.core.errors import ResultError
 from netsim.results.io import load_result
 from netsim.results.result import Result
 from netsim.scenario.loader import load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import Progress, run
+from netsim.simulation.runner.run import Progress
 
 if TYPE_CHECKING:
     Side = Result | Scenario | str | os.PathLike[str]
@@ -55,13 +56,17 @@ def compare(
         begun += 1
         return run(
             side,
-            seed if seed is not None else like[0],
-            replications if replications is not None else like[1],
-            engine or like[2],
-            None if on_progress is None else lambda done: on_progress((before + done) / count),
-            on_compile,
-            jobs,
+            seed=seed if seed is not None else like[0],
+            runs=replications if replications is not None else like[1],
+            engine=engine or like[2],
             advice="none",
+            progress=ProgressCallbacks(
+                on_progress=None
+                if on_progress is None
+                else lambda done: on_progress((before + done) / count),
+                on_compile=on_compile,
+            ),
+            execution=Execution(jobs=jobs),
         )
 
     first = result(first, second)

@@ -37,9 +37,9 @@ def run_point(scenario: Scenario, seed: int, replications: int, engine: str) -> 
 
 
 def _run(scenario: Scenario, seed: int, replications: int, engine: str) -> dict[str, Any]:
+    from netsim.analysis.run import run
     from netsim.network.build import build_model
     from netsim.network.limits import audit
-    from netsim.simulation.runner.run import run
 
     if not scenario.tolerant:
         model = build_model(scenario, audit=True)
@@ -47,7 +47,7 @@ def _run(scenario: Scenario, seed: int, replications: int, engine: str) -> dict[
         if over:
             reason = f"{over[0].id} of {over[0].where}: {over[0].used} of {over[0].most}"
             return {"status": LIMIT, "reason": reason, "metrics": {}, "expectations": {}}
-    result = run(scenario, seed, replications, engine, advice="none")
+    result = run(scenario, seed=seed, runs=replications, engine=engine, advice="none")
     data = result.to_dict()
     return {
         "status": OK,

@@ -5,6 +5,10 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
+from typing import Annotated
+
+from pydantic import Field, PlainSerializer
+from pydantic.json_schema import SkipJsonSchema
 
 LEVEL = 0.95
 #: Batch means need this many batches; with fewer, the ends of the interval are unknown. More than 30 gain little
@@ -26,14 +30,25 @@ DEPENDENT = "one replication whose parts depend on each other for too long: run 
 ENDINGS = {"value": "", "low": "_low", "high": "_high"}
 
 
+def rounded(value: float | None) -> float | None:
+    """Round to 12 significant digits to hide floating-point noise. Infinity becomes None."""
+    return None if value is None or not math.isfinite(value) else float(f"{value:.12g}")
+
+
+#: A float that keeps its full precision in memory and is rounded when written as JSON.
+RoundedFloat = Annotated[float, PlainSerializer(rounded)]
+
+
 @dataclass(frozen=True, slots=True)
 class Estimate:
     """A number with the ends of its 95 % interval, in the unit of the number; None where unknown, and why."""
 
-    value: float | None = None
-    low: float | None = None
-    high: float | None = None
-    reason: str | None = field(default=None, compare=False)
+    value: RoundedFloat | None = None
+    low: RoundedFloat | None = None
+    high: RoundedFloat | None = None
+    reason: Annotated[SkipJsonSchema[str | None], Field(exclude=True)] = field(
+        default=None, compare=False
+    )
 
     def to_dict(self) -> dict[str, float | None]:
         """``{value, low, high}``, rounded to 12 significant digits."""
@@ -53,11 +68,6 @@ class Estimate:
             None if x is None else function(x) for x in (self.value, self.high, self.low)
         )
         return Estimate(value, low, high, self.reason)
-
-
-def rounded(value: float | None) -> float | None:
-    """To 12 significant digits: what is beyond is noise of the floating point."""
-    return None if value is None or not math.isfinite(value) else float(f"{value:.12g}")
 
 
 def t_quantile(p: float, degrees: float) -> float:

@@ -2,25 +2,23 @@
 
 from __future__ import annotations
 
-import os
 import signal
 import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from netsim.core.errors import EngineError, Interrupted
-from netsim.core.gc_tuning import all_stays, free_cycles, looking_seldom
+from netsim.core.gc_tuning import free_cycles
 
 if TYPE_CHECKING:
-    from netsim.analysis.advice.advise import Level, Simulated
     from netsim.network.model.entities import Model
     from netsim.results.records.run_record import RunRecord
-    from netsim.results.result import Result
     from netsim.scenario.schema.root import Scenario
     from netsim.simulation.coupling.control_events import SameSwarm
+    from netsim.simulation.runner.cost_model import Forecast
     from netsim.simulation.runner.select_engine import Choice
     from netsim.simulation.runner.stopping import Rounds
     from netsim.simulation.runner.workload_size import Demand
@@ -29,8 +27,6 @@ if TYPE_CHECKING:
 Progress = Callable[[float], None]
 #: Called with the number of all replications, of those that are over, and the clocks of others (ps).
 Clocks = Callable[[int, int, list[int]], None]
-#: Of the time that a run takes with the trials after it.
-RUN_SHARE = 0.5
 ENGINES = ("fast", "reference", "flow", "auto")
 
 
@@ -61,17 +57,6 @@ def resolve_engine(name: str) -> str:
     if name in ENGINES:
         return "fast" if name == "auto" else name
     raise EngineError(f"expected an engine: fast, reference, flow or auto, got {name}")
-
-
-def resolve_advice(name: str | None) -> Level:
-    """How much is tried: ``name``, else what the environment says, else ``quick``. Raises `EngineError`."""
-    from netsim.analysis.advice.advise import LEVELS
-
-    wanted = name or os.environ.get("NETSIM_ADVICE") or "quick"
-    for level in LEVELS:
-        if wanted == level:
-            return level
-    raise EngineError(f"expected advice: {', '.join(LEVELS[:-1])} or {LEVELS[-1]}, got {wanted}")
 
 
 def simulator(engine: str, same: SameSwarm | None = None) -> Simulator:
@@ -138,159 +123,70 @@ def _chosen(engine: str, model: Model, asked: Demand, replications: int) -> Choi
     return choose(asked, replications, _unfit_for_flow(model.scenario, model))
 
 
-@looking_seldom(unfreeze=True)
-def run(
-    scenario: Scenario | Model | str | os.PathLike[str],
-    seed: int | None = None,
-    replications: int | None = None,
-    engine: str = "fast",
-    on_progress: Progress | None = None,
-    on_compile: Callable[[float, float], None] | None = None,
-    jobs: int = 1,
-    baseline: Result | str | os.PathLike[str] | None = None,
-    precision: float | None = None,
-    max_replications: int | None = None,
-    max_time_s: float | None = None,
-    check: float | None = None,
-    on_choice: Callable[[str], None] | None = None,
-    advice: str | None = None,
-    dask_address: str | None = None,
-    on_forecast: Callable[[float], None] | None = None,
-) -> Result:
-    """Simulate a scenario, the file that holds it or its model, and return the answer.
+def prepare_runs(
+    model: Model,
+    engine: str,
+    seed: int,
+    runs: int,
+    local_jobs: int,
+    on_compile: Callable[[float, float], None] | None,
+) -> tuple[Work, Forecast]:
+    """Choose the engine, check that the runs fit in memory, and compile the engine if needed.
 
-    ``seed`` and ``replications`` replace those of the scenario. ``on_progress`` is told the share of
-    the work that is done (0 to 1), ``on_compile`` how much is compiled (0 to 1) and about how many
-    seconds that still takes (the first run ever).
-    ``on_choice`` is told in a line which engine ``auto`` is and why, ``on_forecast`` about how many seconds the run will take.
-    ``jobs``: processes at the same time; ``dask_address``: a Dask scheduler whose workers simulate instead; the numbers depend on neither. Ctrl-C ends the run after what is complete; the result says so.
-    ``precision`` (share) repeats until throughput, mean latency and p99 of every workload are known that well, at
-    most ``max_replications`` times, and begins none after ``max_time_s`` of computing; all three replace the
-    scenario's words. ``replications`` alone are exactly as many.
-    ``check`` replays so many percent of the measured time with the fast engine and tells how far flow is from it.
-    Expectations against a baseline read ``baseline``, a result or where it is stored. ``advice``: how much is tried to say what
-    limits the load and what to change, none, quick or full; left out, what `NETSIM_ADVICE` says, else quick. Raises
-    `ScenarioError`, `EngineError` (also for a run that needs more memory than there is), `ResultError`, or `KeyboardInterrupt` if no replication was complete.
+    Args:
+        model: The model to simulate.
+        engine: The requested engine, one of `ENGINES`.
+        seed: The random seed.
+        runs: The number of runs that are planned.
+        local_jobs: The number of processes on this machine; 0 if Dask is used.
+        on_compile: Receives the compiled fraction and the estimated seconds left.
+
+    Returns:
+        The work to pass to `run_replications`, and its estimated cost.
+
+    Raises:
+        EngineError: The engine is unknown, cannot run the scenario or needs too much memory.
     """
-    with all_stays():
-        from netsim.analysis.advice.advise import Simulated
-        from netsim.results.build import build_result
-        from netsim.results.command_line import command_of
-        from netsim.results.expectations.evaluate import check_stations
-        from netsim.results.metrics.stations import station_names
-        from netsim.simulation.runner.cost_model import forecast, refuse_too_large
-        from netsim.simulation.runner.cross_check import check as check_windows
-        from netsim.simulation.runner.cross_check import check_warnings, refuse_unfit
-        from netsim.simulation.runner.stopping import rounds
-        from netsim.simulation.runner.workload_size import demand
+    from netsim.simulation.runner.cost_model import forecast, refuse_too_large
+    from netsim.simulation.runner.workload_size import demand
 
-        resolved, level = resolve_engine(engine), resolve_advice(advice)
-        if isinstance(baseline, (str, os.PathLike)):
-            from netsim.results.io import load_result
-
-            baseline = load_result(baseline)
-        model = _model_of(scenario)
-        scenario = model.scenario
-        plan = rounds(scenario, replications, precision, max_replications, max_time_s)
-        used_seed = scenario.seed if seed is None else seed
-        asked = demand(model)
-        choice = _chosen(engine, model, asked, plan.total)
-        if choice is not None and on_choice is not None:
-            on_choice(choice.line)
-        resolved = fitting_engine(resolved if choice is None else choice.engine, scenario, model)
-        refuse_too_large(model, asked, resolved, plan.total, 0 if dask_address else jobs)
-        foretold = forecast(asked, resolved)
-        if check is not None:
-            refuse_unfit(scenario, resolved, check)
-        managed = bool(scenario.load and (scenario.changes or _watched(scenario, resolved)))
-        asks = any(
-            load.bulk is None for load in scenario.load.values()
-        )  # the flow engine probes requests
-    if resolved == "fast" or check is not None or (resolved == "flow" and (managed or asks)):
+    scenario, resolved, size = model.scenario, resolve_engine(engine), demand(model)
+    choice = _chosen(engine, model, size, runs)
+    resolved = fitting_engine(resolved if choice is None else choice.engine, scenario, model)
+    refuse_too_large(model, size, resolved, runs, local_jobs)
+    if resolved == "fast":
         from netsim.simulation.runner.precompile import warm_up
 
         warm_up(on_compile, scenario)
-    check_stations(scenario, station_names(model))
-    used = f"{resolved}-swarm" if managed else resolved
-    on_run, on_trial = _shared(on_progress, level != "none")
-    if on_forecast is not None:
-        on_forecast(foretold.seconds(plan.total, jobs) / (1 if level == "none" else RUN_SHARE))
-    plan.began = time.perf_counter()
+    managed = scenario.load and (scenario.changes or _watched(scenario, resolved))
+    return Work(model, f"{resolved}-swarm" if managed else resolved, seed), forecast(size, resolved)
+
+
+def run_replications(
+    work: Work, rule: Rounds, where: int | str, cost: Forecast, on_progress: Progress | None
+) -> tuple[list[RunRecord], bool]:
+    """Simulate replications until the stopping rule is satisfied or the user presses Ctrl-C.
+
+    Args:
+        work: The first value returned by `prepare_runs`.
+        rule: Decides how many replications are needed. Its clock is started here.
+        where: The number of local processes, or the address of a Dask scheduler.
+        cost: The second value returned by `prepare_runs`.
+        on_progress: Receives the fraction of the replications that is done, from 0 to 1.
+
+    Returns:
+        The records of the complete replications, and whether the user interrupted the others.
+
+    Raises:
+        Interrupted: The user interrupted the first replication.
+    """
+    rule.began = time.perf_counter()
+    clocks = _clocks(work.model.scenario, cost.set_up_share, on_progress)
     with stop_flag() as flag:
-        work, clocks = (
-            Work(model, used, used_seed),
-            _clocks(scenario, foretold.set_up_share, on_run),
-        )
-        complete, interrupted = _replicate(work, plan, dask_address or jobs, clocks, flag.is_set)
-        checked = None
-        if check is not None and complete and not interrupted:
-            checked = check_windows(scenario, used_seed, check, flag.is_set)
-    if not complete:
+        records, interrupted = _replicate(work, rule, where, clocks, flag.is_set)
+    if not records:
         raise Interrupted
-    warnings = [] if checked is None else check_warnings(checked)
-    if check is not None and checked is None:
-        warnings.append("Interrupted: nothing was checked against the fast engine.")
-    if interrupted:
-        warnings.append(
-            f"Interrupted: {len(complete)} of {plan.total} replications are complete and reported."
-        )
-    wall_s = time.perf_counter() - plan.began
-    result = build_result(
-        scenario, model, complete, resolved, wall_s, warnings, baseline, interrupted
-    )
-    used_engine = engine if choice is None else choice.engine
-    count = plan.total if interrupted else len(complete)
-    result.data["manifest"]["command"] = command_of(scenario, used_seed, count, used_engine, level)
-    if choice is not None:
-        result.data["manifest"]["choice"] = choice.to_dict()
-    done = Simulated(scenario, model, complete, used, result.data["failovers"])
-    result.data["answer"], whole = _answer(done, "none" if interrupted else level, on_trial)
-    if not whole:
-        result.data["manifest"]["warnings"].append(
-            "Interrupted: the numbers are complete, but what limits the load was not looked for."
-        )
-    if checked is not None:
-        result.data["check"] = checked
-    if plan.precision is not None and not interrupted:
-        result.data["manifest"]["precision"] = plan.to_dict()
-    if on_progress is not None and not interrupted:
-        on_progress(1.0)
-    return result
-
-
-def _model_of(given: Scenario | Model | str | os.PathLike[str]) -> Model:
-    from netsim.network.build import build_model
-    from netsim.network.model.entities import Model
-    from netsim.scenario.loader import load
-
-    if isinstance(given, Model):
-        return given
-    return build_model(load(given) if isinstance(given, (str, os.PathLike)) else given)
-
-
-def _shared(
-    on_progress: Progress | None, trials: bool
-) -> tuple[Progress | None, Callable[[int], None]]:
-    """Progress of the run, and of the trials after it, whose number is known only when they are over: each takes a part of what is
-    left."""
-    if on_progress is None or not trials:
-        return on_progress, lambda count: None
-    told = on_progress
-    return lambda done: told(done * RUN_SHARE), lambda count: told(
-        1 - (1 - RUN_SHARE) * 0.85**count
-    )
-
-
-def _answer(
-    done: Simulated, level: Level, on_trial: Callable[[int], None]
-) -> tuple[dict[str, Any], bool]:
-    """``answer`` of the result, and whether all was tried: Ctrl-C leaves what the run itself says."""
-    from netsim.analysis.advice.advise import answer
-
-    with stop_flag() as flag:
-        answered = answer(done, level, flag.is_set, on_trial)
-        whole = not flag.is_set()
-    return (answered if whole else answer(done, "none", lambda: False)).to_dict(), whole
+    return records, interrupted
 
 
 def _replicate(

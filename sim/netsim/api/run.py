@@ -1,0 +1,75 @@
+"""`netsim.run`: simulate a scenario."""
+
+from __future__ import annotations
+
+import os
+import warnings
+
+from netsim.analysis import run as analysis
+from netsim.analysis.run import Execution, ProgressCallbacks, Stopping
+from netsim.network.model.entities import Model
+from netsim.results.result import Result
+from netsim.scenario.schema.root import Scenario
+
+
+def run(
+    scenario: Scenario | Model | str | os.PathLike[str],
+    *,
+    seed: int | None = None,
+    runs: int | None = None,
+    engine: str = "auto",
+    advice: str | None = None,
+    baseline: Result | str | os.PathLike[str] | None = None,
+    stopping: Stopping | None = None,
+    execution: Execution | None = None,
+    progress: ProgressCallbacks | None = None,
+    replications: int | None = None,
+) -> Result:
+    """Simulate a scenario and return its metrics with 95% confidence intervals.
+
+    Args:
+        scenario: A `Scenario`, or the path of a scenario file or stack file.
+        seed: The random seed. Defaults to the scenario's seed.
+        runs: The number of independent runs. Defaults to the scenario's setting.
+        engine: "fast" (compiled), "reference" (the same code, interpreted), "flow" (a fluid model
+            for bulk transfers only) or "auto".
+        advice: The effort spent on the capacity search and recommendations: "none", "quick" or
+            "full". As on the command line, defaults to `$NETSIM_ADVICE` and then to "quick".
+        baseline: An earlier result, or its path, for thresholds that are relative to a baseline.
+        stopping: A rule that adds runs until a target precision is reached.
+        execution: The number of processes or a Dask address. By default, the runs are simulated in
+            the calling process. This does not affect the results.
+        progress: Functions that receive progress updates.
+        replications: Deprecated name of `runs`.
+
+    Returns:
+        The result. After Ctrl-C it holds the completed runs, and `Result.interrupted` is true.
+
+    Raises:
+        ScenarioError: The scenario is invalid. The exception lists every problem.
+        EngineError: An option is invalid, or the engine cannot run the scenario in the available
+            memory.
+        ResultError: The baseline cannot be read.
+        KeyboardInterrupt: Ctrl-C was pressed before the first run was complete.
+
+    Example:
+        >>> import netsim
+        >>> result = netsim.run("scenarios/quickstart.yaml", runs=2, advice="none")
+        >>> result.status
+        'pass'
+        >>> result.workloads.index.tolist()
+        ['users']
+    """
+    if replications is not None:
+        warnings.warn("replications= is deprecated; use runs=", DeprecationWarning, stacklevel=2)
+    return analysis.run(
+        scenario,
+        seed=seed,
+        runs=replications if runs is None else runs,
+        engine=engine,
+        advice=advice,
+        baseline=baseline,
+        stopping=stopping,
+        execution=execution,
+        progress=progress,
+    )

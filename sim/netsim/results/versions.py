@@ -1,0 +1,24 @@
+"""The software versions that are recorded in a result."""
+
+from __future__ import annotations
+
+import platform
+from functools import cache
+from importlib import metadata
+
+#: The libraries whose version can affect the numbers.
+_LIBRARIES = ("simpy", "numpy", "llvmlite", "scipy")
+
+
+def get_versions() -> dict[str, str]:
+    """Return the versions of netsim, Python and the numerical libraries, by name."""
+    versions = {"netsim": _read_version("swarm-netsim"), "python": platform.python_version()}
+    return versions | {name: _read_version(name) for name in _LIBRARIES}
+
+
+@cache
+def _read_version(distribution: str) -> str:
+    try:
+        return metadata.version(distribution)
+    except metadata.PackageNotFoundError:
+        return "unknown"
