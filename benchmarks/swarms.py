@@ -97,7 +97,7 @@ def answer(data: dict[str, Any]) -> str:
     """What both builds should agree on: how many requests were answered, or when all was whole again."""
     if data["workloads"]:
         return f"{sum(load['completed'] for load in data['workloads'].values()):,} answered"
-    return f"whole after {data['failovers'][0]['whole_s']['value'] or math.inf:.1f} s"
+    return f"whole after {data['failovers'][0]['recovered_s']['value'] or math.inf:.1f} s"
 
 
 def one(path: str, replications: int, out: str | None = None) -> None:

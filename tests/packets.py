@@ -11,7 +11,7 @@ from netsim.core.jit.interpreted import Plain
 from netsim.network.build import build_model
 from netsim.network.path.stage import Path as Way
 from netsim.network.path.stage import PathStage
-from netsim.results.records.run_record import StationRecord
+from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.dataplane.collect import station_records
 from netsim.simulation.dataplane.handlers import skb as plane
 from netsim.simulation.dataplane.handlers.opcodes import Carried
@@ -65,7 +65,7 @@ class Packets:
         """Packets that found no room on a way."""
         return int(self.memory.run.streams[way].lost)
 
-    def records(self) -> Mapping[str, StationRecord]:
+    def records(self) -> Mapping[str, ResourceRecord]:
         """Of all stations, until now."""
         return station_records(self.memory)
 

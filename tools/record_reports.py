@@ -19,11 +19,11 @@ from netsim.core.process_pool import usable_cores
 from netsim.network.build import build_model
 from netsim.network.limits import audit
 from netsim.report.html.pages import write_report
-from netsim.results.io import RESULT, STATIONS, TIMESERIES, save, write_atomic
+from netsim.results.io import RESOURCES_FILE, RESULT_FILE, TIMESERIES_FILE, save, write_atomic
 from netsim.results.result import Result
 from netsim.scenario.loader import load
 
-KEPT = (RESULT, TIMESERIES, STATIONS, "latency.svg")
+KEPT = (RESULT_FILE, TIMESERIES_FILE, RESOURCES_FILE, "latency.svg")
 FIRST = "first.json"
 
 

@@ -20,7 +20,7 @@ from netsim.cli import main as cli
 from netsim.cli.common import parse_overrides
 from netsim.cli.init import starter
 from netsim.results.command_line import command_line
-from netsim.results.io import schema
+from netsim.results.io import build_json_schema
 from netsim.scenario.loader import loads
 from netsim.simulation.runner import run as runner
 from tests.helpers import INSTALLED, ROOT
@@ -77,8 +77,8 @@ def invoke(*args: str) -> Any:
     [
         ([], 0),
         (["users.latency.p99 < 1s"], 0),
-        (["users.latency.p99 < 1s", "failover.whole_s < 1s"], 98),
-        (["users.latency.p99 < 1ms", "failover.whole_s < 1s"], 99),
+        (["users.latency.p99 < 1s", "failover.recovered_s < 1s"], 98),
+        (["users.latency.p99 < 1ms", "failover.recovered_s < 1s"], 99),
     ],
 )
 def test_exit_codes_of_expectations(
@@ -111,7 +111,7 @@ def test_summary(engine: dict[str, Any], file: Callable[..., str], tmp_path: Pat
 
 def test_json_and_quiet(engine: dict[str, Any], file: Callable[..., str]) -> None:
     found = invoke("run", file("users.errors < 1%"), "--format", "json")
-    jsonschema.validate(json.loads(found.stdout), schema(), jsonschema.Draft7Validator)
+    jsonschema.validate(json.loads(found.stdout), build_json_schema(), jsonschema.Draft7Validator)
     quiet = invoke("run", file("users.errors < 1%"), "--quiet")
     assert (quiet.exit_code, quiet.output) == (0, "")
 
@@ -291,7 +291,7 @@ def test_report_in_the_browser(
 
 def test_schema() -> None:
     assert "properties" in json.loads(invoke("schema").stdout)
-    assert json.loads(invoke("schema", "--result").stdout) == schema()
+    assert json.loads(invoke("schema", "--result").stdout) == build_json_schema()
 
 
 def test_init_never_overwrites(tmp_path: Path) -> None:

@@ -14,7 +14,7 @@ import yaml
 from typer.main import get_command
 
 from netsim.cli.main import app
-from netsim.results.expectations.verdict import parse
+from netsim.results.thresholds.verdict import parse
 from tests.helpers import INSTALLED, ROOT
 
 SCENARIO = """netsim: 1

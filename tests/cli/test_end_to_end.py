@@ -15,7 +15,7 @@ import pytest
 
 import netsim
 from netsim.cli.main import main
-from netsim.results.io import schema
+from netsim.results.io import build_json_schema
 from netsim.scenario.loader import loads
 from tests.helpers import INSTALLED
 from tests.results.fake_results import TEXT
@@ -33,7 +33,7 @@ def test_run_report_and_again_the_same(file: Path, tmp_path: Path) -> None:
     assert main(["run", str(file), "--out", str(tmp_path / "b"), "--quiet"]) == 0
     assert main(["report", str(tmp_path / "a"), "--quiet"]) == 0
     a, b = (json.loads((tmp_path / x / "result.json").read_text()) for x in "ab")
-    jsonschema.validate(a, schema(), jsonschema.Draft7Validator)
+    jsonschema.validate(a, build_json_schema(), jsonschema.Draft7Validator)
     a["manifest"].pop("wall_s"), b["manifest"].pop("wall_s")
     assert a == b
     users = a["workloads"]["users"]

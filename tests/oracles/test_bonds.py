@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.results.records.run_record import FATES, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
@@ -68,7 +68,7 @@ def test_a_pulled_cable_is_felt_until_the_next_look(
     assert 4 < looked <= 6
     log = record.workloads["users"].log
     start, took = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e12
-    assert {FATES[int(fate)] for fate in log.fate} == {"completed"}
+    assert {REQUEST_OUTCOMES[int(fate)] for fate in log.fate} == {"completed"}
     late = took > 0.5
     between = (start > 4) & (start < looked - 0.01)
     assert not late[(start < 3.99) | (start > looked)].any()

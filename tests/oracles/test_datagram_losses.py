@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 
 from netsim.network.linux.udp import holds, truesize_bytes
-from netsim.results.records.run_record import FATES, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from tests.helpers import run, scenario_from
 
 REPLICATIONS = 10
@@ -35,7 +35,7 @@ load:
 def counts(record: RunRecord, name: str) -> dict[str, int]:
     """Datagrams by what became of them."""
     found = record.workloads[name].fates.sum(axis=0)
-    return {cause: int(n) for cause, n in zip((*FATES, "open"), found, strict=True) if n}
+    return {cause: int(n) for cause, n in zip((*REQUEST_OUTCOMES, "open"), found, strict=True) if n}
 
 
 def loss_of_mm1k(load: float, most: int) -> float:

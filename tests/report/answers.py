@@ -25,8 +25,8 @@ ADVICE = {
 AGAINST = {
     "set": {"nodes.manager.count": "3", "services.traefik.calls[0].timeout": "1s"},
     "text": "3 managers (now 2) and a time-out of 1 s for the calls of traefik (they wait for a dead task for ever): whole again after 58.2 s",
-    "before": {"outcome": "never", "whole_s": None, "lost": 4001.0, "duration_s": 105.0},
-    "after": {"outcome": "recovered", "whole_s": 58.2, "lost": 2363.0, "duration_s": 105.0},
+    "before": {"outcome": "never", "recovered_s": None, "lost": 4001.0, "duration_s": 105.0},
+    "after": {"outcome": "recovered", "recovered_s": 58.2, "lost": 2363.0, "duration_s": 105.0},
     "price_per_h": 1.3,
 }
 

@@ -5,17 +5,17 @@ from __future__ import annotations
 import copy
 from typing import Any
 
-from netsim.results.metrics.station_columns import StationColumns
+from netsim.results.metrics.resource_columns import ResourceColumns
 from netsim.results.result import Result
 from tests.results.fake_results import result
 
 CLOCK = {
-    "exit_seen_s": 0.2,
+    "exit_detected_s": 0.2,
     "gossip_removed_s": 4.5,
     "node_down_s": 16.0,
     "leader_elected_s": None,
     "replaced_s": 19.0,
-    "whole_s": 21.5,
+    "recovered_s": 21.5,
     "node_back_s": None,
 }
 
@@ -119,4 +119,4 @@ def large(workers: int, faults: int = 0) -> Result:
         {"t_s": 2.0 + k, "what": "fault", "who": f"crash worker-{k + 1}", "detail": ""}
         for k in range(faults)
     ]
-    return Result(data, lambda: StationColumns.of(stations), small.series_rows)
+    return Result(data, lambda: ResourceColumns.of(stations), small.series_rows)

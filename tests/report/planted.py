@@ -8,7 +8,7 @@ from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
 
-from netsim.results.io import load_result, schema
+from netsim.results.io import build_json_schema, load_result
 from netsim.results.result import Result
 from tests.helpers import ROOT
 
@@ -42,7 +42,7 @@ def plant(value: Any, own: set[str]) -> Any:
 
 def planted(name: str, folder: Path, **changes: Any) -> Result:
     """A recorded result as a stranger would hand it on; ``changes``: parts of it that are others."""
-    own = _own_words(schema()) | {"netsim"}
+    own = _own_words(build_json_schema()) | {"netsim"}
     data = json.loads((ROOT / "reports" / name / "result.json").read_text()) | changes
     folder.mkdir()
     (folder / "result.json").write_text(json.dumps(plant(data, own)))

@@ -99,7 +99,7 @@ def test_a_change_against_a_fault_is_told_by_what_the_fault_costs() -> None:
 
 def test_what_a_change_costs_is_left_out_where_the_run_ends_too_early() -> None:
     early = AGAINST | {
-        "after": {"outcome": None, "whole_s": None, "lost": None, "duration_s": 105.0}
+        "after": {"outcome": None, "recovered_s": None, "lost": None, "duration_s": 105.0}
     }
     (told,) = answer(answered(result(), advice=[early])).advice
     assert [(e.label, e.before, e.after) for e in told.effects] == [
@@ -251,7 +251,7 @@ def test_the_clock_of_faults_is_shown_with_faults_alone() -> None:
         "cause": None,
         "lost": 3.0,
         "outage_s": {"value": 2.0},
-        "whole_s": {"value": 20.0},
+        "recovered_s": {"value": 20.0},
         "node": "worker-1",
         "remedy": {
             "text": "a time-out of 1 s for the calls of web",
@@ -289,7 +289,7 @@ def test_what_lasts_to_the_end_of_the_run_is_not_taken_for_its_length() -> None:
         "outcome": "never",
         "lost": 9.0,
         "outage_s": {"value": 39.5},
-        "whole_s": {"value": None},
+        "recovered_s": {"value": None},
     }
     assert (
         fault(row, 1, 45.0).cost == "9 requests lost, users feel it to the end of the run (39.5 s)"

@@ -15,7 +15,7 @@ from netsim.report.html.latencies import spread, spread_chart, waterfall, waterf
 from netsim.report.html.timeline import clock_chart, errors, errors_chart, marks, phases
 from netsim.report.html.topology import band, groups, topology_chart
 from netsim.report.html.utilization import heatmap, heatmap_chart, node_rows, places, places_chart
-from netsim.results.metrics.station_columns import StationColumns
+from netsim.results.metrics.resource_columns import ResourceColumns
 from netsim.results.result import Result
 from tests.report.large import large
 from tests.results.fake_results import S, record, result
@@ -138,7 +138,7 @@ def test_places_that_idle_are_not_told_one_by_one() -> None:
         "the cores of worker-1"
     ]  # 1 %, its other resources less
     idle = large(1)
-    idle.stations_all = StationColumns()
+    idle.stations_all = ResourceColumns()
     assert places(idle) == []
     assert places_chart(idle).reading == "Nothing was busy."
 

@@ -20,7 +20,7 @@ from netsim.report.html.glossary import ERRORS, stage_text
 from netsim.report.html.pages import render, write_report
 from netsim.report.html.palette import stage_colours
 from netsim.report.html.svg import latency_svg
-from netsim.results.metrics.station_columns import StationColumns
+from netsim.results.metrics.resource_columns import ResourceColumns
 from netsim.results.result import Result
 from netsim.scenario import loads
 from tests.report.answers import answered
@@ -28,7 +28,7 @@ from tests.report.large import large
 from tests.results.fake_results import result
 
 NEVER = {"code": "no_majority", "where": "managers", "text": "redis was never replaced"}
-EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.whole_s < 20s")
+EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.recovered_s < 20s")
 
 
 class Page(HTMLParser):
@@ -129,7 +129,7 @@ def test_no_text_of_the_user_becomes_markup() -> None:
     stations = {
         evil if name == "worker-1/cpu" else name: one for name, one in hurt.stations_all.items()
     }
-    hurt.stations_all = StationColumns.of(stations)
+    hurt.stations_all = ResourceColumns.of(stations)
     data["bottleneck"]["station"] = evil
     text = render(hurt)
     assert evil not in text
@@ -210,9 +210,9 @@ def test_report_of_a_folder(tmp_path: Path) -> None:
 
 def test_words_for_all_names() -> None:
     from netsim.network.linux.host_profile import STAGES
-    from netsim.results.records.run_record import FATES
+    from netsim.results.records.run_record import REQUEST_OUTCOMES
 
-    assert set(ERRORS) == set(FATES[1:])
+    assert set(ERRORS) == set(REQUEST_OUTCOMES[1:])
     assert all(
         stage_text(stage)
         for stage in [*STAGES, "app.work", "wire", "switch", "queue:cpu", "queue:x"]

@@ -8,9 +8,14 @@ import numpy as np
 
 from netsim.network.build import build_model
 from netsim.results.build import build_result
-from netsim.results.records.histogram import bucket
-from netsim.results.records.latency_components import PART
-from netsim.results.records.run_record import FATES, RunRecord, StationRecord, WorkloadRecord
+from netsim.results.records.histogram import get_bucket_index
+from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.results.records.run_record import (
+    REQUEST_OUTCOMES,
+    ResourceRecord,
+    RunRecord,
+    WorkloadRecord,
+)
 from netsim.results.result import Result
 from netsim.scenario.loader import loads
 from netsim.scenario.schema.root import Scenario
@@ -65,17 +70,17 @@ def workload(
             else splits.get(k, {"app.work": t})
         )
         for part, ps in split.items() if f == 0 else ():
-            rows[k, W_ENDED + PART[part]] = ps
+            rows[k, W_ENDED + COMPONENT_INDEX[part]] = ps
     tally = Tally([name], duration, keep=True)
     tally.add(rows)
     done = fates.count(0)
     return tally.records([done], [done * size])[name]
 
 
-def station(name: str, kind: str, node: str, share: float, servers: int = 1) -> StationRecord:
+def station(name: str, kind: str, node: str, share: float, servers: int = 1) -> ResourceRecord:
     """A station of the 10 s, busy for that share, with 100 waits of 1 ms."""
     busy = round(share * 10 * S * servers)
-    return StationRecord(
+    return ResourceRecord(
         name,
         kind,
         node,
@@ -83,7 +88,7 @@ def station(name: str, kind: str, node: str, share: float, servers: int = 1) -> 
         busy,
         100 * MS,
         100,
-        {bucket(MS): 100},
+        {get_bucket_index(MS): 100},
         2,
         100,
         98,
@@ -101,7 +106,7 @@ def users(replication: int, errors: int, count: int) -> WorkloadRecord:
     start = np.sort(random.integers(0, 10 * S, count))
     latency = (random.exponential(5, count) * MS + 15 * MS).astype(np.int64)
     fate = np.zeros(count, np.int64)
-    fate[count // 2 : count // 2 + errors] = FATES.index("timeout")
+    fate[count // 2 : count // 2 + errors] = REQUEST_OUTCOMES.index("timeout")
     return workload(start.tolist(), latency.tolist(), fate.tolist())
 
 

@@ -49,7 +49,7 @@ def event(
         "fault": fault,
         "at_s": 5.0,
         "outcome": outcome,
-        "whole_s": {"value": whole},
+        "recovered_s": {"value": whole},
         "lost": lost,
         "cause": None
         if cause is None
@@ -231,7 +231,7 @@ def test_a_database_on_a_dead_nodes_disk_comes_back_empty() -> None:
 
 def test_replications_that_were_not_whole_are_told() -> None:
     row = event("reboot a", "recovered", 21.0, lost=8)
-    row["whole_s"]["samples"] = [20.0, None, 22.0]
+    row["recovered_s"]["samples"] = [20.0, None, 22.0]
     lines = answer_lines(answered(failovers=[row]))
     assert (
         "event",

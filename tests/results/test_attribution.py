@@ -7,7 +7,7 @@ import pytest
 
 from netsim.results.metrics.attribution import attribution
 from netsim.results.metrics.latency import quantile_ps
-from netsim.results.records.histogram import bucket
+from netsim.results.records.histogram import get_bucket_index
 from tests.results.fake_results import MS, S, result, workload
 
 
@@ -29,7 +29,7 @@ def test_only_the_requests_of_the_bucket_count() -> None:
     record = workload(
         list(range(100)), latency, splits={98: {"wire": 50 * MS, "queue:cpu": 50 * MS}}
     )
-    assert bucket(latency[-1]) != bucket(latency[-2])
+    assert get_bucket_index(latency[-1]) != get_bucket_index(latency[-2])
     assert attribution(record, 0.99) == {
         "queue:cpu": pytest.approx(0.05),
         "wire": pytest.approx(0.05),

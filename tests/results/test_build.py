@@ -13,11 +13,11 @@ import netsim
 from netsim.core.stats.intervals import across
 from netsim.network.build import build_model
 from netsim.results.build import build_result
-from netsim.results.expectations.evaluate import check_stations
-from netsim.results.io import schema
-from netsim.results.metrics.series import series
-from netsim.results.metrics.stations import bottleneck, station_names, station_numbers
+from netsim.results.io import build_json_schema
+from netsim.results.metrics.resources import find_bottleneck, list_resource_names, station_numbers
+from netsim.results.metrics.timeseries import series
 from netsim.results.scenario_summary import assumptions
+from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.loader import loads
 from netsim.scenario.problems import ScenarioError
 from tests.results.fake_results import MS, S, record, result, scenario, station
@@ -31,16 +31,18 @@ EXPECT = (
     "stations.worker-1/eth0.tx.drops < 1",
     "nodes.worker-1.cpu < 70%",
     "bottleneck.headroom > 0.1",
-    "failover.whole_s < 20s",
+    "failover.recovered_s < 20s",
 )
 
 
 @pytest.mark.parametrize("replications", [1, 3])
 @pytest.mark.parametrize("errors", [0, 30])
 def test_it_satisfies_the_shipped_schema(replications: int, errors: int) -> None:
-    jsonschema.Draft7Validator.check_schema(schema())
+    jsonschema.Draft7Validator.check_schema(build_json_schema())
     data = result(*EXPECT, errors=errors, replications=replications).to_dict()
-    jsonschema.validate(json.loads(json.dumps(data)), schema(), jsonschema.Draft7Validator)
+    jsonschema.validate(
+        json.loads(json.dumps(data)), build_json_schema(), jsonschema.Draft7Validator
+    )
 
 
 def test_every_number_of_the_contract_is_there() -> None:
@@ -82,7 +84,7 @@ def test_counts_and_rates() -> None:
     assert users["offered_per_s"] == {"value": 100.0, "low": 100.0, "high": 100.0}
     assert users["throughput_per_s"]["value"] == pytest.approx(97.0)
     assert users["goodput_bps"]["value"] == pytest.approx(97.0 * 8000)
-    assert users["error_share"]["value"] == pytest.approx(0.03)
+    assert users["error_rate"]["value"] == pytest.approx(0.03)
 
 
 def test_latency_is_close_and_its_interval_spans_replications() -> None:
@@ -125,7 +127,7 @@ def test_cores_count_together() -> None:
 def test_idle_stations_have_no_bottleneck() -> None:
     idle = record(busy=0.2)
     idle.stations = {"a/eth0.tx": station("a/eth0.tx", "nic_tx", "a", 0.0)}
-    assert bottleneck(station_numbers([idle]).values()).station is None
+    assert find_bottleneck(station_numbers([idle]).values()).station is None
 
 
 def test_a_control_plane_alone_has_no_stations() -> None:
@@ -135,7 +137,7 @@ def test_a_control_plane_alone_has_no_stations() -> None:
         found = station_numbers(records)
         assert not found.columns()
         assert not found.unknown()
-        assert bottleneck(found.values()).station is None
+        assert find_bottleneck(found.values()).station is None
 
 
 def test_nodes() -> None:
@@ -201,7 +203,7 @@ def test_incomplete_replications_do_not_count() -> None:
 def test_a_station_that_there_is_not() -> None:
     small = scenario('stations."worker-1/eth1.tx".utilisation < 80%')
     with pytest.raises(ScenarioError) as caught:
-        check_stations(small, station_names(build_model(small)))
+        check_threshold_resources(small, list_resource_names(build_model(small)))
     text = str(caught.value)
     assert text.startswith("<scenario>:19:5: UNKNOWN_STATION expect[0]:")
     assert "did you mean worker-1/eth0.tx?" in text

@@ -14,11 +14,11 @@ import pytest
 
 from netsim.core.errors import ResultError
 from netsim.results.io import load_result, save, stations_text, write_atomic, write_texts
-from netsim.results.metrics.station_columns import NUMBERS, StationColumns
-from netsim.results.result import flatten
+from netsim.results.metrics.resource_columns import NUMBERS, ResourceColumns
+from netsim.results.result import flatten_metrics
 from tests.results.fake_results import result
 
-EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.whole_s < 20s")
+EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.recovered_s < 20s")
 
 
 def test_all_files(tmp_path: Path) -> None:
@@ -121,15 +121,15 @@ def test_the_table_of_stations_says_what_the_result_says(tmp_path: Path) -> None
     save(found, tmp_path)
     assert found.stations_all == found.data["stations"]
     for name, read in load_result(tmp_path).stations_all.items():
-        told = flatten(found.data["stations"][name]).items()
-        assert flatten(read) == {
+        told = flatten_metrics(found.data["stations"][name]).items()
+        assert flatten_metrics(read) == {
             k: pytest.approx(v, rel=1e-8) if k in NUMBERS else v for k, v in told
         }
 
 
 def test_no_station_is_a_formula_to_a_spreadsheet() -> None:
     found = result()
-    found.stations_all = StationColumns.of({"=1+1": found.data["stations"]["worker-1/cpu0"]})
+    found.stations_all = ResourceColumns.of({"=1+1": found.data["stations"]["worker-1/cpu0"]})
     assert stations_text(found).splitlines()[1].startswith("'=1+1,cpu,worker-1,0.71,")
 
 

@@ -12,8 +12,13 @@ from netsim.core.old_formatting import found_text
 from netsim.network.build import build_model
 from netsim.results.build import build_result
 from netsim.results.metrics.failovers import failover_table
-from netsim.results.metrics.outcomes import became, lost
-from netsim.results.records.run_record import FAILOVER_TIMES, FATES, Outcome, RunRecord
+from netsim.results.metrics.recovery import became, lost
+from netsim.results.records.run_record import (
+    FAILOVER_MILESTONES,
+    REQUEST_OUTCOMES,
+    RecoveryOutcome,
+    RunRecord,
+)
 from netsim.results.result import Result
 from tests.results.fake_results import S, record, scenario, workload
 
@@ -21,24 +26,24 @@ PINNED = Cause(
     "no_suitable_node", "db", "db was never replaced: no other node meets node.hostname == worker-4"
 )
 MAJORITY = Cause("no_majority", "managers", "db was never replaced: 1 of 2 managers is no majority")
-RECOVERED = Outcome("recovered")
-TIMEOUT = FATES.index("timeout")
+RECOVERED = RecoveryOutcome("recovered")
+TIMEOUT = REQUEST_OUTCOMES.index("timeout")
 
 
-def never(cause: Cause | None, stands: bool = False) -> Outcome:
-    return Outcome("never", cause, frozenset({"replaced_s", "whole_s"}), stands)
+def never(cause: Cause | None, stands: bool = False) -> RecoveryOutcome:
+    return RecoveryOutcome("never", cause, frozenset({"replaced_s", "recovered_s"}), stands)
 
 
-def crashed(outcome: Outcome, replication: int = 0) -> RunRecord:
+def crashed(outcome: RecoveryOutcome, replication: int = 0) -> RunRecord:
     """A replication of 10 s in which worker-4 dies at 4 s; what recovers is replaced after 2 s."""
-    times = dict.fromkeys(FAILOVER_TIMES) | {"gossip_removed_s": 1.0}
+    times = dict.fromkeys(FAILOVER_MILESTONES) | {"gossip_removed_s": 1.0}
     if outcome is RECOVERED:
-        times |= {"replaced_s": 2.0, "whole_s": 2.2}
+        times |= {"replaced_s": 2.0, "recovered_s": 2.2}
     row = {"fault": "crash worker-4", "at_s": 4.0, **times}
     return replace(record(replication), failovers=[row], outcomes=[outcome], views=[{}])
 
 
-def judged(*outcomes: Outcome, expect: str = "failover.replaced < 5s") -> Result:
+def judged(*outcomes: RecoveryOutcome, expect: str = "failover.replaced < 5s") -> Result:
     small = scenario(expect)
     records = [crashed(outcome, k) for k, outcome in enumerate(outcomes)]
     return build_result(small, build_model(small), records, "reference", 1.0)
@@ -84,7 +89,7 @@ def judged(*outcomes: Outcome, expect: str = "failover.replaced < 5s") -> Result
     ],
 )
 def test_an_expectation_on_what_never_happened(
-    outcomes: list[Outcome], expect: str, status: str, reason: str | None
+    outcomes: list[RecoveryOutcome], expect: str, status: str, reason: str | None
 ) -> None:
     result = judged(*outcomes, expect=expect)
     (found,) = result.data["expectations"]
@@ -111,7 +116,7 @@ def test_causes_of_several_replications() -> None:
 
 
 def test_the_table_has_the_cause_where_a_number_is_missing() -> None:
-    def cells(*outcomes: Outcome) -> list[str]:
+    def cells(*outcomes: RecoveryOutcome) -> list[str]:
         head, row = failover_table(judged(*outcomes).data["failovers"])
         assert head == [
             "event",
@@ -128,8 +133,8 @@ def test_the_table_has_the_cause_where_a_number_is_missing() -> None:
     under_way = Cause(
         "run_ended", "db", "db was not complete yet: the run ended 6 s after crash worker-4"
     )
-    missed = frozenset({"replaced_s", "whole_s"})
-    assert cells(Outcome(None, under_way, missed)) == [
+    missed = frozenset({"replaced_s", "recovered_s"})
+    assert cells(RecoveryOutcome(None, under_way, missed)) == [
         "not yet: the run ended 6 s after crash worker-4"
     ]
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from netsim.results.metrics.outage import outage_s
-from netsim.results.records.run_record import FATES
+from netsim.results.records.run_record import REQUEST_OUTCOMES
 from tests.results.fake_results import MS, S, workload
 
-TIMEOUT = FATES.index("timeout")
+TIMEOUT = REQUEST_OUTCOMES.index("timeout")
 
 
 def spread(per_bucket: list[int], failed: dict[int, int], fate: int = TIMEOUT) -> float:

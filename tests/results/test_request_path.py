@@ -10,7 +10,7 @@ import yaml
 
 import netsim
 from netsim.network.build import build_model
-from netsim.results.io import schema
+from netsim.results.io import build_json_schema
 from netsim.results.metrics.request_path import MAX_WAYS, request_ways
 from netsim.results.validity import WHEN, validity
 from netsim.scenario.loader import load
@@ -35,7 +35,7 @@ def test_every_live_node_has_a_view_of_a_dead_one() -> None:
     """The slowest view is what the clock calls rows gone, since the managers reach every node that lives."""
     scenario = load(ROOT / "scenarios" / "failover-only.yaml")
     data = netsim.run(scenario, runs=2).data
-    jsonschema.validate(data, schema())
+    jsonschema.validate(data, build_json_schema())
     (row,) = (row for row in data["failovers"] if row["fault"].startswith("crash"))
     dead = row["fault"].split()[1]
     assert set(row["views"]) == set(scenario.node_names()) - {dead}

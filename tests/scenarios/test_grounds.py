@@ -43,11 +43,11 @@ def test_no_store_stops_requests_and_each_elects_in_its_own_time() -> None:
         led[values["cluster_store.kind"], crash["fault"]] = crash["leader_elected_s"]["value"]
         if crash["fault"] == "crash leader" and values["cluster_store.kind"] == "consul":
             # A real one had a leader again after 12.7 to 21.3 s, and refused at once before that.
-            assert early["whole_s"]["value"] is None
+            assert early["recovered_s"]["value"] is None
         elif crash["fault"] == "crash leader":
-            assert early["whole_s"]["value"] < 15
+            assert early["recovered_s"]["value"] < 15
         else:  # 30 s without power and 30 s of boot
-            assert early["whole_s"]["value"] is None
+            assert early["recovered_s"]["value"] is None
             assert crash["leader_elected_s"]["value"] > 60
     alone = [led[kind, "crash leader"] for kind in ("etcd", "zookeeper", "consul")]
     assert alone == sorted(alone)

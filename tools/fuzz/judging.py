@@ -230,7 +230,7 @@ def impossible(data: Mapping[str, Any]) -> Iterator[str]:
             yield f"quantiles are out of order: {name} {known}"
         if min([numbers["sent"], numbers["completed"], numbers["failed"], *known]) < 0:
             yield f"a negative number: {name}"
-        if not 0 <= (numbers["error_share"]["value"] or 0.0) <= 1 + 1e-9:
+        if not 0 <= (numbers["error_rate"]["value"] or 0.0) <= 1 + 1e-9:
             yield f"a share of errors beyond 1: {name}"
     for name, station in data["stations"].items():
         if not 0 <= (station["utilisation"]["value"] or 0.0) <= 1 + 1e-6 or station["drops"] < 0:

@@ -87,10 +87,10 @@ def check(
         if (
             parsed.expect
         ):  # only then: results need numpy, which takes longer to load than most checks last
-            from netsim.results.expectations.evaluate import check_stations
-            from netsim.results.metrics.stations import station_names
+            from netsim.results.metrics.resources import list_resource_names
+            from netsim.results.thresholds.evaluate import check_threshold_resources
 
-            check_stations(parsed, station_names(model))
+            check_threshold_resources(parsed, list_resource_names(model))
     except ScenarioError as error:
         return Checked(error.problems)
     limits = [to_dict(limit, model) for limit in audit(model)]

@@ -14,10 +14,10 @@ from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.build import build_result
 from netsim.results.command_line import command_of
-from netsim.results.expectations.evaluate import check_stations
 from netsim.results.io import load_result
-from netsim.results.metrics.stations import station_names
+from netsim.results.metrics.resources import list_resource_names
 from netsim.results.result import Result
+from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.loader import load
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.run import prepare_runs, run_replications, stop_flag
@@ -117,7 +117,7 @@ def run(
     scenario = model.scenario
     seed = scenario.seed if seed is None else seed
     rule = rounds(scenario, runs, stopping.precision, stopping.max_runs, stopping.max_time_s)
-    check_stations(scenario, station_names(model))
+    check_threshold_resources(scenario, list_resource_names(model))
     local_jobs = 0 if execution.dask_address else execution.jobs
     work, cost = prepare_runs(model, engine, seed, rule.total, local_jobs, progress.on_compile)
 

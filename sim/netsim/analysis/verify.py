@@ -15,7 +15,7 @@ from netsim.importers.live.costs import rate_during, regression
 from netsim.importers.live.recording import Recording
 from netsim.importers.live.usage import use_of, use_of_services
 from netsim.importers.stack.guess_comments import with_guesses
-from netsim.results.io import REPORT, write_texts
+from netsim.results.io import REPORT_FILE, write_texts
 from netsim.results.result import Result
 from netsim.scenario.call_graph import asked_of
 from netsim.scenario.load_factor import with_load
@@ -119,7 +119,7 @@ class Verification:
         """Write verification.json and report.html; their paths, the report last. Raises ``OSError``."""
         from netsim.report.html.verify_page import render
 
-        return write_texts(directory, {VERIFICATION: self.json(), REPORT: render(self)})
+        return write_texts(directory, {VERIFICATION: self.json(), REPORT_FILE: render(self)})
 
 
 def verify(

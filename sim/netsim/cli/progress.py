@@ -101,10 +101,10 @@ class TimeLeft:
     def seconds(self) -> float | None:
         """None while nothing is known, and when it takes longer than was thought."""
         if self.foretold_s is None:
-            whole_s = self.took_s / self.done if self.done else 0.0
+            recovered_s = self.took_s / self.done if self.done else 0.0
         else:
-            whole_s = (self.took_s + TRUST * self.foretold_s) / (self.done + TRUST)
-        left_s = (1 - self.done) * whole_s - (self.clock() - self.began - self.took_s)
+            recovered_s = (self.took_s + TRUST * self.foretold_s) / (self.done + TRUST)
+        left_s = (1 - self.done) * recovered_s - (self.clock() - self.began - self.took_s)
         return left_s if left_s > 0 else None
 
     def __rich__(self) -> str:

@@ -25,9 +25,9 @@ def command(
     if result and sweep:
         raise UsageError("expected one schema, got --result and --sweep")
     if result:
-        from netsim.results.io import schema
+        from netsim.results.io import build_json_schema
 
-        typer.echo(json.dumps(schema(), indent=1, ensure_ascii=False))
+        typer.echo(json.dumps(build_json_schema(), indent=1, ensure_ascii=False))
         return
     if sweep:
         from netsim.analysis.sweep.json_schema import text

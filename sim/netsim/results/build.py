@@ -8,25 +8,25 @@ from typing import Any
 from netsim.core.stats.intervals import LEVEL, rounded
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.results.expectations.baseline import Against
-from netsim.results.expectations.evaluate import judge_all
-from netsim.results.expectations.verdict import Judged, over_replications, unit_of
-from netsim.results.metrics.burst_credit import credit_rows
+from netsim.results.metrics.burst_credit import compute_burst_credit
 from netsim.results.metrics.cost_range import cost_ranges
-from netsim.results.metrics.failovers import failover_rows
+from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.failure_domains import place_rows
 from netsim.results.metrics.queues import queue_numbers
 from netsim.results.metrics.request_path import request_ways
+from netsim.results.metrics.resources import StationNumbers
+from netsim.results.metrics.run_metrics import compute_run_metrics
 from netsim.results.metrics.samples import samples, unknown
-from netsim.results.metrics.series import series
 from netsim.results.metrics.services import service_numbers
-from netsim.results.metrics.stations import StationNumbers
-from netsim.results.metrics.summary import numbers_of
+from netsim.results.metrics.timeseries import series
 from netsim.results.metrics.warmup_warnings import settling_warnings
 from netsim.results.records.run_record import RunRecord
 from netsim.results.result import MAX_STATIONS, SCHEMA_VERSION, Result
 from netsim.results.scenario_summary import setup
 from netsim.results.source_locations import place_of_station
+from netsim.results.thresholds.baseline import Against
+from netsim.results.thresholds.evaluate import evaluate_thresholds
+from netsim.results.thresholds.verdict import Judged, get_threshold_unit, over_replications
 from netsim.results.validity import validity
 from netsim.results.versions import get_versions
 from netsim.scenario.schema.root import Scenario
@@ -52,12 +52,12 @@ def build_result(
     complete = [record for record in records if record.complete]
     if not complete:
         raise ValueError("no complete replication")
-    numbers = numbers_of(model, complete)
+    numbers = compute_run_metrics(model, complete)
     workloads, stations, busiest = numbers.workloads, numbers.stations, numbers.bottleneck
     each = samples(model, workloads, stations, MAX_STATIONS)
     against = Against.of(each, complete[0].seed, baseline)
     services = service_numbers(complete)
-    judged = judge_all(scenario, numbers, against, len(complete))
+    judged = evaluate_thresholds(scenario, numbers, against, len(complete))
     ground = _grounds(model, stations, complete)
     spent = any(row["out"] for row in ground["credit"])  # then no warm-up would make the rest alike
     data: dict[str, object] = {
@@ -82,7 +82,7 @@ def build_result(
         "limits": _limits(model),
         "paths": request_ways(model),
         "timeline": list(complete[0].timeline),
-        "failovers": failover_rows(complete),
+        "failovers": compute_failover_metrics(complete),
         **({"services": services} if services else {}),
         **({"queues": queue_numbers(complete)} if complete[0].queues else {}),
         **({"findings": [note.to_dict() for note in scenario.notes]} if scenario.notes else {}),
@@ -98,7 +98,10 @@ def _grounds(
     model: Model, stations: Mapping[str, StationNumbers], records: Sequence[RunRecord]
 ) -> dict[str, list[dict[str, Any]]]:
     """Where nodes stand, and what their cards have left of their credit; keys without rows are left out."""
-    return {"places": place_rows(model, stations, records), "credit": credit_rows(model, records)}
+    return {
+        "places": place_rows(model, stations, records),
+        "credit": compute_burst_credit(model, records),
+    }
 
 
 def _limits(model: Model) -> list[dict[str, object]]:
@@ -164,7 +167,7 @@ def expectation_row(judged: Judged, scenario: Scenario, number: int) -> dict[str
         **judged.estimate.to_dict(),
         "status": judged.status,
         "limit": judged.expectation.limit,
-        "unit": unit_of(judged.expectation),
+        "unit": get_threshold_unit(judged.expectation),
         "relative": judged.expectation.relative,
         "where": judged.where,
         "over_replications": over_replications(judged.expectation),

@@ -18,8 +18,8 @@ from typing import Any
 from netsim.core.atomic_write import replace_files
 from netsim.core.errors import ResultError
 from netsim.report.ci.junit import junit_xml
-from netsim.results.metrics.series import SeriesRow
-from netsim.results.metrics.station_columns import COLUMNS, NUMBERS, StationColumns
+from netsim.results.metrics.resource_columns import COLUMNS, NUMBERS, ResourceColumns
+from netsim.results.metrics.timeseries import SeriesRow
 from netsim.results.result import SCHEMA_VERSION, SERIES_COLUMNS, Result
 from netsim.scenario.sanitize import legible_lines
 
@@ -28,11 +28,11 @@ _QUANTITY = re.compile(r"[+-]?[0-9.]+ ?[A-Za-z%/]*")
 _FORMULA = tuple("=+-@\t\r")
 #: Significant ones of a number in a table.
 DIGITS = 9
-RESULT = "result.json"
-TIMESERIES = "timeseries.csv"
-STATIONS = "stations.csv"
+RESULT_FILE = "result.json"
+TIMESERIES_FILE = "timeseries.csv"
+RESOURCES_FILE = "stations.csv"
 JUNIT = "junit.xml"
-REPORT = "report.html"
+REPORT_FILE = "report.html"
 MAX_PROBLEMS = 8
 #: Without these keys it is no result.
 _REQUIRED = ("scenario", "manifest", "workloads", "stations", "nodes", "bottleneck", "expectations")
@@ -48,15 +48,15 @@ def save(result: Result, directory: str | os.PathLike[str]) -> list[str]:
     folder = Path(directory)
     folder.mkdir(parents=True, exist_ok=True)
     texts = {
-        RESULT: json_text(result),
-        TIMESERIES: timeseries_text(result),
-        STATIONS: stations_text(result),
+        RESULT_FILE: json_text(result),
+        TIMESERIES_FILE: timeseries_text(result),
+        RESOURCES_FILE: stations_text(result),
     }
     if result.data["expectations"]:
         texts[JUNIT] = junit_xml(result)
     else:
         (folder / JUNIT).unlink(missing_ok=True)
-    texts[REPORT] = render(result)
+    texts[REPORT_FILE] = render(result)
     return write_texts(folder, texts)
 
 
@@ -104,7 +104,7 @@ def _line(value: Any) -> str:
 def timeseries_text(result: Result) -> str:
     """``timeseries.csv``: times and quantiles in s, rates per s; empty where nothing completed."""
     rows = ([getattr(row, column) for column in SERIES_COLUMNS] for row in result.series_rows)
-    return csv_text(SERIES_COLUMNS, rows)
+    return format_csv(SERIES_COLUMNS, rows)
 
 
 def stations_text(result: Result) -> str:
@@ -117,7 +117,7 @@ def stations_text(result: Result) -> str:
     return _text(chain([COLUMNS], zip(*cells, strict=True)))
 
 
-def csv_text(columns: Sequence[str], rows: Iterable[Sequence[Any]], digits: int = DIGITS) -> str:
+def format_csv(columns: Sequence[str], rows: Iterable[Sequence[Any]], digits: int = DIGITS) -> str:
     """A table: numbers with so many digits, nothing where there is none, and no text that a spreadsheet would take for a formula."""
     return _text([_cell(value, digits) for value in row] for row in (columns, *rows))
 
@@ -134,7 +134,7 @@ def _cell(value: Any, digits: int) -> Any:
     return f"{value:.{digits}g}" if isinstance(value, float) else value
 
 
-def schema() -> dict[str, Any]:
+def build_json_schema() -> dict[str, Any]:
     """The JSON Schema (draft-07) of ``result.json``."""
     text = (files("netsim") / "data" / "result.schema.json").read_text(encoding="utf-8")
     loaded: dict[str, Any] = json.loads(text)
@@ -147,7 +147,7 @@ def load_result(path: str | os.PathLike[str]) -> Result:
     The tables beside it are read if they are there; without ``stations.csv`` there are only the
     stations of ``result.json``.
     """
-    file = Path(path) / RESULT if Path(path).is_dir() else Path(path)
+    file = Path(path) / RESULT_FILE if Path(path).is_dir() else Path(path)
     data = legible_lines(_read_json(file))  # before any word of it is shown
     if not isinstance(data, dict) or any(key not in data for key in _REQUIRED):
         raise ResultError(f"{file}: expected a result of netsim run, got other JSON")
@@ -158,9 +158,13 @@ def load_result(path: str | os.PathLike[str]) -> Result:
         )
     _refuse_damaged(file, data)
     try:
-        stations = _read_stations(file.parent / STATIONS) or StationColumns.of(data["stations"])
+        stations = _read_stations(file.parent / RESOURCES_FILE) or ResourceColumns.of(
+            data["stations"]
+        )
         return Result(
-            data, partial(StationColumns, stations.columns), _read_series(file.parent / TIMESERIES)
+            data,
+            partial(ResourceColumns, stations.columns),
+            _read_series(file.parent / TIMESERIES_FILE),
         )
     except (OSError, ValueError, KeyError, csv.Error) as error:
         raise ResultError(
@@ -175,7 +179,7 @@ def _refuse_damaged(file: Path, data: Any) -> None:
     errors = [
         f"{'.'.join(map(str, error.absolute_path)) or 'the whole'}: {error.message[:200]}"
         for error in sorted(
-            Draft7Validator(schema()).iter_errors(data),
+            Draft7Validator(build_json_schema()).iter_errors(data),
             key=lambda e: list(map(str, e.absolute_path)),
         )
     ]
@@ -230,15 +234,15 @@ def _read_series(file: Path) -> list[SeriesRow]:
         ]
 
 
-def _read_stations(file: Path) -> StationColumns:
+def _read_stations(file: Path) -> ResourceColumns:
     if not file.exists():
-        return StationColumns()
+        return ResourceColumns()
     with file.open(encoding="utf-8", newline="") as stream:
         rows = {row["station"]: row for row in csv.DictReader(stream, restval="")}.values()
     readers = (
         dict.fromkeys(COLUMNS, legible_lines) | dict.fromkeys(NUMBERS, _number) | {"drops": int}
     )
-    return StationColumns(
+    return ResourceColumns(
         {name: [read(row[name]) for row in rows] for name, read in readers.items()}
     )
 

@@ -9,9 +9,9 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, cast
 
 from netsim.core.stats.intervals import ENDINGS
-from netsim.results.expectations.verdict import Status, verdict
-from netsim.results.metrics.series import SeriesRow
-from netsim.results.metrics.station_columns import StationColumns
+from netsim.results.metrics.resource_columns import ResourceColumns
+from netsim.results.metrics.timeseries import SeriesRow
+from netsim.results.thresholds.verdict import Status, combine_statuses
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -32,12 +32,12 @@ class Result:
     """
 
     data: dict[str, Any]
-    make_stations: Callable[[], StationColumns] = StationColumns
+    make_stations: Callable[[], ResourceColumns] = ResourceColumns
     series_rows: list[SeriesRow] = field(default_factory=list)
     source: str | None = None
 
     @cached_property
-    def stations_all(self) -> StationColumns:
+    def stations_all(self) -> ResourceColumns:
         """All stations as in ``result.json``, the busiest first: thousands, made when somebody asks."""
         return self.make_stations()
 
@@ -49,7 +49,7 @@ class Result:
     @property
     def status(self) -> Status:
         """pass, fail or inconclusive: all expectations together; pass without any."""
-        return verdict(cast(Status, e["status"]) for e in self.data["expectations"])
+        return combine_statuses(cast(Status, e["status"]) for e in self.data["expectations"])
 
     @property
     def interrupted(self) -> bool:
@@ -79,21 +79,22 @@ class Result:
                 key: value for key, value in numbers.items() if key not in ("errors", "attribution")
             }
             flat["errors"] = {f"{cause}": n for cause, n in numbers["errors"].items()}
-            rows[name] = flatten(flat)
-        return frame(rows, "workload")
+            rows[name] = flatten_metrics(flat)
+        return build_data_frame(rows, "workload")
 
     @property
     def stations(self) -> pd.DataFrame:
         """One row per station, the busiest first."""
-        return frame(
-            {name: flatten(numbers) for name, numbers in self.stations_all.items()}, "station"
+        return build_data_frame(
+            {name: flatten_metrics(numbers) for name, numbers in self.stations_all.items()},
+            "station",
         )
 
     @property
     def nodes(self) -> pd.DataFrame:
         """One row per node."""
-        return frame(
-            {name: flatten(numbers) for name, numbers in self.data["nodes"].items()}, "node"
+        return build_data_frame(
+            {name: flatten_metrics(numbers) for name, numbers in self.data["nodes"].items()}, "node"
         )
 
     @property
@@ -138,7 +139,7 @@ class Result:
 SERIES_COLUMNS = tuple(column.name for column in fields(SeriesRow))
 
 
-def flatten(numbers: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+def flatten_metrics(numbers: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
     """Nested mappings as one row: ``wait_s.mean`` becomes ``wait_s_mean``, with ``_low`` and ``_high``."""
     row: dict[str, Any] = {}
     for key, value in numbers.items():
@@ -147,13 +148,13 @@ def flatten(numbers: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
             if set(value) == set(ENDINGS):
                 row |= {name + ending: value[end] for end, ending in ENDINGS.items()}
             else:
-                row.update(flatten(value, name))
+                row.update(flatten_metrics(value, name))
         else:
             row[name] = value
     return row
 
 
-def frame(rows: dict[str, dict[str, Any]], index: str) -> pd.DataFrame:
+def build_data_frame(rows: dict[str, dict[str, Any]], index: str) -> pd.DataFrame:
     """Rows by name as a table whose index is called ``index``."""
     import pandas as pd
 

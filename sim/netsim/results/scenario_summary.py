@@ -9,7 +9,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_duration
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import racks, site_of
-from netsim.results.engine_diff import docker, release_assumptions
+from netsim.results.docker_releases import docker, release_assumptions
 from netsim.scenario.call_graph import as_asked, deepest, served, written_calls
 from netsim.scenario.engine_versions import fact
 from netsim.scenario.instance_types import catalogue

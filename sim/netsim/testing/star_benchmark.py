@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from netsim.network.build import build_model
 from netsim.network.path.stage import Context, Path, PathStage
-from netsim.results.records.run_record import StationRecord
+from netsim.results.records.run_record import ResourceRecord
 from netsim.scenario.loader import loads
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.collect import station_records
@@ -38,7 +38,7 @@ class Star:
     arrived: int
     lost: int
     hops: int
-    stations: Mapping[str, StationRecord]
+    stations: Mapping[str, ResourceRecord]
 
 
 class Setup:

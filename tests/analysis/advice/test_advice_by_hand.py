@@ -55,7 +55,7 @@ def against_a_load(file: Path, one: dict[str, Any], workload: str) -> None:
         p99 = felt["latency_s"]["p99"]
         apart_s = max(p99["low"] - after["p99_high_s"], after["p99_low_s"] - p99["high"])
         assert apart_s < 1e-9, one["text"]  # picoseconds, where nothing is left to chance
-        assert felt["error_share"]["value"] == pytest.approx(after["errors"], abs=0.005)
+        assert felt["error_rate"]["value"] == pytest.approx(after["errors"], abs=0.005)
 
 
 def against_a_fault(file: Path, one: dict[str, Any], workload: str) -> None:
@@ -64,7 +64,7 @@ def against_a_fault(file: Path, one: dict[str, Any], workload: str) -> None:
     scenario = load(file, {**one["set"], "duration": f"{after['duration_s']:g}s"})
     data = netsim.run(scenario, advice="none").data
     assert any(row["outcome"] == after["outcome"] for row in data["failovers"]), one["text"]
-    errors = data["workloads"][workload]["error_share"]
-    first = data["samples"][f"workloads.{workload}.error_share"][:REPLICATIONS]
+    errors = data["workloads"][workload]["error_rate"]
+    first = data["samples"][f"workloads.{workload}.error_rate"][:REPLICATIONS]
     assert after["errors"] == pytest.approx(sum(first) / len(first), abs=1e-6), one["text"]
     assert after["errors_low"] <= errors["value"] <= after["errors_high"], one["text"]

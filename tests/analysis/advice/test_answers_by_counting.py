@@ -236,7 +236,7 @@ def test_tasks_that_run_again_on_too_few_nodes_do_not_serve_everybody() -> None:
     (row,) = happens.data["failovers"]
     for found in (asked, row):
         assert (found["outcome"], found["cause"]["code"]) == ("degraded", "unserved")
-        assert found["whole_s"]["value"] > 10
+        assert found["recovered_s"]["value"] > 10
         share = float(
             re.findall(r"only ([0-9.]+) % of the requests are answered", found["cause"]["text"])[0]
         )

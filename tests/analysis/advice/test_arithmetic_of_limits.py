@@ -24,7 +24,7 @@ def carried(result: Result) -> bool:
     """Whether every workload is answered as fast as it asks, and as expected."""
     loads = result.data["workloads"].values()
     kept_up = all(w["throughput_per_s"]["value"] > ALL * w["offered_per_s"]["value"] for w in loads)
-    failed = any(w["error_share"]["value"] >= 0.01 for w in loads)
+    failed = any(w["error_rate"]["value"] >= 0.01 for w in loads)
     # Of one run whose parts hang together for too long there is no interval: its value decides.
     kept = all(
         e["value"] < e["limit"] for e in result.data["expectations"] if e["status"] != "pass"

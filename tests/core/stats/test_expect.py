@@ -5,15 +5,15 @@ from __future__ import annotations
 import pytest
 
 from netsim.core.stats.intervals import Estimate, across
-from netsim.results.expectations.verdict import (
+from netsim.results.thresholds.verdict import (
     ExpectationError,
-    judge,
+    combine_statuses,
+    compare_with_limit,
+    estimate_additional_runs,
+    get_threshold_unit,
     judged,
-    more_replications,
     parse,
     together,
-    unit_of,
-    verdict,
 )
 
 LOADS, NODES = ["users", "backup"], ["worker-1", "manager-1"]
@@ -53,7 +53,7 @@ LOADS, NODES = ["users", "backup"], ["worker-1", "manager-1"]
         ('nodes."worker-1".cpu < 70%', "node", "worker-1", "cpu", "", "<", 0.7, "share"),
         ("bottleneck.utilisation < 0.8", "bottleneck", "", "utilisation", "", "<", 0.8, "share"),
         ("bottleneck.headroom > 0.3", "bottleneck", "", "headroom", "", ">", 0.3, ""),
-        ("failover.whole_s < 20s", "failover", "", "whole", "", "<", 20.0, "s"),
+        ("failover.recovered_s < 20s", "failover", "", "whole", "", "<", 20.0, "s"),
         ("nodes.worker-*.cpu < 80%", "node", "worker-*", "cpu", "", "<", 0.8, "share"),
         ("*.errors < 0.1%", "workload", "*", "errors", "", "<", 0.001, "share"),
         (
@@ -88,7 +88,7 @@ def test_grammar(
     found = parse(text, LOADS, NODES)
     assert (found.kind, found.name, found.metric, found.detail) == (kind, name, metric, detail)
     assert (found.op, found.limit, found.text) == (op, pytest.approx(limit), text)
-    assert unit_of(found) == unit
+    assert get_threshold_unit(found) == unit
 
 
 @pytest.mark.parametrize(
@@ -143,28 +143,28 @@ def test_errors_say_what_was_expected_and_where(text: str, column: int, words: s
 def test_the_whole_interval_decides(
     low: float | None, high: float | None, op: str, status: str
 ) -> None:
-    assert judge(Estimate(2.0, low, high), op, 3.0) == status
+    assert compare_with_limit(Estimate(2.0, low, high), op, 3.0) == status
 
 
 def test_nothing_found_is_inconclusive() -> None:
-    assert judge(Estimate(), "<", 3.0) == "inconclusive"
+    assert compare_with_limit(Estimate(), "<", 3.0) == "inconclusive"
 
 
 def test_verdict_of_all() -> None:
-    assert verdict([]) == "pass"
-    assert verdict(["pass", "inconclusive"]) == "inconclusive"
-    assert verdict(["inconclusive", "fail", "pass"]) == "fail"
+    assert combine_statuses([]) == "pass"
+    assert combine_statuses(["pass", "inconclusive"]) == "inconclusive"
+    assert combine_statuses(["inconclusive", "fail", "pass"]) == "fail"
 
 
 def test_how_many_more_by_hand() -> None:
     """s = 1, n = 5, distance 0.5: t(n-1) / sqrt(n) falls below 0.5 at 18 (t17 = 2.1098, 0.4973; at 17: 0.5142)."""
     samples = [8.735089, 9.367544, 10.0, 10.632456, 11.264911]  # mean 10, s 1
     found = across(samples)
-    assert more_replications(found, 10.5, 5) == 13
-    assert more_replications(found, 9.5, 5) == 13
-    assert more_replications(found, 10.0, 5) is None
-    assert more_replications(found, 10.000001, 5) is None
-    assert more_replications(Estimate(10.0), 10.5, 1) is None
+    assert estimate_additional_runs(found, 10.5, 5) == 13
+    assert estimate_additional_runs(found, 9.5, 5) == 13
+    assert estimate_additional_runs(found, 10.0, 5) is None
+    assert estimate_additional_runs(found, 10.000001, 5) is None
+    assert estimate_additional_runs(Estimate(10.0), 10.5, 1) is None
 
 
 def test_the_advice_decides() -> None:
@@ -174,11 +174,15 @@ def test_the_advice_decides() -> None:
     random, open_ones, decided = np.random.default_rng(4), 0, 0
     while open_ones < 200:
         samples = random.normal(10.0, 1.0, 5)
-        more = more_replications(across(samples), 10.8, 5)
-        if judge(across(samples), "<", 10.8) == "inconclusive" and more is not None and more < 1000:
+        more = estimate_additional_runs(across(samples), 10.8, 5)
+        if (
+            compare_with_limit(across(samples), "<", 10.8) == "inconclusive"
+            and more is not None
+            and more < 1000
+        ):
             open_ones += 1
             again = across([*samples, *random.normal(samples.mean(), samples.std(ddof=1), more)])
-            decided += judge(again, "<", 10.8) != "inconclusive"
+            decided += compare_with_limit(again, "<", 10.8) != "inconclusive"
     assert decided > 120
 
 

@@ -4,7 +4,7 @@ health-kills-slow-start:
   asks: "The process needs 40 s until it answers; the health check allows 3 failures, one every 5 s. Does an update ever end?"
   source: "moby#26498"
   ends:
-    - [never, "its health check gives up 15 s after the start, and it answers after 40 s"]
+    - [not_recovered, "its health check gives up 15 s after the start, and it answers after 40 s"]
   scenario: |
     duration: 300s
     warmup: 5s
@@ -27,7 +27,7 @@ full-cluster-start-first:
   asks: "Two workers whose cores are all reserved; an update with start-first. Does it ever get on?"
   source: "moby#36699, #25069"
   ends:
-    - [never, "no node has 2 free cores"]
+    - [not_recovered, "no node has 2 free cores"]
   scenario: |
     duration: 120s
     warmup: 5s
@@ -51,7 +51,7 @@ managers-replaced:
     - [recovered, ""]
     - [recovered, ""]
     - [degraded, "3 of 6 managers are no majority (demote managers before they are taken away)"]
-    - [never, "2 of 6 tasks of web were never replaced: 3 of 6 managers are no majority"]
+    - [not_recovered, "2 of 6 tasks of web were never replaced: 3 of 6 managers are no majority"]
   scenario: |
     duration: 180s
     warmup: 5s
@@ -104,7 +104,7 @@ scale-beyond-subnet:
   asks: "Seven small workers; a service on a default overlay is scaled to 300. How many run, and why not all?"
   source: "moby#26702"
   ends:
-    - [never, "55 tasks of page have no address: all 254 addresses of network front are taken"]
+    - [not_recovered, "55 tasks of page have no address: all 254 addresses of network front are taken"]
   scenario: |
     duration: 200s
     warmup: 5s
@@ -140,7 +140,7 @@ memory-reserved:
   asks: "Three nodes of 8 GiB, six tasks that reserve 3 GiB each. One node dies. Is there room for its two?"
   source: "moby#25069, #31555"
   ends:
-    - [never, "2 of 6 tasks of web were never replaced: no node has 3GiB of free memory"]
+    - [not_recovered, "2 of 6 tasks of web were never replaced: no node has 3GiB of free memory"]
   scenario: |
     duration: 90s
     warmup: 5s
@@ -155,7 +155,7 @@ reboot-on-failure:
   asks: "One node; the service is restarted on failure only. The node reboots in good order. Is the service there afterwards?"
   source: "offen/docker-volume-backup#327"
   ends:
-    - [never, "it ended with exit code 0, and restart_policy.condition is on-failure"]
+    - [not_recovered, "it ended with exit code 0, and restart_policy.condition is on-failure"]
   scenario: |
     duration: 180s
     warmup: 5s
@@ -179,7 +179,7 @@ autolock:
     - [degraded, "manager-1 was not let back into the swarm: it is locked, and needs the key (docker swarm unlock)"]
     - [degraded, "manager-2 was not let back into the swarm: it is locked"]
     - [degraded, "none of 3 managers is left (3 are locked until somebody types the key)"]
-    - [never, "2 of 4 tasks of web were never replaced: none of 3 managers is left"]
+    - [not_recovered, "2 of 4 tasks of web were never replaced: none of 3 managers is left"]
   scenario: |
     duration: 300s
     warmup: 5s

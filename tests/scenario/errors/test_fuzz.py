@@ -62,7 +62,7 @@ def test_who_waits_for_ever_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
             float("nan"),
             "a number that is none",
         ),
-        (("workloads", "users", "error_share", "value"), 1.5, "a share of errors"),
+        (("workloads", "users", "error_rate", "value"), 1.5, "a share of errors"),
     ],
 )
 def test_impossible_results_are_told(path: tuple[str, ...], value: Any, told: str) -> None:

@@ -157,9 +157,9 @@ def test_works_wait_for_each_thread_as_long_as_they_last(
         tmp_path, cores, rate, cpu, computing=threads, count=20_000 if exponential else 6_000
     )
     turns = spread_of_turns(work, 3e-3)
-    whole_s = float(turns.numbers @ turns.chances) * 3e-3
+    recovered_s = float(turns.numbers @ turns.chances) * 3e-3
     wait = beside(
-        rate, 1e-3, slices_square(work, 3e-3), cores, threads, 0.0, 3e-3, whole_s=whole_s
+        rate, 1e-3, slices_square(work, 3e-3), cores, threads, 0.0, 3e-3, recovered_s=recovered_s
     ).wait
     more = float(later_turns(wait, turns.numbers, 3e-3) @ turns.chances)
     assert wait.mean_s + more == pytest.approx(found, rel=0.22)
@@ -170,8 +170,8 @@ def test_beside_threads_that_compute_theory_has_processor_sharing() -> None:
     works leave."""
     work = Distribution("exponential", 50 * 10**9, 1.0, 0, 0)
     turns = spread_of_turns(work, 3e-3)
-    whole_s = float(turns.numbers @ turns.chances) * 3e-3
-    found = beside(10, 50e-3, slices_square(work, 3e-3), 1, 3, 0.0, 3e-3, whole_s=whole_s)
+    recovered_s = float(turns.numbers @ turns.chances) * 3e-3
+    found = beside(10, 50e-3, slices_square(work, 3e-3), 1, 3, 0.0, 3e-3, recovered_s=recovered_s)
     more = float(later_turns(found.wait, turns.numbers, 3e-3) @ turns.chances)
     assert found.wait.mean_s + more == pytest.approx(3.5 / 0.5 * 50e-3, rel=0.05)
     assert found.share == pytest.approx(0.5)

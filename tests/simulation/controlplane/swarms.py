@@ -20,7 +20,7 @@ from netsim.simulation.controlplane.swarm import Swarm
 S = 10**12
 Found = TypeVar("Found")
 #: Numbers that gossip tells. All others are the same to the last digit without it, and it takes most of a simulation's time.
-BY_GOSSIP = ("gossip_removed_s", "whole_s")
+BY_GOSSIP = ("gossip_removed_s", "recovered_s")
 HEAD = """
 netsim: 1
 name: lab

@@ -86,7 +86,7 @@ def test_a_node_that_is_new_on_a_network_learns_its_services_one_after_the_other
         took = [
             b - a
             for a, b in zip(
-                *(samples(crowded(engine), name, 3) for name in ("replaced_s", "whole_s")),
+                *(samples(crowded(engine), name, 3) for name in ("replaced_s", "recovered_s")),
                 strict=True,
             )
         ]
@@ -107,5 +107,5 @@ def test_names_come_in_turn() -> None:
 
 
 def test_services_without_a_virtual_address_need_no_rules() -> None:
-    found = [samples(crowded("20.10", "dnsrr"), name, 3) for name in ("replaced_s", "whole_s")]
+    found = [samples(crowded("20.10", "dnsrr"), name, 3) for name in ("replaced_s", "recovered_s")]
     assert np.median(found[1]) - np.median(found[0]) < 0.5

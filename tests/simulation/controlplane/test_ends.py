@@ -58,7 +58,7 @@ faults: [{at: 10s, reboot: node-1}]
 @pytest.mark.parametrize(
     ("image", "condition", "state"),
     [
-        ("image: {stop: 1s}", "on-failure", "never"),  # exit code 0
+        ("image: {stop: 1s}", "on-failure", "not_recovered"),  # exit code 0
         ("image: {stop: 1s}", "any", "recovered"),
         ("image: {name: web}", "on-failure", "recovered"),  # SIGTERM is ignored: 137
         ("image: {stop: 1s}, stop_grace_period: 0s", "on-failure", "recovered"),
@@ -68,7 +68,7 @@ def test_exit_code_0_with_on_failure_stays_away(image: str, condition: str, stat
     (record,) = run(ALONE.replace("IMAGE", image).replace("CONDITION", condition), "120s")
     (found,) = record.outcomes
     assert found.state == state
-    if state == "never":
+    if state == "not_recovered":
         assert found.cause is not None
         assert found.cause.code == "exit_code"
         assert found.cause.text == (
@@ -92,7 +92,7 @@ UNLOCK = "operations: [{at: 60s, unlock: manager-1}, {at: 61s, unlock: manager-3
 def test_locked_managers_wait_for_their_key() -> None:
     (record,) = run(LOCKED.replace("AUTOLOCK", "true"), "160s")
     last = record.outcomes[-1]
-    assert last.state == "never"
+    assert last.state == "not_recovered"
     assert last.cause is not None
     assert last.cause.code == "no_majority"
     assert last.cause.text.endswith(

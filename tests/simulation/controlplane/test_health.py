@@ -34,7 +34,7 @@ def test_unhealthy_after_so_many_failures_in_a_row(takes: str, each: int) -> Non
     assert after.max() <= least + 4
     # Uniform in 4 s: the mean of 40 has a standard error of 0.18 s; four of them.
     assert after.mean() == pytest.approx(least + 2, abs=0.75)
-    ended = np.array(samples(scenario, "exit_seen_s", 40)) - after
+    ended = np.array(samples(scenario, "exit_detected_s", 40)) - after
     assert ended.min() > 3
     assert ended.max() < 5
     replaced = np.array(samples(scenario, "replaced_s", 40)) - after - ended
@@ -51,9 +51,9 @@ def test_a_task_that_recovers_in_time_is_left_alone() -> None:
         found.env.run(until=39 * S)
         assert told(found, "unhealthy") == []
         assert len(told(found, "healthy again")) == 2
-        assert [{"exit_seen_s", "whole_s"} & set(mark.times_s) for mark in found.clock.marks] == [
-            {"whole_s"}
-        ] * 2
+        assert [
+            {"exit_detected_s", "recovered_s"} & set(mark.times_s) for mark in found.clock.marks
+        ] == [{"recovered_s"}] * 2
 
 
 def test_on_its_way_out_an_unhealthy_task_is_not_replaced_twice() -> None:

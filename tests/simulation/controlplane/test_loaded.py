@@ -12,8 +12,8 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model, with_later
-from netsim.results.metrics.failovers import failover_rows
-from netsim.results.records.run_record import FATES, RequestLog, RunRecord
+from netsim.results.metrics.failovers import compute_failover_metrics
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.analytic.unsupported import unsupported
 from netsim.simulation.controlplane.faults.lb_health_checks import entry_checks
 from netsim.simulation.controlplane.managers.store import State
@@ -103,7 +103,7 @@ def test_a_kept_connection_hears_that_its_back_end_was_removed_when_it_is_used_a
     ((gone,),) = [{view["m-1"] for view in found.views}]
     asked = found.workloads["users"].log
     wrong = asked.fate != 0
-    assert {FATES[int(fate)] for fate in asked.fate[wrong]} == {"reset"}
+    assert {REQUEST_OUTCOMES[int(fate)] for fate in asked.fate[wrong]} == {"reset"}
     assert wrong.sum() == 2
     for begin, end in zip(asked.start_ps[wrong] / S, asked.finish_ps[wrong] / S, strict=True):
         tries = [begin + wait for wait in (0.2, 0.4, 0.8, 1.6, 3.2, 6.4, 12.8)]
@@ -120,7 +120,7 @@ def test_a_killed_task_refuses_until_its_row_is_gone_and_its_replacement_serves(
     # 5 s of restart delay, and then the start; nothing fails before or long after.
     assert min(wrong) >= 4.5
     assert 10 < max(wrong) < 13
-    (row,) = failover_rows([found])
+    (row,) = compute_failover_metrics([found])
     budget, outage = row["error_budget_min"], row["outage_s"]
     assert isinstance(budget, dict)
     assert isinstance(outage, dict)
@@ -271,7 +271,7 @@ def test_a_partition_is_felt_until_rows_are_dropped_and_heals(tmp_path: Path) ->
     assert min(wrong) >= 1.5
     # After the heal the superseded tasks stop as in a scaling down: nobody notices.
     assert max(wrong) <= 2 + float(removed)
-    assert found.failovers[0]["whole_s"] is not None
+    assert found.failovers[0]["recovered_s"] is not None
 
 
 def checked(faults: str, folder: Path, until: int = 40) -> list[tuple[What, str, float]]:
@@ -344,12 +344,15 @@ def test_a_container_joins_a_network_and_leaves_it(tmp_path: Path) -> None:
     requests = found.workloads["users"].log
     at, fate = requests.start_ps / S, requests.fate
     # Nobody knows the name before; its node knows it at once, the others after some gossip ticks of 200 ms.
-    assert set(fate[at < 5].tolist()) == {FATES.index("dns")}
+    assert set(fate[at < 5].tolist()) == {REQUEST_OUTCOMES.index("dns")}
     assert not fate[(at > 7) & (at < 11.6)].any()
     assert not fate[(at > 5) & (at < 5.15)].all()
     # Who still knows the name asks an address that is silent.
-    assert set(fate[(at > 12) & (at < 14)].tolist()) == {FATES.index("dns"), FATES.index("timeout")}
-    assert set(fate[at > 14].tolist()) == {FATES.index("dns")}
+    assert set(fate[(at > 12) & (at < 14)].tolist()) == {
+        REQUEST_OUTCOMES.index("dns"),
+        REQUEST_OUTCOMES.index("timeout"),
+    }
+    assert set(fate[at > 14].tolist()) == {REQUEST_OUTCOMES.index("dns")}
 
 
 def test_addresses_of_tasks_that_come_and_go_do_not_run_out(tmp_path: Path) -> None:
@@ -510,7 +513,7 @@ def test_a_node_asks_its_own_port_in_mode_host_over_a_kill(tmp_path: Path, conne
     between = (starts > 4.05) & (starts < began - 0.5)
     assert 6 < began < 9
     assert between.sum() > 50
-    assert {FATES[fate] for fate in log.fate[between]} == {"refused"}
+    assert {REQUEST_OUTCOMES[fate] for fate in log.fate[between]} == {"refused"}
     assert not log.fate[(starts < 3.99) | (starts > began)].any()
 
 
@@ -535,5 +538,7 @@ def test_a_node_is_refused_by_its_own_port_when_the_task_has_moved_on(tmp_path: 
     )
     log = record(text, tmp_path).workloads["own"].log
     starts = log.start_ps / S
-    assert {FATES[fate] for fate in log.fate[(starts > 6.5) & (starts < 8)]} == {"refused"}
+    assert {REQUEST_OUTCOMES[fate] for fate in log.fate[(starts > 6.5) & (starts < 8)]} == {
+        "refused"
+    }
     assert not log.fate[(starts < 3) | (starts > 11)].any()

@@ -28,7 +28,7 @@ def run(text: str, duration: str = "60s") -> RunRecord:
 def test_tasks_of_a_lost_node_stay_pending_without_room_for_what_they_reserve() -> None:
     """A node of 8 GiB takes two tasks that reserve 3 GiB."""
     (found,) = run(RESERVED).outcomes
-    assert found.state == "never"
+    assert found.state == "not_recovered"
     assert found.cause is not None
     assert found.cause.code == "no_room"
     assert found.cause.text == (
@@ -57,7 +57,7 @@ services: {web: {networks: [app], memory: 300M, resources: {limits: {memory: LIM
 def test_a_process_beyond_its_limit_is_killed_each_time() -> None:
     record = run(LIMIT.replace("LIMIT", "256M"))
     (found,) = record.outcomes
-    assert found.state == "never"
+    assert found.state == "not_recovered"
     assert found.cause is not None
     assert found.cause.code == "memory"
     assert (
@@ -94,7 +94,7 @@ services:
     }
     assert killed == {"large"}
     (found,) = record.outcomes
-    assert found.state == "never"
+    assert found.state == "not_recovered"
     assert found.cause is not None
     assert (
         "the processes on worker-1 take 1.17GiB, it has 1GiB, and this one had most"

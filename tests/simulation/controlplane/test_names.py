@@ -12,7 +12,7 @@ import pytest
 
 import netsim
 from netsim.network.build import build_model
-from netsim.results.records.run_record import FATES, RequestLog, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.scenario.schema.ingress import Check
 from netsim.simulation.analytic.unsupported import unsupported
 from netsim.simulation.controlplane.faults.lb_health_checks import verdicts
@@ -61,12 +61,12 @@ def ports(event: str, replicas: int = 3, check: str = EVERY_2_S) -> str:
 
 def fates(log: RequestLog, since: float = 0, until: float = 1e9) -> set[str]:
     when = (log.start_ps >= since * S) & (log.start_ps < until * S)
-    return {FATES[int(fate)] for fate in log.fate[when]}
+    return {REQUEST_OUTCOMES[int(fate)] for fate in log.fate[when]}
 
 
 def wrong(log: RequestLog, fate: str | None = None) -> list[float]:
     """When the requests began that failed (s)."""
-    bad = log.fate != 0 if fate is None else log.fate == FATES.index(fate)
+    bad = log.fate != 0 if fate is None else log.fate == REQUEST_OUTCOMES.index(fate)
     return [float(at) / S for at in log.start_ps[bad]]
 
 

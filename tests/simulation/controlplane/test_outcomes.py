@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.results.records.run_record import Outcome
+from netsim.results.records.run_record import RecoveryOutcome
 from netsim.scenario.loader import loads
 from tests.simulation.controlplane.swarms import records
 
@@ -15,7 +15,7 @@ HEAD = (
 QUICK = "image: {stop: 100ms}, restart_policy: {delay: 100ms}"
 
 
-def outcomes(text: str, duration: str = "60s", mask: int = 24) -> list[Outcome]:
+def outcomes(text: str, duration: str = "60s", mask: int = 24) -> list[RecoveryOutcome]:
     (record,) = records(HEAD.format(duration=duration, mask=mask) + text, 1)
     return record.outcomes
 
@@ -147,10 +147,10 @@ def test_never_with_its_cause_and_mended_without_it(
     scenario: str, code: str, where: str, text: str, remedy: tuple[str, str]
 ) -> None:
     found = outcomes(scenario)[-1]
-    assert found.state == "never"
+    assert found.state == "not_recovered"
     assert found.cause is not None
     assert (found.cause.code, found.cause.where, found.cause.text) == (code, where, text)
-    assert {"replaced_s", "whole_s"} <= found.missed
+    assert {"replaced_s", "recovered_s"} <= found.missed
     assert remedy[0] in scenario
     mended = outcomes(scenario.replace(*remedy), duration="90s")[-1]
     assert (mended.state, mended.cause) == ("recovered", None)
@@ -170,7 +170,7 @@ def test_never_with_its_cause_and_mended_without_it(
 )
 def test_never_for_want_of_addresses(scenario: str, text: str) -> None:
     (found,) = outcomes(scenario, mask=27)
-    assert found.state == "never"
+    assert found.state == "not_recovered"
     assert found.cause is not None
     assert (found.cause.code, found.cause.where, found.cause.text) == ("no_address", "shop", text)
     (mended,) = outcomes(scenario, mask=26)
@@ -211,7 +211,7 @@ def test_a_lost_majority_is_felt_by_who_comes_later() -> None:
     assert third.state == "degraded"
     assert third.cause is not None
     assert third.cause.text == f"nothing is replaced or changed any more: {why}"
-    assert worker.state == "never"
+    assert worker.state == "not_recovered"
     assert worker.cause is not None
     assert worker.cause.text == f"2 of 6 tasks of web were never replaced: {why}"
     demoted = "".join(f"  - {{at: {k + 3}s, demote: old-{k}}}\n" for k in (1, 2, 3))
@@ -280,7 +280,7 @@ def test_a_job_waits_for_its_node() -> None:
         "web: {", "job: {mode: replicated-job, image: {run: 60s}, "
     )
     (found,) = outcomes(job, duration="30s")
-    assert found.state == "never"
+    assert found.state == "not_recovered"
     assert found.cause is not None
     assert found.cause.code == "no_suitable_node"
     assert found.cause.text.endswith(": tasks of a job wait for their node, and worker-1 is down")

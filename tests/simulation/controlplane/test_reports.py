@@ -46,7 +46,7 @@ def test_an_expectation_on_what_never_ends_fails_and_says_why() -> None:
 def test_a_service_is_away_while_its_only_task_pulls_unless_the_new_one_starts_first() -> None:
     for name, away in (("one-replica-big-image", True), ("fix-start-first", False)):
         (row,) = records(scenario(name), 1)[0].failovers
-        assert (float(row["exit_seen_s"] or 0) < float(row["replaced_s"] or 0) - 10) == away
+        assert (float(row["exit_detected_s"] or 0) < float(row["replaced_s"] or 0) - 10) == away
 
 
 def shared(services: int) -> str:

@@ -15,7 +15,7 @@ import pytest
 
 from netsim.network.build import Later, build_model, with_later
 from netsim.network.model.entities import Model
-from netsim.results.records.run_record import FATES, RequestLog, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.scenario.loader import loads
 from netsim.simulation.coupling.address_reuse import given_again
 from netsim.simulation.coupling.control_events import managed
@@ -69,7 +69,7 @@ def tenures(text: str, folder: Path) -> list[tuple[str, str, float, float]]:
 
 def fates(log: RequestLog, since: float, until: float) -> Counter[str]:
     when = (log.start_ps >= since * S) & (log.start_ps < until * S)
-    return Counter(FATES[int(fate)] for fate in log.fate[when])
+    return Counter(REQUEST_OUTCOMES[int(fate)] for fate in log.fate[when])
 
 
 def test_another_service_behind_the_address_refuses(tmp_path: Path) -> None:

@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.results.records.run_record import FATES, RequestLog, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
@@ -44,7 +44,9 @@ def record(event: str, folder: Path, text: str = TEXT) -> RunRecord:
 
 def losses(log: RequestLog, since: float = 0, until: float = 1e9) -> Counter[str]:
     when = (log.start_ps >= since * S) & (log.start_ps < until * S)
-    return Counter(FATES[int(fate)] if fate >= 0 else "open" for fate in log.fate[when] if fate)
+    return Counter(
+        REQUEST_OUTCOMES[int(fate)] if fate >= 0 else "open" for fate in log.fate[when] if fate
+    )
 
 
 @pytest.fixture(scope="module")
@@ -152,13 +154,13 @@ def test_what_waits_at_a_task_is_lost_with_it_and_the_books_close(
     done = run_out(plane)
     log = done.workloads["logs"].log
     after = log.start_ps >= S // 2
-    assert {FATES[int(f)] for f in log.fate[after]} == {
+    assert {REQUEST_OUTCOMES[int(f)] for f in log.fate[after]} == {
         "refused" if what == What.TASK_GONE else "timeout"
     }
-    died = log.fate == FATES.index("reset")
+    died = log.fate == REQUEST_OUTCOMES.index("reset")
     assert (log.finish_ps[died] == S // 2).all()
     pool = done.stations["slow.1/workers"]
-    full = int((log.fate == FATES.index("buffer_full")).sum())
+    full = int((log.fate == REQUEST_OUTCOMES.index("buffer_full")).sum())
     assert died.sum() == pool.arrived - pool.served - full > 80
     assert pool.inside == 0
     assert pool.arrived == pool.served + pool.dropped

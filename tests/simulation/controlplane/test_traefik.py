@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.results.records.run_record import FATES, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import scenario_from
@@ -87,7 +87,9 @@ def test_as_measured(name: str, tmp_path: Path) -> None:
         assert least_s <= log.start_ps[failed].max(initial=5 * 10**12) / 1e12 - 5 <= most_s
         assert lost_s[0] <= failed.sum() / 50 <= lost_s[1]
         # 504 after the time-out of the dial; some are refused (502) as a process has just ended.
-        took_s = (log.finish_ps - log.start_ps)[log.fate == FATES.index("timeout")] / 1e12
+        took_s = (log.finish_ps - log.start_ps)[
+            log.fate == REQUEST_OUTCOMES.index("timeout")
+        ] / 1e12
         assert not len(took_s) or np.median(took_s) == pytest.approx(30, abs=0.2)
 
 
@@ -109,6 +111,6 @@ def test_an_empty_list_is_answered_at_once(tmp_path: Path) -> None:
         .log
     )
     at_s, took_s = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e12
-    empty = at_s[(log.fate == FATES.index("no_backend")) & (took_s < 0.1)]
+    empty = at_s[(log.fate == REQUEST_OUTCOMES.index("no_backend")) & (took_s < 0.1)]
     assert empty.min() - 5 <= 25
     assert 7 <= empty.max() - 45 <= 22

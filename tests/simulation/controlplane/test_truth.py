@@ -66,7 +66,10 @@ def test_cut() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("series", OTHER_WORK)
 def test_kill_task(series: str) -> None:
-    for number, name in (("exit_seen_s", "exit_seen_s"), ("replica_restored_s", "replaced_s")):
+    for number, name in (
+        ("exit_detected_s", "exit_detected_s"),
+        ("replica_restored_s", "replaced_s"),
+    ):
         fits(
             measured("kill_task", number, series),
             samples(KILL, name, COUNT, lab=Lab(OTHER_WORK[series])),
@@ -136,7 +139,10 @@ def test_seven_nodes(case: str) -> None:
 )
 def test_kill_task_on_swarms_of_other_sizes(nodes: int, scenario: str, other_work: float) -> None:
     rows = [json.loads(line) for line in (DATA / "other-sizes.jsonl").open()]
-    for number, name in (("exit_seen_s", "exit_seen_s"), ("replica_restored_s", "replaced_s")):
+    for number, name in (
+        ("exit_detected_s", "exit_detected_s"),
+        ("replica_restored_s", "replaced_s"),
+    ):
         real = np.array(
             [r[number] for r in rows if r.get("nodes") == nodes and r["case"] == "kill_task"]
         )

@@ -75,7 +75,11 @@ def test_a_leader_lost_among_five_managers() -> None:
     [
         (KILLED, "kill_tasks", {"replica_restored_s": "replaced_s"}),  # fitted
         (DRAINED, "drain", {"replicas_restored_s": "replaced_s"}),
-        (SICK, "unhealthy", {"exit_seen_s": "exit_seen_s", "replica_restored_s": "replaced_s"}),
+        (
+            SICK,
+            "unhealthy",
+            {"exit_detected_s": "exit_detected_s", "replica_restored_s": "replaced_s"},
+        ),
     ],
 )
 def test_on_a_busy_machine(scenario: str, case: str, numbers: dict[str, str]) -> None:

@@ -16,7 +16,7 @@ from scipy.stats import binom
 
 from netsim.core.data_files import table, values
 from netsim.network.build import build_model
-from netsim.results.records.run_record import FATES, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.schema.ingress import PRIORITY, TrackScript, Vrrp
 from netsim.simulation.controlplane.faults.vrrp import State, master_down_ps, skew_ps
 from netsim.simulation.controlplane.faults.vrrp import Vrrp as Instances
@@ -302,7 +302,7 @@ def run(faults: str, folder: Path) -> RunRecord:
 def fates(record: RunRecord, load: str, since: float, until: float) -> list[str]:
     log = record.workloads[load].log
     inside = (log.start_ps >= since * S) & (log.start_ps < until * S)
-    return [FATES[fate] for fate in log.fate[inside]]
+    return [REQUEST_OUTCOMES[fate] for fate in log.fate[inside]]
 
 
 def test_what_clients_feel_of_a_takeover(tmp_path: Path) -> None:
@@ -330,7 +330,9 @@ def test_what_clients_feel_of_a_takeover(tmp_path: Path) -> None:
     assert again.count("reset") == 20
     assert set(again) == {"completed", "reset"}
     log = found.workloads["kept"].log
-    resets = log.start_ps[(log.fate == FATES.index("reset")) & (log.start_ps > 10 * S)] / S
+    resets = (
+        log.start_ps[(log.fate == REQUEST_OUTCOMES.index("reset")) & (log.start_ps > 10 * S)] / S
+    )
     assert back - 0.2 < resets.min()
     assert resets.max() < back + 0.3
 
@@ -354,7 +356,7 @@ def test_datagrams_to_the_address_are_lost_while_nobody_has_it_and_then_balanced
     log = found.workloads["logs"].log
     lost = log.start_ps[log.fate != 0] / S
     half = 0.01  # of a round trip
-    assert {FATES[fate] for fate in log.fate[log.fate != 0]} == {"timeout"}
+    assert {REQUEST_OUTCOMES[fate] for fate in log.fate[log.fate != 0]} == {"timeout"}
     assert 5 - half - 0.011 <= lost.min() <= 5 - half + 0.011
     assert lost.max() == pytest.approx(5 + took - half, abs=0.011)
     assert len(lost) == pytest.approx(100 * took, abs=2)

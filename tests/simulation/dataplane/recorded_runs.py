@@ -21,7 +21,7 @@ import yaml
 from netsim.core.units import parse_duration
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
-from netsim.results.records.run_record import FATES, RunRecord, WorkloadRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.scenario import Scenario, load
 from netsim.scenario.load_factor import with_load
 from netsim.simulation.coupling.fixed_point import simulate as with_swarm
@@ -176,7 +176,10 @@ def summary(record: RunRecord, told: object = None) -> Summary:
 
 def of_workload(found: WorkloadRecord) -> Summary:
     log = found.log
-    fates = {fate: int(np.sum(log.fate == number)) for number, fate in enumerate([*FATES, "open"])}
+    fates = {
+        fate: int(np.sum(log.fate == number))
+        for number, fate in enumerate([*REQUEST_OUTCOMES, "open"])
+    }
     fates["open"] = int(np.sum(log.fate < 0))
     done = log.fate == 0
     return {
@@ -206,7 +209,9 @@ def of_workload(found: WorkloadRecord) -> Summary:
 def known_fates(found: WorkloadRecord) -> Any:
     """Without causes that came after these records were made, where nothing failed by them."""
     later = [
-        FATES.index(fate) for fate in ("rejected",) if not found.fates[:, FATES.index(fate)].any()
+        REQUEST_OUTCOMES.index(fate)
+        for fate in ("rejected",)
+        if not found.fates[:, REQUEST_OUTCOMES.index(fate)].any()
     ]
     return np.delete(found.fates, later, axis=1)
 

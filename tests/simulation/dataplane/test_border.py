@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.results.records.run_record import FATES, RequestLog
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
 from netsim.simulation.dataplane.commands import HANDLERS, NEVER_PS, Change, LinkState, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
@@ -35,7 +35,7 @@ def plane(folder: Path) -> DataPlane:
 
 def fates(running: DataPlane) -> list[str]:
     found: RequestLog = run_out(running).workloads["users"].log
-    return [FATES[fate] for fate in found.fate]
+    return [REQUEST_OUTCOMES[fate] for fate in found.fate]
 
 
 def test_every_change_is_taken_up_by_somebody() -> None:

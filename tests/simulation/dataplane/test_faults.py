@@ -15,7 +15,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.network.model.entities import Task
-from netsim.results.records.run_record import FATES, RequestLog, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.dataplane.commands import Change, LinkState, Message, Outcome, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
@@ -53,7 +53,7 @@ def log(record: RunRecord, workload: str = "users") -> RequestLog:
 
 
 def fates(found: RequestLog) -> list[str]:
-    return ["open" if fate < 0 else FATES[fate] for fate in found.fate]
+    return ["open" if fate < 0 else REQUEST_OUTCOMES[fate] for fate in found.fate]
 
 
 def near(ps: int, expected_ps: int) -> bool:

@@ -3,14 +3,19 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from netsim.results.records.histogram import bucket, low, middle, quantile
+from netsim.results.records.histogram import (
+    compute_sparse_quantile,
+    get_bucket_index,
+    get_bucket_midpoint,
+    get_bucket_start,
+)
 
 
 @given(st.integers(0, 10**19))
 def test_a_value_lies_in_its_bucket_and_the_bucket_is_narrow(value: int) -> None:
-    index = bucket(value)
-    assert low(index) <= value < low(index + 1)
-    assert low(index + 1) - low(index) <= max(1, value / 64)
+    index = get_bucket_index(value)
+    assert get_bucket_start(index) <= value < get_bucket_start(index + 1)
+    assert get_bucket_start(index + 1) - get_bucket_start(index) <= max(1, value / 64)
 
 
 @given(
@@ -19,8 +24,8 @@ def test_a_value_lies_in_its_bucket_and_the_bucket_is_narrow(value: int) -> None
 def test_a_quantile_is_within_one_percent_of_the_exact_one(values: list[int], q: float) -> None:
     counts: dict[int, int] = {}
     for value in values:
-        counts[bucket(value)] = counts.get(bucket(value), 0) + 1
-    found = quantile(counts, q)
+        counts[get_bucket_index(value)] = counts.get(get_bucket_index(value), 0) + 1
+    found = compute_sparse_quantile(counts, q)
     rank = max(1, -(-int(q * len(values) * 1_000_000) // 1_000_000))
     exact = sorted(values)[rank - 1]
     assert found is not None
@@ -28,5 +33,5 @@ def test_a_quantile_is_within_one_percent_of_the_exact_one(values: list[int], q:
 
 
 def test_an_empty_histogram_has_no_quantile() -> None:
-    assert quantile({}, 0.5) is None
-    assert middle(bucket(100)) == 100.0
+    assert compute_sparse_quantile({}, 0.5) is None
+    assert get_bucket_midpoint(get_bucket_index(100)) == 100.0

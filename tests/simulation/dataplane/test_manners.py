@@ -14,7 +14,7 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.results.records.run_record import FATES, RequestLog
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
@@ -47,7 +47,7 @@ def asked(call: str, folder: Path, what: What, at_s: float = 4) -> tuple[Request
     """What users get whose proxy calls three tasks so, one of which goes away."""
     plane = set_up(TEXT.replace("CALL", call), folder, [Change(what, "app.1", round(at_s * S))])
     log = run_out(plane).workloads["users"].log
-    return log, Counter(FATES[fate] for fate in log.fate if fate)
+    return log, Counter(REQUEST_OUTCOMES[fate] for fate in log.fate if fate)
 
 
 def test_an_address_where_a_request_failed_is_left_out(tmp_path: Path) -> None:
@@ -68,14 +68,14 @@ def test_an_address_where_none_came_about_is_asked_again(tmp_path: Path) -> None
     log, failed = asked(haproxy, tmp_path, ENDED)
     assert failed["reset"] == 1
     assert failed["refused"] == pytest.approx(80 / 3, abs=1)
-    took = (log.finish_ps - log.start_ps)[log.fate == FATES.index("refused")] / S
+    took = (log.finish_ps - log.start_ps)[log.fate == REQUEST_OUTCOMES.index("refused")] / S
     assert took == pytest.approx(3.02, abs=0.03)
 
 
 def test_a_dial_has_a_time_of_its_own(tmp_path: Path) -> None:
     log, failed = asked("tasks.app, connect_timeout: 3s, connection: new", tmp_path, GONE)
     assert failed["timeout"] == pytest.approx(80 / 3, abs=8)
-    took = (log.finish_ps - log.start_ps)[log.fate == FATES.index("timeout")] / S
+    took = (log.finish_ps - log.start_ps)[log.fate == REQUEST_OUTCOMES.index("timeout")] / S
     assert np.median(took) == pytest.approx(3.01, abs=0.02)
 
 
@@ -109,7 +109,7 @@ def test_one_more_connection_than_a_server_takes_gets_an_error(tmp_path: Path) -
     assert done == pytest.approx(
         3 * 2 / 1.2, rel=0.1
     )  # each task takes two of the four that come to it in 1.2 s
-    assert set(log.fate) == {0, FATES.index("refused")}
+    assert set(log.fate) == {0, REQUEST_OUTCOMES.index("refused")}
 
 
 def test_a_socket_that_was_there_before_the_service_never_reaches_it(tmp_path: Path) -> None:
@@ -128,7 +128,7 @@ operations: [{at: 3s, scale: {collector: 1}}]
 """
     scenario = scenario_from(text, tmp_path)
     record = simulate(DataPlane, scenario, build_model(scenario), 1, 0, keep_requests=True)
-    assert set(record.workloads["before"].log.fate) == {FATES.index("no_backend")}
+    assert set(record.workloads["before"].log.fate) == {REQUEST_OUTCOMES.index("no_backend")}
     assert set(record.workloads["behind"].log.fate) == {0}
 
 
@@ -167,7 +167,7 @@ load: {fetch: {from: job, to: outside, arrivals: {constant: 10/s}, response: 300
     for version in ("5.15", "6.1"):
         (tmp_path / "k.yaml").write_text(f"name: k\nbase: zero\nkernel: {{version: {version}}}\n")
         log = run_out(set_up(text, tmp_path)).workloads["fetch"].log
-        reset[version] = np.mean(log.fate == FATES.index("reset"))
+        reset[version] = np.mean(log.fate == REQUEST_OUTCOMES.index("reset"))
     packets = 300_000 / 1460
     assert reset["5.15"] == pytest.approx(1 - 0.998**packets, abs=0.2)
     assert reset["6.1"] == 0

@@ -15,7 +15,7 @@ import numpy as np
 
 from netsim.network.build import build_model
 from netsim.network.path.network_choices import choices
-from netsim.results.records.run_record import FATES, RequestLog, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
@@ -65,7 +65,7 @@ def wrong(name: str) -> dict[float, set[str]]:
     bad = found.fate != 0
     halves = np.floor(found.start_ps[bad] / S * 2) / 2
     return {
-        float(half): {FATES[fate] for fate in found.fate[bad][halves == half]}
+        float(half): {REQUEST_OUTCOMES[fate] for fate in found.fate[bad][halves == half]}
         for half in np.unique(halves)
     }
 
@@ -131,9 +131,9 @@ def test_a_port_without_a_network_is_refused_until_there_is_one_again() -> None:
     found = ran(LAST).workloads
     new, kept = found["port_new"].log, found["port_kept"].log
     at = new.start_ps / S
-    assert {FATES[f] for f in new.fate[(at > 1) & (at < 2)]} == {"refused"}
+    assert {REQUEST_OUTCOMES[f] for f in new.fate[(at > 1) & (at < 2)]} == {"refused"}
     assert not new.fate[(at < 0.99) | (at > 2)].any()
-    names = [FATES[f] for f in kept.fate]
+    names = [REQUEST_OUTCOMES[f] for f in kept.fate]
     open_, rest = (
         names[50:55],
         names[55:100],

@@ -11,7 +11,7 @@ import yaml
 
 from netsim.network.build import build_model
 from netsim.network.limits import audit
-from netsim.results.records.run_record import FATES, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario import Scenario
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.engine import DataPlane
@@ -44,7 +44,7 @@ def failed(record: RunRecord, load: str) -> dict[str, float]:
     fates = record.workloads[load].fates.sum(axis=0)
     return {
         cause: n / fates.sum()
-        for cause, n in zip(FATES, fates[: len(FATES)], strict=True)
+        for cause, n in zip(REQUEST_OUTCOMES, fates[: len(REQUEST_OUTCOMES)], strict=True)
         if n and cause != "completed"
     }
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from netsim.results.records.run_record import FATES, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from tests.helpers import S, run, scenario_from
 
 HEAD = """
@@ -133,7 +133,10 @@ def test_large_replies_take_a_round_trip_per_doubling(tmp_path: Path) -> None:
 
 def fates(record: RunRecord, workload: str = "users") -> dict[str, int]:
     values, counts = np.unique(record.workloads[workload].log.fate, return_counts=True)
-    return {FATES[v] if v >= 0 else "open": int(c) for v, c in zip(values, counts, strict=True)}
+    return {
+        REQUEST_OUTCOMES[v] if v >= 0 else "open": int(c)
+        for v, c in zip(values, counts, strict=True)
+    }
 
 
 def test_timeouts_are_counted_and_retried(tmp_path: Path) -> None:

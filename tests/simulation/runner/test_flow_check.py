@@ -11,7 +11,7 @@ import pytest
 
 import netsim
 from netsim.core.errors import EngineError
-from netsim.results.io import schema
+from netsim.results.io import build_json_schema
 from netsim.scenario.loader import loads
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic import probe
@@ -124,7 +124,7 @@ def test_where_there_is_nothing_to_check(
 def test_both_engines_on_the_same_windows(tmp_path: Path) -> None:
     result = netsim.run(scenario(), engine="flow", check=20)
     found = result.data["check"]
-    jsonschema.validate(result.data, schema())
+    jsonschema.validate(result.data, build_json_schema())
     assert found["share"] == 0.2
     assert found["engine"] == "fast"
     assert len(found["windows"]) == 4
@@ -162,7 +162,7 @@ def test_what_is_off_after_a_change_only_is_told(monkeypatch: pytest.MonkeyPatch
     lost = scenario("faults: [{at: 4s, crash: worker-2}]", "8s", "new")
     honest = netsim.run(lost, engine="flow", check=50)
     found = honest.data["check"]
-    jsonschema.validate(honest.data, schema())
+    jsonschema.validate(honest.data, build_json_schema())
     assert [w["changes"] for w in found["windows"]] == [False] * 2 + [True]
     for part in ("workloads", "changed"):
         assert not any(row["outside"] for row in found[part]["users"].values())

@@ -15,7 +15,7 @@ import pytest
 import netsim
 from netsim.network.build import build_model
 from netsim.network.limits import audit
-from netsim.results.io import schema
+from netsim.results.io import build_json_schema
 from netsim.scenario.loader import load, loads
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic import probe
@@ -123,7 +123,7 @@ def test_the_choice_is_told_and_recorded() -> None:
     told: list[str] = []
     scenario = busy(100, "2s")
     result = netsim.run(scenario, runs=1, engine="auto", on_choice=told.append)
-    jsonschema.validate(result.data, schema())
+    jsonschema.validate(result.data, build_json_schema())
     choice = result.data["manifest"]["choice"]
     assert told == [f"auto: fast, since {choice['why']}"]
     assert result.data["manifest"]["engine"] == "fast"

@@ -114,7 +114,7 @@ def curve(capacity: Capacity, workload: str) -> list[dict[str, float | None]]:
                 "throughput_per_s": rounded(numbers.throughput_per_s.value),
                 "p50_s": rounded(numbers.latency_s["p50"].value),
                 "p99_s": rounded(numbers.latency_s["p99"].value),
-                "errors": rounded(numbers.error_share.value),
+                "errors": rounded(numbers.error_rate.value),
             }
         )
     return rows

@@ -14,8 +14,8 @@ from netsim.core.stats.intervals import Estimate, rounded
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import OUTSIDE
 from netsim.results.event_labels import event_text
-from netsim.results.metrics.failovers import failover_rows
-from netsim.results.metrics.workloads import workload_numbers
+from netsim.results.metrics.failovers import compute_failover_metrics
+from netsim.results.metrics.workloads import compute_workload_metrics
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.replace import replaced
 
@@ -43,7 +43,7 @@ SLOWER = 1.5
 MORE_PS = 60 * PS_PER_S
 #: The worst first.
 OUTCOMES = {
-    "never": "never whole again",
+    "not_recovered": "never whole again",
     "degraded": "not as before",
     None: "not whole as the run ends",
     "recovered": "whole again",
@@ -64,7 +64,7 @@ def troubles(rows: Sequence[Row], requests: float, scenario: Scenario) -> list[T
     lists = lists_of_tasks(scenario)
     for k, row in enumerate(rows):
         cause, gone_s = row.get("cause"), row["gossip_removed_s"]["value"]
-        if row.get("outcome") in ("never", "degraded") and cause is not None:
+        if row.get("outcome") in ("not_recovered", "degraded") and cause is not None:
             by_cause.setdefault(
                 cause["text"],
                 Trouble(k, event_text(row), Cause(cause["code"], cause["where"], cause["text"])),
@@ -191,11 +191,15 @@ class Faulty:
     def state(self, number: int, count: int = 1) -> dict[str, Any]:
         """What became of an event, and of the requests in the whole run, in the mean of the first ``count`` replications."""
         records = self.records[:count]
-        rows = failover_rows(records)
+        rows = compute_failover_metrics(records)
         row: Row = rows[number] if number < len(rows) else {}
         name, load = self.workload, self.scenario.load
-        numbers = None if name is None else workload_numbers(name, load[name], records, brief=True)
-        errors = Estimate() if numbers is None else numbers.error_share.within(0, 1)
+        numbers = (
+            None
+            if name is None
+            else compute_workload_metrics(name, load[name], records, brief=True)
+        )
+        errors = Estimate() if numbers is None else numbers.error_rate.within(0, 1)
         if numbers is not None and errors.value == 0 and numbers.sent:
             errors = replace(errors, high=max(errors.high or 0.0, NONE_SEEN / numbers.sent))
         return {
@@ -205,7 +209,7 @@ class Faulty:
             "errors_high": rounded(errors.high),
             "factor": None,
             "outcome": row.get("outcome"),
-            "whole_s": row["whole_s"]["value"] if row else None,
+            "recovered_s": row["recovered_s"]["value"] if row else None,
             "lost": row.get("lost"),
             "duration_s": self.scenario.duration / PS_PER_S,
         }
@@ -224,8 +228,8 @@ def _helps(was: Row, now: Row) -> bool:
 def _words(state: Row) -> str:
     """``whole again after 19 s, 6 % of the requests fail in 45 s``."""
     text = OUTCOMES[state["outcome"]]
-    if state["outcome"] == "recovered" and state["whole_s"] is not None:
-        text += f" after {duration(state['whole_s'])}"
+    if state["outcome"] == "recovered" and state["recovered_s"] is not None:
+        text += f" after {duration(state['recovered_s'])}"
     if state["errors"] is None:
         return text
     return f"{text}, {quantity(state['errors'], 'share')} of the requests fail in {duration(state['duration_s'])}"
@@ -234,8 +238,8 @@ def _words(state: Row) -> str:
 def _briefly(state: Row) -> str:
     """The same beside it: ``after 19 s, 6 %``."""
     text = OUTCOMES[state["outcome"]].removesuffix(" whole again")
-    if state["outcome"] == "recovered" and state["whole_s"] is not None:
-        text = f"after {duration(state['whole_s'])}"
+    if state["outcome"] == "recovered" and state["recovered_s"] is not None:
+        text = f"after {duration(state['recovered_s'])}"
     return text if state["errors"] is None else f"{text}, {quantity(state['errors'], 'share')}"
 
 

@@ -11,9 +11,9 @@ from netsim.analysis.advice.steady_state import steady
 from netsim.core.old_formatting import duration, requests
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.node_loss import stranding
-from netsim.results.metrics.failovers import failover_rows
-from netsim.results.metrics.outcomes import answered, unserved
-from netsim.results.records.station_table import StationTable
+from netsim.results.metrics.failovers import compute_failover_metrics
+from netsim.results.metrics.recovery import count_requests_and_responses, is_underserved
+from netsim.results.records.resource_table import ResourceTable
 from netsim.scenario.replace import replaced
 from netsim.scenario.schema.fault_spec import Fault
 
@@ -41,7 +41,9 @@ def lose_a_node(
     one with them, and variants of it whose calls alone differ."""
     total_ps = (DIES_S + WATCHED_S) * PS_PER_S
     visits = usual.visits * total_ps / max(1, usual.simulated_ps)
-    if visits > max(MAX_TIMES * usual.visits, MAX_VISITS) or unserved(*answered(usual)):
+    if visits > max(MAX_TIMES * usual.visits, MAX_VISITS) or is_underserved(
+        *count_requests_and_responses(usual)
+    ):
         return None
     node = _worst(scenario, model, usual)
     if node is None:
@@ -68,14 +70,16 @@ def _row(record: RunRecord | None) -> dict[str, Any] | None:
     """Of the loss, as in ``failovers``."""
     if record is None:
         return None
-    return {key: value for key, value in failover_rows([record])[0].items() if key != "views"}
+    return {
+        key: value for key, value in compute_failover_metrics([record])[0].items() if key != "views"
+    }
 
 
 def _worst(scenario: Scenario, model: Model, usual: RunRecord) -> str | None:
     """The node with the most to do of those that a service cannot do without, or else of all on which services run."""
     if scenario.planned or scenario.cluster_store is not None or len(model.nodes) < 2:
         return None
-    busy = StationTable.of(usual.stations).busy_cores()
+    busy = ResourceTable.of(usual.stations).busy_cores()
     hosts = stranding(model) or {
         task.node.name for tasks in model.services.values() for task in tasks
     }
@@ -83,7 +87,7 @@ def _worst(scenario: Scenario, model: Model, usual: RunRecord) -> str | None:
 
 
 def _text(node: str, row: dict[str, Any]) -> str:
-    lost, felt, whole = row["lost"], row["outage_s"]["value"], row["whole_s"]["value"]
+    lost, felt, whole = row["lost"], row["outage_s"]["value"], row["recovered_s"]["value"]
     cost = f"if {node} dies: {requests(lost)} lost" + (
         f" within {duration(felt)}" if lost and felt else ""
     )

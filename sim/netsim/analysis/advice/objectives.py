@@ -9,7 +9,12 @@ from typing import Any, NamedTuple
 from netsim.analysis.advice.bisection import LEVEL_OF_A_LOOK, Side
 from netsim.core.errors import EngineError
 from netsim.core.stats.intervals import LEVEL, Estimate, t_quantile
-from netsim.results.expectations.verdict import ExpectationError, judge, parse, satisfies
+from netsim.results.thresholds.verdict import (
+    ExpectationError,
+    compare_with_limit,
+    meets_limit,
+    parse,
+)
 from netsim.scenario.expectations import LATENCIES, WORKLOAD_METRICS, Expectation
 from netsim.scenario.schema.root import Scenario
 
@@ -117,12 +122,12 @@ def side(
         if not surely:
             sides.add(
                 "pass"
-                if told["value"] is None or satisfies(told["value"], one.op, one.limit)
+                if told["value"] is None or meets_limit(told["value"], one.op, one.limit)
                 else "fail"
             )
             continue
         wide = _widened(Estimate(told["value"], told["low"], told["high"]), replications)
-        sides.add(judge(wide, one.op, one.limit))
+        sides.add(compare_with_limit(wide, one.op, one.limit))
     if "fail" in sides:
         return "bad"
     return "open" if "inconclusive" in sides else "good"

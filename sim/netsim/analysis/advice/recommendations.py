@@ -84,7 +84,7 @@ def _state(capacity: Capacity, workload: str) -> dict[str, Any]:
         "p99_s": None if p99 is None else rounded(p99.value),
         "p99_low_s": None if p99 is None else rounded(p99.low),
         "p99_high_s": None if p99 is None else rounded(p99.high),
-        "errors": None if numbers is None else rounded(numbers.error_share.value),
+        "errors": None if numbers is None else rounded(numbers.error_rate.value),
         "factor": rounded(capacity.value),
         "factor_low": rounded(capacity.low),
         "factor_high": rounded(capacity.high),

@@ -162,6 +162,6 @@ def _did(one: Outcome) -> str:
         return one.reason or "nothing ran"
     worst = max(
         one.trial.numbers.workloads.values(),
-        key=lambda w: (w.error_share.value or 0.0, w.latency_s["p99"].value or 0.0),
+        key=lambda w: (w.error_rate.value or 0.0, w.latency_s["p99"].value or 0.0),
     )
-    return f"{quantity(worst.error_share.value or 0.0, 'share')} fail, p99 {quantity(worst.latency_s['p99'].value, 's')}"
+    return f"{quantity(worst.error_rate.value or 0.0, 'share')} fail, p99 {quantity(worst.latency_s['p99'].value, 's')}"

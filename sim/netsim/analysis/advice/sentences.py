@@ -152,7 +152,7 @@ def why(present: Outcome) -> str:
     told = present.expectations[present.worst]
     if told["text"] == IMPLIED and present.trial is not None:
         loads = present.trial.numbers.workloads
-        worst = max(loads, key=lambda name: loads[name].error_share.value or 0.0)
+        worst = max(loads, key=lambda name: loads[name].error_rate.value or 0.0)
         causes = sorted(loads[worst].errors, key=lambda cause: (-loads[worst].errors[cause], cause))
         limit = _behind(present.trial, causes[0]) if causes else None
         told_by = (

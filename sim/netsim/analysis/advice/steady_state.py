@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import mean_ps
+from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.scenario.load_factor import with_load
 
 if TYPE_CHECKING:
@@ -85,7 +85,9 @@ class Span:
         each = record.visits / max(1.0, sum(asked.values()))
         visits = min(max(replications * record.visits * SHARE_OF_RUN, MIN_VISITS), MAX_VISITS)
         per_s = {name: count / (record.duration_ps / PS_PER_S) for name, count in asked.items()}
-        latency_ps = max((mean_ps(record.workloads[name]) or 0.0 for name in asked), default=0.0)
+        latency_ps = max(
+            (compute_mean_latency_ps(record.workloads[name]) or 0.0 for name in asked), default=0.0
+        )
         # Where a backlog grows, latencies tell how long the run was, and no trial has to be longer.
         shortest = round(
             min(max(LATENCIES * latency_ps, SHORTEST_PS), max(record.duration_ps, SHORTEST_PS))

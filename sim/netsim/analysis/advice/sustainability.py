@@ -12,9 +12,9 @@ from netsim.analysis.advice.bisection import Look, Side
 from netsim.analysis.advice.objectives import FAR, Kept, distance, side
 from netsim.core.time_units import PS_PER_S
 from netsim.results.build import expectation_row
-from netsim.results.expectations.baseline import Against
-from netsim.results.expectations.evaluate import judge_all
-from netsim.results.expectations.verdict import parse, satisfies
+from netsim.results.thresholds.baseline import Against
+from netsim.results.thresholds.evaluate import evaluate_thresholds
+from netsim.results.thresholds.verdict import meets_limit, parse
 from netsim.scenario.call_graph import Course, consumers_of, served
 
 if TYPE_CHECKING:
@@ -80,7 +80,7 @@ def carried(trial: Trial, kept: Kept, surely: bool) -> Outcome:
     """The outcome of a trial of a scenario that expects what is ``kept``. ``surely``: by whole intervals, so that it may be open;
     else by the values alone."""
     scenario, numbers = trial.scenario, trial.numbers
-    judged = judge_all(scenario, numbers, Against.of({}, 0, None), len(trial.records))
+    judged = evaluate_thresholds(scenario, numbers, Against.of({}, 0, None), len(trial.records))
     told = [expectation_row(one, scenario, k) for k, one in enumerate(judged)]
     outcome = Outcome(
         "good",
@@ -202,12 +202,12 @@ def failing(one: Outcome, kept: Kept) -> list[str]:
         for expectation, told in zip(kept.expectations, one.expectations, strict=False)
         if expectation.kind == "workload"
         and told["value"] is not None
-        and not satisfies(told["value"], expectation.op, expectation.limit)
+        and not meets_limit(told["value"], expectation.op, expectation.limit)
     ]
     return [
         name
         for name, numbers in one.trial.numbers.workloads.items()
-        if (numbers.error_share.value or 0.0) >= FAILS
+        if (numbers.error_rate.value or 0.0) >= FAILS
         or name in broken
         or _not_carried(one.trial, name) is not None
     ]

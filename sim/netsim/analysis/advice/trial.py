@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 import numpy.typing as npt
 
-from netsim.results.metrics.summary import Numbers, numbers_of
-from netsim.results.records.station_table import StationTable
+from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
+from netsim.results.records.resource_table import ResourceTable
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.bottlenecks.base import Suspect
@@ -45,9 +45,9 @@ class Trial:
     on_lines: bool = False
 
     @cached_property
-    def numbers(self) -> Numbers:
+    def numbers(self) -> RunMetrics:
         """What expectations read."""
-        return numbers_of(self.model, self.records, self.brief)
+        return compute_run_metrics(self.model, self.records, self.brief)
 
     @cached_property
     def suspects(self) -> list[Suspect]:
@@ -78,7 +78,7 @@ class Trial:
         """How far chance alone moves what busy places have to do, as a share: one standard error, by slices of time; at least that of
         as many requests that come at random."""
         table, places = (
-            StationTable.of(self.records[0].stations),
+            ResourceTable.of(self.records[0].stations),
             dict[tuple[str, str], list[int]](),
         )
         busy, servers = table.column("busy_ps"), table.column("servers")
@@ -122,7 +122,7 @@ class Trial:
     @cached_property
     def _waits(self) -> list[dict[str, int]]:
         """How many came to each station, by replication."""
-        tables = [StationTable.of(record.stations) for record in self.records]
+        tables = [ResourceTable.of(record.stations) for record in self.records]
         return [
             dict(zip(table.names, table.column("waits").tolist(), strict=True)) for table in tables
         ]

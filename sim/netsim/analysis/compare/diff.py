@@ -15,8 +15,8 @@ from netsim.core.errors import ResultError
 from netsim.core.old_formatting import quantity, signed_share
 from netsim.core.stats.compare import Change, change, holm
 from netsim.core.stats.intervals import rounded
-from netsim.results.engine_diff import upgrade_lines
-from netsim.results.io import REPORT, write_texts
+from netsim.results.docker_releases import upgrade_lines
+from netsim.results.io import REPORT_FILE, write_texts
 from netsim.results.metrics.user_metrics import FELT
 from netsim.results.result import Result
 
@@ -43,12 +43,12 @@ Verdict = Literal["worse", "better", "changed", "unclear", "same"]
 ORDER: tuple[Verdict, ...] = ("worse", "better", "changed", "unclear", "same")
 
 FAILOVER = (
-    "exit_seen_s",
+    "exit_detected_s",
     "gossip_removed_s",
     "node_down_s",
     "leader_elected_s",
     "replaced_s",
-    "whole_s",
+    "recovered_s",
     "takeover_s",
     "outage_s",
 )
@@ -121,9 +121,11 @@ class Comparison:
     @property
     def frame(self) -> pd.DataFrame:
         """One row per number; the change relative to the first, with the ends of its interval."""
-        from netsim.results.result import flatten, frame
+        from netsim.results.result import build_data_frame, flatten_metrics
 
-        return frame({one.what: flatten(one.to_dict()) for one in self.differences}, "what")
+        return build_data_frame(
+            {one.what: flatten_metrics(one.to_dict()) for one in self.differences}, "what"
+        )
 
     def to_dict(self) -> dict[str, Any]:
         """As ``netsim compare --format json`` prints it."""
@@ -149,7 +151,7 @@ class Comparison:
         """Write comparison.json and report.html; their paths, the report last. Raises ``OSError``."""
         from netsim.report.html.compare_page import render
 
-        return write_texts(directory, {COMPARISON: self.json(), REPORT: render(self)})
+        return write_texts(directory, {COMPARISON: self.json(), REPORT_FILE: render(self)})
 
     def __repr__(self) -> str:
         return f"<Comparison of {self.a} and {self.b}: {len(self.regressions)} regressions>"

@@ -141,9 +141,9 @@ class Plan:
     def save(self, directory: str | os.PathLike[str]) -> list[str]:
         """Write plan.json and report.html; their paths, the report last. Raises ``OSError``."""
         from netsim.report.html.plan_page import render
-        from netsim.results.io import REPORT, write_texts
+        from netsim.results.io import REPORT_FILE, write_texts
 
-        return write_texts(directory, {PLAN: self.json(), REPORT: render(self)})
+        return write_texts(directory, {PLAN: self.json(), REPORT_FILE: render(self)})
 
 
 def plan(

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from netsim.results.io import csv_text, write_texts
+from netsim.results.io import format_csv, write_texts
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -121,7 +121,7 @@ class Sweep:
     def csv(self) -> str:
         """``points.csv``: equal sweeps give equal text, wherever and by however many they were run."""
         columns = self.columns()
-        return csv_text(columns, ([row.get(column) for column in columns] for row in self.rows()))
+        return format_csv(columns, ([row.get(column) for column in columns] for row in self.rows()))
 
 
 def verdict(point: Point) -> str:

@@ -10,7 +10,7 @@ import numpy as np
 from netsim.analysis.advice.backlog import growing
 from netsim.analysis.advice.sustainability import GROWS
 from netsim.core.stats.intervals import ENDINGS
-from netsim.results.result import Result, flatten
+from netsim.results.result import Result, flatten_metrics
 from netsim.scenario.schema.load import Load
 from netsim.scenario.schema.root import Scenario
 
@@ -66,7 +66,7 @@ def _carried(scenario: Scenario, result: Result) -> dict[str, str]:
     judged = any(".errors" in text or ".failed" in text for text in scenario.expect)
     for name, numbers in result.data["workloads"].items():
         load = scenario.load[name]
-        failing = not judged and (numbers["error_share"]["value"] or 0.0) >= FAILING
+        failing = not judged and (numbers["error_rate"]["value"] or 0.0) >= FAILING
         nothing = load.bulk is None and numbers["sent"] and not numbers["completed"]
         if failing or nothing or _falls_behind(load, name, result):
             return {CARRIED: "fail"}
@@ -95,10 +95,10 @@ def metrics(data: dict[str, Any]) -> dict[str, Any]:
     values: dict[str, Any] = {}
     for name, workload in data["workloads"].items():
         flat = {k: v for k, v in workload.items() if k not in ("attribution", "errors", "reasons")}
-        for column, value in flatten(flat).items():
+        for column, value in flatten_metrics(flat).items():
             if isinstance(value, (int, float)) or value is None:
                 values[f"{name}.{_path(column)}"] = value
-    for column, value in flatten(data["bottleneck"]).items():
+    for column, value in flatten_metrics(data["bottleneck"]).items():
         values[f"bottleneck.{_path(column)}"] = value
     for number, row in enumerate(data["failovers"], 1):
         values |= failover_metrics(f"failover.{number}", row)
@@ -138,7 +138,7 @@ _WORDS = {
     "goodput_bps": "goodput",
     "outage_s": "outage",
     "offered_per_s": "offered",
-    "error_share": "errors",
+    "error_rate": "errors",
     "jitter_s": "jitter",
     "speed_bps": "speed",
     "took_s": "took",

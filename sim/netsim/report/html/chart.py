@@ -6,7 +6,7 @@ import base64
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from netsim.results.io import csv_text
+from netsim.results.io import format_csv
 
 #: A page shows this many rows of a table; its CSV link has all.
 MAX_ROWS = 200
@@ -32,7 +32,7 @@ class Chart:
         """All rows as CSV in a ``data:`` URI."""
         return (
             "data:text/csv;base64,"
-            + base64.b64encode(csv_text(self.columns, self.rows, 6).encode()).decode()
+            + base64.b64encode(format_csv(self.columns, self.rows, 6).encode()).decode()
         )
 
 

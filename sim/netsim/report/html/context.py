@@ -8,7 +8,7 @@ from typing import Any
 from netsim.core.old_formatting import duration, found_text, quantity, with_interval
 from netsim.report.html.chart import Chart
 from netsim.report.html.curve import curve_chart
-from netsim.report.html.data import error_share
+from netsim.report.html.data import error_rate
 from netsim.report.html.glossary import error_text
 from netsim.report.html.infrastructure import credit_table, place_table
 from netsim.report.html.latencies import (
@@ -128,7 +128,7 @@ def felt_text(workloads: Mapping[str, Any]) -> str:
         )
         if "speed_bps" in numbers:
             done = with_interval(numbers["speed_bps"], "bit/s")
-        told.append(f"{name}: {done}, {error_share(numbers) if numbers['failed'] else 'none'} fail")
+        told.append(f"{name}: {done}, {error_rate(numbers) if numbers['failed'] else 'none'} fail")
     more = len(told) - _MAX_TOLD
     return "; ".join(told[:_MAX_TOLD]) + (f"; and {more} more" if more > 0 else "") + "."
 
@@ -165,7 +165,7 @@ def _card(name: str, numbers: Mapping[str, Any], colour: str) -> dict[str, Any]:
             _ends(latency["p99"], "s"),
         ],
         "goodput": _ends(numbers["goodput_bps"], "bit/s"),
-        "error_share": error_share(numbers),
+        "error_rate": error_rate(numbers),
         "outage": _ends(numbers["outage_s"], "s"),
         "quantiles": [
             {"label": label, "number": _ends(latency[key], "s")} for key, label in QUANTILES

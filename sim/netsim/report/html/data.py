@@ -42,8 +42,8 @@ def parts(attribution: Mapping[str, Ends]) -> list[Part]:
     return shown
 
 
-def error_share(numbers: Mapping[str, Any]) -> str:
+def error_rate(numbers: Mapping[str, Any]) -> str:
     """Failed requests over those whose end is known."""
     ended = numbers["completed"] + numbers["failed"]
-    share = numbers.get("error_share", {"value": numbers["failed"] / ended if ended else None})
+    share = numbers.get("error_rate", {"value": numbers["failed"] / ended if ended else None})
     return quantity(share["value"], "share")

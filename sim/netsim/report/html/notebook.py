@@ -46,7 +46,7 @@ def _row(name: str, numbers: Mapping[str, Any]) -> tuple[str, ...]:
         with_interval(numbers[rate[0]], rate[1]),
         with_interval(latency["p50"], "s"),
         with_interval(latency["p99"], "s"),
-        quantity(numbers["error_share"]["value"], "share"),
+        quantity(numbers["error_rate"]["value"], "share"),
     )
 
 

@@ -22,7 +22,7 @@ from netsim.report.html.figures_stages import attribution, way
 from netsim.report.html.request_path import ways
 from netsim.report.html.style import unbroken
 from netsim.report.html.svg import latency_svg
-from netsim.results.io import REPORT, load_result, write_texts
+from netsim.results.io import REPORT_FILE, load_result, write_texts
 from netsim.results.result import Result
 from netsim.scenario.schema.work import NO_LIMIT
 
@@ -60,7 +60,7 @@ def write_report(
     result = load_result(directory)
     source = Path(directory)
     folder = Path(out) if out is not None else source if source.is_dir() else source.parent
-    return write_texts(folder, {REPORT: render(result), PICTURE: latency_svg(result)})
+    return write_texts(folder, {REPORT_FILE: render(result), PICTURE: latency_svg(result)})
 
 
 def _figures(result: Result, charts: Iterable[str]) -> dict[str, dict[str, Any]]:

@@ -195,10 +195,12 @@ def _numbers(
     is what the change is for, or else a load. That more costs more is no harm done by a change."""
     told: dict[str, tuple[float, str]] = {}
     if "outcome" in state:
-        whole_s = state["whole_s"] if state["outcome"] == "recovered" else None
+        recovered_s = state["recovered_s"] if state["outcome"] == "recovered" else None
         ends = "never" if state["outcome"] == "never" else "not by the end"
         told["all running again"] = (
-            (math.inf, ends) if whole_s is None else (whole_s, f"after {duration(round(whole_s))}")
+            (math.inf, ends)
+            if recovered_s is None
+            else (recovered_s, f"after {duration(round(recovered_s))}")
         )
         if state["lost"] is not None:  # not known while it is not whole
             lost = round(state["lost"])
@@ -248,7 +250,7 @@ def _against_its_death(result: Result, row: Mapping[str, Any]) -> Advice:
 
 def _cost(row: Mapping[str, Any], replications: int, ends_s: float) -> str:
     lost = row["lost"] if "lost" in row else row.get("failed", 0) / replications
-    felt, whole = row["outage_s"]["value"], row["whole_s"]["value"]
+    felt, whole = row["outage_s"]["value"], row["recovered_s"]["value"]
     told = []
     waits = (row.get("cause") or {}).get("code") == "unserved" and not round(
         lost

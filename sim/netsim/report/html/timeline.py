@@ -19,12 +19,12 @@ FELT = "outage_s"
 #: The failover clock, in the order in which things happen.
 CLOCK = {
     "takeover_s": "the address of the entry has moved",
-    "exit_seen_s": "the managers know that the task ended",
+    "exit_detected_s": "the managers know that the task ended",
     "leader_elected_s": "the managers have a leader again",
     "node_down_s": "the managers give the node up",
     "gossip_removed_s": "no node sends there any more",
     "replaced_s": "as many replicas run as are wanted",
-    "whole_s": "all is whole again",
+    "recovered_s": "all is whole again",
     "node_back_s": "the node is ready again",
     FELT: "users feel it",
 }
@@ -189,7 +189,7 @@ def clock_chart(result: Result) -> Chart:
 
 
 def _clock_reading(result: Result) -> str:
-    whole = [(row["whole_s"]["value"], row) for row in result.data.get("failovers", [])]
+    whole = [(row["recovered_s"]["value"], row) for row in result.data.get("failovers", [])]
     known = [(seconds, row) for seconds, row in whole if seconds is not None]
     if not whole:
         return "There was no fault and no change."

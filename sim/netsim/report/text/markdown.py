@@ -38,7 +38,7 @@ def result_markdown(result: Result) -> str:
             else (workload["throughput_per_s"], "/s"),
             (latency["p50"], "s"),
             (latency["p99"], "s"),
-            (workload["error_share"], "share"),
+            (workload["error_rate"], "share"),
         )
         loads.append([name] + [with_interval(number, unit) for number, unit in cells])
     if loads:

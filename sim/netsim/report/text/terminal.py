@@ -151,7 +151,7 @@ def _failed(numbers: Mapping[str, Any]) -> str:
     told = ", ".join(
         [f"{cause} {n}" for cause, n in causes[:2]] + ([f"others {rest}"] if rest else [])
     )
-    return f"{quantity(numbers['error_share']['value'], 'share')} ({told})"
+    return f"{quantity(numbers['error_rate']['value'], 'share')} ({told})"
 
 
 def _with_rest(text: str, more: int) -> str:

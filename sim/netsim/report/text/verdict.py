@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from netsim.core.old_formatting import found_text, limit_text, quantity, requests, roughly
-from netsim.results.engine_diff import mended_later
+from netsim.results.docker_releases import mended_later
 from netsim.results.result import Result
 from netsim.scenario.overrides import as_text
 
@@ -58,7 +58,7 @@ MAX_EXPECTATIONS = 3
 
 #: What did not end well, by outcome, the worst first.
 _ENDINGS = {
-    "never": "never whole again",
+    "not_recovered": "never whole again",
     "degraded": "not as before",
     None: "not whole as the run ends",
 }
@@ -239,9 +239,9 @@ def _ended_well(rows: Sequence[Mapping[str, Any]]) -> Iterator[Line]:
     if len(rest) == 1:
         told, rest = [*told, *rest], []
     for row in told:
-        whole, cause = row["whole_s"]["value"], row.get("cause")
+        whole, cause = row["recovered_s"]["value"], row.get("cause")
         after = "" if whole is None else f" after {quantity(whole, 's')}"
-        each = row["whole_s"].get("samples") or ()
+        each = row["recovered_s"].get("samples") or ()
         if whole is not None and None in each:
             after += f", but in {each.count(None)} of {len(each)} replications not by the end"
         but = f", but {cause['text']}" if cause else ""
@@ -251,7 +251,7 @@ def _ended_well(rows: Sequence[Mapping[str, Any]]) -> Iterator[Line]:
         )
     if rest:
         slowest, other = (
-            max(row["whole_s"]["value"] or 0.0 for row in rest),
+            max(row["recovered_s"]["value"] or 0.0 for row in rest),
             "other " if told else "",
         )
         lost = _lost({"lost": sum(row.get("lost") or 0.0 for row in rest)})

@@ -8,7 +8,7 @@ import numpy as np
 
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.latency import bucket_of, quantile_ps
-from netsim.results.records.latency_components import PARTS
+from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.run_record import WorkloadRecord
 
 #: Time that no stage accounts for; there is none as long as splits sum to the latency.
@@ -29,6 +29,6 @@ def attribution(record: WorkloadRecord, q: float) -> dict[str, float] | None:
     if total <= 0:
         return {OTHER: latency_ps / PS_PER_S}
     scale = latency_ps / total / PS_PER_S
-    shares = {PARTS[k]: float(row[k]) * scale for k in np.flatnonzero(row)}
+    shares = {LATENCY_COMPONENTS[k]: float(row[k]) * scale for k in np.flatnonzero(row)}
     assert math.isclose(math.fsum(shares.values()), latency_ps / PS_PER_S, rel_tol=1e-9)
     return dict(sorted(shares.items()))

@@ -13,7 +13,7 @@ from netsim.network.path.stage import LinkSpec
 from netsim.results.records.run_record import RunRecord
 
 
-def credit_rows(model: Model, records: Sequence[RunRecord]) -> list[dict[str, Any]]:
+def compute_burst_credit(model: Model, records: Sequence[RunRecord]) -> list[dict[str, Any]]:
     """``credit`` of ``result.json``: each card direction with burst credit, the one with least left of it first.
 
     ``out``: replications in which somebody waited for credit; ``out_s``: when first, of those. ``lasts_s``: how long a

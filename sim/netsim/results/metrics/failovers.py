@@ -12,13 +12,13 @@ from netsim.core.old_formatting import quantity
 from netsim.core.stats.intervals import across, rounded
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.outage import outage_s
-from netsim.results.metrics.outcomes import Miss, became, lost, merged, misses
-from netsim.results.records.run_record import FAILOVER_TIMES, RunRecord
+from netsim.results.metrics.recovery import Miss, became, lost, merged, misses
+from netsim.results.records.run_record import FAILOVER_MILESTONES, RunRecord
 
 MAX_VIEWS = 100
 
 
-def failover_rows(records: Sequence[RunRecord]) -> list[dict[str, object]]:
+def compute_failover_metrics(records: Sequence[RunRecord]) -> list[dict[str, object]]:
     """``failovers`` of ``result.json``: one row per fault and operation, in order of time.
 
     A fault at random times is in the replications at different places: the rows are those of the first
@@ -29,7 +29,7 @@ def failover_rows(records: Sequence[RunRecord]) -> list[dict[str, object]]:
         with_it = [record for record in records if _has(record, k, first)]
         same = [record.failovers[k] for record in with_it]
         row: dict[str, object] = {"fault": first["fault"], "at_s": first["at_s"]}
-        for name in FAILOVER_TIMES:
+        for name in FAILOVER_MILESTONES:
             if name not in first:  # takeover_s, without a virtual address
                 continue
             samples = [_number(one.get(name)) for one in same]
@@ -88,12 +88,12 @@ def _felt(record: RunRecord, k: int) -> tuple[float | None, int, float | None]:
 
 
 HEADS = {
-    "exit_seen_s": "exit seen",
+    "exit_detected_s": "exit seen",
     "gossip_removed_s": "rows gone",
     "node_down_s": "node down",
     "leader_elected_s": "new leader",
     "replaced_s": "replaced",
-    "whole_s": "whole",
+    "recovered_s": "whole",
     "node_back_s": "node back",
     "takeover_s": "address moved",
 }
@@ -105,7 +105,7 @@ def failover_table(rows: Sequence[Mapping[str, Any]]) -> list[list[str]]:
     ends = [_end(row) for row in rows]
     shown = [
         name
-        for name in FAILOVER_TIMES
+        for name in FAILOVER_MILESTONES
         if name in ends or any(row.get(name, {}).get("value") is not None for row in rows)
     ]
     cells = [["event", "at", *(HEADS[name] for name in shown)]]
@@ -122,7 +122,7 @@ def _end(row: Mapping[str, Any]) -> str | None:
     return (
         "replaced_s"
         if row["outcome"] != "degraded" and None in _samples(row["replaced_s"])
-        else "whole_s"
+        else "recovered_s"
     )
 
 
@@ -158,7 +158,7 @@ def failover_numbers(records: Sequence[RunRecord]) -> dict[str, list[float | Non
     those faults in which it was reached in some replication.
     """
     numbers: dict[str, list[float | None]] = {}
-    for name in FAILOVER_TIMES:
+    for name in FAILOVER_MILESTONES:
         belongs = {
             f["fault"] for record in records for f in record.failovers if f.get(name) is not None
         }
@@ -173,7 +173,7 @@ def failover_misses(records: Sequence[RunRecord]) -> dict[str, list[list[Miss]]]
     """By metric, for each replication the events after which it should have come and did not."""
     return {
         name.removesuffix("_s"): [misses(record, name) for record in records]
-        for name in FAILOVER_TIMES
+        for name in FAILOVER_MILESTONES
     }
 
 

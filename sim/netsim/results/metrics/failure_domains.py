@@ -9,9 +9,9 @@ from typing import Any
 from netsim.core.stats.intervals import across
 from netsim.network.model.entities import Model, Node, card_station
 from netsim.network.model.fabric import DOWN, UP, WAN, port, racks, site_of
-from netsim.results.metrics.stations import StationNumbers
+from netsim.results.metrics.resources import StationNumbers
+from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
-from netsim.results.records.station_table import StationTable
 
 
 def place_rows(
@@ -26,7 +26,7 @@ def place_rows(
     tasks, places = dict.fromkeys(model.nodes, 0), list(_places(model))
     for task in model.tasks.values():
         tasks[task.node.name] += 1
-    busy = [StationTable.of(record.stations).busy_cores() for record in records] if places else []
+    busy = [ResourceTable.of(record.stations).busy_cores() for record in records] if places else []
     for kind, name, nodes in places:
         shared = [stations[one] for one in _links(model, kind, name, stations)]
         busiest = max(shared, key=lambda station: station.utilisation.value or 0.0, default=None)

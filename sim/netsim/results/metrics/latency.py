@@ -8,7 +8,7 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.histogram import middle
+from netsim.results.records.histogram import get_bucket_midpoint
 from netsim.results.records.run_record import WorkloadRecord
 
 Counts = npt.NDArray[np.integer]
@@ -26,7 +26,9 @@ def completed(record: WorkloadRecord) -> int:
     return int(record.histogram.sum())
 
 
-def mean_ps(record: WorkloadRecord, first: int = 0, end: int | None = None) -> float | None:
+def compute_mean_latency_ps(
+    record: WorkloadRecord, first: int = 0, end: int | None = None
+) -> float | None:
     """The exact mean latency of the requests that started in the slices [first, end); None without any."""
     count = int(record.histogram[first:end].sum())
     if not count:
@@ -50,9 +52,9 @@ def quantile_ps(record: WorkloadRecord, q: float) -> float | None:
         return None
     index = bucket_of(counts, q)
     total = math.fsum(record.parts[index])
-    return total / int(counts[index]) if total > 0 else middle(index)
+    return total / int(counts[index]) if total > 0 else get_bucket_midpoint(index)
 
 
 def quantile_of(counts: Counts, q: float) -> float | None:
     """The q-quantile of a histogram (ps): the middle of its bucket, at most 0.8 % off. None if it is empty."""
-    return middle(bucket_of(counts, q)) if counts.any() else None
+    return get_bucket_midpoint(bucket_of(counts, q)) if counts.any() else None

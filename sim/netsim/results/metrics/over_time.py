@@ -8,8 +8,8 @@ import numpy as np
 
 from netsim.core.stats.intervals import rounded
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.histogram import low
-from netsim.results.records.run_record import FATES, WorkloadRecord
+from netsim.results.records.histogram import get_bucket_start
+from netsim.results.records.run_record import REQUEST_OUTCOMES, WorkloadRecord
 
 #: A factor of two is drawn as at most this many steps: 9 % each, so that a report stays small.
 STEPS_PER_OCTAVE = 8
@@ -26,8 +26,8 @@ def latency_histogram(parts: Sequence[WorkloadRecord]) -> dict[str, list[float] 
         step[2] += int(np.asarray(counts)[index])
     bins = [steps[key] for key in sorted(steps)]
     return {
-        "low_s": [rounded(low(first) / PS_PER_S) or 0.0 for first, _, _ in bins],
-        "high_s": [rounded(low(last + 1) / PS_PER_S) or 0.0 for _, last, _ in bins],
+        "low_s": [rounded(get_bucket_start(first) / PS_PER_S) or 0.0 for first, _, _ in bins],
+        "high_s": [rounded(get_bucket_start(last + 1) / PS_PER_S) or 0.0 for _, last, _ in bins],
         "counts": [count for _, _, count in bins],
     }
 
@@ -41,5 +41,9 @@ def errors_over_time(parts: Sequence[WorkloadRecord]) -> dict[str, object]:
     """Failed requests of all replications by cause and by the slice of their start: ``slice_s`` and, for each cause
     that occurred, its ``counts``."""
     fates = sum((part.fates for part in parts), start=np.zeros_like(parts[0].fates))
-    causes = {FATES[k]: fates[:, k].tolist() for k in range(1, len(FATES)) if fates[:, k].any()}
+    causes = {
+        REQUEST_OUTCOMES[k]: fates[:, k].tolist()
+        for k in range(1, len(REQUEST_OUTCOMES))
+        if fates[:, k].any()
+    }
     return {"slice_s": parts[0].slice_ps / PS_PER_S, "counts": dict(sorted(causes.items()))}

@@ -7,7 +7,7 @@ from itertools import islice
 
 from netsim.core.stats.intervals import Estimate
 from netsim.network.model.entities import Model
-from netsim.results.metrics.stations import LIMITING, AllStations
+from netsim.results.metrics.resources import LIMITING, ResourceStatistics
 from netsim.results.metrics.workloads import WorkloadNumbers
 
 #: Digits of a sample: differences of a thousandth keep four of them.
@@ -17,7 +17,7 @@ Samples = dict[str, list[float | None]]
 
 
 def samples(
-    model: Model, workloads: Mapping[str, WorkloadNumbers], stations: AllStations, most: int
+    model: Model, workloads: Mapping[str, WorkloadNumbers], stations: ResourceStatistics, most: int
 ) -> Samples:
     """The numbers of each replication, in their order, by the path of the estimate that they belong to.
 
@@ -46,7 +46,9 @@ def _short(values: Sequence[float | None]) -> list[float | None]:
     return [None if x is None else float(f"{x:.{DIGITS}g}") for x in values]
 
 
-def unknown(workloads: Mapping[str, WorkloadNumbers], stations: AllStations) -> dict[str, str]:
+def unknown(
+    workloads: Mapping[str, WorkloadNumbers], stations: ResourceStatistics
+) -> dict[str, str]:
     """Why numbers, or their intervals, are null: a reason by path. Stations of the same reason count together."""
     reasons: dict[str, str] = {}
     for name, workload in workloads.items():

@@ -11,7 +11,7 @@ FELT: dict[str, tuple[str, str, bool]] = {
     "latency_s.p99": ("latency.p99", "s", True),
     "latency_s.p999": ("latency.p999", "s", True),
     "jitter_s": ("jitter", "s", True),
-    "error_share": ("errors", "share", True),
+    "error_rate": ("errors", "share", True),
     "outage_s": ("outage", "s", True),
     "throughput_per_s": ("throughput", "/s", False),
     "goodput_bps": ("goodput", "bit/s", False),

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from netsim.core.stats.mser import MIN_BATCHES, PER_BATCH, unsettled
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_duration
-from netsim.results.metrics.latency import mean_ps
+from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord, WorkloadRecord
 from netsim.scenario.schema.load import Load
 from netsim.scenario.schema.root import Scenario
@@ -53,5 +53,5 @@ def unsettled_ps(parts: Sequence[WorkloadRecord], until_ps: int) -> int:
             break
     else:
         return 0
-    series = [[mean_ps(part, a, b) or 0.0 for a, b in groups] for part in parts]
+    series = [[compute_mean_latency_ps(part, a, b) or 0.0 for a, b in groups] for part in parts]
     return unsettled(series) * size * width

@@ -12,11 +12,11 @@ from netsim.core.stats.intervals import ALONE, MIN_BATCHES, NOTHING, Estimate, a
 from netsim.core.stats.quantiles import min_for_value, quantile_levels
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.attribution import attribution
-from netsim.results.metrics.latency import completed, mean_ps, quantile_ps
+from netsim.results.metrics.latency import completed, compute_mean_latency_ps, quantile_ps
 from netsim.results.metrics.outage import outage_s
 from netsim.results.metrics.over_time import errors_over_time, latency_histogram
 from netsim.results.metrics.transfers import transfer_samples
-from netsim.results.records.run_record import FATES, RunRecord, WorkloadRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.scenario.schema.load import Load
 
 QUANTILES = {"p50": 0.5, "p90": 0.9, "p95": 0.95, "p99": 0.99, "p999": 0.999, "max": 1.0}
@@ -38,7 +38,7 @@ class WorkloadNumbers:
     offered_per_s: Estimate
     throughput_per_s: Estimate
     goodput_bps: Estimate
-    error_share: Estimate
+    error_rate: Estimate
     sent: int
     completed: int
     failed: int
@@ -62,7 +62,7 @@ class WorkloadNumbers:
             "offered_per_s": self.offered_per_s,
             "throughput_per_s": self.throughput_per_s,
             "goodput_bps": self.goodput_bps,
-            "error_share": self.error_share,
+            "error_rate": self.error_rate,
             "outage_s": self.outage_s,
             **{f"latency_s.{key}": estimate for key, estimate in self.latency_s.items()},
             **({} if self.jitter_s is None else {"jitter_s": self.jitter_s}),
@@ -79,7 +79,7 @@ class WorkloadNumbers:
             "completed": self.completed,
             "failed": self.failed,
             "errors": self.errors,
-            "error_share": self.error_share.to_dict(),
+            "error_rate": self.error_rate.to_dict(),
             "latency_s": {key: estimate.to_dict() for key, estimate in self.latency_s.items()},
             **({} if self.jitter_s is None else {"jitter_s": self.jitter_s.to_dict()}),
             **{key: estimate.to_dict() for key, estimate in self.transfer.items()},
@@ -98,7 +98,7 @@ class WorkloadNumbers:
         }
 
 
-def workload_numbers(
+def compute_workload_metrics(
     name: str, load: Load, records: Sequence[RunRecord], brief: bool = False
 ) -> WorkloadNumbers:
     """All numbers of the workload ``name``; ``records`` are complete replications of equal duration. ``brief``: without what drawings
@@ -119,10 +119,11 @@ def _numbers(
 ) -> WorkloadNumbers:
     seconds = duration_ps / PS_PER_S
     by_cause = sum(
-        (part.fates.sum(axis=0) for part in parts), start=np.zeros(len(FATES) + 1, np.int64)
+        (part.fates.sum(axis=0) for part in parts),
+        start=np.zeros(len(REQUEST_OUTCOMES) + 1, np.int64),
     )
-    errors = {FATES[k]: int(n) for k, n in enumerate(by_cause[:-1]) if k and n}
-    samples = workload_samples(parts, duration_ps)
+    errors = {REQUEST_OUTCOMES[k]: int(n) for k, n in enumerate(by_cause[:-1]) if k and n}
+    samples = compute_workload_samples(parts, duration_ps)
     latency = _latency(parts, duration_ps, samples)
     transfer = {} if load.bulk is None else transfer_samples(parts, load.start, duration_ps)
     samples |= transfer
@@ -135,7 +136,7 @@ def _numbers(
             samples["throughput_per_s"], parts, duration_ps, lambda p: p.ended[:, 0]
         ),
         goodput_bps=_rate(samples["goodput_bps"], parts, duration_ps, lambda p: p.ended[:, 2] * 8),
-        error_share=_error_share(parts, duration_ps, samples["error_share"]).within(0, 1),
+        error_rate=_error_share(parts, duration_ps, samples["error_rate"]).within(0, 1),
         sent=int(by_cause.sum()),
         completed=int(by_cause[0]),
         failed=int(by_cause[1:-1].sum()),
@@ -154,7 +155,7 @@ def _numbers(
     )
 
 
-def workload_samples(
+def compute_workload_samples(
     parts: Sequence[WorkloadRecord], duration_ps: int
 ) -> dict[str, list[float | None]]:
     """The number of each replication, by the name of its estimate."""
@@ -164,11 +165,11 @@ def workload_samples(
         "offered_per_s": [int(counts.sum()) / seconds for counts in fates],
         "throughput_per_s": [part.completed_in_period / seconds for part in parts],
         "goodput_bps": [part.goodput_bytes_in_period * 8 / seconds for part in parts],
-        "error_share": [_failed_share(part.fates) for part in parts],
+        "error_rate": [_failed_share(part.fates) for part in parts],
         "outage_s": [outage_s(part, duration_ps) for part in parts],
         "completed": [int(counts[0]) for counts in fates],
         "failed": [int(counts[1:-1].sum()) for counts in fates],
-        "latency_s.mean": [_seconds(mean_ps(part)) for part in parts],
+        "latency_s.mean": [_seconds(compute_mean_latency_ps(part)) for part in parts],
     }
     if any(part.jitters for part in parts):
         samples["jitter_s"] = [
@@ -210,7 +211,9 @@ def _latency(
     if alone is None:
         estimates = {"mean": across(samples["latency_s.mean"]).within(0)}
     else:
-        means = [_seconds(mean_ps(alone, group.start, group.stop)) for group in groups]
+        means = [
+            _seconds(compute_mean_latency_ps(alone, group.start, group.stop)) for group in groups
+        ]
         estimates = {"mean": batch_means(samples["latency_s.mean"][0], means).within(0)}
     for key, q in QUANTILES.items():
         values, least = samples[f"latency_s.{key}"], min_for_value(q)

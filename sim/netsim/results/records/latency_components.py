@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 from netsim.network.linux.host_profile import STAGES
 
-PARTS = (
+LATENCY_COMPONENTS = (
     *STAGES,
     "outside",
     "switch",
@@ -27,9 +27,9 @@ PARTS = (
     "queue:tcp_window",
     "queue:other",
 )
-PART = {name: number for number, name in enumerate(PARTS)}
-NS = len(PARTS)
+COMPONENT_INDEX = {name: number for number, name in enumerate(LATENCY_COMPONENTS)}
+COMPONENT_COUNT = len(LATENCY_COMPONENTS)
 #: Their columns: ``Part.QUEUE_CPU`` is that of "queue:cpu".
-Part = SimpleNamespace(
-    **{re.sub(r"\W", "_", name).upper(): number for name, number in PART.items()}
+LatencyComponent = SimpleNamespace(
+    **{re.sub(r"\W", "_", name).upper(): number for name, number in COMPONENT_INDEX.items()}
 )

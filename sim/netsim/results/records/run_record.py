@@ -13,10 +13,10 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.cause import Cause
-from netsim.results.records.latency_components import PARTS
+from netsim.results.records.latency_components import LATENCY_COMPONENTS
 
 #: Fate 0 is "completed"; the others are the error causes of ``result.json``.
-FATES = (
+REQUEST_OUTCOMES = (
     "completed",
     "refused",
     "reset",
@@ -35,15 +35,17 @@ FATES = (
     "rejected",
 )
 #: Their numbers: ``Fate.TIMEOUT``.
-Fate = SimpleNamespace(**{name.upper(): number for number, name in enumerate(FATES)})
+RequestOutcome = SimpleNamespace(
+    **{name.upper(): number for number, name in enumerate(REQUEST_OUTCOMES)}
+)
 #: What is told of each fault and operation: seconds after it.
-FAILOVER_TIMES = (
-    "exit_seen_s",
+FAILOVER_MILESTONES = (
+    "exit_detected_s",
     "gossip_removed_s",
     "node_down_s",
     "leader_elected_s",
     "replaced_s",
-    "whole_s",
+    "recovered_s",
     "node_back_s",
     "takeover_s",
 )
@@ -68,7 +70,7 @@ class RequestLog:
     def split(self) -> list[dict[str, int]]:
         """The time of each completed request by stage name (``queue:<kind>`` for waiting); it sums to finish - start."""
         return [
-            {PARTS[k]: int(row[k]) for k in np.flatnonzero(row)} if fate == 0 else {}
+            {LATENCY_COMPONENTS[k]: int(row[k]) for k in np.flatnonzero(row)} if fate == 0 else {}
             for fate, row in zip(self.fate.tolist(), self.parts, strict=True)
         ]
 
@@ -113,7 +115,7 @@ class WorkloadRecord:
 
 
 @dataclass(slots=True)
-class StationRecord:
+class ResourceRecord:
     """One station over the measured period. ``arrived`` = ``served`` + ``dropped`` + ``inside`` holds
     over the whole run, warm-up included; the other fields cover the measured period only."""
 
@@ -157,7 +159,7 @@ class QueueRecord:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class RecoveryOutcome:
     """What had become of a fault or an operation as a replication ended. ``state``: ``recovered``, ``never``, ``degraded`` (all runs
     that is to run, but the swarm can do less than before), or None: it was under way. ``missed``: numbers of the failover
     clock that should have come. ``stands``: whether nothing in the scenario would change it later."""
@@ -180,13 +182,13 @@ class RunRecord:
     visits: int
     slice_ps: int
     workloads: dict[str, WorkloadRecord]
-    stations: Mapping[str, StationRecord]
+    stations: Mapping[str, ResourceRecord]
     conntrack_peak: dict[str, int] = field(default_factory=dict)
     timeline: list[dict[str, object]] = field(default_factory=list)
     #: One row per fault and operation: ``fault``, ``at_s``, then seconds after it, None where that did not happen.
     failovers: list[dict[str, str | float | None]] = field(default_factory=list)
     #: What became of each of them.
-    outcomes: list[Outcome] = field(default_factory=list)
+    outcomes: list[RecoveryOutcome] = field(default_factory=list)
     #: For each of them: node -> seconds after which its own view had dropped all rows of what was gone, in order of time.
     views: list[dict[str, float]] = field(default_factory=list)
     #: Queues of messages, by name.

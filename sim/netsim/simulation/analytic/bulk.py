@@ -16,8 +16,13 @@ import numpy.typing as npt
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.results.records.latency_components import PART
-from netsim.results.records.run_record import FATES, RunRecord, StationRecord, WorkloadRecord
+from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.results.records.run_record import (
+    REQUEST_OUTCOMES,
+    ResourceRecord,
+    RunRecord,
+    WorkloadRecord,
+)
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic.bulk_flows import BulkFlow, opened
 from netsim.simulation.analytic.constants import constants
@@ -264,7 +269,7 @@ def workload_records(moved: Moved, names: Sequence[str], tally: Tally) -> dict[s
         number, k = names.index(flow.workload), sending.get(id(flow))
         end, fate = -1, -1
         if flow.fate is not None:
-            end, fate = flow.begun_ps, FATES.index(flow.fate)
+            end, fate = flow.begun_ps, REQUEST_OUTCOMES.index(flow.fate)
         elif k is not None:
             good[number] += round(float(moved.moved[-1, k] - moved.moved[0, k]))
             broken = moved.lives[k]
@@ -272,7 +277,7 @@ def workload_records(moved: Moved, names: Sequence[str], tally: Tally) -> dict[s
                 end, fate = round(moved.ends_s[k] * PS_PER_S), 0
                 done[number] += 1
             elif broken.ends_s * PS_PER_S < duration_ps:
-                end, fate = round(broken.ends_s * PS_PER_S), FATES.index(broken.fate)
+                end, fate = round(broken.ends_s * PS_PER_S), REQUEST_OUTCOMES.index(broken.fate)
         ended.append((end, fate))
     ends, fates = np.array(ended, np.int64).reshape(-1, 2).T
     begins = np.array([flow.asked_ps for flow in moved.flows], np.int64)
@@ -285,14 +290,14 @@ def workload_records(moved: Moved, names: Sequence[str], tally: Tally) -> dict[s
         ends >= 0,
         np.where(fates == 0, [flow.size_bytes for flow in moved.flows], 0),
     )
-    rows[:, W_ENDED + PART["queue:tcp_window"]] = np.where(fates == 0, ends - begins, 0)
+    rows[:, W_ENDED + COMPONENT_INDEX["queue:tcp_window"]] = np.where(fates == 0, ends - begins, 0)
     tally.add(rows)
     records = tally.records(done, good)
     return {flow.workload: records[flow.workload] for flow in moved.flows}
 
 
 def add_stations(
-    outcome: Moved, records: dict[str, StationRecord], cores: Mapping[str, int]
+    outcome: Moved, records: dict[str, ResourceRecord], cores: Mapping[str, int]
 ) -> None:
     """Busy time and bytes of bulk transfers onto station records; threads' time is shared equally by a node's cores."""
     busy = {
@@ -394,10 +399,10 @@ def world_of(
     return world, changing.changes
 
 
-def idle_stations(world: World) -> dict[str, StationRecord]:
+def idle_stations(world: World) -> dict[str, ResourceRecord]:
     """Records of all stations at which nothing has happened."""
     return {
-        name: StationRecord(name, station.kind, station.node, station.servers)
+        name: ResourceRecord(name, station.kind, station.node, station.servers)
         for name, station in world.stations.all.items()
     }
 

@@ -15,7 +15,7 @@ from netsim.core.jit.interpreted import Plain
 from netsim.core.time_units import PS_PER_S
 from netsim.network.path.reachability import Reach
 from netsim.network.path.stage import Context
-from netsim.results.records.run_record import FATES
+from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.simulation.dataplane.commands import ROWS, Change
 from netsim.simulation.dataplane.engine import DataPlane, advance_to
 from netsim.simulation.dataplane.handlers import bulk
@@ -150,9 +150,9 @@ class Opening:
             if not run.attempts[x].over:
                 flow = self._flow(run, x)
                 if flow.routes is None:
-                    flow.fate, flow.begun_ps = FATES[fate], run.now
+                    flow.fate, flow.begun_ps = REQUEST_OUTCOMES[fate], run.now
                 else:
-                    flow.broken, flow.ended_ps = FATES[fate], run.now
+                    flow.broken, flow.ended_ps = REQUEST_OUTCOMES[fate], run.now
             end_flow(run, x, fate)
 
         return noted

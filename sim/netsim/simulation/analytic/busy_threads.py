@@ -32,10 +32,10 @@ def beside(
     softirq_share: float,
     quantum_s: float,
     awake: float = 1.0,
-    whole_s: float = 0.0,
+    recovered_s: float = 0.0,
 ) -> Beside:
     """For ``rate`` works a second of ``mean_s`` with the mean ``slices_s2`` of the sum of their turns' squares, beside so many such
-    ``threads`` on ``cores``. ``awake``: the share of the works whose thread has slept before, the others go on; ``whole_s``: what of the mean is done in
+    ``threads`` on ``cores``. ``awake``: the share of the works whose thread has slept before, the others go on; ``recovered_s``: what of the mean is done in
     time slices after which the work goes on, and waits anew (``Wait.again_s``)."""
     stretch = 1 / (1 - min(softirq_share, MOST))
     load = rate * mean_s * stretch
@@ -51,7 +51,7 @@ def beside(
     residual_s = stretch * slices_s2 / (2 * mean_s)
     meet = busy ** (taken**known.computing_spread)
     fair = known.computing_fair + known.computing_varies * residual_s * awake / mean_s
-    away_s = min(1.0, fair) * each * max(0.0, mean_s * stretch - whole_s) / awake / (1 - meet)
+    away_s = min(1.0, fair) * each * max(0.0, mean_s * stretch - recovered_s) / awake / (1 - meet)
     served_s = meet * residual_s / (1 - meet)
     # Who waits does so for up to a turn of each, spread evenly; what is served before is as good as exponential.
     often = away_s / (turn_s / 2)

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.results.records.latency_components import PART
-from netsim.results.records.run_record import StationRecord
+from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.results.records.run_record import ResourceRecord
 from netsim.scenario.call_graph import Course
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import Distribution, Work
@@ -29,13 +29,13 @@ class Cores:
         self.scenario = scenario
         self.model = model
         self.probes = probes
-        self.known: dict[str, StationRecord] = {}
+        self.known: dict[str, ResourceRecord] = {}
         for probe in probes.values():
             self.known |= probe.stations
         for task in model.tasks.values():  # probes know the tasks of their workload
             pool = f"{task.name}/workers"
             if pool not in self.known:
-                self.known[pool] = StationRecord(
+                self.known[pool] = ResourceRecord(
                     pool, "workers", task.node.name, task.spec.work.workers
                 )
         self.quantum_s = {n.name: n.profile.quantum_ps / PS_PER_S for n in model.nodes.values()}
@@ -144,12 +144,12 @@ class Cores:
             quantum_s = self.quantum_s[task.node.name]
             if pool is not None and cores is not None and cores.seconds:
                 turns = self.turns(task.spec.work, quantum_s)
-                share, _, whole_s = parts.get(task.node.cpu_station, (0.0, 0.0, 0.0))
+                share, _, recovered_s = parts.get(task.node.cpu_station, (0.0, 0.0, 0.0))
                 share = min(1.0, share + pool.visits * turns.seconds / cores.seconds)
-                whole_s += (
+                recovered_s += (
                     pool.visits * float(turns.numbers @ turns.chances) * quantum_s / cores.visits
                 )
-                parts[task.node.cpu_station] = share, quantum_s, whole_s
+                parts[task.node.cpu_station] = share, quantum_s, recovered_s
         return parts
 
     def later_s(self, work: Work, quantum_s: float, first: Wait) -> float:
@@ -214,7 +214,7 @@ class Cores:
         work = sum(d.seconds for name, d in probe.demands.items() if name.endswith("/cpu"))
         if not work or not len(probe.parts):
             return 1.0
-        return min(1.0, float(probe.parts[:, PART["app.work"]].mean()) / PS_PER_S / work)
+        return min(1.0, float(probe.parts[:, COMPONENT_INDEX["app.work"]].mean()) / PS_PER_S / work)
 
     def awake(self, name: str, rates: Mapping[str, float]) -> float:
         """The share of visits of cores whose thread has slept before."""

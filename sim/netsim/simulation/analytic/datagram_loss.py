@@ -16,7 +16,7 @@ import numpy as np
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.udp import has_to_fit, holds, truesize_bytes
 from netsim.network.model.entities import Model, Task
-from netsim.results.records.run_record import FATES
+from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.scenario.call_graph import written_calls
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic.buffers import buffered
@@ -28,10 +28,10 @@ if TYPE_CHECKING:
     from netsim.simulation.analytic.solve import State
 
 FATE = {
-    "workers": FATES.index("buffer_full"),
-    "nic_rx": FATES.index("ring_full"),
-    "nic_tx": FATES.index("queue_full"),
-    "switch": FATES.index("queue_full"),
+    "workers": REQUEST_OUTCOMES.index("buffer_full"),
+    "nic_rx": REQUEST_OUTCOMES.index("ring_full"),
+    "nic_tx": REQUEST_OUTCOMES.index("queue_full"),
+    "switch": REQUEST_OUTCOMES.index("queue_full"),
 }
 #: Squared coefficient of variation of the gaps between arrivals, by kind.
 EVEN = {"constant": 0.0, "poisson": 1.0}

@@ -17,8 +17,8 @@ import numpy.typing as npt
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.tcp import tcp_table
 from netsim.network.model.entities import Model
-from netsim.results.records.latency_components import PART
-from netsim.results.records.run_record import RequestLog, RunRecord, StationRecord
+from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.results.records.run_record import RequestLog, ResourceRecord, RunRecord
 from netsim.scenario.call_graph import asked_of, publishers, written_calls
 from netsim.scenario.schema.load import Arrivals
 from netsim.scenario.schema.root import Scenario
@@ -55,8 +55,8 @@ MAX_REST_PS = (
 MAX_DOUBLINGS = 8
 #: Waits that a probe may have seen by accident; the formulas give them anew.
 WAITS = tuple(
-    PART[name]
-    for name in PART
+    COMPONENT_INDEX[name]
+    for name in COMPONENT_INDEX
     if name
     in (
         "queue:cpu",
@@ -117,7 +117,7 @@ class Probe:
     demands: dict[str, Demand]
     wire_bytes: dict[str, float]
     visits: float
-    stations: dict[str, StationRecord]
+    stations: dict[str, ResourceRecord]
     fates: dict[int, int] = field(default_factory=dict)
     passes: dict[str, npt.NDArray[np.int64]] = field(default_factory=dict)
     cores: dict[str, str] = field(default_factory=dict)
@@ -373,7 +373,7 @@ def _told(name: str, world: World, seen: Watch, record: RunRecord) -> Probe:
 
 
 def _demands(
-    stations: dict[str, StationRecord],
+    stations: dict[str, ResourceRecord],
     seen: Watch,
     met: dict[str, int],
     count: int,

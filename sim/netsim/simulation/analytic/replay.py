@@ -17,7 +17,7 @@ import numpy.typing as npt
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.results.records.latency_components import NS, PART
+from netsim.results.records.latency_components import COMPONENT_COUNT, COMPONENT_INDEX
 from netsim.scenario.schema.load import Arrivals, Load
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import Connection
@@ -38,7 +38,7 @@ MAX_TAIL_PS = 30 * PS_PER_S
 MAX_CYCLE_PS = 60 * PS_PER_S
 NEAR = 10  # neighbours in time among which a request finds its like, where not all are replayed
 #: Parts of a request's time that only somebody has who met trouble.
-TROUBLE = [PART["retry"], PART["syn.retry"], PART["dns.retry"]]
+TROUBLE = [COMPONENT_INDEX["retry"], COMPONENT_INDEX["syn.retry"], COMPONENT_INDEX["dns.retry"]]
 TASKS = frozenset(
     {What.TASK_LISTENS, What.TASK_TERMS, What.TASK_GONE, What.SANDBOX_GONE, What.TASK_AGAIN}
 )
@@ -258,6 +258,6 @@ def _known(change: Change, model: Model) -> bool:
 def _met(rows: Ints, share: float, first_ps: int, wrong: Sequence[Span]) -> Met:
     rows = rows[rows[:, E_START] >= first_ps]
     rows = rows[np.argsort(rows[:, E_START], kind="stable")]
-    parts = rows[:, W_ENDED : W_ENDED + NS]
+    parts = rows[:, W_ENDED : W_ENDED + COMPONENT_COUNT]
     bad = (rows[:, E_FATE] != 0) | (rows[:, E_TRIES] > 1) | (parts[:, TROUBLE].sum(axis=1) > 0)
     return Met(share, rows, bad | inside(rows[:, E_START], wrong))

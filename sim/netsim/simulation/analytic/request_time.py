@@ -10,7 +10,7 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.latency_components import PART
+from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.scenario.call_graph import Served, party_of, served
 from netsim.scenario.schema.work import Call
 from netsim.simulation.analytic.datagram_loss import FATE
@@ -60,14 +60,14 @@ class Sampler:
                 # Who waits in a closed loop finds a number ahead that hardly varies: a sum of so many departures.
                 ahead = max(1.0, state.rates[self.workload] * mean_s)
             each = rng.gamma(ahead, mean_s / ahead, count)
-            parts[:, PART["queue:connection"]] += waits * each * PS_PER_S
+            parts[:, COMPONENT_INDEX["queue:connection"]] += waits * each * PS_PER_S
         for kind, names in self.kinds.items():
             waited = self._waits(names, state, rng, count) + self._standing(names, state, rows)
-            parts[:, PART[QUEUE[kind]]] += waited * PS_PER_S
+            parts[:, COMPONENT_INDEX[QUEUE[kind]]] += waited * PS_PER_S
         return parts
 
     def fates(self, state: State, rng: np.random.Generator, rows: Rows) -> Rows:
-        """What becomes of datagrams that go like these of the probe: `netsim.results.records.run_record.FATES` by number."""
+        """What becomes of datagrams that go like these of the probe: `netsim.results.records.run_record.REQUEST_OUTCOMES` by number."""
         codes = np.zeros(len(rows), np.int64)
         if not state.lost:
             return codes
@@ -103,10 +103,12 @@ class Sampler:
         level = Tree(self, groups, state, None).draw(target, 1, load.route)
         for column, times, mean in zip(("app.work", "app.wait"), drawn, level, strict=False):
             if mean[0]:
-                parts[:, PART[column]] = times * (parts[:, PART[column]].mean() / mean[0])
+                parts[:, COMPONENT_INDEX[column]] = times * (
+                    parts[:, COMPONENT_INDEX[column]].mean() / mean[0]
+                )
         slower_s = self.stations.slower_s(state, self.workload) if state.slower else 0.0
-        parts[:, PART["queue:cpu"]] += (drawn[2] + slower_s) * PS_PER_S
-        parts[:, PART["queue:workers"]] += drawn[3] * PS_PER_S
+        parts[:, COMPONENT_INDEX["queue:cpu"]] += (drawn[2] + slower_s) * PS_PER_S
+        parts[:, COMPONENT_INDEX["queue:workers"]] += drawn[3] * PS_PER_S
 
     def _standing(self, names: list[str], state: State, rows: Rows) -> Floats:
         """What everybody waits at links behind a queue that others keep standing, as often as a request of the probe passed them: some

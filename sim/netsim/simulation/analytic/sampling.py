@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.latency_components import PART
-from netsim.results.records.run_record import FATES, WorkloadRecord
+from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.results.records.run_record import REQUEST_OUTCOMES, WorkloadRecord
 from netsim.simulation.analytic.constants import constants
 from netsim.simulation.analytic.queues import Floats
 from netsim.simulation.analytic.replay import Ints, inside
@@ -30,8 +30,12 @@ from netsim.simulation.dataplane.request_stats import (
 if TYPE_CHECKING:
     from netsim.simulation.analytic.simulate import Flow, Period
 
-TIMEOUT = FATES.index("timeout")
-SERVED = [PART["app.work"], PART["app.wait"], PART["queue:workers"]]
+TIMEOUT = REQUEST_OUTCOMES.index("timeout")
+SERVED = [
+    COMPONENT_INDEX["app.work"],
+    COMPONENT_INDEX["app.wait"],
+    COMPONENT_INDEX["queue:workers"],
+]
 PAIRS = 1_000  # of datagrams of one socket, drawn for each time slice
 
 
@@ -120,7 +124,9 @@ class Drawing:
         like = sampler.rows(rng, count)
         parts = sampler.draw(period.state, rng, like)
         before, after = period.behind_s
-        parts[:, PART[period.where]] += np.maximum(before + (after - before) * place, 0) * PS_PER_S
+        parts[:, COMPONENT_INDEX[period.where]] += (
+            np.maximum(before + (after - before) * place, 0) * PS_PER_S
+        )
         fate, tries = np.zeros(count, np.int64), np.ones(count, np.int64)
         if load.timeout is not None:
             self._time_out(period, sampler, parts, fate, tries)
@@ -168,14 +174,14 @@ class Drawing:
                 break
             tries[late] += 1
             parts[late] = sampler.draw(period.state, rng, sampler.rows(rng, len(late)))
-            parts[late, PART[period.where]] += max(period.behind_s) * PS_PER_S
+            parts[late, COMPONENT_INDEX[period.where]] += max(period.behind_s) * PS_PER_S
             good = parts[late].sum(axis=1) <= load.timeout
             fate[late[good]] = 0
             late = late[~good]
-        parts[:, PART["retry"]] += lost
+        parts[:, COMPONENT_INDEX["retry"]] += lost
         failed = fate != 0
         parts[failed] = 0
-        parts[failed, PART["retry"]] = lost[failed]
+        parts[failed, COMPONENT_INDEX["retry"]] = lost[failed]
 
     def _jitter(self, period: Period, sampler: Sampler, count: int) -> None:
         """Two datagrams in a row of one socket go the same way. What they wait on it has nothing to do with each other, but for the

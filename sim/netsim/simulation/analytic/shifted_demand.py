@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import OUTSIDE, Node
-from netsim.results.records.run_record import StationRecord
+from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.analytic.constants import constants
 from netsim.simulation.analytic.probe import Demand, Probe
 from netsim.simulation.analytic.shares import Cell, Sharing
@@ -39,13 +39,13 @@ def weights(sharing: Sharing, cell: Cell) -> dict[str, tuple[float, float]]:
     return places
 
 
-def node_of(name: str, known: Mapping[str, StationRecord]) -> str:
+def node_of(name: str, known: Mapping[str, ResourceRecord]) -> str:
     """The node of a station, or of the cores of one."""
     return name.removesuffix("/cpu") if name.endswith("/cpu") else known[name].node
 
 
 def moved(
-    probe: Probe, known: Mapping[str, StationRecord], sharing: Sharing, first: Cell, now: Cell
+    probe: Probe, known: Mapping[str, ResourceRecord], sharing: Sharing, first: Cell, now: Cell
 ) -> Probe:
     """The probe's demands, and bytes on the wire, as the shares are ``now`` and were ``first``."""
     old, new = weights(sharing, first), weights(sharing, now)

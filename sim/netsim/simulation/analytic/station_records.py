@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.histogram import bucket
-from netsim.results.records.run_record import StationRecord
+from netsim.results.records.histogram import get_bucket_index
+from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.analytic.queues import NONE, Floats, Wait
 from netsim.simulation.analytic.solve import Stations
 
@@ -19,7 +19,7 @@ LEVELS = 200  # points at which the exponential wait of those who wait is counte
 LEAST = 20  # and in each, at the least
 
 
-def station_records(stations: Stations, periods: Sequence[Period]) -> dict[str, StationRecord]:
+def station_records(stations: Stations, periods: Sequence[Period]) -> dict[str, ResourceRecord]:
     """Every station over the measured period; threads' time is shared equally by a node's cores."""
     alike: dict[int, list[Period]] = {}
     for period in periods:
@@ -27,9 +27,9 @@ def station_records(stations: Stations, periods: Sequence[Period]) -> dict[str, 
     shares = {id(period.stations): period.stations for period in periods}
     met = {key: _met(share) for key, share in shares.items()}
     lasting = {key: sum(period.seconds for period in members) for key, members in alike.items()}
-    records: dict[str, StationRecord] = {}
+    records: dict[str, ResourceRecord] = {}
     for name, old in stations.known.items():
-        record = records[name] = StationRecord(name, old.kind, old.node, old.servers)
+        record = records[name] = ResourceRecord(name, old.kind, old.node, old.servers)
         key = f"{old.node}/cpu" if old.kind == "cpu" else name
         record.busy_by_slice_ps = [_busy_ps(record, key, period) for period in periods]
         record.busy_ps = sum(record.busy_by_slice_ps)
@@ -76,7 +76,7 @@ def _met(stations: Stations) -> tuple[Shares, Shares]:
     return visits, sent
 
 
-def _busy_ps(record: StationRecord, key: str, period: Period) -> int:
+def _busy_ps(record: ResourceRecord, key: str, period: Period) -> int:
     state = period.state
     if key not in state.busy and key not in state.computing:
         return 0
@@ -84,7 +84,7 @@ def _busy_ps(record: StationRecord, key: str, period: Period) -> int:
     return round(min(1.0, busy) * (period.end_ps - period.start_ps) * record.servers)
 
 
-def _count_waits(record: StationRecord, wait: Wait, count: int, levels: int) -> None:
+def _count_waits(record: ResourceRecord, wait: Wait, count: int, levels: int) -> None:
     if not count:
         return
     record.waits += count
@@ -95,15 +95,17 @@ def _count_waits(record: StationRecord, wait: Wait, count: int, levels: int) -> 
     points = min(levels, waiting)
     for k in range(points):
         many = (k + 1) * waiting // points - k * waiting // points
-        index = bucket(round((wait.fixed_s - math.log(1 - (k + 0.5) / points) * each) * PS_PER_S))
+        index = get_bucket_index(
+            round((wait.fixed_s - math.log(1 - (k + 0.5) / points) * each) * PS_PER_S)
+        )
         record.wait_histogram[index] = record.wait_histogram.get(index, 0) + many
 
 
-def _count_levels(record: StationRecord, waits_s: Floats, count: int) -> None:
+def _count_levels(record: ResourceRecord, waits_s: Floats, count: int) -> None:
     """Waits of which quantiles are known."""
     record.waits += count
     record.wait_sum_ps += round(count * float(waits_s.mean()) * PS_PER_S)
     for k, wait_s in enumerate(waits_s.tolist()):
         many = (k + 1) * count // len(waits_s) - k * count // len(waits_s)
-        index = bucket(round(wait_s * PS_PER_S))
+        index = get_bucket_index(round(wait_s * PS_PER_S))
         record.wait_histogram[index] = record.wait_histogram.get(index, 0) + many

@@ -79,7 +79,7 @@ class FailoverClock:
         """The managers know of a task's end."""
         for mark in self.marks:
             if task in mark.tasks and not mark.struck:
-                mark.note("exit_seen_s", self.swarm.env.now)
+                mark.note("exit_detected_s", self.swarm.env.now)
                 mark.missed = True
 
     def node_down(self, node: int) -> None:
@@ -180,7 +180,7 @@ class FailoverClock:
             if (
                 mark.refused
                 or mark.waits
-                or "whole_s" in mark.times_s
+                or "recovered_s" in mark.times_s
                 or (mark.counts and "replaced_s" not in mark.times_s)
             ):
                 continue
@@ -190,9 +190,9 @@ class FailoverClock:
                 and (not mark.led or "leader_elected_s" in mark.times_s)
                 and self.swarm.views_agree()
             ):
-                mark.note("whole_s", self.swarm.env.now)
+                mark.note("recovered_s", self.swarm.env.now)
 
     @property
     def open(self) -> bool:
         """Whether some mark waits to be whole."""
-        return any("whole_s" not in mark.times_s and not mark.refused for mark in self.marks)
+        return any("recovered_s" not in mark.times_s and not mark.refused for mark in self.marks)

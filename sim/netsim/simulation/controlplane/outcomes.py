@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.run_record import Outcome
+from netsim.results.records.run_record import RecoveryOutcome
 from netsim.simulation.controlplane.failover_timeline import Mark
 from netsim.simulation.controlplane.managers.store import ServiceRow, State
 
@@ -19,13 +19,13 @@ STANDING = ("no_majority", "no_suitable_node", "no_room", "no_address", "port_ta
 MAX_NAMED = 2
 
 
-def outcomes(swarm: Swarm) -> list[Outcome]:
+def outcomes(swarm: Swarm) -> list[RecoveryOutcome]:
     """One for each mark of the failover clock, as things stand now."""
     still = _still(swarm)
     return [_outcome(swarm, mark, still) for mark in swarm.clock.marks]
 
 
-def _outcome(swarm: Swarm, mark: Mark, still: bool) -> Outcome:
+def _outcome(swarm: Swarm, mark: Mark, still: bool) -> RecoveryOutcome:
     lacking = [
         name
         for name in mark.counts
@@ -33,10 +33,10 @@ def _outcome(swarm: Swarm, mark: Mark, still: bool) -> Outcome:
     ]
     missed = {*_missed(swarm, mark), *(["replaced_s"] if lacking else [])}
     state, cause = _state(swarm, mark, lacking, "leader_elected_s" in missed)
-    if state != "recovered" and "whole_s" not in mark.times_s:
-        missed.add("whole_s")
+    if state != "recovered" and "recovered_s" not in mark.times_s:
+        missed.add("recovered_s")
     stands = still and cause is not None and cause.code in STANDING
-    return Outcome(state, cause, frozenset(missed), stands)
+    return RecoveryOutcome(state, cause, frozenset(missed), stands)
 
 
 def _state(
@@ -45,7 +45,7 @@ def _state(
     """The state of an `Outcome` and its cause. ``lacking``: services that are not complete."""
     cause = mark.cause if mark.refused else _why(swarm, mark, lacking)
     if mark.refused or cause is not None:
-        return "never", cause
+        return "not_recovered", cause
     lost = swarm.obstacles.no_majority()
     if lacking or (leaderless and lost is None):
         what = (
@@ -159,7 +159,7 @@ def _serving(swarm: Swarm, service: ServiceRow) -> Iterator[int]:
 def _missed(swarm: Swarm, mark: Mark) -> Iterator[str]:
     """Numbers of the failover clock that should have come, those of replacements apart."""
     due = {
-        "exit_seen_s": bool(mark.tasks) and not mark.struck,
+        "exit_detected_s": bool(mark.tasks) and not mark.struck,
         "node_down_s": _away(swarm, mark.struck),
         "gossip_removed_s": _away(swarm, mark.struck - swarm.apart),
         "leader_elected_s": mark.led and swarm.raft.acting is None,

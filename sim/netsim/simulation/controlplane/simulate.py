@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from netsim.network.model.entities import Model
-from netsim.results.records.run_record import FAILOVER_TIMES, RunRecord
+from netsim.results.records.run_record import FAILOVER_MILESTONES, RunRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.cpu_feedback import Use
 from netsim.simulation.controlplane.faults.injection import FaultInjector
@@ -57,7 +57,9 @@ def simulate(
 
 def failovers(swarm: Swarm) -> list[dict[str, str | float | None]]:
     """The failover clock up to now: a row for each fault and operation."""
-    numbers = [name for name in FAILOVER_TIMES if name != "takeover_s" or swarm.vrrp is not None]
+    numbers = [
+        name for name in FAILOVER_MILESTONES if name != "takeover_s" or swarm.vrrp is not None
+    ]
     return [
         {"fault": mark.text, "at_s": mark.at / 10**12, **{n: mark.times_s.get(n) for n in numbers}}
         for mark in swarm.clock.marks

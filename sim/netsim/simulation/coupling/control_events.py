@@ -10,8 +10,8 @@ import numpy as np
 
 from netsim.network.build import Later, with_later
 from netsim.network.model.entities import DEFAULT_BRIDGE, Model
-from netsim.results.records.run_record import Outcome, RunRecord
-from netsim.results.records.station_table import StationTable
+from netsim.results.records.resource_table import ResourceTable
+from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.agents.memory import Process
 from netsim.simulation.controlplane.cpu_feedback import MAX_USES, Observer, Use
@@ -44,7 +44,7 @@ class Managed:
     changes: list[Change]
     timeline: list[dict[str, object]]
     failovers: list[dict[str, str | float | None]]
-    outcomes: list[Outcome]
+    outcomes: list[RecoveryOutcome]
     views: list[dict[str, float]]
     services: dict[str, dict[str, float | None]]
     pulls: Pulls | None = None
@@ -61,7 +61,7 @@ class Managed:
             outcomes=self.outcomes,
             views=self.views,
             services=self.services,
-            stations=StationTable.of(record.stations).without(later),
+            stations=ResourceTable.of(record.stations).without(later),
         )
 
 

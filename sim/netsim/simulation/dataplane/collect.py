@@ -6,9 +6,9 @@ import numpy as np
 
 from netsim.core.jit.records import rows_of
 from netsim.network.linux.shaping import MILLION, credit_now
-from netsim.results.records.histogram import BUCKETS
+from netsim.results.records.histogram import BUCKET_COUNT
+from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
 from netsim.results.records.run_record import QueueRecord, RunRecord, WorkloadRecord
-from netsim.results.records.station_table import COUNTS, StationTable
 from netsim.scenario.call_graph import routes_of
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.meters import close_books
@@ -62,7 +62,7 @@ def queue_records(memory: Memory) -> dict[str, QueueRecord]:
     return records
 
 
-def station_records(memory: Memory) -> StationTable:
+def station_records(memory: Memory) -> ResourceTable:
     """Close the books at the present time: every station's counters."""
     run, stations, count = (
         memory.run,
@@ -84,11 +84,11 @@ def station_records(memory: Memory) -> StationTable:
         "bytes_sent": rows["bytes"],
         "at_once": rows["waits"] - np.bincount(waits[:, 0], waits[:, 2], count).astype(np.int64),
     }
-    return StationTable(
+    return ResourceTable(
         list(memory.world.stations.all),
         [one.kind for one in stations],
         [one.node for one in stations],
-        np.array([counts[name] for name in COUNTS], np.int64),
+        np.array([counts[name] for name in RESOURCE_COUNTERS], np.int64),
         rows_of(memory.M, run.slices_busy, 0, count * run.slices).reshape(count, -1).copy(),
         np.ones(count, np.bool_),
         waits,
@@ -99,7 +99,7 @@ def station_records(memory: Memory) -> StationTable:
 def _waits(memory: Memory) -> Ints:
     """Station, bucket and how often somebody waited so long there: the histograms, of which nearly all is empty."""
     some = np.flatnonzero(memory.table("stations", tables.Station)["waited"])
-    waits, histograms = [np.zeros((0, 3), np.int64)], memory.histograms.reshape(-1, BUCKETS)
+    waits, histograms = [np.zeros((0, 3), np.int64)], memory.histograms.reshape(-1, BUCKET_COUNT)
     for first in range(0, len(some), AT_A_TIME):
         numbers = some[first : first + AT_A_TIME]
         counts = histograms[numbers]

@@ -15,7 +15,7 @@ from netsim.network.linux.gro import poll_packets
 from netsim.network.linux.qdisc import card_units
 from netsim.network.model.entities import OUTSIDE
 from netsim.network.path.dns import dns_table
-from netsim.results.records.histogram import BUCKETS
+from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.scenario.call_graph import deepest
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import Holder
@@ -98,7 +98,7 @@ class Memory:
         }
         self.max_known = max(FIRST_KNOWN, KNOWN_OF_NODE << len(world.model.nodes).bit_length())
         self.histograms: npt.NDArray[np.int32] = np.zeros(
-            len(builder.stations.rows) * BUCKETS, np.int32
+            len(builder.stations.rows) * BUCKET_COUNT, np.int32
         )
         world.state.table.room(2 * self.room)
         self.laid: dict[str, int] = {}  # numbers of each table that are in memory,
@@ -289,7 +289,7 @@ class Memory:
         self.max_ended = max(self.max_ended, ENDED_ROWS + self.room)
         if len(builder.floats) > len(self.floats):
             self.floats = np.concatenate([self.floats, builder.floats[len(self.floats) :]])
-        if more := len(builder.stations.rows) * BUCKETS - len(self.histograms):
+        if more := len(builder.stations.rows) * BUCKET_COUNT - len(self.histograms):
             self.histograms = np.concatenate([self.histograms, np.zeros(more, np.int32)])
         self._lay_out()
         for table, row, fields in builder.changes:

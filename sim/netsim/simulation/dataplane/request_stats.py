@@ -14,9 +14,9 @@ from numpy.typing import ArrayLike
 
 from netsim.core.jit.compiled import entry
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.histogram import BUCKETS, bucket
-from netsim.results.records.latency_components import NS
-from netsim.results.records.run_record import FATES, RequestLog, WorkloadRecord
+from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
+from netsim.results.records.latency_components import COMPONENT_COUNT
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, WorkloadRecord
 
 MAX_SLICES = 64
 OUTAGE_PS = PS_PER_S // 10
@@ -25,7 +25,7 @@ MAX_OUTAGE_BUCKETS = 65_536
 #: Columns of an ended request; fate and finish are -1 for one that is still in flight when the run ends.
 E_WL, E_SERIAL, E_START, E_FINISH, E_FATE, E_TRIES, E_BYTES = range(7)
 W_ENDED = 7
-W_ROW = W_ENDED + NS
+W_ROW = W_ENDED + COMPONENT_COUNT
 
 Ints = npt.NDArray[np.int64]
 
@@ -73,11 +73,11 @@ class Tally:
         self.duration_ps = duration_ps
         self.slice_ps, self.outage_ps = slice_ps(duration_ps), outage_bucket_ps(duration_ps)
         count, slices = len(self.names), -(-duration_ps // self.slice_ps)
-        self.fates = np.zeros((count, slices, len(FATES) + 1), np.int64)
+        self.fates = np.zeros((count, slices, len(REQUEST_OUTCOMES) + 1), np.int64)
         self.ended = np.zeros((count, slices, 3), np.int64)
         self.latency = np.zeros((count, slices, 3), np.int64)
-        self.histogram = np.zeros((count, slices, BUCKETS), np.int32)
-        self.parts = np.zeros((count, BUCKETS, NS), np.float64)
+        self.histogram = np.zeros((count, slices, BUCKET_COUNT), np.int32)
+        self.parts = np.zeros((count, BUCKET_COUNT, COMPONENT_COUNT), np.float64)
         self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 2), np.int64)
         self.kept: list[Ints] | None = [] if keep else None
 
@@ -177,7 +177,7 @@ def tally(requests, duration, width, outage_width, fates, ended, latency, histog
         latency[w, s, 0] += latency[w, s, 1] // 1_000_000_000_000
         latency[w, s, 1] %= 1_000_000_000_000
         latency[w, s, 2] = max(latency[w, s, 2], took)
-        b = bucket(took)
+        b = get_bucket_index(took)
         histogram[w, s, b] += 1
-        for k in range(NS):
+        for k in range(COMPONENT_COUNT):
             parts[w, b, k] += requests[i, W_ENDED + k]

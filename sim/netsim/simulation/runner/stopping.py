@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from netsim.core.stats.intervals import rounded
 from netsim.core.stats.sequential import FIRST, next_total, widest
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.workloads import workload_samples
+from netsim.results.metrics.workloads import compute_workload_samples
 
 if TYPE_CHECKING:
     from netsim.results.records.run_record import RunRecord
@@ -117,7 +117,7 @@ def rounds(
 def _measured(scenario: Scenario, records: Sequence[RunRecord]) -> dict[str, list[float | None]]:
     samples_by_key = {}
     for name, load in scenario.load.items():
-        samples = workload_samples(
+        samples = compute_workload_samples(
             [record.workloads[name] for record in records], records[0].duration_ps
         )
         for key in ABOUT if load.bulk is None else ABOUT_BULK:

@@ -9,7 +9,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.network.limits import audit
-from netsim.results.records.run_record import FATES, RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.controlplane.outcomes import outcomes
 from netsim.simulation.controlplane.simulate import build, simulate
@@ -92,7 +92,7 @@ operations: [{at: 30s, connect: {late: shop}}]"""
         lines = [(line["what"], line["who"]) for line in record.timeline]
         assert ("refused", "connect late") in lines
         assert not {"connected", "node down"} & {what for what, _ in lines}
-        assert record.failovers[2]["whole_s"] is None
+        assert record.failovers[2]["recovered_s"] is None
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -127,7 +127,7 @@ def test_the_first_packets_to_a_new_address_wait_for_its_lookup(tmp_path: Path, 
     model = build_model(scenario)
     log = loaded(DataPlane, scenario, model, seed, 0, keep_requests=True).workloads["users"].log
     start, took = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e12
-    fates = [FATES[int(fate)] for fate in log.fate]
+    fates = [REQUEST_OUTCOMES[int(fate)] for fate in log.fate]
     early = [fate for fate, at in zip(fates, start, strict=True) if at < 1.9]
     assert early
     assert all(fate != "completed" for fate in early)
@@ -212,7 +212,7 @@ operations: [{at: 40s, connect: {late: shop}}]"""
     ]
     heard = [change.times_ps[world.underlay.index[f"host-{k}"]] / S for k in (1, 2, 3, 4)]
     assert heard == pytest.approx([50, 40.25, 50, 50], abs=0.05)
-    assert world.clock.marks[-1].times_s["whole_s"] == pytest.approx(
+    assert world.clock.marks[-1].times_s["recovered_s"] == pytest.approx(
         10, abs=0.3
     )  # not before all have heard it
 
@@ -272,7 +272,7 @@ def test_a_dead_hosts_containers_keep_name_and_address(tmp_path: Path) -> None:
     world.env.run(until=75 * S)
     (found,) = outcomes(world)
     assert found.cause.code == "endpoints_stay"
-    assert {"gossip_removed_s", "whole_s"} <= found.missed
+    assert {"gossip_removed_s", "recovered_s"} <= found.missed
 
 
 def test_after_a_power_cut_an_overlays_container_stays_exited(tmp_path: Path) -> None:

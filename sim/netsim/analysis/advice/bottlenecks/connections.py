@@ -12,7 +12,7 @@ from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE, TARGET
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_duration
 from netsim.network.limits.connections import client_ports, tracked, translated
-from netsim.results.records.latency_components import PART
+from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.scenario.call_graph import made_per_request, party_of, written_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import values_along
@@ -52,7 +52,9 @@ def pools_of_clients(trial: Trial) -> Iterator[Suspect]:
             counted = record.workloads[name]
             seconds, rest = (int(x) for x in counted.latency[:, :2].sum(axis=0))
             held_ps += (
-                seconds * PS_PER_S + rest - float(counted.parts[:, PART["queue:connection"]].sum())
+                seconds * PS_PER_S
+                + rest
+                - float(counted.parts[:, COMPONENT_INDEX["queue:connection"]].sum())
             )
             held_ps += int(counted.fates[:, 1:-1].sum()) * (
                 load.timeout or 0

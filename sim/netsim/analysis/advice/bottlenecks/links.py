@@ -10,7 +10,7 @@ from netsim.analysis.advice.bottlenecks.base import Change, Suspect, a_node, sus
 from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE, TARGET
 from netsim.network.model.entities import Node, Task
 from netsim.network.model.station_labels import place_text
-from netsim.results.metrics.burst_credit import credit_rows
+from netsim.results.metrics.burst_credit import compute_burst_credit
 from netsim.scenario.problems import PathTuple
 
 if TYPE_CHECKING:
@@ -89,7 +89,7 @@ def fabric(trial: Trial) -> Iterator[Suspect]:
 def burst_credit(trial: Trial) -> Iterator[Suspect]:
     """What is sent over the baseline is not carried for good, however long the credit lasts."""
     groups: dict[str, tuple[float, str]] = {}
-    for row in credit_rows(trial.model, trial.records):
+    for row in compute_burst_credit(trial.model, trial.records):
         share, node = row["sustained"]["value"] or 0.0, trial.model.nodes.get(row["node"])
         if node is not None and share > groups.get(node.group, (0.0, ""))[0]:
             groups[node.group] = share, node.name

@@ -10,7 +10,7 @@ from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE
 from netsim.core.old_formatting import duration
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.mtu_checks import fitting_mtu, largest_sent
-from netsim.results.records.latency_components import PART
+from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.scenario.call_graph import written_calls
 from netsim.scenario.problems import PathTuple, show_path
 from netsim.scenario.schema.work import Dns
@@ -78,7 +78,7 @@ def lookups(trial: Trial) -> Iterator[Suspect]:
     """Queries that get lost, and are sent again after seconds (`insert_race`); who keeps answers asks seldom."""
     races = any(node.profile.kernel["insert_race"] for node in trial.model.nodes.values())
     lost_ps = sum(
-        float(record.workloads[name].parts[:, PART["dns.retry"]].sum())
+        float(record.workloads[name].parts[:, COMPONENT_INDEX["dns.retry"]].sum())
         for record in trial.records
         for name in trial.scenario.load
     )

@@ -1,8 +1,8 @@
 """Flows of bulk transfers: their start, their end, and the thread that reads them."""
 
 from netsim.core.jit.compiled import entry
-from netsim.results.records.latency_components import NS, Part
-from netsim.results.records.run_record import Fate
+from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives as rows
 from netsim.simulation.dataplane.handlers.attempt import alive, server_of, thread_of
 from netsim.simulation.dataplane.handlers.connection_pool import (
@@ -86,7 +86,9 @@ def flow_arrived(run, skb_id):
             run.workloads[attempt.kind - 1].goodput += size
         if transfer.arrived >= transfer.size and not attempt.over:
             # The last one to be read: its way is the flow's.
-            rows.copy_numbers(run.request_parts[attempt.request], run.skb_parts[skb_id], NS)
+            rows.copy_numbers(
+                run.request_parts[attempt.request], run.skb_parts[skb_id], COMPONENT_COUNT
+            )
         if transfer.reader < 0:
             was_read(run, transfer_id, size, code, sent)
         else:
@@ -125,8 +127,13 @@ def was_read(run, transfer_id, size, code, sent):
         attempt_id = run.transfers[transfer_id].attempt
         attempt = run.attempts[attempt_id]
         if not attempt.over:
-            take(run, attempt_id, run.request_parts[attempt.request], Part.QUEUE_TCP_WINDOW)
-            end_flow(run, attempt_id, Fate.COMPLETED)
+            take(
+                run,
+                attempt_id,
+                run.request_parts[attempt.request],
+                LatencyComponent.QUEUE_TCP_WINDOW,
+            )
+            end_flow(run, attempt_id, RequestOutcome.COMPLETED)
 
 
 def end_flow(run, attempt_id, fate):
@@ -136,10 +143,12 @@ def end_flow(run, attempt_id, fate):
         return
     attempt.over = 1
     request_id, workload = attempt.request, run.workloads[attempt.kind - 1]
-    if fate == Fate.COMPLETED and rows.measuring(run):
+    if fate == RequestOutcome.COMPLETED and rows.measuring(run):
         workload.completed += 1
     if run.requests[request_id].counted:
-        rows.copy_numbers(run.request_parts[request_id], run.attempt_parts[attempt_id], NS)
+        rows.copy_numbers(
+            run.request_parts[request_id], run.attempt_parts[attempt_id], COMPONENT_COUNT
+        )
         write_down(run, request_id, fate, attempt.kind - 1, attempt.bytes)
     rows.free_row(run, run.requests, request_id)
     if attempt.slot >= 0:

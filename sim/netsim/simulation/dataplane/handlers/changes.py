@@ -4,7 +4,7 @@ False where room has to be made, and is called again."""
 from netsim.core.jit.compiled import entry
 from netsim.network.linux.conntrack.boot import open_through
 from netsim.network.linux.conntrack.layout import tables_at
-from netsim.results.records.run_record import Fate
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives as rows
 from netsim.simulation.dataplane.handlers.attempt import server_of
 from netsim.simulation.dataplane.handlers.bulk import end_flow, is_flow
@@ -97,7 +97,7 @@ def end_client(run, client_id, room, max_ended):
             if no_room(run, room, max_ended):
                 return False
             if is_flow(run, attempt_id):
-                end_flow(run, attempt_id, Fate.RESET)
+                end_flow(run, attempt_id, RequestOutcome.RESET)
             else:
                 abandon(run, attempt_id)
     return True
@@ -114,7 +114,7 @@ def abandon(run, attempt_id):
         client.made -= 1
         give_up_slot(run, attempt)
     in_vain(run, attempt.request)
-    finished(run, attempt.request, Fate.RESET)
+    finished(run, attempt.request, RequestOutcome.RESET)
     rows.release_attempt(run, attempt_id)
 
 

@@ -3,8 +3,8 @@
 from netsim.network.linux.conntrack import steps
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.conntrack.names import count_offered, offered_place
-from netsim.results.records.latency_components import Part
-from netsim.results.records.run_record import Fate
+from netsim.results.records.latency_components import LatencyComponent
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import client_of
 from netsim.simulation.dataplane.handlers.connection_pool import forget_connection
 from netsim.simulation.dataplane.handlers.dns import look_up, name_known, raced
@@ -57,7 +57,7 @@ def with_slot(run, attempt_id, slot_id):
     attempt, now = run.attempts[attempt_id], run.now
     client, slot = run.clients[attempt.client], run.slots[slot_id]
     attempt.slot = slot_id
-    fill(run, attempt_id, Part.QUEUE_CONNECTION)
+    fill(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     conn_id = slot.connection
     if conn_id >= 0 and client.idle >= 0 and now - run.connections[conn_id].last > client.idle:
         hang_up(run, conn_id)
@@ -72,7 +72,15 @@ def with_slot(run, attempt_id, slot_id):
             push(run, Op.SEND, attempt_id)
         else:
             key = fold(attempt.key, Tag.RESET, 0)
-            at(run, now + max(1, conn.srtt), Phase.TIMEOUT, key, Op.END, attempt_id, Fate.RESET)
+            at(
+                run,
+                now + max(1, conn.srtt),
+                Phase.TIMEOUT,
+                key,
+                Op.END,
+                attempt_id,
+                RequestOutcome.RESET,
+            )
         return True
     attempt.opening = 1
     if attempt.kind != REQUEST:
@@ -102,7 +110,7 @@ def address(run, attempt_id):
         or raced(run, attempt_id) == run.dns_tries
         or not name_known(run, attempt_id)
     ):
-        end(run, attempt_id, Fate.DNS)
+        end(run, attempt_id, RequestOutcome.DNS)
         return True
     return connect(run, attempt_id)
 
@@ -126,13 +134,13 @@ def connect(run, attempt_id):
     if by.vias > 0 and via >= 0:
         run.entry_turn += 1
     if not possible:
-        refused(run, attempt_id, Fate.NO_BACKEND)
+        refused(run, attempt_id, RequestOutcome.NO_BACKEND)
         return True
     if by.host:
         run.entry_turn += 1
     flow = new_flow(run, by, via, number, ways_id)
     if flow < 0:
-        refused(run, attempt_id, Fate.PORTS_EXHAUSTED)
+        refused(run, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
         return True
     flow_hash = int(uniform(client.hash, client.flows) * (1 << 31))
     slot.connection = new_connection(run, attempt_id, ways_id, flow_hash, client.control)

@@ -3,7 +3,7 @@
 from netsim.core.jit.compiled import call_at
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.conntrack.names import count_offered, has_name, offered_place
-from netsim.results.records.latency_components import Part
+from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers.attempt import chance, client_of, thread_of
 from netsim.simulation.dataplane.handlers.cpu import new_thread, start_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import add_cost, worked
@@ -34,8 +34,8 @@ def look_up(run, attempt_id):
     run.attempts[attempt_id].looking_up = count + 1
     lookup = run.lookups[client.dns_cost]
     more = count > lookup.over
-    cost = add_cost(run, attempt_id, Part.DNS_QUERY, lookup.query * (1 + more))
-    cost += add_cost(run, attempt_id, Part.DNS_TCP, lookup.tcp * more)
+    cost = add_cost(run, attempt_id, LatencyComponent.DNS_QUERY, lookup.query * (1 + more))
+    cost += add_cost(run, attempt_id, LatencyComponent.DNS_TCP, lookup.tcp * more)
     start_work(run, thread_of(run, attempt_id), cost, Op.DID_ASK_NAME, attempt_id)
 
 
@@ -59,7 +59,7 @@ def engine_asked(run, attempt_id):
     thread_id = new_thread(run, fold(attempt.key, Tag.LOOKUP, 1), client.node)
     count = attempt.looking_up - 1
     cost = (lookup.answer + lookup.record * count) * (1 + (count > lookup.over))
-    add_cost(run, attempt_id, Part.DNS_ANSWER, cost)
+    add_cost(run, attempt_id, LatencyComponent.DNS_ANSWER, cost)
     start_work(run, thread_id, cost, Op.DID_ANSWER_NAME, attempt_id, thread_id)
 
 
@@ -70,9 +70,13 @@ def engine_answered(run, attempt_id, thread_id):
     lookup = run.lookups[client_of(run, attempt_id).dns_cost]
     count = run.attempts[attempt_id].looking_up - 1
     outside = lookup.upstream if count else lookup.absent
-    wait = add_cost(run, attempt_id, Part.CORE_WAKE, lookup.wake * (1 + (count > lookup.over)))
-    wait += add_cost(run, attempt_id, Part.OUTSIDE, outside)
-    wait += add_cost(run, attempt_id, Part.DNS_RETRY, raced(run, attempt_id) * run.dns_retry)
+    wait = add_cost(
+        run, attempt_id, LatencyComponent.CORE_WAKE, lookup.wake * (1 + (count > lookup.over))
+    )
+    wait += add_cost(run, attempt_id, LatencyComponent.OUTSIDE, outside)
+    wait += add_cost(
+        run, attempt_id, LatencyComponent.DNS_RETRY, raced(run, attempt_id) * run.dns_retry
+    )
     if lookup.max_forwarded and outside:
         wait += forwarded(run, attempt_id, lookup, outside)
     later(
@@ -97,10 +101,10 @@ def forwarded(run, attempt_id, lookup, takes):
     )  # so often one is answered
     if wait > lookup.patience:
         run.attempts[attempt_id].looking_up = -1
-        return add_cost(run, attempt_id, Part.DNS_RETRY, lookup.patience)
+        return add_cost(run, attempt_id, LatencyComponent.DNS_RETRY, lookup.patience)
     bound.forwarded += 1
     run.attempts[attempt_id].forwarded = 1
-    return add_cost(run, attempt_id, Part.DNS_RETRY, wait)
+    return add_cost(run, attempt_id, LatencyComponent.DNS_RETRY, wait)
 
 
 def name_known(run, attempt_id):

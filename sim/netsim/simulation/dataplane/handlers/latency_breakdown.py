@@ -1,7 +1,7 @@
 """The time of a request, taken apart without gaps: every picosecond has one name; and what its threads spend on messages."""
 
 from netsim.core.jit.compiled import within
-from netsim.results.records.latency_components import NS, Part
+from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.simulation.dataplane.handlers.skb import stage_cost
 
 
@@ -23,7 +23,7 @@ def take(run, attempt_id, split, rest):
 def add_parts(run, whose, parts, split, rest):
     """The same of an attempt or a request, by its row and its ``parts``."""
     total = 0
-    for part in range(NS):
+    for part in range(COMPONENT_COUNT):
         ps = split[part]
         parts[part] += ps
         total += ps
@@ -34,7 +34,9 @@ def add_parts(run, whose, parts, split, rest):
 def worked(run, attempt_id):
     """A thread's work is done: its stages are in the split already, the rest was waiting for a core."""
     attempt, now = run.attempts[attempt_id], run.now
-    run.attempt_parts[attempt_id][Part.QUEUE_CPU] += now - attempt.accounted - attempt.pending
+    run.attempt_parts[attempt_id][LatencyComponent.QUEUE_CPU] += (
+        now - attempt.accounted - attempt.pending
+    )
     attempt.pending = 0
     attempt.accounted = now
 

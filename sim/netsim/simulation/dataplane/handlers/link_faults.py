@@ -2,7 +2,7 @@
 
 from netsim.network.linux.conntrack.layout import flow_at, tables_at
 from netsim.network.path.stage import Context
-from netsim.results.records.run_record import Fate
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.nic_tx import link, link_of, settle_link
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Op
 from netsim.simulation.dataplane.handlers.primitives import at, came, dropped
@@ -71,7 +71,7 @@ def turned_away(run, skb_id):
     transfer = run.transfers[skb.owner]
     when = run.now + run.connections[transfer.connection].srtt // 2 + 1
     key = fold(transfer.key, Tag.RESET, skb.code)
-    at(run, when, Phase.TIMEOUT, key, Op.END, transfer.attempt, Fate.RESET)
+    at(run, when, Phase.TIMEOUT, key, Op.END, transfer.attempt, RequestOutcome.RESET)
     free_skb(run, skb_id)
     return True
 
@@ -129,7 +129,7 @@ def late(run, skb_id, node_id):
         if uniform(key, packet) * DRAW_STEPS < run.outside_late:
             when = run.now + conn.srtt + 1
             again = fold(transfer.key, Tag.RESET, skb.code)
-            at(run, when, Phase.TIMEOUT, again, Op.END, transfer.attempt, Fate.RESET)
+            at(run, when, Phase.TIMEOUT, again, Op.END, transfer.attempt, RequestOutcome.RESET)
             return
 
 

@@ -6,8 +6,8 @@ from typing import Any
 
 from netsim.core.jit.compiled import call_at, entry
 from netsim.network.linux.conntrack.layout import FINE, NOBODY, tables_at
-from netsim.results.records.latency_components import Part
-from netsim.results.records.run_record import Fate
+from netsim.results.records.latency_components import LatencyComponent
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.events.queue import first, take, tune
 from netsim.simulation.dataplane.handlers import messages, requests, server
 from netsim.simulation.dataplane.handlers.arrivals import arrival, count
@@ -72,7 +72,7 @@ def at_station(run, op, a, b):
 def do(run, op, a, b, c):
     """One operation that is not at a station. False: ways have to be made, then the same again."""
     if op == Op.ARRIVED:
-        spend(run, a, Part.WIRE, run.skbs[a].last_in)
+        spend(run, a, LatencyComponent.WIRE, run.skbs[a].last_in)
         if is_flow_skb(run, a):
             call_at(run.bulk_code, run, op, a, b)
         else:
@@ -157,7 +157,7 @@ def rare(run, op, a, b, c):
         return address(run, a)
     elif op == Op.SYN_RETRY:
         if alive(run, a):
-            fill(run, a, Part.SYN_RETRY)
+            fill(run, a, LatencyComponent.SYN_RETRY)
             run.attempts[a].sent = run.now
             push(run, Op.SYN, a, b)
     elif op == Op.DID_HELLO:
@@ -187,7 +187,7 @@ def rare(run, op, a, b, c):
         request = run.requests[a]
         life = run.clients[request.client].life
         if life & 1 or life != request.life:
-            requests.finished(run, a, Fate.RESET)
+            requests.finished(run, a, RequestOutcome.RESET)
         else:
             requests.next_attempt(run, a)
     elif op == Op.DID_PAY:
@@ -246,15 +246,15 @@ def timed_out(run, fifo_id, due, key):
 def give_up(run, attempt_id):
     """The client's time is over."""
     attempt = run.attempts[attempt_id]
-    fate = Fate.TIMEOUT
+    fate = RequestOutcome.TIMEOUT
     if attempt.slot >= 0:
         conn_id = run.slots[attempt.slot].connection
         if conn_id >= 0:
             conn = run.connections[conn_id]
             if conn.server < 0:
                 fate = hindered(conn)
-            if fate == Fate.TIMEOUT and conn.too_large:
-                fate = Fate.MTU
+            if fate == RequestOutcome.TIMEOUT and conn.too_large:
+                fate = RequestOutcome.MTU
     requests.end(run, attempt_id, fate)
 
 

@@ -6,7 +6,7 @@ process ends before has not done it, and the message goes back to the front. So 
 """
 
 from netsim.core.jit.compiled import entry
-from netsim.results.records.run_record import Fate
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives as rows
 from netsim.simulation.dataplane.handlers.opcodes import Op
 from netsim.simulation.dataplane.handlers.requests import new_request
@@ -24,7 +24,7 @@ def publish(run, attempt_id, queue_id):
             return False
         if queue.full == REJECT:
             queue.rejected += rows.measuring(run)
-            run.attempts[attempt_id].served_outcome = Fate.REJECTED
+            run.attempts[attempt_id].served_outcome = RequestOutcome.REJECTED
             return True
         lose_first(run, queue)
         queue.dropped += rows.measuring(run)
@@ -110,7 +110,7 @@ def delivered(run, request_id, fate):
         queue.lost += rows.measuring(run)
         return
     client.free_workers += 1
-    if fate == Fate.COMPLETED:
+    if fate == RequestOutcome.COMPLETED:
         queue.done += rows.measuring(run)
     elif run.servers[client.consumer].life != request.serial:
         back_in_front(run, queue, request.user, request.index, request.copy + 1)

@@ -3,8 +3,8 @@
 from netsim.core.jit.compiled import call_at
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.conntrack.steps import reset, use
-from netsim.results.records.latency_components import Part
-from netsim.results.records.run_record import Fate
+from netsim.results.records.latency_components import LatencyComponent
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import (
     alive,
     client_of,
@@ -82,7 +82,10 @@ def send_request(run, attempt_id):
 def record_cost(run, attempt_id, node_id, size):
     node = run.nodes[node_id]
     return add_cost(
-        run, attempt_id, Part.TLS_RECORD, node.tls_record + node.tls_record_fs * size // 1000
+        run,
+        attempt_id,
+        LatencyComponent.TLS_RECORD,
+        node.tls_record + node.tls_record_fs * size // 1000,
     )
 
 
@@ -97,7 +100,7 @@ def transferred(run, transfer_id, skb_id):
     if kind == Content.ANSWER and attempt.over:
         return
     client = client_of(run, attempt_id)
-    take(run, attempt_id, run.skb_parts[skb_id], Part.QUEUE_TCP_WINDOW)
+    take(run, attempt_id, run.skb_parts[skb_id], LatencyComponent.QUEUE_TCP_WINDOW)
     if kind == Content.REQUEST:
         if conn.server >= 0:
             conn.stage = Serving.SERVED
@@ -112,7 +115,7 @@ def transferred(run, transfer_id, skb_id):
         if thread_id < 0:
             push(run, Op.END, attempt_id, attempt.outcome, 1)
             return
-        size = client.response if attempt.outcome == Fate.COMPLETED else 0
+        size = client.response if attempt.outcome == RequestOutcome.COMPLETED else 0
         cost = message_cost(run, attempt_id, ways_of(run, conn_id).reply, size, False)
         if client.tls:
             cost += record_cost(run, attempt_id, client.node, client.request + size)
@@ -125,7 +128,7 @@ def transferred(run, transfer_id, skb_id):
             )
             return
         node_id = run.servers[server_id].node
-        cost = add_cost(run, attempt_id, Part.TLS_HANDSHAKE, run.nodes[node_id].tls)
+        cost = add_cost(run, attempt_id, LatencyComponent.TLS_HANDSHAKE, run.nodes[node_id].tls)
         thread_id = spare_thread(run, server_id)
         start_work(run, thread_id, cost, Op.DID_SERVER_TLS, attempt_id, thread_id)
     else:
@@ -133,7 +136,7 @@ def transferred(run, transfer_id, skb_id):
         if thread_id < 0:
             push(run, Op.SEND, attempt_id)
             return
-        cost = add_cost(run, attempt_id, Part.TLS_HANDSHAKE, run.nodes[client.node].tls)
+        cost = add_cost(run, attempt_id, LatencyComponent.TLS_HANDSHAKE, run.nodes[client.node].tls)
         route = run.routes[ways_of(run, conn_id).reply]
         cost += stages_cost(
             run, attempt_id, route, route.first_recv, route.recvs, run.tls_answer_bytes
@@ -164,7 +167,7 @@ def broken(run, conn_id):
         return
     close(run, conn_id)
     if conn.attempt >= 0:
-        push(run, Op.END, conn.attempt, Fate.RESET)
+        push(run, Op.END, conn.attempt, RequestOutcome.RESET)
 
 
 def reaches_peer(run, transfer_id, size, code, sent):
@@ -188,7 +191,7 @@ def skb_dropped(run, skb_id, refused=False):
     skb = run.skbs[skb_id]
     kind, a, b, c = skb.kind, skb.owner, skb.size, skb.code
     if kind == Carried.SYN and refused:
-        push(run, Op.END, a, Fate.NO_BACKEND)
+        push(run, Op.END, a, RequestOutcome.NO_BACKEND)
     elif kind in (Carried.SYN, Carried.REFUSED):
         syn_again(run, a, b)
     elif kind == Carried.SYN_ACK:
@@ -233,5 +236,5 @@ def skb_arrived(run, skb_id):
     elif kind == Carried.UDP:
         call_at(run.datagram_code, run, Op.ARRIVED, skb_id, 0)
     elif alive(run, a):
-        push(run, Op.END, a, Fate.REFUSED)
+        push(run, Op.END, a, RequestOutcome.REFUSED)
     free_skb(run, skb_id)

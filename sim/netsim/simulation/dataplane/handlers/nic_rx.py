@@ -2,7 +2,7 @@
 
 from netsim.network.linux.gro import merged_packets, turn_of
 from netsim.network.path.stage import backlog_of
-from netsim.results.records.latency_components import Part
+from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers.cpu import softirq, stretched
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Content
 from netsim.simulation.dataplane.handlers.primitives import (
@@ -111,7 +111,7 @@ def receive(run, skb_id, visit):
     skb = run.skbs[skb_id]
     now, packets, payload = run.now, skb.packets, skb.payload
     taken = packets
-    spend(run, skb_id, Part.WIRE, now)
+    spend(run, skb_id, LatencyComponent.WIRE, now)
     node_id = visit.where
     node = run.nodes[node_id]
     ring = run.rings[node.first_ring + skb.flow % node.queues]
@@ -149,9 +149,11 @@ def receive(run, skb_id, visit):
     busy(run, station_id, start, start + cost)
     waited(run, station_id, now, start - now)
     if skb.split:
-        spend(run, skb_id, Part.QUEUE_NIC_RX, start)
+        spend(run, skb_id, LatencyComponent.QUEUE_NIC_RX, start)
         spend_stages(run, skb_id, visit, start, least)
-        spend(run, skb_id, Part.QUEUE_CPU, start + cost)  # what others took of the core's time
+        spend(
+            run, skb_id, LatencyComponent.QUEUE_CPU, start + cost
+        )  # what others took of the core's time
     skb.last_in = start + cost
     skb.at += 1
     onward(run, skb_id, start + cost)

@@ -9,7 +9,7 @@ from netsim.network.linux import shaping
 from netsim.network.linux.gro import TURNS, turn_of
 from netsim.network.linux.qdisc import queue_of
 from netsim.network.path.stage import lane
-from netsim.results.records.latency_components import Part
+from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.opcodes import Carried
 from netsim.simulation.dataplane.handlers.primitives import (
@@ -255,7 +255,7 @@ def link(run, skb_id, visit_id, troubled):
     if run.troubles:
         finish += link.delay
         first_out += link.delay
-        spend(run, skb_id, Part.WIRE, first_out)
+        spend(run, skb_id, LatencyComponent.WIRE, first_out)
     skb.last_in = finish
     skb.at += 1
     onward(run, skb_id, first_out)

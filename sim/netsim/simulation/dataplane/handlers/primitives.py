@@ -2,8 +2,8 @@
 
 from netsim.core.jit.compiled import within
 from netsim.core.jit.records import counts_at, memory_of
-from netsim.results.records.histogram import BUCKETS, bucket
-from netsim.results.records.latency_components import NS
+from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
+from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.events.queue import order, queue
 from netsim.simulation.dataplane.handlers.opcodes import Op
 from netsim.simulation.dataplane.tables import NEVER
@@ -33,7 +33,7 @@ def copy_numbers(target, source, count):
 @within
 def clear_parts(parts):
     """No time has been spent on anything."""
-    for part in range(NS):
+    for part in range(COMPONENT_COUNT):
         parts[part] = 0
 
 
@@ -224,7 +224,7 @@ def waited(run, station_id, arrived, wait):
         station.waits += 1
         if wait > 0:  # who does not wait is counted by what is missing in the histogram
             station.waited += wait
-            counts_at(run.histograms)[station_id * BUCKETS + bucket(wait)] += 1
+            counts_at(run.histograms)[station_id * BUCKET_COUNT + get_bucket_index(wait)] += 1
 
 
 def dropped(run, station_id):

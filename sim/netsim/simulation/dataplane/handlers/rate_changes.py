@@ -5,7 +5,7 @@ Work and skbs know when they end as they begin, so these times are moved: what i
 
 from netsim.core.jit.compiled import entry
 from netsim.network.path.stage import Context
-from netsim.results.records.latency_components import NS, Part
+from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.simulation.dataplane.events.queue import queue
 from netsim.simulation.dataplane.handlers.cpu import give_way, next_thread
 from netsim.simulation.dataplane.handlers.eevdf import ran
@@ -148,10 +148,10 @@ def spend_less(run, skb_id, ps):
     skb, parts = run.skbs[skb_id], run.skb_parts[skb_id]
     skb.accounted -= ps
     if ps < 0:
-        parts[Part.QUEUE_CPU] -= ps
+        parts[LatencyComponent.QUEUE_CPU] -= ps
         return
-    for k in range(-1, NS):
-        part = Part.QUEUE_CPU if k < 0 else k
+    for k in range(-1, COMPONENT_COUNT):
+        part = LatencyComponent.QUEUE_CPU if k < 0 else k
         less = min(parts[part], ps)
         parts[part] -= less
         ps -= less

@@ -4,8 +4,8 @@ import numpy as np
 
 from netsim.core.jit.compiled import call_at, entry
 from netsim.core.jit.records import clear, floats_at
-from netsim.results.records.latency_components import NS, Part
-from netsim.results.records.run_record import Fate
+from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives as rows
 from netsim.simulation.dataplane.handlers.attempt import (
     caller_of,
@@ -111,7 +111,7 @@ def next_attempt(run, request_id):
         acquire(run, client_id, attempt_id)
     else:  # nobody is in its list
         run.attempts[attempt_id].client = request.client
-        refused(run, attempt_id, Fate.NO_BACKEND)
+        refused(run, attempt_id, RequestOutcome.NO_BACKEND)
 
 
 def refused(run, attempt_id, fate):
@@ -210,7 +210,7 @@ def in_vain(run, request_id):
     """What a request has spent since it was looked at last came to nothing: how long that was."""
     request = run.requests[request_id]
     spent = run.now - request.accounted
-    run.request_parts[request_id][Part.RETRY] += spent
+    run.request_parts[request_id][LatencyComponent.RETRY] += spent
     request.accounted = run.now
     return spent
 
@@ -223,13 +223,13 @@ def owner_ended(run, attempt_id, fate):
     retries = client.retries
     if client.manner:
         retries = call_at(run.choice_code, run, Op.OWNER_ENDED, attempt_id, fate)
-    if fate == Fate.COMPLETED:
+    if fate == RequestOutcome.COMPLETED:
         add_parts(
             run,
             request,
             run.request_parts[request_id],
             run.attempt_parts[attempt_id],
-            Part.QUEUE_OTHER,
+            LatencyComponent.QUEUE_OTHER,
         )
         finished(run, request_id, fate)
         return
@@ -272,7 +272,7 @@ def finished(run, request_id, fate):
 def count_end(run, request_id, fate, workload_id):
     """A request's end counts for its workload, or for a route of it."""
     workload = run.workloads[workload_id]
-    if fate == Fate.COMPLETED and rows.measuring(run):
+    if fate == RequestOutcome.COMPLETED and rows.measuring(run):
         workload.completed += 1
         workload.goodput += workload.response
     if run.requests[request_id].counted:
@@ -289,9 +289,9 @@ def write_down(run, request_id, fate, workload_id, size):
     ended[E_FINISH] = run.now
     ended[E_FATE] = fate
     ended[E_TRIES] = request.tries
-    ended[E_BYTES] = size if fate == Fate.COMPLETED else 0
+    ended[E_BYTES] = size if fate == RequestOutcome.COMPLETED else 0
     parts = run.request_parts[request_id]
-    for part in range(NS):
+    for part in range(COMPONENT_COUNT):
         ended[W_ENDED + part] = parts[part]
 
 
@@ -301,15 +301,15 @@ def call_ended(run, request_id, fate):
     attempt_id, attempt = request.parent, run.attempts[request.parent]
     if server_ended(run, attempt_id):
         return
-    if fate != Fate.COMPLETED:
+    if fate != RequestOutcome.COMPLETED:
         attempt.served_outcome = fate
     client = run.clients[request.client]
     if client.parallel:
         attempt.calls_left -= 1
         if attempt.calls_left != 0:
             return
-    take(run, attempt_id, run.request_parts[request_id], Part.QUEUE_OTHER)
-    if not client.parallel and fate != Fate.COMPLETED:
+    take(run, attempt_id, run.request_parts[request_id], LatencyComponent.QUEUE_OTHER)
+    if not client.parallel and fate != RequestOutcome.COMPLETED:
         rows.push(run, Op.BACK, attempt_id)
     elif not client.parallel and request.copy + 1 < client.count:
         rows.push(run, Op.CALL, attempt_id, request.call, request.copy + 1)

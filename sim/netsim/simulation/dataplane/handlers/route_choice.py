@@ -7,7 +7,7 @@ that nobody waits for or callers with manners of their own have this code (`nets
 from netsim.network.linux.conntrack.layout import balancer_at, tables_at
 from netsim.network.linux.conntrack.names import W_DEST, count_offered, offered, offered_place
 from netsim.network.linux.ipvs.layout import dest_at
-from netsim.results.records.run_record import Fate
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import chance
 from netsim.simulation.dataplane.handlers.requests import new_call
 from netsim.simulation.dataplane.handlers.server import work_of
@@ -82,7 +82,7 @@ def ended(run, attempt_id, fate):
     attempt = run.attempts[attempt_id]
     client = run.clients[run.requests[attempt.request].client]
     manner, taker = manner_of(run, client), run.clients[attempt.client]
-    answered = fate == Fate.COMPLETED or fate == attempt.outcome
+    answered = fate == RequestOutcome.COMPLETED or fate == attempt.outcome
     if manner.max_fails and taker.manner:
         one = manner_of(run, taker)
         if not answered:
@@ -91,7 +91,7 @@ def ended(run, attempt_id, fate):
             one.checked = run.now
         elif one.checked > one.failed:
             one.fails = 0
-    unopened = attempt.opening or fate == Fate.NO_BACKEND
+    unopened = attempt.opening or fate == RequestOutcome.NO_BACKEND
     if (manner.repeats == AFTER_SILENCE and answered) or (
         manner.repeats == AFTER_CONNECT and not unopened
     ):

@@ -1,8 +1,8 @@
 """What a task does with a request: a worker takes it, works, waits, calls others, answers."""
 
 from netsim.core.jit.compiled import call_at
-from netsim.results.records.latency_components import Part
-from netsim.results.records.run_record import Fate
+from netsim.results.records.latency_components import LatencyComponent
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives as rows
 from netsim.simulation.dataplane.handlers.attempt import client_of, draw, server_ended, server_of
 from netsim.simulation.dataplane.handlers.cpu import new_thread, start_work
@@ -58,7 +58,7 @@ def waited_in_line(run, attempt_id):
     """A worker has taken an attempt, which has waited for one until now."""
     queued = run.attempts[attempt_id].queued
     rows.waited(run, run.servers[server_of(run, attempt_id)].station, queued, run.now - queued)
-    fill(run, attempt_id, Part.QUEUE_WORKERS)
+    fill(run, attempt_id, LatencyComponent.QUEUE_WORKERS)
 
 
 def release_worker(run, server_id, worker_id):
@@ -87,11 +87,11 @@ def service_starts(run, attempt_id, worker_id):
         server.buffered -= attempt.charged
     cost = 0
     if accepts(run, conn):
-        cost = add_cost(run, attempt_id, Part.TCP_SOCKET, run.nodes[server.node].socket)
+        cost = add_cost(run, attempt_id, LatencyComponent.TCP_SOCKET, run.nodes[server.node].socket)
     ways = run.ways[attempt.ways if attempt.kind == DATAGRAM else conn.ways]
     cost += message_cost(run, attempt_id, ways.request, client.request, False)
     work_ps = draw(run, work.cpu_kind, work.cpu, attempt.key, server.cpu_purpose)
-    cost += add_cost(run, attempt_id, Part.APP_WORK, work_ps)
+    cost += add_cost(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
     if client.tls:
         cost += record_cost(run, attempt_id, server.node, client.request + client.response)
     start_work(run, run.workers[worker_id].thread, cost, Op.DID_WORK, attempt_id)
@@ -109,7 +109,7 @@ def waited_for(run, attempt_id):
     """The application's wait is over; a worker that is not held while others are asked is free."""
     if server_ended(run, attempt_id):
         return
-    fill(run, attempt_id, Part.APP_WAIT)
+    fill(run, attempt_id, LatencyComponent.APP_WAIT)
     rows.push(run, Op.NEXT_CALLS, attempt_id)
     if work_of(run, attempt_id).calls and not run.servers[server_of(run, attempt_id)].blocking:
         worker_done(run, attempt_id)
@@ -136,7 +136,7 @@ def next_calls(run, attempt_id):
     if work.choosy:
         while first < count and not waits_for(run, attempt_id, first):
             first += 1
-    if first >= count or attempt.served_outcome != Fate.COMPLETED:
+    if first >= count or attempt.served_outcome != RequestOutcome.COMPLETED:
         rows.push(run, Op.BACK, attempt_id)
         return
     base = work.first_call
@@ -162,7 +162,7 @@ def done_with(run, attempt_id, fate):
     """Its receiver is done with a datagram."""
     attempt = run.attempts[attempt_id]
     request, socket = run.requests[attempt.request], run.sockets[attempt.socket]
-    if fate == Fate.COMPLETED and request.counted:
+    if fate == RequestOutcome.COMPLETED and request.counted:
         latency = run.now - request.start
         if socket.latency >= 0:
             workload = run.workloads[request.workload]
@@ -184,7 +184,7 @@ def answer(run, attempt_id):
         worker_done(run, attempt_id)
         return
     client = client_of(run, attempt_id)
-    size = client.response if attempt.served_outcome == Fate.COMPLETED else 0
+    size = client.response if attempt.served_outcome == RequestOutcome.COMPLETED else 0
     # More than the socket takes at once: the worker writes as the window opens.
     if size > run.send_buffer_bytes:
         transfer_id = begin_transfer(run, attempt_id, 1, size, Tag.ANSWER, Content.ANSWER)

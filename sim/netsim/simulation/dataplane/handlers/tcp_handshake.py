@@ -2,8 +2,8 @@
 
 from netsim.network.linux.conntrack import steps
 from netsim.network.linux.conntrack.layout import FINE, FULL, GONE, NO_TUPLE, NOBODY, tables_at
-from netsim.results.records.latency_components import NS, Part
-from netsim.results.records.run_record import Fate
+from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import client_of, thread_of
 from netsim.simulation.dataplane.handlers.connect import enters_anew
 from netsim.simulation.dataplane.handlers.cpu import start_work
@@ -64,12 +64,12 @@ def hindered(conn):
     """The fate of a connection that could not be opened."""
     met = conn.met
     if met in (NOBODY, GONE):
-        return Fate.NO_BACKEND
+        return RequestOutcome.NO_BACKEND
     if met == FULL:
-        return Fate.CONNTRACK_FULL
+        return RequestOutcome.CONNTRACK_FULL
     if met == NO_TUPLE:
-        return Fate.SNAT_EXHAUSTED
-    return Fate.BACKLOG_FULL if conn.backlog_full else Fate.TIMEOUT
+        return RequestOutcome.SNAT_EXHAUSTED
+    return RequestOutcome.BACKLOG_FULL if conn.backlog_full else RequestOutcome.TIMEOUT
 
 
 def syn(run, attempt_id, number):
@@ -84,14 +84,14 @@ def syn(run, attempt_id, number):
         if not enters_anew(run, attempt_id, conn_id, client):
             return False
         if conn.flow < 0:
-            push(run, Op.END, attempt_id, Fate.PORTS_EXHAUSTED)
+            push(run, Op.END, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
             return True
     if client.at_send:
         met = choose(run, conn_id)
         if met == NO_WAYS:
             return False
         if met == NOBODY:
-            push(run, Op.END, attempt_id, Fate.NO_BACKEND)
+            push(run, Op.END, attempt_id, RequestOutcome.NO_BACKEND)
             return True
         if met < 0:
             syn_again(run, attempt_id, number)
@@ -120,7 +120,7 @@ def launch(run, attempt_id, number, wait):
         for stage_id in range(route.first_send, route.first_send + route.sends):
             stage = run.stages[stage_id]
             p[stage.part] += stage_cost(run, stage_id, 0, 1) + stage.quiet
-        p[Part.QUEUE_CPU] += wait
+        p[LatencyComponent.QUEUE_CPU] += wait
     onward(run, skb_id, run.now)
 
 
@@ -201,7 +201,7 @@ def syn_arrived(run, attempt_id, number, skb_id):
     syn_ack = new_skb(
         run, ways.syn_ack, 0, key, conn.hash, Carried.SYN_ACK, attempt_id, number, 0, 1
     )
-    copy_numbers(run.skb_parts[syn_ack], run.skb_parts[skb_id], NS)
+    copy_numbers(run.skb_parts[syn_ack], run.skb_parts[skb_id], COMPONENT_COUNT)
     onward(run, syn_ack, run.now)
 
 
@@ -211,7 +211,7 @@ def opened(run, attempt_id, skb_id):
     conn = run.connections[conn_id]
     if conn.closed:
         return
-    take(run, attempt_id, run.skb_parts[skb_id], Part.QUEUE_CPU)
+    take(run, attempt_id, run.skb_parts[skb_id], LatencyComponent.QUEUE_CPU)
     measured(conn, run.now - attempt.sent)
     conn.last = run.now
     attempt.opening = 0

@@ -4,7 +4,7 @@ of something that was sent later, a tail loss probe if nothing was, or by the re
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.conntrack.steps import use
-from netsim.results.records.run_record import Fate
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.opcodes import Op
 from netsim.simulation.dataplane.handlers.primitives import append, at, pop_front, push
 from netsim.simulation.dataplane.handlers.tcp_send import (
@@ -64,7 +64,12 @@ def data_lost(run, transfer_id, size, code, sent):
     if conn.closed:
         return
     if transfer.backoff >= run.retries2:
-        push(run, Op.END, transfer.attempt, Fate.MTU if conn.too_large else Fate.TIMEOUT)
+        push(
+            run,
+            Op.END,
+            transfer.attempt,
+            RequestOutcome.MTU if conn.too_large else RequestOutcome.TIMEOUT,
+        )
         return
     if code & 63 == MAX_LOSSES:
         transfer.count += 1
@@ -143,7 +148,15 @@ def unknown_by_now(run, transfer_id):
     if conn.flow < 0 or use(tables_at(run.flow_table), conn.flow, run.now):
         return False
     key = fold(transfer.key, Tag.RESET, transfer.timers)
-    at(run, run.now + max(1, conn.srtt), Phase.TIMEOUT, key, Op.END, transfer.attempt, Fate.RESET)
+    at(
+        run,
+        run.now + max(1, conn.srtt),
+        Phase.TIMEOUT,
+        key,
+        Op.END,
+        transfer.attempt,
+        RequestOutcome.RESET,
+    )
     return True
 
 

@@ -22,8 +22,8 @@ from netsim.network.linux.conntrack.layout import (
 from netsim.network.linux.conntrack.names import has_name, is_offered
 from netsim.network.linux.udp import takes
 from netsim.network.path.stage import Context
-from netsim.results.records.latency_components import Part
-from netsim.results.records.run_record import Fate
+from netsim.results.records.latency_components import LatencyComponent
+from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.connect import connect, not_out
 from netsim.simulation.dataplane.handlers.connection_pool import forget_connection, new_slot
 from netsim.simulation.dataplane.handlers.cpu import start_work
@@ -157,7 +157,7 @@ def opens(run, attempt_id):
     if client.dns != DNS_NONE:
         cut = run.clients[client.answer].cut
         if cut & Cut.DNS or not name_known(run, attempt_id):
-            end(run, attempt_id, Fate.DNS)
+            end(run, attempt_id, RequestOutcome.DNS)
             return True
     attempt.slot = socket.slot
     if not connect(run, attempt_id):
@@ -174,7 +174,7 @@ def opens(run, attempt_id):
 def sendmsg(run, attempt_id):
     """The socket's thread takes a datagram. False: ways have to be made, then again."""
     attempt, socket = run.attempts[attempt_id], socket_of(run, attempt_id)
-    fill(run, attempt_id, Part.QUEUE_CONNECTION)
+    fill(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     if socket.slot < 0:
         socket.slot = new_slot(run, socket.client, socket.number)
     slot = run.slots[socket.slot]
@@ -233,16 +233,16 @@ def received(run, skb_id):
     attempt_id = run.skbs[skb_id].owner
     attempt = run.attempts[attempt_id]
     conn, ways = run.connections[attempt.connection], run.ways[attempt.ways]
-    take(run, attempt_id, run.skb_parts[skb_id], Part.QUEUE_OTHER)
+    take(run, attempt_id, run.skb_parts[skb_id], LatencyComponent.QUEUE_OTHER)
     server_id, server = ways.server, run.servers[ways.server]
     if silent(run, conn, server_id):
-        end(run, attempt_id, Fate.TIMEOUT)
+        end(run, attempt_id, RequestOutcome.TIMEOUT)
         return
     if server_id < 0:
-        done_with(run, attempt_id, Fate.COMPLETED)
+        done_with(run, attempt_id, RequestOutcome.COMPLETED)
         return
     if port_closed(run, attempt_id, conn, server):
-        end(run, attempt_id, Fate.REFUSED)
+        end(run, attempt_id, RequestOutcome.REFUSED)
         return
     socket = socket_of(run, attempt_id)
     size = socket.truesize_by_card if ways.card else socket.truesize
@@ -254,7 +254,7 @@ def received(run, skb_id):
     else:
         came(run, server.station)
         dropped(run, server.station)
-        end(run, attempt_id, Fate.BUFFER_FULL)
+        end(run, attempt_id, RequestOutcome.BUFFER_FULL)
 
 
 def lost(run, skb_id):
@@ -262,15 +262,15 @@ def lost(run, skb_id):
     skb = run.skbs[skb_id]
     attempt_id = skb.owner
     if skb.code == BY_NOBODY:
-        fate = Fate.TIMEOUT
+        fate = RequestOutcome.TIMEOUT
     elif skb.code == BY_TABLES:
         fate = hindered(run.connections[run.attempts[attempt_id].connection])
     else:
         visit = next_visit(run, skb)
         if visit.context == Context.LINK:
-            fate = Fate.QUEUE_FULL
+            fate = RequestOutcome.QUEUE_FULL
         elif skb.payload > visit.max_bytes:
-            fate = Fate.MTU
+            fate = RequestOutcome.MTU
         else:
-            fate = Fate.RING_FULL
+            fate = RequestOutcome.RING_FULL
     end(run, attempt_id, fate)

@@ -13,7 +13,7 @@ from netsim.network.linux.udp import has_to_fit
 from netsim.network.model.entities import OUTSIDE
 from netsim.network.path.dns import MANY, Asking, dns_table, lookup_cost
 from netsim.network.path.reachability import stands_for_node
-from netsim.results.records.latency_components import PART
+from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.scenario.call_graph import Served, chooses_address, party_of, queues_at, served
 from netsim.scenario.schema.work import ONCE, Distribution
 from netsim.simulation.dataplane import tables
@@ -118,7 +118,9 @@ class Builder:
 
     def _stations(self, stations: Sequence[Station]) -> None:
         kinds = {station.kind for station in stations}
-        rows = {kind: self.stations.row(part=PART.get(f"queue:{kind}", 0)) for kind in kinds}
+        rows = {
+            kind: self.stations.row(part=COMPONENT_INDEX.get(f"queue:{kind}", 0)) for kind in kinds
+        }
         self.stations.rows += [rows[station.kind] for station in stations]
 
     def spread(self, what: Distribution) -> tuple[int, int]:

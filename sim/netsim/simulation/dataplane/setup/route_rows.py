@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from netsim.network.path.stage import Context, PathStage
-from netsim.results.records.latency_components import PART
+from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.setup.route import Route, Visit
 from netsim.simulation.dataplane.setup.table import Table, numbers
@@ -83,7 +83,7 @@ class RouteTables:
         """Where equal stages in a row stand (`netsim.simulation.dataplane.tables.Stage`), and how many they are."""
         key = tuple(
             (
-                PART[s.stage],
+                COMPONENT_INDEX[s.stage],
                 s.fixed_ps,
                 s.per_packet_ps,
                 s.per_byte_fs,

@@ -10,7 +10,7 @@ number, ``run.attempts[attempt_id].due``.
 # ruff: noqa: F401, I001
 from __future__ import annotations
 
-from netsim.results.records.latency_components import NS
+from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.tables.hosts import (
     LIMIT_CREDIT,
     LIMIT_FAIR,
@@ -88,7 +88,7 @@ from netsim.core.jit.records import LINE, Queue, Row, Table, first_of
 
 NEVER = 1 << 62
 #: Of an skb, an attempt or a request: the parts of its time, in whole cache lines.
-W_PARTS = -(-NS // LINE) * LINE
+W_PARTS = -(-COMPONENT_COUNT // LINE) * LINE
 W_HEAP = 3  # time, order, event
 
 

@@ -15,13 +15,13 @@ from netsim.core.cause import Cause, why
 from netsim.core.old_formatting import duration, quantity
 from netsim.core.stats.intervals import Estimate, rank
 from netsim.core.time_units import PS_PER_S
-from netsim.results.expectations.verdict import OVER_REPLICATIONS, Judged
-from netsim.results.metrics.latency import mean_ps
-from netsim.results.records.run_record import Outcome, RunRecord, WorkloadRecord
+from netsim.results.metrics.latency import compute_mean_latency_ps
+from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
+from netsim.results.thresholds.verdict import OVER_REPLICATIONS, Judged
 from netsim.scenario.expectations import Expectation
 
 #: The worst first; that it was under way as a run ended counts only if no other replication tells more.
-ORDER = ("never", "degraded", "recovered", None)
+ORDER = ("not_recovered", "degraded", "recovered", None)
 #: With fewer answers than this share of what was answered before, once all tasks run again, users are not served as before ...
 SERVED = 0.95
 #: ... if chance does not explain it: numbers of requests are spread like Poisson's, and this many standard deviations are none.
@@ -31,7 +31,7 @@ DEVIATIONS = 3.0
 PATIENCE_PS, MEANS = 10 * PS_PER_S, 10
 
 
-def merged(each: Sequence[Outcome]) -> dict[str, object]:
+def merged(each: Sequence[RecoveryOutcome]) -> dict[str, object]:
     """``outcome`` and ``cause`` of a row of ``failovers``: the worst outcome of a replication, with the cause that most of
     these have; in how many others something else stood in the way is told with it."""
     if not each:
@@ -58,7 +58,7 @@ def forsaken(workload: WorkloadRecord, first: int, end: int | None) -> int:
     and most of those who asked later have their answer."""
     asked, waiting = workload.fates.sum(axis=1), workload.fates[:, -1]
     answered = np.flatnonzero(2 * waiting < asked)
-    patience_ps = max(PATIENCE_PS, MEANS * (mean_ps(workload) or 0.0))
+    patience_ps = max(PATIENCE_PS, MEANS * (compute_mean_latency_ps(workload) or 0.0))
     last = min(
         int(answered[-1]) if len(answered) else 0,
         len(asked) - math.ceil(patience_ps / workload.slice_ps),
@@ -86,7 +86,7 @@ def lost(record: RunRecord, k: int) -> float:
     return total
 
 
-def answered(
+def count_requests_and_responses(
     record: RunRecord, since_s: float = 0.0, until_s: float | None = None
 ) -> tuple[int, int]:
     """Requests in a part of the measured period, with those that wait since before it for what is still there, and answers."""
@@ -103,26 +103,26 @@ def answered(
     return asked, answers
 
 
-def unserved(asked: int, answers: int, usual: float = 1.0) -> bool:
+def is_underserved(asked: int, answers: int, usual: float = 1.0) -> bool:
     """Whether users are not served though nothing is under way; ``usual``: the share that is answered without any event."""
     missing = usual * asked - answers
     return missing > max((1 - SERVED) * asked, DEVIATIONS * math.sqrt(asked))
 
 
-def became(record: RunRecord, k: int) -> Outcome:
+def became(record: RunRecord, k: int) -> RecoveryOutcome:
     """What became of event number ``k`` of a replication. A swarm whose tasks all run again has not recovered while its users are
     not served: that is seen in the second half of the time up to the next event, when nobody waits for what is gone any more."""
-    outcome, whole_s = record.outcomes[k], record.failovers[k].get("whole_s")
-    if outcome.state != "recovered" or whole_s is None:
+    outcome, recovered_s = record.outcomes[k], record.failovers[k].get("recovered_s")
+    if outcome.state != "recovered" or recovered_s is None:
         return outcome
     times = [float(row["at_s"] or 0) for row in record.failovers]
-    since = times[k] + float(whole_s)
+    since = times[k] + float(recovered_s)
     until = min(
         (at for at in times[k + 1 :] if at > times[k]), default=record.duration_ps / PS_PER_S
     )
-    before, served_before = answered(record, 0.0, min(times))
-    asked, answers = answered(record, (since + until) / 2, until)
-    if since >= until or not unserved(
+    before, served_before = count_requests_and_responses(record, 0.0, min(times))
+    asked, answers = count_requests_and_responses(record, (since + until) / 2, until)
+    if since >= until or not is_underserved(
         asked, answers, min(1.0, served_before / before) if before else 1.0
     ):
         return outcome

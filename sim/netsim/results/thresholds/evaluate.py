@@ -7,19 +7,19 @@ from dataclasses import replace
 from fnmatch import fnmatchcase
 
 from netsim.core.stats.intervals import NOTHING, Estimate, across, quantile_over
-from netsim.results.expectations.baseline import Against, judge_everything, judge_relative
-from netsim.results.expectations.verdict import OVER_REPLICATIONS, Judged, judged, parse, together
-from netsim.results.metrics.outcomes import judge_missed
-from netsim.results.metrics.stations import StationNumbers
-from netsim.results.metrics.summary import Numbers
+from netsim.results.metrics.recovery import judge_missed
+from netsim.results.metrics.resources import StationNumbers
+from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.workloads import WorkloadNumbers
+from netsim.results.thresholds.baseline import Against, judge_everything, judge_relative
+from netsim.results.thresholds.verdict import OVER_REPLICATIONS, Judged, judged, parse, together
 from netsim.scenario.expectations import Expectation, is_pattern
 from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch, suggest
 from netsim.scenario.schema.root import Scenario
 
 
-def judge_all(
-    scenario: Scenario, numbers: Numbers, against: Against, replications: int
+def evaluate_thresholds(
+    scenario: Scenario, numbers: RunMetrics, against: Against, replications: int
 ) -> list[Judged]:
     """All expectations of the scenario, in its order."""
     parsed = [parse(text, scenario.load, scenario.node_names()) for text in scenario.expect]
@@ -27,7 +27,7 @@ def judge_all(
 
 
 def _judge(
-    expectation: Expectation, numbers: Numbers, against: Against, replications: int
+    expectation: Expectation, numbers: RunMetrics, against: Against, replications: int
 ) -> Judged:
     if expectation.kind == "baseline":
         return judge_everything(expectation, list(numbers.workloads), against, replications)
@@ -51,7 +51,7 @@ def _judge(
     return together(expectation, verdicts)
 
 
-def check_stations(scenario: Scenario, names: Iterable[str]) -> None:
+def check_threshold_resources(scenario: Scenario, names: Iterable[str]) -> None:
     """Raises `ScenarioError` where an expectation reads a station that there is not."""
     parsed = enumerate(
         parse(text, scenario.load, scenario.node_names()) for text in scenario.expect
@@ -83,7 +83,7 @@ def check_stations(scenario: Scenario, names: Iterable[str]) -> None:
         raise ScenarioError(problems)
 
 
-def read(expectation: Expectation, numbers: Numbers) -> Estimate:
+def read(expectation: Expectation, numbers: RunMetrics) -> Estimate:
     """The number that an expectation is about, in the unit of its limit; unknown if there is none."""
     if expectation.kind == "workload":
         return _of_workload(expectation, numbers.workloads[expectation.name])
@@ -118,7 +118,7 @@ def _of_workload(expectation: Expectation, numbers: WorkloadNumbers) -> Estimate
     if expectation.metric == "speed":
         return numbers.transfer.get("speed_bps", Estimate(reason=NOTHING))
     return {
-        "errors": numbers.error_share,
+        "errors": numbers.error_rate,
         "throughput": numbers.throughput_per_s,
         "goodput": numbers.goodput_bps,
     }[expectation.metric]

@@ -13,14 +13,14 @@ NUMBERS = tuple(name + ending for name in ESTIMATES for ending in ENDINGS.values
 COLUMNS = ("station", "kind", "node", *NUMBERS, "drops")
 
 
-class StationColumns(Mapping[str, dict[str, Any]]):
+class ResourceColumns(Mapping[str, dict[str, Any]]):
     """Stations by name as in ``result.json``, the busiest first. ``columns``: a list for each of `COLUMNS`; None where a number is unknown."""
 
     def __init__(self, columns: Mapping[str, list[Any]] | None = None) -> None:
         self.columns = {name: [] if columns is None else columns[name] for name in COLUMNS}
 
     @classmethod
-    def of(cls, stations: Mapping[str, Mapping[str, Any]]) -> StationColumns:
+    def of(cls, stations: Mapping[str, Mapping[str, Any]]) -> ResourceColumns:
         """From stations as in ``result.json``."""
         rows = stations.values()
         columns = {key: [row[key] for row in rows] for key in ("kind", "node", "drops")}

@@ -8,28 +8,28 @@ from functools import cached_property
 
 from netsim.network.model.entities import Model
 from netsim.results.metrics.failovers import failover_misses, failover_numbers
-from netsim.results.metrics.outcomes import Miss
-from netsim.results.metrics.stations import (
-    AllStations,
+from netsim.results.metrics.recovery import Miss
+from netsim.results.metrics.resources import (
     Bottleneck,
     NodeNumbers,
-    bottleneck,
+    ResourceStatistics,
+    find_bottleneck,
     node_numbers,
     station_numbers,
 )
-from netsim.results.metrics.workloads import WorkloadNumbers, workload_numbers
+from netsim.results.metrics.workloads import WorkloadNumbers, compute_workload_metrics
 from netsim.results.records.run_record import RunRecord
 
 
 @dataclass(frozen=True)
-class Numbers:
+class RunMetrics:
     """Everything that an expectation can read of ``records``. ``failovers``: number -> seconds, one per replication; ``misses``: number -> the
     events that it never came after, for each replication."""
 
     model: Model
     records: Sequence[RunRecord]
     workloads: Mapping[str, WorkloadNumbers]
-    stations: AllStations
+    stations: ResourceStatistics
     bottleneck: Bottleneck
     failovers: Mapping[str, Sequence[float | None]]
     misses: Mapping[str, Sequence[Sequence[Miss]]]
@@ -40,7 +40,9 @@ class Numbers:
         return node_numbers(self.model, self.stations, self.records)
 
 
-def numbers_of(model: Model, records: Sequence[RunRecord], brief: bool = False) -> Numbers:
+def compute_run_metrics(
+    model: Model, records: Sequence[RunRecord], brief: bool = False
+) -> RunMetrics:
     """Of complete replications of the model's scenario. ``brief``: stations without intervals, and nothing for drawings."""
     stations = station_numbers(records, brief)
     smt = {
@@ -48,15 +50,15 @@ def numbers_of(model: Model, records: Sequence[RunRecord], brief: bool = False) 
         for node in model.nodes.values()
         if node.smt is not None
     }
-    return Numbers(
+    return RunMetrics(
         model,
         records,
         {
-            name: workload_numbers(name, load, records, brief)
+            name: compute_workload_metrics(name, load, records, brief)
             for name, load in model.scenario.load.items()
         },
         stations,
-        bottleneck(stations.values(), smt),
+        find_bottleneck(stations.values(), smt),
         failover_numbers(records),
         failover_misses(records),
     )

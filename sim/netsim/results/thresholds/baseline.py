@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from netsim.core.stats.compare import NO_BASE, Change, change
 from netsim.core.stats.intervals import Estimate
-from netsim.results.expectations.verdict import Judged, Status, judged, together
 from netsim.results.metrics.user_metrics import FELT
+from netsim.results.thresholds.verdict import Judged, Status, judged, together
 from netsim.scenario.expectations import Expectation
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ def path_of(expectation: Expectation, name: str) -> str:
     if expectation.kind == "workload":
         key = {
             "latency": f"latency_s.{expectation.detail}",
-            "errors": "error_share",
+            "errors": "error_rate",
             "outage": "outage_s",
             "jitter": "jitter_s",
             "throughput": "throughput_per_s",

@@ -10,11 +10,11 @@ from functools import cached_property
 import numpy as np
 import numpy.typing as npt
 
-from netsim.results.records.run_record import StationRecord
+from netsim.results.records.run_record import ResourceRecord
 
 Ints = npt.NDArray[np.int64]
 #: The columns, as `StationRecord` names them; ``at_once``: waits of nothing at all.
-COUNTS = (
+RESOURCE_COUNTERS = (
     "servers",
     "busy_ps",
     "wait_sum_ps",
@@ -30,8 +30,8 @@ COUNTS = (
 
 
 @dataclass(eq=False)
-class StationTable(Mapping[str, StationRecord]):
-    """Stations by name. ``counts``: a row for each of `COUNTS`; ``slices``: a row for each station, ``sliced``: whether it has any;
+class ResourceTable(Mapping[str, ResourceRecord]):
+    """Stations by name. ``counts``: a row for each of `RESOURCE_COUNTERS`; ``slices``: a row for each station, ``sliced``: whether it has any;
     ``histogram``: rows of station, bucket of waiting (above 0) and how often, in the order of stations; ``credit``: by name, what is left
     of it (bytes) and when somebody had to wait for it."""
 
@@ -43,12 +43,12 @@ class StationTable(Mapping[str, StationRecord]):
     sliced: npt.NDArray[np.bool_]
     histogram: Ints
     credit: dict[str, tuple[int | None, int | None]] = field(default_factory=dict)
-    _made: dict[str, StationRecord] = field(default_factory=dict, repr=False)
+    _made: dict[str, ResourceRecord] = field(default_factory=dict, repr=False)
 
     @classmethod
-    def of(cls, stations: Mapping[str, StationRecord]) -> StationTable:
+    def of(cls, stations: Mapping[str, ResourceRecord]) -> ResourceTable:
         """Any stations in columns."""
-        if isinstance(stations, StationTable):
+        if isinstance(stations, ResourceTable):
             return stations
         rows = list(stations.values())
         waits = [
@@ -62,7 +62,7 @@ class StationTable(Mapping[str, StationRecord]):
         )
         for number, one in enumerate(rows):
             slices[number, : len(one.busy_by_slice_ps)] = one.busy_by_slice_ps
-        counts = [[getattr(one, name) for one in rows] for name in COUNTS[:-1]]
+        counts = [[getattr(one, name) for one in rows] for name in RESOURCE_COUNTERS[:-1]]
         counts.append([one.wait_histogram.get(0, 0) for one in rows])
         credit = {
             name: (one.credit_left_bytes, one.credit_out_ps) for name, one in stations.items()
@@ -84,8 +84,8 @@ class StationTable(Mapping[str, StationRecord]):
         return {name: number for number, name in enumerate(self.names)}
 
     def column(self, name: str) -> Ints:
-        """One of `COUNTS`, of all stations."""
-        column: Ints = self.counts[COUNTS.index(name)]
+        """One of `RESOURCE_COUNTERS`, of all stations."""
+        column: Ints = self.counts[RESOURCE_COUNTERS.index(name)]
         return column
 
     def busy_cores(self) -> dict[str, int]:
@@ -108,16 +108,16 @@ class StationTable(Mapping[str, StationRecord]):
             counts[index] = counts.get(index, 0) + count
         return counts
 
-    def __getitem__(self, name: str) -> StationRecord:
+    def __getitem__(self, name: str) -> ResourceRecord:
         if name not in self._made:
             self._made[name] = self._record(name)
         return self._made[name]
 
-    def _record(self, name: str) -> StationRecord:
+    def _record(self, name: str) -> ResourceRecord:
         number = self.places[name]
-        counts = dict(zip(COUNTS[:-1], self.counts[:-1, number].tolist(), strict=True))
+        counts = dict(zip(RESOURCE_COUNTERS[:-1], self.counts[:-1, number].tolist(), strict=True))
         left, out = self.credit.get(name, (None, None))
-        return StationRecord(
+        return ResourceRecord(
             name,
             self.kinds[number],
             self.nodes[number],
@@ -137,7 +137,7 @@ class StationTable(Mapping[str, StationRecord]):
     def __contains__(self, name: object) -> bool:
         return name in self.places
 
-    def without(self, names: Container[str]) -> StationTable:
+    def without(self, names: Container[str]) -> ResourceTable:
         """The others."""
         kept = [number for number, name in enumerate(self.names) if name not in names]
         if len(kept) == len(self.names):
@@ -146,7 +146,7 @@ class StationTable(Mapping[str, StationRecord]):
         new[rows] = np.arange(len(kept))
         histogram = self.histogram[new[self.histogram[:, 0]] >= 0]
         histogram[:, 0] = new[histogram[:, 0]]
-        return StationTable(
+        return ResourceTable(
             [self.names[k] for k in kept],
             [self.kinds[k] for k in kept],
             [self.nodes[k] for k in kept],

@@ -60,10 +60,10 @@ def judged(
     expectation: Expectation, estimate: Estimate, replications: int, where: str | None = None
 ) -> Judged:
     """The verdict on one number, and what would decide it if it is open."""
-    status = judge(estimate, expectation.op, expectation.limit)
+    status = compare_with_limit(estimate, expectation.op, expectation.limit)
     if status != "inconclusive":
         return Judged(expectation, estimate, status, where)
-    more = more_replications(estimate, expectation.limit, replications)
+    more = estimate_additional_runs(estimate, expectation.limit, replications)
     return Judged(expectation, estimate, status, where, more, estimate.reason or UNDECIDED)
 
 
@@ -82,7 +82,7 @@ def together(expectation: Expectation, each: Sequence[Judged]) -> Judged:
     return Judged(expectation, worst.estimate, worst.status, worst.where, more, worst.reason)
 
 
-def more_replications(estimate: Estimate, limit: float, replications: int) -> int | None:
+def estimate_additional_runs(estimate: Estimate, limit: float, replications: int) -> int | None:
     """About how many replications on top leave the limit outside the interval, if value and spread stay.
 
     The interval of n replications is t(n - 1) s / sqrt(n) to each side; s comes from the present one. None without an
@@ -121,7 +121,7 @@ def parse(text: str, workloads: Iterable[str], nodes: Iterable[str] = ()) -> Exp
         ) from None
 
 
-def unit_of(expectation: Expectation) -> str:
+def get_threshold_unit(expectation: Expectation) -> str:
     """The unit of its numbers: ``s``, ``share``, ``/s``, ``bit/s``, or nothing for counts and ratios."""
     if expectation.relative:
         return "share"
@@ -137,17 +137,17 @@ def unit_of(expectation: Expectation) -> str:
     return {"throughput": "/s", "goodput": "bit/s", "speed": "bit/s"}.get(expectation.metric, "")
 
 
-def judge(estimate: Estimate, op: str, limit: float) -> Status:
+def compare_with_limit(estimate: Estimate, op: str, limit: float) -> Status:
     """pass if the whole interval satisfies ``op limit``, fail if all of it violates; else inconclusive."""
     if estimate.value is None or estimate.low is None or estimate.high is None:
         return "inconclusive"
-    low, high = satisfies(estimate.low, op, limit), satisfies(estimate.high, op, limit)
+    low, high = meets_limit(estimate.low, op, limit), meets_limit(estimate.high, op, limit)
     if low and high:
         return "pass"
     return "inconclusive" if low or high else "fail"
 
 
-def satisfies(value: float, op: str, limit: float) -> bool:
+def meets_limit(value: float, op: str, limit: float) -> bool:
     """``value op limit``."""
     if op == "<":
         return value < limit
@@ -160,7 +160,7 @@ def satisfies(value: float, op: str, limit: float) -> bool:
     raise ValueError(f"expected one of < <= > >=, got {op}")
 
 
-def verdict(statuses: Iterable[Status]) -> Status:
+def combine_statuses(statuses: Iterable[Status]) -> Status:
     """Of all together: fail if one fails, else inconclusive if one is, else pass."""
     distinct = set(statuses)
     if "fail" in distinct:

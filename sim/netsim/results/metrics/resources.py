@@ -20,10 +20,10 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import threads_give
 from netsim.network.model.entities import Model, Node
 from netsim.network.path.routes import link_specs
-from netsim.results.metrics.station_columns import StationColumns
-from netsim.results.records.histogram import quantile
+from netsim.results.metrics.resource_columns import ResourceColumns
+from netsim.results.records.histogram import compute_sparse_quantile
+from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
-from netsim.results.records.station_table import StationTable
 
 Ints = npt.NDArray[np.int64]
 Floats = npt.NDArray[np.float64]
@@ -99,7 +99,7 @@ class Bottleneck(NamedTuple):
         }
 
 
-def station_names(model: Model) -> Iterator[str]:
+def list_resource_names(model: Model) -> Iterator[str]:
     """Every station that a run of this model has, as expectations may name them."""
     yield from link_specs(model)
     machines = {node.machine: node.machine_cores for node in model.nodes.values()}
@@ -114,11 +114,11 @@ def station_names(model: Model) -> Iterator[str]:
     yield from (f"{task}/workers" for task in model.tasks)
 
 
-class AllStations(Mapping[str, StationNumbers]):
+class ResourceStatistics(Mapping[str, StationNumbers]):
     """All stations over all replications, the busiest first: columns, of which a `StationNumbers` is made for who asks for one."""
 
     def __init__(self, records: Sequence[RunRecord], brief: bool) -> None:
-        tables = [_with_nodes(StationTable.of(record.stations), brief) for record in records]
+        tables = [_with_nodes(ResourceTable.of(record.stations), brief) for record in records]
         self._tables, self._brief = tables, brief
         names = tables[0].names
         if any(table.names != names for table in tables):
@@ -209,7 +209,7 @@ class AllStations(Mapping[str, StationNumbers]):
             )
         return self._made[name]
 
-    def _stands(self, number: int) -> list[tuple[StationTable, int]]:
+    def _stands(self, number: int) -> list[tuple[ResourceTable, int]]:
         """The tables of the replications that had a station, and its row in each."""
         tables = zip(self._tables, self._rows, strict=True)
         return [(table, rows[number]) for table, rows in tables if rows[number] >= 0]
@@ -241,7 +241,7 @@ class AllStations(Mapping[str, StationNumbers]):
     def __contains__(self, name: object) -> bool:
         return name in self._places
 
-    def columns(self, most: int | None = None) -> StationColumns:
+    def columns(self, most: int | None = None) -> ResourceColumns:
         """Each, or the ``most`` busiest."""
         order = self._order[:most]
         told = self._told_p99()
@@ -255,7 +255,7 @@ class AllStations(Mapping[str, StationNumbers]):
             columns[f"utilisation{ending}"] = self.utilisation.known(end, order)
             columns[f"wait_s_mean{ending}"] = self.wait_mean_s.known(end, order)
             columns[f"wait_s_p99{ending}"] = [getattr(one, end) for one in p99s]
-        return StationColumns(columns)
+        return ResourceColumns(columns)
 
     def _first(self, name: str) -> list[str]:
         """A column of words, of the first replication that had the station."""
@@ -312,13 +312,13 @@ class AllStations(Mapping[str, StationNumbers]):
 NO_P99 = Estimate()
 
 
-def station_numbers(records: Sequence[RunRecord], brief: bool = False) -> AllStations:
+def station_numbers(records: Sequence[RunRecord], brief: bool = False) -> ResourceStatistics:
     """Every station, and ``NODE/cpu`` for all cores of a node together; the busiest first. ``brief``: values without intervals, and
     no percentiles of waiting."""
-    return AllStations(records, brief)
+    return ResourceStatistics(records, brief)
 
 
-def _with_nodes(table: StationTable, brief: bool) -> StationTable:
+def _with_nodes(table: ResourceTable, brief: bool) -> ResourceTable:
     """With a station for all cores of each node together."""
     cores = [number for number, kind in enumerate(table.kinds) if kind == "cpu"]
     nodes = list(dict.fromkeys(table.nodes[core] for core in cores))
@@ -328,7 +328,7 @@ def _with_nodes(table: StationTable, brief: bool) -> StationTable:
     slices = np.zeros((len(nodes), 0 if brief else table.slices.shape[1]), np.int64)
     np.add.at(counts.T, whose, table.counts[:, cores].T)
     if brief:
-        return StationTable(
+        return ResourceTable(
             table.names + [f"{node}/cpu" for node in nodes],
             table.kinds + [NODE_CPU] * len(nodes),
             table.nodes + nodes,
@@ -344,7 +344,7 @@ def _with_nodes(table: StationTable, brief: bool) -> StationTable:
     waits[:, 0] = new[waits[:, 0]]
     sliced = np.zeros(len(nodes), np.bool_)
     np.logical_or.at(sliced, whose, table.sliced[cores])
-    return StationTable(
+    return ResourceTable(
         table.names + [f"{node}/cpu" for node in nodes],
         table.kinds + [NODE_CPU] * len(nodes),
         table.nodes + nodes,
@@ -355,7 +355,7 @@ def _with_nodes(table: StationTable, brief: bool) -> StationTable:
     )
 
 
-def _busy_batches(table: StationTable, record: RunRecord) -> Floats:
+def _busy_batches(table: ResourceTable, record: RunRecord) -> Floats:
     """Utilisation in 20 equal groups of whole slices, a row each; none if there are fewer slices."""
     whole = min(table.slices.shape[1], record.duration_ps // max(record.slice_ps, 1))
     size = whole // MIN_BATCHES
@@ -369,18 +369,18 @@ def _busy_batches(table: StationTable, record: RunRecord) -> Floats:
     return shares
 
 
-def _wait_p99(stands: Sequence[tuple[StationTable, int]]) -> Estimate:
+def _wait_p99(stands: Sequence[tuple[ResourceTable, int]]) -> Estimate:
     """The 99th percentile of the waiting, where every replication has visits enough to tell it."""
     waits = [int(table.column("waits")[row]) for table, row in stands]
     fewest, least = min((count for count in waits if count), default=0), min_for_value(0.99)
     if fewest < least:
         text = f"fewer than {least} visits in a replication do not tell p99"
         return Estimate(reason=text if fewest else NOTHING)
-    p99s = (quantile(table.waits(row), 0.99) for table, row in stands)
+    p99s = (compute_sparse_quantile(table.waits(row), 0.99) for table, row in stands)
     return across(None if ps is None else ps / PS_PER_S for ps in p99s).within(0)
 
 
-def bottleneck(
+def find_bottleneck(
     stations: Iterable[StationNumbers], smt: Mapping[str, tuple[int, float]] | None = None
 ) -> Bottleneck:
     """The first of the ``stations``, which begin with the busiest, that can limit the load; none while all are idle. ``smt``: by station, how many hardware
@@ -403,7 +403,7 @@ def bottleneck(
 
 
 def node_numbers(
-    model: Model, stations: AllStations, records: Sequence[RunRecord]
+    model: Model, stations: ResourceStatistics, records: Sequence[RunRecord]
 ) -> dict[str, NodeNumbers]:
     """Every node, in the order of the scenario."""
     tasks = dict.fromkeys(model.nodes, 0)
