@@ -12,4 +12,4 @@ services:
   api: {replicas: 8, networks: [shop], work: {cpu: {lognormal: {mean: 2ms, cv: 1}}, workers: 32}, calls: [{to: db}]}
   db: {replicas: 8, networks: [shop], work: {cpu: {exponential: {mean: 1ms}}, workers: 32}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 2000/s}, request: 600B, response: 12KiB, connection: {pool: 400}}
+  users: {from: outside, to: "web:8080", rate: {poisson: 2000/s}, request_size: 600B, response_size: 12KiB, connection: {pool: 400}}

@@ -45,7 +45,7 @@ services:
   cache: {{replicas: {nodes // 3}, networks: [app], work: {{cpu: 100us}}}}
   db: {{replicas: {nodes // 6}, networks: [app], work: {{cpu: 1ms}}}}
 load:
-  users: {{from: outside, to: "web:8080", arrivals: {{poisson: 500/s}}, connection: new, timeout: 2s}}
+  users: {{from: outside, to: "web:8080", rate: {{poisson: 500/s}}, connection: new, timeout: 2s}}
 faults: [{f"{{at: 5s, crash: {crash}}}" if crash else ""}]
 """
 
@@ -85,7 +85,7 @@ def main() -> int:
     chosen = [case for case in cases() if case[0].startswith(options.only)]
     for name, source, replications in track(chosen, "measuring", console=Console(stderr=True)):
         scenario = load(source) if isinstance(source, Path) else loads(source)
-        count, asked = replications or scenario.replications, demand(build_model(scenario))
+        count, asked = replications or scenario.runs, demand(build_model(scenario))
         took = swarms.measure(swarms.SIM, source, count)
         foretold = forecast(asked, str(took["engine"]))
         pairs = (

@@ -26,7 +26,7 @@ UPDATED = "update_config: {parallelism: 1, delay: 5s}, "
 def text(services: int, nodes: int, duration_s: int) -> str:
     """The scenario: the load goes to the first service, which is updated; a node with one of its tasks crashes before."""
     lines = [
-        f"netsim: 1\nname: large-hour\nduration: {duration_s}s\nwarmup: 10s\nreplications: 1\nnodes:",
+        f"netsim: 1\nname: large-hour\nduration: {duration_s}s\nwarmup: 10s\nruns: 1\nnodes:",
         "  manager: {count: 3, role: manager, cores: 8, nic: {rate: 25Gbit}}",
         f"  worker: {{count: {nodes - 3}, cores: 8, nic: {{rate: 25Gbit}}}}",
         "swarm: {default_addr_pool_mask_length: 16}\noutside: {clients: 2000, rtt: 20ms}",
@@ -37,10 +37,10 @@ def text(services: int, nodes: int, duration_s: int) -> str:
         work = "work: {cpu: {exponential: {mean: 2ms}}, workers: 16}"
         lines.append(f"  s{k}: {{replicas: {REPLICAS}, networks: [net], {more}{work}}}")
     lines += [
-        'load: {users: {from: outside, to: "s0:8000", arrivals: {poisson: 2000/s}, timeout: 2s,',
-        "  retries: {max: 1, backoff: 100ms}, response: 12KiB, connection: {pool: 400, requests: 1000}}}",
+        'load: {users: {from: outside, to: "s0:8000", rate: {poisson: 2000/s}, timeout: 2s,',
+        "  retries: {max: 1, backoff: 100ms}, response_size: 12KiB, connection: {pool: 400, requests: 1000}}}",
         f"faults: [{{at: {duration_s // 6}s, crash: s0.1}}]",
-        f'operations: [{{at: {duration_s // 3}s, update: {{s0: {{image: {{name: "web:2", stop: 1s}}}}}}}}]\n',
+        f'operations: [{{at: {duration_s // 3}s, update: {{s0: {{image: {{name: "web:2", shutdown_time: 1s}}}}}}}}]\n',
     ]
     return "\n".join(lines)
 

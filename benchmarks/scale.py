@@ -23,7 +23,7 @@ def scenario(containers: int, seconds: float = 1.0, load: float = 1.0) -> str:
         f"name: scale-{containers}",
         f"duration: {seconds}s",
         "warmup: 200ms",
-        "replications: 1",
+        "runs: 1",
         f"swarm: {{default_addr_pool_mask_length: {mask}}}",
         "outside: {clients: 10000, rtt: 20ms}",
         "nodes:",
@@ -41,8 +41,8 @@ def scenario(containers: int, seconds: float = 1.0, load: float = 1.0) -> str:
     rate = round(REQUESTS_PER_CONTAINER_S * load * 2 * replicas)
     lines.append("load:")
     lines += [
-        f"  users{g}: {{from: outside, to: 'web{g}:{8000 + g}', arrivals: {{poisson: {rate}/s}}, request: 600B, "
-        "response: 4KiB, connection: {pool: 400}}"
+        f"  users{g}: {{from: outside, to: 'web{g}:{8000 + g}', rate: {{poisson: {rate}/s}}, request_size: 600B, "
+        "response_size: 4KiB, connection: {pool: 400}}"
         for g in range(groups)
     ]
     return "\n".join(lines) + "\n"

@@ -68,7 +68,7 @@ def scenario(kind: str, nodes: int, crash: str, each: int = EACH, per_s: int = 1
         "netsim: 1",
         f"duration: {20 if loaded else 60}s",
         "warmup: 5s",
-        "replications: 1",
+        "runs: 1",
         f"swarm: {{default_addr_pool_mask_length: {mask}}}",
         "nodes:",
         f"  manager: {{count: {managers}, role: manager, cores: 8, labels: {{rack: m}}}}",
@@ -80,7 +80,7 @@ def scenario(kind: str, nodes: int, crash: str, each: int = EACH, per_s: int = 1
     ]
     if loaded:
         lines.append(
-            f"load: {{users: {{from: outside, to: 'web:8080', arrivals: {{poisson: {per_s}/s}}, connection: new}}}}"
+            f"load: {{users: {{from: outside, to: 'web:8080', rate: {{poisson: {per_s}/s}}, connection: new}}}}"
         )
     if crash:
         lines.append(f"faults: [{{at: 5s, crash: {crash}}}]")

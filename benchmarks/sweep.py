@@ -26,7 +26,7 @@ def written(folder: Path, name: str, points: int, replications: int) -> Path:
     rates = ", ".join(f"{100 + 140 * k / points:.3f}/s" for k in range(points))
     file = folder / f"{name}.yaml"
     file.write_text(
-        f"sweep:\n  scenario: {QUICKSTART}\n  vary:\n    load.users.arrivals: [{rates}]\n"
+        f"sweep:\n  scenario: {QUICKSTART}\n  vary:\n    load.users.rate: [{rates}]\n"
         f"  replications: {replications}\n",
         encoding="utf-8",
     )

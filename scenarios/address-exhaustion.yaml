@@ -6,7 +6,7 @@ netsim: 1
 name: address-exhaustion
 duration: 5s
 warmup: 1s
-replications: 2
+runs: 2
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 117}
@@ -16,6 +16,6 @@ services:
   agent: {mode: global, networks: [shop]}
   web: {replicas: 40, networks: [shop], ports: ["8080:80"], work: {cpu: 2ms}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 200/s}, request: 600B, response: 12KiB, timeout: 2s}
-expect:
+  users: {from: outside, to: "web:8080", rate: {poisson: 200/s}, request_size: 600B, response_size: 12KiB, timeout: 2s}
+thresholds:
   - users.errors < 1%

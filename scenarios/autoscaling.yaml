@@ -6,7 +6,7 @@ netsim: 1
 name: autoscaling
 duration: 120s
 warmup: 10s
-replications: 5
+runs: 5
 nodes:
   manager: {count: 1, role: manager, cores: 2}
   worker: {count: 4, cores: 4}
@@ -22,7 +22,7 @@ services:
     healthcheck: {interval: 3s}
     autoscale: {target: {workers: 70%}, min: 3, max: 14, interval: 10s, cooldown: 15s}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: [[0s, 180/s], [30s, 180/s], [40s, 540/s], [120s, 540/s]]}, timeout: 1s, connection: new}
-expect:
+  users: {from: outside, to: "web:8080", rate: {poisson: [[0s, 180/s], [30s, 180/s], [40s, 540/s], [120s, 540/s]]}, timeout: 1s, connection: new}
+thresholds:
   - users.errors > 30%
   - users.errors < 65%

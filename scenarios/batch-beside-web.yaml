@@ -7,7 +7,7 @@ netsim: 1
 name: batch-beside-web
 duration: 60s
 warmup: 5s
-replications: 5
+runs: 5
 nodes:
   manager: {count: 3, role: manager, cores: 2}
   worker: {count: 3, cores: 2}
@@ -24,12 +24,12 @@ services:
     mode: replicated-job
     replicas: 0
     placement: {constraints: [node.role == worker], max_replicas_per_node: 1}
-    image: {name: batch, run: {lognormal: {mean: 20s, cv: 0.1}}}
-    work: {busy: 2}
+    image: {name: batch, job_duration: {lognormal: {mean: 20s, cv: 0.1}}}
+    work: {background_threads: 2}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 450/s}, connection: {pool: 100}, timeout: 2s}
+  users: {from: outside, to: "web:8080", rate: {poisson: 450/s}, connection: {pool: 100}, timeout: 2s}
 operations:
   - {at: 20s, scale: {batch: 3}}
-expect:
+thresholds:
   - users.latency.p99 < 60ms
   - users.errors < 0.1%

@@ -5,7 +5,7 @@ netsim: 1
 name: batch-job
 duration: 300s
 warmup: 5s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 4, cores: 4}
@@ -15,11 +15,11 @@ services:
     replicas: 0
     max_concurrent: 8
     placement: {constraints: [node.role == worker]}
-    image: {name: job, run: {lognormal: {mean: 20s, cv: 0.3}}}
+    image: {name: job, job_duration: {lognormal: {mean: 20s, cv: 0.3}}}
 operations:
   - {at: 5s, scale: {job: 24}}
 faults:
   - {at: 30s, crash: worker-2, for: 120s}
-expect:
+thresholds:
   - failover.replaced.p50 > 120s
   - failover.replaced < 260s

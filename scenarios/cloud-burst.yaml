@@ -6,7 +6,7 @@ netsim: 1
 name: cloud-burst
 duration: 4m
 warmup: 5s
-replications: 3
+runs: 3
 nodes:
   node: {role: manager, count: 3, machine: aws/t3.medium, nic: {burst: {baseline: 256Mbit, credit: 6GB}}}
 outside: {rtt: 10ms}
@@ -18,7 +18,7 @@ services:
     ports: ["8080:80"]
     work: {cpu: 200us, workers: 64}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 450/s}, response: 256KiB, connection: {pool: 300}, timeout: 5s}
-expect:
+  users: {from: outside, to: "web:8080", rate: {poisson: 450/s}, response_size: 256KiB, connection: {pool: 300}, timeout: 5s}
+thresholds:
   - users.latency.p50 < 12ms # as a short test would see it
   - users.errors < 15% # of the four minutes

@@ -7,17 +7,17 @@ netsim: 1
 name: conntrack-full
 duration: 120s
 warmup: 125s
-replications: 2
+runs: 2
 nodes:
   manager: {count: 3, role: manager, cores: 4, profile: profiles/small-conntrack.yaml}
   worker: {count: 2, cores: 4}
-outside: {clients: 1000, rtt: 5ms, entry: {nodes: [manager-1]}}
+outside: {clients: 1000, rtt: 5ms, load_balancer: {nodes: [manager-1]}}
 networks:
   shop: {}
 services:
   web: {replicas: 4, networks: [shop], ports: ["8080:80"], work: {cpu: 200us, workers: 16}, placement: {constraints: [node.role == worker]}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {constant: 700/s}, connection: new, timeout: 5s}
-expect:
+  users: {from: outside, to: "web:8080", rate: {constant: 700/s}, connection: new, timeout: 5s}
+thresholds:
   - users.throughput > 540/s
   - users.throughput < 550/s

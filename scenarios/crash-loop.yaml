@@ -4,7 +4,7 @@ netsim: 1
 name: crash-loop
 duration: 90s
 warmup: 2s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 1, role: manager}
   worker: {count: 3, cores: 4}
@@ -13,9 +13,9 @@ networks:
 services:
   web: {replicas: 4, networks: [shop], ports: ["8080:80"], work: {cpu: 200us}, restart_policy: {delay: 5s}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: 50/s, timeout: 1s, connection: new}
+  users: {from: outside, to: "web:8080", rate: 50/s, timeout: 1s, connection: new}
 faults:
   - {at: 5s, random: web, mtbf: 60s, for: 60s}
-expect:
+thresholds:
   - users.errors < 3%
   - users.outage < 30s

@@ -7,7 +7,7 @@ netsim: 1
 name: dnsrr-crash
 duration: 45s
 warmup: 5s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager, cores: 4}
   worker: {count: 5, cores: 2}
@@ -23,11 +23,11 @@ services:
   plain: {replicas: 20, networks: [shop], placement: {constraints: [node.role == manager]}, work: {cpu: 1ms}}
   jvm: {replicas: 20, networks: [shop], placement: {constraints: [node.role == manager]}, work: {cpu: 1ms}}
 load:
-  asks: {from: plain, to: api, arrivals: {poisson: 100/s}, timeout: 500ms, retries: {max: 1}, connection: new}
-  keeps: {from: jvm, to: api, arrivals: {poisson: 100/s}, timeout: 500ms, retries: {max: 1}, connection: new, dns: {cache: true}}
+  asks: {from: plain, to: api, rate: {poisson: 100/s}, timeout: 500ms, retries: {max: 1}, connection: new}
+  keeps: {from: jvm, to: api, rate: {poisson: 100/s}, timeout: 500ms, retries: {max: 1}, connection: new, dns: {cache: true}}
 faults:
   - {at: 5s, crash: worker-3}
-expect:
+thresholds:
   - failover.gossip_removed < 10s
   - asks.errors < 2%
   - asks.outage < 10s

@@ -1,11 +1,11 @@
 # Maintenance: a worker is drained, its tasks get SIGTERM after 3 s, ignore it, and their grace of 10 s runs out before
 # the replacements start. Clients notice nothing, since nothing new goes there any more. A word to try:
-# --set services.web.image.stop=1s
+# --set services.web.image.shutdown_time=1s
 netsim: 1
 name: drain-for-maintenance
 duration: 90s
 warmup: 20s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 5, cores: 8}
@@ -14,11 +14,11 @@ networks:
 services:
   web: {replicas: 16, networks: [shop], ports: ["8080:80"], work: {cpu: 200us}, image: {name: web}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: 40/s, timeout: 1s, connection: new}
+  users: {from: outside, to: "web:8080", rate: 40/s, timeout: 1s, connection: new}
 operations:
   - {at: 5s, drain: worker-2}
   - {at: 60s, activate: worker-2}
-expect:
+thresholds:
   - failover.replaced < 17s
   - failover.replaced.p50 > 12s
   - users.errors < 0.1%

@@ -5,7 +5,7 @@ netsim: 1
 name: drivers
 duration: 500ms
 warmup: 100ms
-replications: 3
+runs: 3
 nodes:
   bridge: {count: 1}
   host: {count: 2}
@@ -33,13 +33,13 @@ containers:
   encrypted-client: {node: encrypted-1, networks: [on-encrypted]}
   encrypted-server: {node: encrypted-2, networks: [on-encrypted], work: {cpu: 50us}}
 load:
-  bridge: {from: bridge-client, to: bridge-server, users: 4, think: 0s, request: 400B, response: 32KiB, dns: {cache: true}}
-  host: {from: host-client, to: host-server, users: 4, think: 0s, request: 400B, response: 32KiB, dns: {cache: true}}
-  macvlan: {from: macvlan-client, to: macvlan-server, users: 4, think: 0s, request: 400B, response: 32KiB, dns: {cache: true}}
-  ipvlan: {from: ipvlan-client, to: ipvlan-server, users: 4, think: 0s, request: 400B, response: 32KiB, dns: {cache: true}}
-  overlay: {from: overlay-client, to: overlay-server, users: 4, think: 0s, request: 400B, response: 32KiB, dns: {cache: true}}
-  encrypted: {from: encrypted-client, to: encrypted-server, users: 4, think: 0s, request: 400B, response: 32KiB, dns: {cache: true}}
-expect:
+  bridge: {from: bridge-client, to: bridge-server, users: 4, think_time: 0s, request_size: 400B, response_size: 32KiB, dns: {cache: true}}
+  host: {from: host-client, to: host-server, users: 4, think_time: 0s, request_size: 400B, response_size: 32KiB, dns: {cache: true}}
+  macvlan: {from: macvlan-client, to: macvlan-server, users: 4, think_time: 0s, request_size: 400B, response_size: 32KiB, dns: {cache: true}}
+  ipvlan: {from: ipvlan-client, to: ipvlan-server, users: 4, think_time: 0s, request_size: 400B, response_size: 32KiB, dns: {cache: true}}
+  overlay: {from: overlay-client, to: overlay-server, users: 4, think_time: 0s, request_size: 400B, response_size: 32KiB, dns: {cache: true}}
+  encrypted: {from: encrypted-client, to: encrypted-server, users: 4, think_time: 0s, request_size: 400B, response_size: 32KiB, dns: {cache: true}}
+thresholds:
   - bridge.latency.p50 < 350us
   - host.latency.p50 < 500us
   - macvlan.latency.p50 < 500us

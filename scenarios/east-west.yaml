@@ -24,11 +24,11 @@ load:
   queries:
     from: front
     to: db
-    arrivals: {poisson: 300/s}
-    request: 300B
-    response: 8KiB
+    rate: {poisson: 300/s}
+    request_size: 300B
+    response_size: 8KiB
     connection: {pool: 16}
     timeout: 1s
-expect:
+thresholds:
   - queries.latency.p99 < 40ms
   - queries.errors < 0.1%

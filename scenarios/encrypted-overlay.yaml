@@ -5,7 +5,7 @@ netsim: 1
 name: encrypted-overlay
 duration: 2s
 warmup: 200ms
-replications: 3
+runs: 3
 nodes:
   manager: {count: 3, role: manager, cores: 2}
   plain: {count: 2, cores: 4, nic: {rate: 10Gbit}}
@@ -19,8 +19,8 @@ services:
   sealed-reader: {networks: [sealed], placement: {constraints: [node.hostname == secret-1]}}
   sealed-store: {networks: [sealed], placement: {constraints: [node.hostname == secret-2]}, work: {cpu: 100us}}
 load:
-  plain: {from: reader, to: store, users: 4, think: 0s, request: 400B, response: 1MiB}
-  encrypted: {from: sealed-reader, to: sealed-store, users: 4, think: 0s, request: 400B, response: 1MiB}
-expect:
+  plain: {from: reader, to: store, users: 4, think_time: 0s, request_size: 400B, response_size: 1MiB}
+  encrypted: {from: sealed-reader, to: sealed-store, users: 4, think_time: 0s, request_size: 400B, response_size: 1MiB}
+thresholds:
   - plain.throughput > 700/s
   - encrypted.throughput > 250/s

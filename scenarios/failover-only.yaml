@@ -4,7 +4,7 @@ netsim: 1
 name: failover-only
 duration: 60s
 warmup: 20s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 5, cores: 8}
@@ -14,7 +14,7 @@ services:
   web: {replicas: 16, networks: [shop]}
 faults:
   - {at: 5s, crash: worker-3}
-expect:
+thresholds:
   - failover.gossip_removed < 12s
   - failover.node_down < 17s
   - failover.replaced < 24s

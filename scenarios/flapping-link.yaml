@@ -5,7 +5,7 @@ netsim: 1
 name: flapping-link
 duration: 60s
 warmup: 2s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 5, cores: 4}
@@ -18,12 +18,12 @@ services:
     ports: ["8080:80"]
     work: {cpu: 200us}
     placement: {constraints: [node.role == worker]}
-outside: {entry: {nodes: [manager-1, manager-2, manager-3]}}
+outside: {load_balancer: {nodes: [manager-1, manager-2, manager-3]}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: 60/s, timeout: 1s, connection: new}
+  users: {from: outside, to: "web:8080", rate: 60/s, timeout: 1s, connection: new}
 faults:
   - {at: 5s, flap: worker-2, period: 4s, for: 40s}
-expect:
+thresholds:
   - users.errors < 8%
   - users.errors > 1%
   - users.outage > 15s

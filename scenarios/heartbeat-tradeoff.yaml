@@ -4,7 +4,7 @@ netsim: 1
 name: heartbeat-tradeoff
 duration: 120s
 warmup: 40s
-replications: 20
+runs: 20
 swarm: {dispatcher_heartbeat: 5s}
 nodes:
   manager: {count: 3, role: manager}
@@ -14,7 +14,7 @@ networks:
 services:
   web: {replicas: 16, networks: [shop]}
 faults:
-  - {at: 5s, cut: worker-1, for: 12s}
+  - {at: 5s, link_down: worker-1, for: 12s}
   - {at: 40s, crash: worker-3}
-expect:
+thresholds:
   - failover.gossip_removed < 12s

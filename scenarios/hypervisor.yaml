@@ -5,7 +5,7 @@ netsim: 1
 name: hypervisor
 duration: 60s
 warmup: 2s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager, cores: 2, labels: {hypervisor: [a, b, c]}}
   worker: {count: 9, cores: 4, labels: {hypervisor: [a, b, c]}}
@@ -22,12 +22,12 @@ services:
     ports: ["8080:80"]
     work: {cpu: {exponential: {mean: 40ms}}}
     placement: {constraints: [node.role == worker], preferences: [{spread: node.labels.hypervisor}]}
-outside: {entry: {nodes: all, check: {every: 2s, failures: 3, timeout: 1s}}}
+outside: {load_balancer: {nodes: all, healthcheck: {interval: 2s, failures: 3, timeout: 1s}}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: 60/s, timeout: 1s, connection: new}
+  users: {from: outside, to: "web:8080", rate: 60/s, timeout: 1s, connection: new}
 faults:
   - {at: 5s, crash: hv-b, for: 20s}
-expect:
+thresholds:
   - failover.gossip_removed < 18s
   - users.outage < 14s
   - users.errors < 9%

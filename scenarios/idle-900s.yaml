@@ -7,7 +7,7 @@ netsim: 1
 name: idle-900s
 duration: 24h
 warmup: 32m
-replications: 2
+runs: 2
 nodes:
   manager: {count: 3, role: manager}
 outside: {clients: 20, rtt: 5ms}
@@ -17,11 +17,11 @@ services:
   app: {networks: [shop], work: {cpu: 200us}}
   db: {replicas: 3, networks: [shop], ports: ["5432:5432"], work: {cpu: 1ms}}
 load:
-  kept: {from: outside, to: "db:5432", arrivals: {constant: 1/m}, connection: {pool: 16}, timeout: 5s}
-  closed: {from: outside, to: "db:5432", arrivals: {constant: 1/m}, connection: {pool: 16, idle: 10m}, timeout: 5s}
-  fewer: {from: outside, to: "db:5432", arrivals: {constant: 1/m}, connection: {pool: 14}, timeout: 5s}
-  direct: {from: app, to: tasks.db, arrivals: {constant: 1/m}, connection: {pool: 16}, timeout: 5s}
-expect:
+  kept: {from: outside, to: "db:5432", rate: {constant: 1/m}, connection: {pool: 16}, timeout: 5s}
+  closed: {from: outside, to: "db:5432", rate: {constant: 1/m}, connection: {pool: 16, idle: 10m}, timeout: 5s}
+  fewer: {from: outside, to: "db:5432", rate: {constant: 1/m}, connection: {pool: 14}, timeout: 5s}
+  direct: {from: app, to: tasks.db, rate: {constant: 1/m}, connection: {pool: 16}, timeout: 5s}
+thresholds:
   - kept.errors > 49%
   - kept.errors < 51%
   - closed.errors < 0.1%

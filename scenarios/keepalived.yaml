@@ -7,12 +7,12 @@ netsim: 1
 name: keepalived
 duration: 80s
 warmup: 5s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager, cores: 2}
   worker: {count: 3, cores: 4}
 outside:
-  entry:
+  load_balancer:
     nodes: [manager-1, manager-2, manager-3]
     vrrp:
       priorities: {manager-1: 150, manager-2: 100, manager-3: 50}
@@ -28,11 +28,11 @@ services:
     placement: {constraints: [node.role == worker]}
     work: {cpu: {exponential: {mean: 5ms}}, workers: 16}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 300/s}, timeout: 1s, connection: {pool: 50}}
+  users: {from: outside, to: "web:8080", rate: {poisson: 300/s}, timeout: 1s, connection: {pool: 50}}
 faults:
   - {at: 10s, crash: manager-1, for: 10s}
   - {at: 60s, kill_daemon: manager-1, for: 10s}
-expect:
+thresholds:
   - failover.takeover < 4s
   - failover.takeover.p50 > 2.6s
   - users.outage < 5s

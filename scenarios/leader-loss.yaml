@@ -4,7 +4,7 @@ netsim: 1
 name: leader-loss
 duration: 120s
 warmup: 20s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 3, cores: 8}
@@ -14,7 +14,7 @@ services:
   web: {replicas: 12, networks: [shop], placement: {constraints: [node.role == worker]}}
 faults:
   - {at: 5s, crash: leader}
-expect:
+thresholds:
   - failover.leader_elected.p50 > 8s
   - failover.leader_elected.p50 < 20s
   - failover.gossip_removed < 10s

@@ -6,7 +6,7 @@ netsim: 1
 name: leaf-spine
 duration: 10s
 warmup: 1s
-replications: 5
+runs: 5
 nodes:
   manager: {role: manager, count: 2, cores: 8, labels: {rack: [a, b]}}
   worker: {count: 14, cores: 8, labels: {rack: [a, b]}}
@@ -20,15 +20,15 @@ services:
     placement: {constraints: [node.role == worker, node.labels.rack == a]}
     ports: ["8080:80"]
     work: {cpu: 100us, workers: 64}
-    calls: [{to: db, request: 400B, response: 256KiB, connection: {pool: 32}}]
+    calls: [{to: db, request_size: 400B, response_size: 256KiB, connection: {pool: 32}}]
   db:
     replicas: 7
     networks: [shop]
     placement: {constraints: [node.role == worker, node.labels.rack == b]}
     work: {cpu: 100us, workers: 64}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 4500/s}, connection: {pool: 400}}
+  users: {from: outside, to: "web:8080", rate: {poisson: 4500/s}, connection: {pool: 400}}
   copy: {from: db, to: web, bulk: 2GiB, flows: 3, start: 6s}
-expect:
+thresholds:
   - users.latency.p50 < 8ms
   - users.errors < 0.1%

@@ -6,7 +6,7 @@ netsim: 1
 name: long-connections
 duration: 60s
 warmup: 5s
-replications: 8
+runs: 8
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 4, cores: 2}
@@ -22,11 +22,11 @@ services:
     placement: {constraints: [node.role == worker], max_replicas_per_node: 1}
     work: {cpu: 10ms, workers: 16}
 load:
-  chat: {from: outside, to: "web:8080", arrivals: {poisson: 200/s}, connection: {pool: 60}, timeout: 5s}
-  visits: {from: outside, to: "web:8080", arrivals: {poisson: 200/s}, connection: new, timeout: 5s}
+  chat: {from: outside, to: "web:8080", rate: {poisson: 200/s}, connection: {pool: 60}, timeout: 5s}
+  visits: {from: outside, to: "web:8080", rate: {poisson: 200/s}, connection: new, timeout: 5s}
 operations:
   - {at: 1s, scale: {web: 4}}
-expect:
+thresholds:
   - nodes.worker-1.cpu > 60%
   - chat.errors < 0.1%
   - visits.errors < 0.1%

@@ -9,7 +9,7 @@ netsim: 1
 name: mtu-blackhole
 duration: 20s
 warmup: 2s
-replications: 2
+runs: 2
 nodes:
   manager: {count: 3, role: manager, nic: {rate: 10Gbit}}
   worker: {count: 4, nic: {rate: 10Gbit, mtu: 1450}}
@@ -24,8 +24,8 @@ services:
     work: {cpu: 1ms}
     placement: {constraints: ["node.role == worker"]}
 load:
-  status: {from: outside, to: "web:8080", arrivals: {poisson: 150/s}, request: 600B, response: 1KiB, timeout: 2s}
-  upload: {from: outside, to: "web:8080", arrivals: {poisson: 150/s}, request: 12KiB, response: 1KiB, timeout: 2s}
-expect:
+  status: {from: outside, to: "web:8080", rate: {poisson: 150/s}, request_size: 600B, response_size: 1KiB, timeout: 2s}
+  upload: {from: outside, to: "web:8080", rate: {poisson: 150/s}, request_size: 12KiB, response_size: 1KiB, timeout: 2s}
+thresholds:
   - status.errors < 1%
   - upload.errors < 1%

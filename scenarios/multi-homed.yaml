@@ -17,16 +17,16 @@ containers:
     node: edge-1
     networks: {apps: {}, lan: {gw_priority: 1}}
     work: {cpu: {exponential: {mean: 200us}}, workers: 32}
-    calls: [{to: app, request: 500B, response: 8KiB}]
+    calls: [{to: app, request_size: 500B, response_size: 8KiB}]
   app:
     node: edge-1
     networks: [apps, deep]
     work: {cpu: {lognormal: {mean: 1ms, cv: 1}}, workers: 16}
-    calls: [{to: vault, request: 100B, response: 500B}]
+    calls: [{to: vault, request_size: 100B, response_size: 500B}]
   vault: {node: edge-1, networks: [deep], work: {cpu: 200us}}
 load:
-  users: {from: outside, to: proxy, arrivals: {poisson: 400/s}, request: 500B, response: 8KiB, timeout: 1s}
-  crawl: {from: app, to: outside, arrivals: {poisson: 50/s}, request: 300B, response: 20KiB, timeout: 2s}
-expect:
+  users: {from: outside, to: proxy, rate: {poisson: 400/s}, request_size: 500B, response_size: 8KiB, timeout: 1s}
+  crawl: {from: app, to: outside, rate: {poisson: 50/s}, request_size: 300B, response_size: 20KiB, timeout: 2s}
+thresholds:
   - users.latency.p99 < 60ms
   - users.errors < 0.1%

@@ -20,11 +20,11 @@ load:
   fetch:
     from: crawler
     to: outside
-    arrivals: {constant: 200/s}
-    request: 500B
-    response: 40KiB
+    rate: {constant: 200/s}
+    request_size: 500B
+    response_size: 40KiB
     connection: new
     timeout: 5s
-expect:
+thresholds:
   - fetch.latency.p50 < 100ms
   - fetch.errors < 0.1%

@@ -6,7 +6,7 @@ netsim: 1
 name: node-crash
 duration: 45s
 warmup: 5s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager, cores: 2}
   worker: {count: 5, cores: 2}
@@ -20,10 +20,10 @@ services:
     placement: {constraints: [node.role == worker]}
     work: {cpu: {exponential: {mean: 10ms}}, workers: 16}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 600/s}, timeout: 1s, connection: new}
+  users: {from: outside, to: "web:8080", rate: {poisson: 600/s}, timeout: 1s, connection: new}
 faults:
   - {at: 5s, crash: worker-3}
-expect:
+thresholds:
   - failover.gossip_removed < 10s
   - failover.replaced < 24s
   - users.outage < 12s

@@ -7,7 +7,7 @@ netsim: 1
 name: offload-ladder
 duration: 250ms
 warmup: 0s
-replications: 3
+runs: 3
 nodes:
   manager: {role: manager, cores: 2}
   plain: {count: 2, cores: 8, profile: profiles/skylake.yaml, nic: {rate: 100Gbit, offloads: [tx-checksum, rx-checksum]}}
@@ -28,7 +28,7 @@ load:
   merged: {from: merged-from, to: merged-to, bulk: 200MB, start: 1ms}
   steered: {from: steered-from, to: steered-to, bulk: 200MB, start: 1ms}
   jumbo: {from: jumbo-from, to: jumbo-to, bulk: 200MB, start: 1ms}
-expect:
+thresholds:
   - plain.latency.max > 170ms
   - plain.latency.max < 190ms
   - merged.latency.max > 57ms

@@ -3,7 +3,7 @@ netsim: 1
 name: partition-heal
 duration: 200s
 warmup: 20s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 6, cores: 8}
@@ -15,7 +15,7 @@ faults:
   - at: 5s
     partition: [[worker-1, worker-2], [manager-1, manager-2, manager-3, worker-3, worker-4, worker-5, worker-6]]
     for: 60s
-expect:
+thresholds:
   - failover.gossip_removed < 15s
   - failover.replaced < 25s
   - failover.node_back.p50 > 60s

@@ -6,17 +6,17 @@ netsim: 1
 name: port-reuse
 duration: 60s
 warmup: 75s
-replications: 2
+runs: 2
 nodes:
   manager: {count: 3, role: manager, cores: 4, profile: profiles/kernel-5.4.yaml}
-outside: {clients: 1, rtt: 5ms, entry: {nodes: [manager-1]}}
+outside: {clients: 1, rtt: 5ms, load_balancer: {nodes: [manager-1]}}
 networks:
   shop: {}
 services:
   web: {replicas: 3, networks: [shop], ports: ["8080:80"], work: {cpu: 200us, workers: 16}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {constant: 200/s}, connection: new, timeout: 5s}
-expect:
+  users: {from: outside, to: "web:8080", rate: {constant: 200/s}, connection: new, timeout: 5s}
+thresholds:
   - users.latency.p50 > 1s
   - users.latency.p99 < 1100ms
   - users.errors < 0.1%

@@ -18,13 +18,13 @@ services:
     ports: [{published: 8080, target: 80}]
     placement: {constraints: [node.role == worker]}
     work: {cpu: {lognormal: {mean: 6ms, cv: 1}}, workers: 8}
-    calls: [{to: api, request: 400B, response: 4KiB}]
+    calls: [{to: api, request_size: 400B, response_size: 4KiB}]
   api:
     replicas: 6
     networks: [shop]
     placement: {constraints: [node.role == worker]}
     work: {cpu: {lognormal: {mean: 30ms, cv: 1}}, workers: 4}
-    calls: [{to: db, request: 200B, response: 2KiB}]
+    calls: [{to: db, request_size: 200B, response_size: 2KiB}]
   db:
     replicas: 2
     networks: [shop]
@@ -34,11 +34,11 @@ load:
   users:
     from: outside
     to: "web:8080"
-    arrivals: {poisson: 240/s}
-    request: 600B
-    response: 12KiB
+    rate: {poisson: 240/s}
+    request_size: 600B
+    response_size: 12KiB
     connection: {pool: 200, requests: 1000, idle: 60s}
     timeout: 2s
-expect:
+thresholds:
   - users.latency.p99 < 500ms
   - users.errors < 0.1%

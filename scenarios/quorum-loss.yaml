@@ -4,7 +4,7 @@ netsim: 1
 name: quorum-loss
 duration: 150s
 warmup: 20s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 4, cores: 8}
@@ -16,6 +16,6 @@ faults:
   - {at: 5s, crash: manager-1, for: 40s}
   - {at: 5s, crash: manager-2}
   - {at: 20s, crash: worker-1}
-expect:
+thresholds:
   - failover.gossip_removed < 17s
   - failover.replaced.p50 > 50s

@@ -4,7 +4,7 @@ netsim: 1
 name: rack-loss
 duration: 60s
 warmup: 2s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 9, cores: 4, labels: {rack: [a, b, c]}}
@@ -17,12 +17,12 @@ services:
     ports: ["8080:80"]
     work: {cpu: 200us}
     placement: {constraints: [node.role == worker], preferences: [{spread: node.labels.rack}]}
-outside: {entry: {nodes: [manager-1, manager-2, manager-3]}}
+outside: {load_balancer: {nodes: [manager-1, manager-2, manager-3]}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: 60/s, timeout: 1s, connection: new}
+  users: {from: outside, to: "web:8080", rate: 60/s, timeout: 1s, connection: new}
 faults:
   - {at: 5s, crash: rack=b, for: 20s}
-expect:
+thresholds:
   - failover.gossip_removed < 14s
   - failover.replaced < 28s
   - users.outage < 14s

@@ -5,7 +5,7 @@ netsim: 1
 name: rolling-update
 duration: 240s
 warmup: 20s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 5, cores: 8}
@@ -17,14 +17,14 @@ services:
     networks: [shop]
     ports: ["8080:80"]
     work: {cpu: 200us}
-    image: {name: "web:1", stop: 1s}
+    image: {name: "web:1", shutdown_time: 1s}
     healthcheck: {interval: 10s}
     update_config: {parallelism: 1, delay: 2s, order: stop-first}
 load:
-  users: {from: outside, to: "web:8080", arrivals: 40/s, timeout: 1s, connection: new}
+  users: {from: outside, to: "web:8080", rate: 40/s, timeout: 1s, connection: new}
 operations:
-  - {at: 5s, update: {web: {image: {name: "web:2", stop: 1s}}}}
-expect:
+  - {at: 5s, update: {web: {image: {name: "web:2", shutdown_time: 1s}}}}
+thresholds:
   - failover.replaced < 130s
   - failover.replaced.p50 > 70s
   - users.errors < 0.1%

@@ -8,12 +8,12 @@ netsim: 1
 name: saturated-uplink
 duration: 70s
 warmup: 5s
-replications: 5
+runs: 5
 nodes:
   manager: {count: 3, role: manager, cores: 4, nic: {rate: 1Gbit}}
   worker: {count: 4, cores: 4, nic: {rate: 100Mbit}}
   office: {count: 1, cores: 4, nic: {rate: 10Mbit}, labels: {place: office}}
-outside: {clients: 20, rtt: 20ms, entry: {nodes: [manager-1, manager-2]}}
+outside: {clients: 20, rtt: 20ms, load_balancer: {nodes: [manager-1, manager-2]}}
 networks: {shop: {}}
 services:
   web:
@@ -29,11 +29,11 @@ services:
     work: {cpu: 100us}
     placement: {constraints: [node.labels.place == office]}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 40/s}, request: 200KB, response: 4KiB, timeout: 4s, connection: {pool: 40}}
+  users: {from: outside, to: "web:8080", rate: {poisson: 40/s}, request_size: 200KB, response_size: 4KiB, timeout: 4s, connection: {pool: 40}}
   upload: {from: outside, to: "archive:9000", bulk: 20GiB, start: 5s, flows: 16}
 operations:
   - {at: 40s, update: {web: {image: {name: web-2, size: 100MB}}}}
-expect:
+thresholds:
   - failover.replaced < 15s
   - users.errors < 1%
   - users.latency.p99 < 500ms

@@ -7,11 +7,11 @@ netsim: 1
 name: session-affinity
 duration: 60s
 warmup: 5s
-replications: 8
+runs: 8
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 4, cores: 2}
-outside: {clients: 6, rtt: 20ms, entry: {nodes: [manager-1]}}
+outside: {clients: 6, rtt: 20ms, load_balancer: {nodes: [manager-1]}}
 networks:
   front: {}
 services:
@@ -23,8 +23,8 @@ services:
     placement: {constraints: [node.role == worker], max_replicas_per_node: 1}
     work: {cpu: 8ms, workers: 16}
 load:
-  users: {from: outside, to: "shop:8080", arrivals: {poisson: 600/s}, connection: new, timeout: 2s}
-expect:
+  users: {from: outside, to: "shop:8080", rate: {poisson: 600/s}, connection: new, timeout: 2s}
+thresholds:
   - users.errors < 0.1%
   - users.latency.p99 < 500ms
   - nodes.worker-4.cpu > 70%

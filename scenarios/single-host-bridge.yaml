@@ -16,10 +16,10 @@ load:
     from: client
     to: server
     users: 20
-    think: {exponential: {mean: 50ms}}
-    request: 200B
-    response: 16KiB
+    think_time: {exponential: {mean: 50ms}}
+    request_size: 200B
+    response_size: 16KiB
     connection: {pool: 20}
     timeout: 1s
-expect:
+thresholds:
   - calls.latency.p99 < 50ms

@@ -4,7 +4,7 @@ netsim: 1
 name: thundering-restart
 duration: 120s
 warmup: 20s
-replications: 20
+runs: 20
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 12, cores: 4, labels: {room: [a, b, a, a, a, a]}}
@@ -15,7 +15,7 @@ services:
   agent: {mode: global, networks: [shop]}
 faults:
   - {at: 5s, crash: room=a, for: 10s}
-expect:
+thresholds:
   - failover.node_down < 17s
   - failover.replaced < 60s
   - failover.node_back < 60s

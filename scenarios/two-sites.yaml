@@ -7,7 +7,7 @@ netsim: 1
 name: two-sites
 duration: 40s
 warmup: 5s
-replications: 10
+runs: 10
 nodes:
   manager: {role: manager, count: 3, cores: 2, labels: {site: [east, west, west]}}
   worker: {count: 8, cores: 2, labels: {site: [east, west]}}
@@ -20,18 +20,18 @@ services:
     ports: ["8080:80"]
     placement: {constraints: [node.role == worker], preferences: [{spread: node.labels.site}]}
     work: {cpu: 2ms, workers: 16}
-    calls: [{to: db, request: 400B, response: 4KiB, connection: {pool: 8}}]
+    calls: [{to: db, request_size: 400B, response_size: 4KiB, connection: {pool: 8}}]
   db:
     replicas: 3
     networks: [shop]
     placement: {constraints: [node.role == worker, node.labels.site == east]}
     work: {cpu: 1ms, workers: 32}
-outside: {entry: {nodes: [manager-1, manager-2, manager-3]}}
+outside: {load_balancer: {nodes: [manager-1, manager-2, manager-3]}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 200/s}, timeout: 1s, connection: {pool: 60, requests: 100}}
+  users: {from: outside, to: "web:8080", rate: {poisson: 200/s}, timeout: 1s, connection: {pool: 60, requests: 100}}
 faults:
   - {at: 5s, crash: worker-7}
-expect:
+thresholds:
   - failover.gossip_removed < 11s
   - failover.replaced < 27s
   - users.latency.p99 < 120ms

@@ -8,7 +8,7 @@ netsim: 1
 name: udp-stale-flow
 duration: 120s
 warmup: 5s
-replications: 8
+runs: 8
 nodes:
   manager: {count: 3, role: manager, cores: 4}
   worker: {count: 5, cores: 2, labels: {part: logs}}
@@ -21,18 +21,18 @@ services:
     replicas: 10
     networks: [shop]
     placement: {constraints: [node.labels.part == logs]}
-    image: {stop: 1s}
+    image: {shutdown_time: 1s}
     work: {cpu: 50us}
   web: {replicas: 20, networks: [shop], placement: {constraints: [node.labels.part == app]}}
   legacy: {replicas: 20, networks: [shop], placement: {constraints: [node.labels.part == kept]}}
 load:
-  logs: {from: web, to: collector, arrivals: {poisson: 400/s}, datagram: 300B, flows: 100}
-  lost: {from: legacy, to: collector, arrivals: {poisson: 400/s}, datagram: 300B, flows: 100}
+  logs: {from: web, to: collector, rate: {poisson: 400/s}, datagram: 300B, flows: 100}
+  lost: {from: legacy, to: collector, rate: {poisson: 400/s}, datagram: 300B, flows: 100}
 faults:
   - {at: 10s, crash: worker-3}
 operations:
   - {at: 70s, drain: worker-4}
-expect:
+thresholds:
   - failover.gossip_removed < 12s
   - logs.errors < 3%
   - lost.errors > 15%

@@ -8,7 +8,7 @@ name: udp-stream
 seed: 1
 duration: 10s
 warmup: 1s
-replications: 3
+runs: 3
 nodes:
   manager: {role: manager, cores: 4, nic: {rate: 10Gbit}}
   worker: {count: 2, cores: 4, nic: {rate: 10Gbit}}
@@ -34,16 +34,16 @@ services:
     ports: [{published: 5004, target: 5004, protocol: udp}]
     work: {cpu: 20us, workers: 2}
 load:
-  reports: {from: web, to: collector, arrivals: {poisson: 4000/s}, datagram: 300B, flows: 4}
-  to_tight: {from: web, to: tight, arrivals: {poisson: 4000/s}, datagram: 300B, flows: 4}
+  reports: {from: web, to: collector, rate: {poisson: 4000/s}, datagram: 300B, flows: 4}
+  to_tight: {from: web, to: tight, rate: {poisson: 4000/s}, datagram: 300B, flows: 4}
   bursts:
     from: web
     to: flushed
     datagram: 300B
     flows: 4
-    arrivals: {poisson: [[0s, 2000/s], [4s, 2000/s], [4s, 15000/s], [4.5s, 15000/s], [4.5s, 2000/s], [10s, 2000/s]]}
-  calls: {from: outside, to: "voice:5004", arrivals: {constant: 2500/s}, datagram: 172B, flows: 50}
-expect:
+    rate: {poisson: [[0s, 2000/s], [4s, 2000/s], [4s, 15000/s], [4.5s, 15000/s], [4.5s, 2000/s], [10s, 2000/s]]}
+  calls: {from: outside, to: "voice:5004", rate: {constant: 2500/s}, datagram: 172B, flows: 50}
+thresholds:
   - reports.errors < 0.1%
   - reports.latency.p99 < 10ms
   - to_tight.errors > 5%

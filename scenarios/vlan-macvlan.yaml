@@ -17,15 +17,15 @@ containers:
     node: plant-1
     networks: {office: {ipv4_address: 10.20.0.10}, field: {ipv4_address: 10.30.0.10}}
     work: {cpu: {exponential: {mean: 500us}}, workers: 16}
-    calls: [{to: historian, request: 200B, response: 2KiB}]
+    calls: [{to: historian, request_size: 200B, response_size: 2KiB}]
   historian:
     node: plant-2
     networks: {field: {ipv4_address: 10.30.0.20}}
     work: {cpu: {exponential: {mean: 1ms}}, workers: 8}
   sensor: {node: plant-3, networks: [field]}
 load:
-  screens: {from: outside, to: gateway, arrivals: {poisson: 200/s}, request: 300B, response: 6KiB, timeout: 1s}
-  readings: {from: sensor, to: historian, arrivals: {poisson: 500/s}, request: 500B, response: 100B, timeout: 1s}
-expect:
+  screens: {from: outside, to: gateway, rate: {poisson: 200/s}, request_size: 300B, response_size: 6KiB, timeout: 1s}
+  readings: {from: sensor, to: historian, rate: {poisson: 500/s}, request_size: 500B, response_size: 100B, timeout: 1s}
+thresholds:
   - screens.latency.p99 < 60ms
   - readings.errors < 0.1%

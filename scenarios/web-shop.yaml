@@ -15,9 +15,9 @@ services:
     ports: ["80:80"]
     work: {cpu: 200us}
     routes:
-      /: {share: 70%, calls: [{to: web/, response: 20KiB}]}
-      /search: {share: 25%, calls: [{to: web/search, response: 20KiB}]}
-      /order: {share: 5%, calls: [{to: web/order, response: 20KiB}]}
+      /: {share: 70%, calls: [{to: web/, response_size: 20KiB}]}
+      /search: {share: 25%, calls: [{to: web/search, response_size: 20KiB}]}
+      /order: {share: 5%, calls: [{to: web/order, response_size: 20KiB}]}
   web:
     replicas: 4
     networks: [shop]
@@ -29,14 +29,14 @@ services:
   db:
     networks: [shop]
     placement: {constraints: [node.role == worker]}
-    work: {cpu: 1ms, wait: {exponential: {mean: 8ms}}, workers: 20}
+    work: {cpu: 1ms, io_wait: {exponential: {mean: 8ms}}, workers: 20}
   rabbitmq: {networks: [shop], work: {cpu: 100us}}
-  packer: {replicas: 2, networks: [shop], consume: orders, work: {wait: {exponential: {mean: 200ms}}, workers: 2}}
-  mailer: {networks: [shop], work: {cpu: 5ms, wait: 300ms}}
+  packer: {replicas: 2, networks: [shop], consume: orders, work: {io_wait: {exponential: {mean: 200ms}}, workers: 2}}
+  mailer: {networks: [shop], work: {cpu: 5ms, io_wait: 300ms}}
 queues:
-  orders: {at: rabbitmq, size: 10000, full: reject}
+  orders: {at: rabbitmq, size: 10000, overflow: reject}
 load:
-  users: {from: outside, to: "proxy:80", arrivals: {poisson: 300/s}, response: 20KiB, connection: {pool: 500}, timeout: 5s}
-expect:
+  users: {from: outside, to: "proxy:80", rate: {poisson: 300/s}, response_size: 20KiB, connection: {pool: 500}, timeout: 5s}
+thresholds:
   - users.latency.p99 < 500ms
   - users.errors < 0.1%

@@ -1,11 +1,11 @@
 # Tasks that stop: first their weight becomes 0 on every node, so that nothing new goes there while what is open goes on;
 # SIGTERM comes 2 s later. Short requests lose nothing. A download of 6 s that began up to 4 s before is still running at
-# SIGTERM, and ends with it, unless the process lets it finish: --set services.files.image.stop=10s
+# SIGTERM, and ends with it, unless the process lets it finish: --set services.files.image.shutdown_time=10s
 netsim: 1
 name: weight-zero-drain
 duration: 40s
 warmup: 10s
-replications: 8
+runs: 8
 nodes:
   manager: {count: 3, role: manager}
   worker: {count: 4, cores: 2}
@@ -13,15 +13,15 @@ outside: {clients: 200, rtt: 5ms}
 networks:
   shop: {}
 services:
-  web: {replicas: 4, networks: [shop], ports: ["8080:80"], work: {cpu: 1ms}, image: {stop: 0s}}
-  files: {replicas: 4, networks: [shop], ports: ["8081:80"], work: {cpu: 1ms, wait: 6s, workers: 200}, image: {stop: 0s}}
+  web: {replicas: 4, networks: [shop], ports: ["8080:80"], work: {cpu: 1ms}, image: {shutdown_time: 0s}}
+  files: {replicas: 4, networks: [shop], ports: ["8081:80"], work: {cpu: 1ms, io_wait: 6s, workers: 200}, image: {shutdown_time: 0s}}
 load:
-  short: {from: outside, to: "web:8080", arrivals: {poisson: 100/s}, connection: new, timeout: 10s}
-  long: {from: outside, to: "files:8081", arrivals: {poisson: 30/s}, connection: new, timeout: 20s}
+  short: {from: outside, to: "web:8080", rate: {poisson: 100/s}, connection: new, timeout: 10s}
+  long: {from: outside, to: "files:8081", rate: {poisson: 30/s}, connection: new, timeout: 20s}
 operations:
   - {at: 10s, scale: {web: 2}}
   - {at: 10s, scale: {files: 2}}
-expect:
+thresholds:
   - short.errors < 0.1%
   - long.errors > 3%
   - long.errors < 7%

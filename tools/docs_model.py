@@ -125,7 +125,7 @@ LIMITS = """
   next tick (4 ms at 250 a second); older kernels (CFS) let who has slept go first more often; control groups of tasks do not share first; a thread that waits stays on its core,
   unless receive work has kept it from that for 2 ms and another one is idle.
   Threads that compute stay on the core on which they began, which is one with the fewest others of them.
-- A task whose threads compute (`work.busy`) and that ends by itself (`image.run`) needs the run time of processor time for each of these threads. Its share of the cores
+- A task whose threads compute (`work.background_threads`) and that ends by itself (`image.job_duration`) needs the run time of processor time for each of these threads. Its share of the cores
   is that beside other such containers, each a group of the same weight, within its limit and what a hypervisor leaves, of what requests, receive work and container starts leave:
   the share that such threads had there in the run before, second by second, until no job ends more than 3 % earlier or later than that.
 - Creating, starting and stopping a container takes processor time from everything else on its node, each as one thread. What health checks and image pulls take

@@ -49,7 +49,7 @@ ENDS = {
 SWARM = """netsim: 1
 duration: 50ms
 warmup: 10ms
-replications: 1
+runs: 1
 nodes: {n: {role: manager, count: 2, cores: 2, profile: %s, nic: {rate: 400Gbit, rx_queues: 1, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}}
 hypervisors: {lab: {cores: 2, nodes: [n-*]}}
 fabric: {latency: 0s}
@@ -123,7 +123,7 @@ def measured() -> dict[str, tuple[float, float]]:
 def bulk_bps(path: str, profile: str, write_bytes: int | None = None) -> float:
     """One connection that is always full, by the fast engine; without a length of writes its units are full, too."""
     source, target = ENDS[path]
-    write = "" if write_bytes is None else f", write: {write_bytes}B"
+    write = "" if write_bytes is None else f", write_size: {write_bytes}B"
     text = SWARM % profile + f"load: {{bulk: {{from: {source}, to: {target}, bulk: 2GB{write}}}}}\n"
     result = netsim.run(loads(text)).to_dict()
     return float(result["workloads"]["bulk"]["goodput_bps"]["value"])

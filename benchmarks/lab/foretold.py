@@ -47,9 +47,7 @@ def scenario(folder: Path, load: float = 1.0, **words: str) -> Scenario:
     """The model as it was imported, with a load so many times as large, and other words at its top."""
     known = read_recording(folder)
     text = import_swarm(known.swarm, traffic=known.traffic).text("")[0]
-    return loads(
-        text, overrides=Overrides({"duration": "40s", "replications": "8", **words}, {}, load)
-    )
+    return loads(text, overrides=Overrides({"duration": "40s", "runs": "8", **words}, {}, load))
 
 
 def result(found: Scenario, advice: str = "none") -> dict[str, Any]:
@@ -86,7 +84,7 @@ def rows(folder: Path) -> Iterator[Row]:
     most = happened["overload"]["most_answered_per_s"]
     found = scenario(folder)
     capacity = result(found, "quick")["answer"]["capacity"]["factor"]["value"]
-    asked = found.load["users"].arrivals.points[0][1]  # type: ignore[union-attr]
+    asked = found.load["users"].rate.points[0][1]  # type: ignore[union-attr]
     yield Row("breaks", "load at which it breaks, 1/s", capacity * asked, most, (most,))
     deaths = happened["deaths"]
     failed, times = [], tuple(float(one["failed"]) for one in deaths)

@@ -51,9 +51,9 @@ def beside_others(name: str, length_ms: float, share: float) -> Scenario:
   others: {{{service}, ports: [{{target: 1, published: 9001, mode: host}}], work: {{cpu: {{exponential: {{mean: {length_ms}ms}}}}}}}}
   probe: {{{service}, ports: [{{target: 1, published: 9002, mode: host}}], work: {{cpu: {PROBE_S * 1000:g}ms}}}}
 load:
-  others: {{from: outside, to: "others:9001", arrivals: {2000 * share / length_ms:g}/s, connection: {{pool: 100}}}}
-  probe: {{from: outside, to: "probe:9002", arrivals: 10/s, connection: {{pool: 20}}}}"""
-    words = Overrides({"duration": "40s", "replications": "16"}, {}, 1.0)
+  others: {{from: outside, to: "others:9001", rate: {2000 * share / length_ms:g}/s, connection: {{pool: 100}}}}
+  probe: {{from: outside, to: "probe:9002", rate: 10/s, connection: {{pool: 20}}}}"""
+    words = Overrides({"duration": "40s", "runs": "16"}, {}, 1.0)
     return loads(text.replace("\nload:", more, 1), overrides=words)
 
 

@@ -3,7 +3,7 @@
 sweep:
   scenario: ../leaf-spine.yaml
   vary:
-    load.users.arrivals: [3000/s, 5000/s, 6500/s, 7500/s, 8300/s, 9000/s]
+    load.users.rate: [3000/s, 5000/s, 6500/s, 7500/s, 8300/s, 9000/s]
     load.copy.bulk: [1MB]
     duration: [2s]
     load.copy.start: [0s]

@@ -62,7 +62,7 @@ def file(tmp_path: Path) -> Callable[..., str]:
     def write(*expect: str) -> str:
         lines = "".join(f"  - {text!r}\n" for text in expect)
         path = tmp_path / "tiny.yaml"
-        path.write_text(TEXT + (f"expect:\n{lines}" if expect else ""))
+        path.write_text(TEXT + (f"thresholds:\n{lines}" if expect else ""))
         return str(path)
 
     return write
@@ -77,8 +77,8 @@ def invoke(*args: str) -> Any:
     [
         ([], 0),
         (["users.latency.p99 < 1s"], 0),
-        (["users.latency.p99 < 1s", "failover.recovered_s < 1s"], 98),
-        (["users.latency.p99 < 1ms", "failover.recovered_s < 1s"], 99),
+        (["users.latency.p99 < 1s", "failover.recovery_time < 1s"], 98),
+        (["users.latency.p99 < 1ms", "failover.recovery_time < 1s"], 99),
     ],
 )
 def test_exit_codes_of_expectations(
@@ -131,7 +131,7 @@ def test_a_run_says_how_to_repeat_it(engine: dict[str, Any], file: Callable[...,
     found = json.loads(invoke("run", path, *more, "--load", "2x", "--format", "json").stdout)
     command = found["manifest"]["command"]
     assert (command["file"], command["load"], command["set"]) == (path, "2x", {"duration": "9s"})
-    assert engine["calls"][0][0].load["users"].arrivals.points == ((0, 200.0),)
+    assert engine["calls"][0][0].load["users"].rate.points == ((0, 200.0),)
     words = shlex.split(command_line(command))
     assert words[:3] == ["netsim", "run", path]
     assert words[-4:] == [
@@ -194,7 +194,7 @@ def test_invalid_scenarios(file: Callable[..., str], command: str) -> None:
 
 def test_a_station_that_there_is_not(file: Callable[..., str]) -> None:
     for command in ("run", "check"):
-        found = invoke(command, file("stations.worker-9/cpu.utilisation < 80%"))
+        found = invoke(command, file("resources.worker-9/cpu.utilization < 80%"))
         assert found.exit_code == 3
         assert "UNKNOWN_STATION" in found.stderr
 

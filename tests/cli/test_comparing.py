@@ -27,7 +27,7 @@ services:
     ports: [{published: 80, target: 80}]
     work: {cpu: {lognormal: {mean: WORKus, cv: 1}}, workers: 8}
 load:
-  users: {from: outside, to: "web:80", arrivals: {poisson: 140/s}, connection: {pool: 50}}
+  users: {from: outside, to: "web:80", rate: {poisson: 140/s}, connection: {pool: 50}}
 """
 
 
@@ -73,7 +73,7 @@ def test_two_scenarios_and_what_is_set(stored: Path) -> None:
 
 
 def test_a_regression_by_the_words_of_the_scenario(stored: Path) -> None:
-    text = SCENARIO.replace("WORK", "10500") + "expect: [baseline: +1%]\n"
+    text = SCENARIO.replace("WORK", "10500") + "thresholds: [baseline: +1%]\n"
     (stored / "new.yaml").write_text(text)
     words = ["run", str(stored / "new.yaml"), "--baseline", str(stored / "base" / "result.json")]
     done = RUN.invoke(cli.app, words)

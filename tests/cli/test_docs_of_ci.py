@@ -20,14 +20,14 @@ from tests.helpers import INSTALLED, ROOT
 SCENARIO = """netsim: 1
 duration: 2s
 warmup: 0s
-replications: 2
+runs: 2
 nodes: {m: {role: manager, cores: 2}}
 networks: {net: {driver: overlay}}
 services:
   web: {networks: [net], ports: [{published: 80, target: 80}], work: {cpu: 1ms}}
 load:
-  users: {from: outside, to: "web:80", arrivals: 100/s}
-expect: [users.latency.p50 < LIMIT]
+  users: {from: outside, to: "web:80", rate: 100/s}
+thresholds: [users.latency.p50 < LIMIT]
 """
 
 
@@ -131,7 +131,7 @@ def test_the_action_says_what_a_change_costs(tmp_path: Path) -> None:
     step = next(step for step in action["runs"]["steps"] if step.get("id") == "simulate")
     shop = tmp_path / "shop" / "shop.yaml"
     shop.parent.mkdir()
-    text = SCENARIO.replace("expect: [users.latency.p50 < LIMIT]\n", "")
+    text = SCENARIO.replace("thresholds: [users.latency.p50 < LIMIT]\n", "")
     shop.write_text(text)
     git = [
         "git",

@@ -30,13 +30,13 @@ KILLS = int(os.environ.get("NETSIM_KILLS", "2"))
 SCENARIO = """netsim: 1
 duration: 2s
 warmup: 200ms
-replications: 4
+runs: 4
 nodes: {m: {role: manager, cores: 2}}
 services: {s: {ports: ["80:80"], work: {cpu: {exponential: {mean: 1ms}}}}}
-load: {users: {from: outside, to: "s:80", arrivals: 200/s}}
-expect: [users.latency.p99 < 200ms]
+load: {users: {from: outside, to: "s:80", rate: 200/s}}
+thresholds: [users.latency.p99 < 200ms]
 """
-SWEEP = "sweep: {scenario: s.yaml, vary: {services.s.replicas: [1, 2, 3], load.users.arrivals: [100/s, 200/s, 300/s, 400/s]}}"
+SWEEP = "sweep: {scenario: s.yaml, vary: {services.s.replicas: [1, 2, 3], load.users.rate: [100/s, 200/s, 300/s, 400/s]}}"
 STACK = "services: {web: {image: nginx, ports: ['80:80']}, db: {image: postgres, environment: {A: 'web:80'}}}\n"
 
 

@@ -18,7 +18,7 @@ RUN = CliRunner()
 FULL = """netsim: 1
 duration: 1s
 warmup: 0s
-replications: 1
+runs: 1
 nodes: {m: {role: manager, count: 2}}
 networks:
   shop: {subnet: 10.9.0.0/29}
@@ -77,7 +77,7 @@ def test_run_refuses_before_any_work(full: str, monkeypatch: pytest.MonkeyPatch)
 
 
 def test_run_goes_on_when_told(full: str) -> None:
-    load = "load.x={from: web, to: web, arrivals: {constant: 20/s}}"
+    load = "load.x={from: web, to: web, rate: {constant: 20/s}}"
     done = RUN.invoke(
         cli.app, ["run", full, "--ignore-limits", "--add", load, "--engine", "reference"]
     )
@@ -88,7 +88,7 @@ def test_run_goes_on_when_told(full: str) -> None:
 GROWS = """netsim: 1
 duration: 20s
 warmup: 1s
-replications: 2
+runs: 2
 nodes: {m: {role: manager, count: 2}}
 networks:
   shop: {subnet: 10.9.0.0/28}
@@ -96,7 +96,7 @@ services:
   web: {replicas: 4, networks: [shop]}
 operations:
   - {at: 1s, scale: {web: 12}}
-expect:
+thresholds:
   - failover.replaced < 15s
 """
 

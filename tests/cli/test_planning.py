@@ -24,7 +24,7 @@ services:
     ports: [{published: 80, target: 80}]
     work: {cpu: {exponential: {mean: 10ms}}, workers: 200}
 load:
-  users: {from: outside, to: "web:80", arrivals: {poisson: 60/s}, connection: {pool: 500}}
+  users: {from: outside, to: "web:80", rate: {poisson: 60/s}, connection: {pool: 500}}
   copies: {from: outside, to: "web:80", bulk: 1MiB}
 """
 

@@ -18,7 +18,7 @@ duration: 3s
 warmup: 1s
 nodes: {m: {role: manager, cores: 1}}
 services: {web: {ports: ["80:80"], work: {cpu: {exponential: {mean: 10ms}}, workers: 200}}}
-load: {users: {from: outside, to: "web:80", arrivals: {poisson: 20/s}, connection: {pool: 500}}}
+load: {users: {from: outside, to: "web:80", rate: {poisson: 20/s}, connection: {pool: 500}}}
 """
 
 

@@ -127,9 +127,9 @@ class Simulation:
                 pool = connections(load, len(clients))
                 if name in asked:
                     self.clock.go(self.again(name, client, pool, asked[name]))
-                elif load.arrivals is not None:
+                elif load.rate is not None:
                     self.clock.go(
-                        self.arrivals(name, client, pool, load.arrivals.points[0][1] / len(clients))
+                        self.arrivals(name, client, pool, load.rate.points[0][1] / len(clients))
                     )
                 for _ in range((load.users or 0) // len(clients)):
                     self.clock.go(self.user(name, client, pool))
@@ -157,7 +157,7 @@ class Simulation:
         begin, gaps, poisson = (
             self.clock.now,
             0.0,
-            self.scenario.load[name].arrivals.kind == "poisson",
+            self.scenario.load[name].rate.kind == "poisson",
         )
         while True:
             gaps += self.chance.expovariate(1) if poisson else 1
@@ -176,7 +176,7 @@ class Simulation:
     def user(self, name: str, client: str, pool: Pool) -> Steps:
         """A pause comes first, so not all users begin at one time."""
         while True:
-            yield self.draw(self.scenario.load[name].think)
+            yield self.draw(self.scenario.load[name].think_time)
             if self.clock.now >= self.scenario.duration:
                 return
             yield from self.request(name, client, pool)
@@ -224,8 +224,8 @@ class Simulation:
             yield from self.connect(client, connection)
         if attempt.over:
             return
-        request = self.way(client, connection, REQUEST, client.spec.request)
-        answer = self.way(client, connection, ANSWER, client.spec.response)
+        request = self.way(client, connection, REQUEST, client.spec.request_size)
+        answer = self.way(client, connection, ANSWER, client.spec.response_size)
         yield from self.compute(self.node(client), client.thread, request.sends + request.alone)
         yield from self.travel(request, connection)
         yield from self.serve(connection, client, attempt, request, answer)
@@ -295,7 +295,7 @@ class Simulation:
         yield from self.compute(
             node, worker, self.draw(work.cpu) if client.work is None else client.work
         )
-        yield self.draw(work.wait)
+        yield self.draw(work.io_wait)
         for index, call in enumerate(task.spec.calls):
             pool = self.pools.setdefault((task.name, index), connections(call))
             for _ in range(call.count):

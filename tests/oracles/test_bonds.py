@@ -58,11 +58,11 @@ def test_a_pulled_cable_is_felt_until_the_next_look(
 ) -> None:
     """New connections of one SYN each second way round: those over the dead cable between the cut and the driver's next look
     (here within 2 s) repeat their SYN after a second; of others none. Nothing fails."""
-    load = 'users: {from: outside, to: "web:80", arrivals: {constant: 200/s}, timeout: 20s}'
+    load = 'users: {from: outside, to: "web:80", rate: {constant: 200/s}, timeout: 20s}'
     text = TEXT.format(
         bond=f", bond: {{links: 2, mode: {mode}, miimon: 2s}}", load=load, duration="12s"
     )
-    scenario = scenario_from(text + "faults: [{at: 4s, cut: m-1, cable: 1}]\n", tmp_path)
+    scenario = scenario_from(text + "faults: [{at: 4s, link_down: m-1, cable: 1}]\n", tmp_path)
     record = simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
     looked = next(float(str(line["t_s"])) for line in record.timeline if line["what"] == "bond")
     assert 4 < looked <= 6

@@ -126,7 +126,7 @@ def test_cubic_keeps_to_its_own_law(rtt_s: float, loss: float, tmp_path: Path) -
 
 #: Small requests beside, which break up the phase effects of identical hosts over a queue with tail drop (Floyd and Jacobson, On
 #: traffic phase effects in packet-switched gateways, 1991).
-MICE = "\n  mice: {from: src, to: dst, arrivals: 100/s, request: 10KB, response: 100B}"
+MICE = "\n  mice: {from: src, to: dst, rate: 100/s, request_size: 10KB, response_size: 100B}"
 
 
 @pytest.mark.slow

@@ -29,7 +29,7 @@ networks: {{net: {{}}}}
 services:
   web: {{networks: [net], ports: ["8080:80"], work: {{cpu: 2ms, workers: 64}}}}
   more: {{replicas: 0, networks: [net]}}
-load: {{users: {{from: outside, to: "web:8080", arrivals: {{poisson: 100/s}}, connection: {{pool: 60}}}}}}
+load: {{users: {{from: outside, to: "web:8080", rate: {{poisson: 100/s}}, connection: {{pool: 60}}}}}}
 operations: [{{at: 1s, scale: {{more: {count}}}}}]
 """
 

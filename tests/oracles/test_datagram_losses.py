@@ -28,7 +28,7 @@ containers:
   here: {{node: m-1, networks: [br]}}
   there: {{node: m-1, networks: [br], work: {{cpu: {work}, workers: {workers}, receive_buffer: {buffer}B}}}}
 load:
-  stream: {{from: here, to: there, arrivals: {{poisson: {rate}/s}}, datagram: 100B}}
+  stream: {{from: here, to: there, rate: {{poisson: {rate}/s}}, datagram: 100B}}
 """
 
 
@@ -121,15 +121,15 @@ nodes:
   m: {role: manager, count: 2, cores: 1, profile: stock, nic: {rate: 1Gbit, ring: 16, rx_queues: 1}}
   w: {cores: 2, profile: tight.yaml, nic: {rate: 10Mbit}}
 fabric: {buffer: 20KB}
-outside: {clients: 40, entry: {nodes: [m-1]}}
+outside: {clients: 40, load_balancer: {nodes: [m-1]}}
 networks: {net: {driver: overlay, attachable: true}}
 services:
   web: {networks: [net], placement: {constraints: [node.hostname == m-1]}, ports: [{published: 53, target: 53, protocol: udp}], work: {cpu: 50us, workers: 1, receive_buffer: 4000B}}
 containers: {box: {node: m-2, networks: [net]}, slow: {node: w-1, networks: [net]}}
 load:
-  flood: {from: outside, to: 'web:53', arrivals: {poisson: 300000/s}, datagram: 10B, flows: 40, start: 70ms}
-  down: {from: box, to: slow, arrivals: {constant: 3000/s}, datagram: 1000B}
-  many: {from: slow, to: web, arrivals: {constant: 1000/s}, datagram: 100B, flows: 9}
+  flood: {from: outside, to: 'web:53', rate: {poisson: 300000/s}, datagram: 10B, flows: 40, start: 70ms}
+  down: {from: box, to: slow, rate: {constant: 3000/s}, datagram: 1000B}
+  many: {from: slow, to: web, rate: {constant: 1000/s}, datagram: 100B, flows: 9}
 """
 
 

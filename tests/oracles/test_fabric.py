@@ -20,7 +20,7 @@ RACKS = """netsim: 1
 name: racks
 duration: {duration}
 warmup: {warmup}
-replications: 1
+runs: 1
 nodes: {{m: {{role: manager, count: 8, cores: 8, labels: {{rack: [a, b], site: [x, y]}}, nic: {{rate: 10Gbit}}}}}}
 fabric: {{latency: 1us{fabric}}}
 outside: {{rtt: 1ms}}
@@ -31,7 +31,7 @@ services:
 load:
 {load}
 """
-USERS = "  users: {from: outside, to: 'src:80', arrivals: 10/s}\n"
+USERS = "  users: {from: outside, to: 'src:80', rate: 10/s}\n"
 
 
 def text(fabric: str, load: str = USERS, duration: str = "1s", warmup: str = "0s") -> str:
@@ -163,14 +163,14 @@ ZONES = """netsim: 1
 name: zones
 duration: 4s
 warmup: 1s
-replications: 1
+runs: 1
 nodes: {m: {role: manager, count: 3, cores: 8, profile: stock, labels: {zone: [a, b, c]}}}
 fabric: {latency: 1us, wan: {label: zone, latency: 1ms, rate: 10Gbit, between: {b/a: 3ms, a/c: 7ms}}}
-outside: {rtt: 1ms, entry: {nodes: [m-1]}}
+outside: {rtt: 1ms, load_balancer: {nodes: [m-1]}}
 networks: {net: {attachable: true}}
 services: {web: {replicas: 3, networks: [net], ports: ["80:80"], work: {cpu: 10us}}}
 containers: {box: {node: m-2, networks: [net]}}
-load: {users: {from: outside, to: "web:80", arrivals: {constant: 30/s}, connection: {pool: 3}}}
+load: {users: {from: outside, to: "web:80", rate: {constant: 30/s}, connection: {pool: 3}}}
 """
 
 

@@ -44,7 +44,9 @@ def test_tandem_of_exponential_queues(tmp_path: Path, load: float) -> None:
     text += place("a", 2, work + ", calls: [{to: b, connection: {pool: 3000}}]") + place(
         "b", 3, work
     )
-    text += f"load:\n  jobs: {{from: src, to: a, arrivals: {load * 100}/s, connection: {{pool: 3000}}}}\n"
+    text += (
+        f"load:\n  jobs: {{from: src, to: a, rate: {load * 100}/s, connection: {{pool: 3000}}}}\n"
+    )
     scenario = scenario_from(text, tmp_path)
     means, used = [], []
     for replication in range(8):
@@ -85,7 +87,7 @@ def test_closed_network_against_mean_value_analysis(tmp_path: Path, users: int) 
     text = FREE.format(duration="200s") + "services:\n" + place("src", 1, "work: {}")
     text += place("a", 2, "work: {cpu: {exponential: {mean: 10ms}}, workers: 64}, calls: [{to: b}]")
     text += place("b", 3, "work: {cpu: {exponential: {mean: 6ms}}, workers: 64}")
-    text += f"load:\n  jobs: {{from: src, to: a, users: {users}, think: {{exponential: {{mean: 100ms}}}}, connection: {{pool: 64}}}}\n"
+    text += f"load:\n  jobs: {{from: src, to: a, users: {users}, think_time: {{exponential: {{mean: 100ms}}}}, connection: {{pool: 64}}}}\n"
     scenario = scenario_from(text, tmp_path)
     rates, times, used = [], [], []
     for replication in range(8):

@@ -18,9 +18,9 @@ networks: {{net: {{driver: overlay}}}}
 services:
   src: {{networks: [net], placement: {{constraints: [node.hostname == host-1]}}}}
   a: {{networks: [net], placement: {{constraints: [node.hostname == host-2]}}, work: {{cpu: {{exponential: {{mean: 10ms}}}}, workers: 3000}}}}
-  batch: {{networks: [net], placement: {{constraints: [node.hostname == host-2]}}, work: {{busy: {busy}}}, resources: {{limits: {{cpus: {limit}}}}}}}
+  batch: {{networks: [net], placement: {{constraints: [node.hostname == host-2]}}, work: {{background_threads: {busy}}}, resources: {{limits: {{cpus: {limit}}}}}}}
 load:
-  jobs: {{from: src, to: a, arrivals: {{poisson: 50/s}}, connection: {{pool: 3000}}}}
+  jobs: {{from: src, to: a, rate: {{poisson: 50/s}}, connection: {{pool: 3000}}}}
 """
 
 

@@ -20,9 +20,9 @@ nodes: {{host: {{role: manager, cores: 2, count: 2, profile: zero.yaml}}}}
 networks: {{net: {{driver: overlay}}}}
 services:
   src: {{networks: [net], placement: {{constraints: [node.hostname == host-1]}}}}
-  a: {{networks: [net], placement: {{constraints: [node.hostname == host-2]}}, work: {{cpu: 1ms, busy: {busy}}}, resources: {{limits: {{cpus: 0.5}}}}}}
+  a: {{networks: [net], placement: {{constraints: [node.hostname == host-2]}}, work: {{cpu: 1ms, background_threads: {busy}}}, resources: {{limits: {{cpus: 0.5}}}}}}
 load:
-  asks: {{from: src, to: a, arrivals: {{poisson: 20/s}}, connection: {{pool: 100}}}}
+  asks: {{from: src, to: a, rate: {{poisson: 20/s}}, connection: {{pool: 100}}}}
 """
 
 

@@ -24,7 +24,7 @@ nodes: {{m: {{role: manager, cores: {cores}, profile: zero.yaml{smt}}}}}
 outside: {{rtt: 1ms}}
 networks: {{net: {{driver: overlay}}}}
 services: {{web: {{networks: [net], ports: [{{published: 80, target: 80}}], work: {{cpu: 4ms, workers: 64}}}}}}
-load: {{users: {{from: outside, to: "web:80", arrivals: {{poisson: {rate}/s}}, connection: {{pool: 64}}}}}}
+load: {{users: {{from: outside, to: "web:80", rate: {{poisson: {rate}/s}}, connection: {{pool: 64}}}}}}
 """
 
 

@@ -25,8 +25,8 @@ outside: {rtt: 0s}
 networks: {net: {}}
 services:
   proxy: {software: NAME, networks: [net], ports: [{published: 80, target: 80, mode: host}], placement: {constraints: [node.hostname == n-1]}, calls: [{to: tasks.app, discovery: once}]}
-  app: {replicas: 3, networks: [net], work: {wait: 300ms}, placement: {constraints: [node.hostname != n-1]}}
-load: {users: {from: outside, to: "proxy:80", arrivals: {constant: [[0s, 10/s], [85s, 10/s], [85s, 0/s]]}, timeout: 100s}}
+  app: {replicas: 3, networks: [net], work: {io_wait: 300ms}, placement: {constraints: [node.hostname != n-1]}}
+load: {users: {from: outside, to: "proxy:80", rate: {constant: [[0s, 10/s], [85s, 10/s], [85s, 0/s]]}, timeout: 100s}}
 """
 #: What happens to a task, and when: it does not listen, its address is gone, or its process is killed.
 EVENTS = {

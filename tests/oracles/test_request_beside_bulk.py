@@ -38,7 +38,7 @@ services:
   dst: {{networks: [net], placement: {{constraints: [node.labels.end == right]}}, work: {{cpu: 0s, workers: 64}}}}
   asks: {{networks: [net], placement: {{constraints: [node.labels.end == left]}}, work: {{cpu: 0s}}}}
 load:
-  mice: {{from: asks, to: dst, arrivals: {{poisson: 50/s}}, request: 100B, response: 1B, connection: {{pool: 64}}}}
+  mice: {{from: asks, to: dst, rate: {{poisson: 50/s}}, request_size: 100B, response_size: 1B, connection: {{pool: 64}}}}
 {bulk}
 """
 

@@ -29,7 +29,7 @@ duration: {duration}
 warmup: 0s
 nodes: {{host: {{role: manager, cores: {cores}, count: 4, nic: {{rate: {rate}}}}}}}
 fabric: {{buffer: 40KiB}}
-outside: {{rtt: 2ms, entry: {{nodes: [{entry}]}}}}
+outside: {{rtt: 2ms, load_balancer: {{nodes: [{entry}]}}}}
 networks: {{net: {{driver: overlay}}}}
 services:
   src: {{networks: [net], placement: {{constraints: [node.hostname == host-1]}}}}
@@ -40,9 +40,9 @@ services:
     placement: {{constraints: [node.hostname != host-1]}}
     work: {{{work}}}
     calls: [{calls}]
-  db: {{networks: [net], placement: {{constraints: [node.hostname == host-4]}}, work: {{cpu: 500us, wait: 1ms}}}}
+  db: {{networks: [net], placement: {{constraints: [node.hostname == host-4]}}, work: {{cpu: 500us, io_wait: 1ms}}}}
 load:
-  asks: {{{load}, request: {request}, response: {response}}}
+  asks: {{{load}, request_size: {request}, response_size: {response}}}
 """
 #: Short requests that call db three times, on the core of long ones. Names cost nothing.
 CALLERS = """
@@ -58,7 +58,7 @@ services:
     ports: [{published: 80, target: 80}]
     placement: {constraints: [node.hostname == host-1]}
     work: {cpu: 500us}
-    calls: [{to: db, count: 3, response: 1398B}]
+    calls: [{to: db, count: 3, response_size: 1398B}]
   long:
     networks: [net]
     ports: [{published: 81, target: 80}]
@@ -66,8 +66,8 @@ services:
     work: {cpu: 4ms}
   db: {networks: [net], placement: {constraints: [node.hostname == host-2]}, work: {cpu: 100us}}
 load:
-  asks: {from: outside, to: "web:80", arrivals: 100/s, response: 2796B, connection: {pool: 50}}
-  others: {from: outside, to: "long:81", arrivals: 150/s, response: 2796B, connection: {pool: 50}}
+  asks: {from: outside, to: "web:80", rate: 100/s, response_size: 2796B, connection: {pool: 50}}
+  others: {from: outside, to: "long:81", rate: 150/s, response_size: 2796B, connection: {pool: 50}}
 """
 USUAL: dict[str, object] = {
     "duration": "1s",
@@ -81,7 +81,7 @@ USUAL: dict[str, object] = {
     "response": "2796B",
 }
 FROM_OUTSIDE, FROM_INSIDE = 'from: outside, to: "web:80"', "from: src, to: web"
-SELDOM = "arrivals: {constant: 9/s}"
+SELDOM = "rate: {constant: 9/s}"
 #: False alarms over all comparisons of generated scenarios, if seeds were not fixed.
 FALSE_ALARMS = 0.01
 PAIRS, SCENARIOS, NUMBERS = 10, 20, 6
@@ -103,7 +103,7 @@ def both(scenario: Scenario, model: Model, replication: int) -> tuple[RunRecord,
             if known
             else [None] * len(log.start_ps)
         )
-        if load.arrivals is not None:
+        if load.rate is not None:
             asked[name] = list(zip(log.start_ps.tolist(), works, strict=True))
     oracle = Simulation(scenario, model, replication, asked)
     oracle.run()
@@ -136,9 +136,11 @@ SINGLE = {
     "ten segments over a slow card": text(
         f"{FROM_INSIDE}, {SELDOM}", rate="100Mbit", response="13980B"
     ),
-    "calls": text(f"{FROM_OUTSIDE}, {SELDOM}", calls="{to: db, count: 3, response: 1398B}"),
+    "calls": text(f"{FROM_OUTSIDE}, {SELDOM}", calls="{to: db, count: 3, response_size: 1398B}"),
     "calls over new connections, some on one node": text(
-        f"{FROM_OUTSIDE}, {SELDOM}", replicas=3, calls="{to: db, connection: new, response: 1398B}"
+        f"{FROM_OUTSIDE}, {SELDOM}",
+        replicas=3,
+        calls="{to: db, connection: new, response_size: 1398B}",
     ),
     "a short last segment": text(f"{FROM_INSIDE}, {SELDOM}", rate="100Mbit", request="1500B"),
 }
@@ -167,7 +169,7 @@ def crowd(number: int) -> str:
         else ""
     )
     rate = 1e6 * busy / mean_us
-    load = f"{chance.choice([FROM_INSIDE, FROM_OUTSIDE])}, arrivals: {rate:.3f}/s, connection: {{pool: {pool}}}{patience}"
+    load = f"{chance.choice([FROM_INSIDE, FROM_OUTSIDE])}, rate: {rate:.3f}/s, connection: {{pool: {pool}}}{patience}"
     return text(load, duration=f"{300 / rate:.3f}s", work=f"cpu: {law}, workers: {workers}")
 
 
@@ -192,9 +194,9 @@ def swarm(number: int) -> str:
     )
     rate = 1e6 * busy * cores * replicas / mean_us
     law = chance.choice(["exponential: {mean: %dus}", "lognormal: {mean: %dus, cv: 1}"])
-    asks = f"arrivals: {rate:.1f}/s"
+    asks = f"rate: {rate:.1f}/s"
     if number % 5 == 3:
-        asks = f"users: {round(20 * busy)}, think: {{exponential: {{mean: 5ms}}}}"
+        asks = f"users: {round(20 * busy)}, think_time: {{exponential: {{mean: 5ms}}}}"
     elif busy > 1:
         asks += f", timeout: {chance.randint(15, 50)}ms, retries: {chance.randint(0, 1)}"
     if number % 5 == 3 or busy > 1:  # the oracle is not told the work of these
@@ -208,7 +210,7 @@ def slow_port(busy: float) -> str:
     """A port of 10 Mbit/s passes requests and their answers, of 1.15 ms each, and drops what would wait longer than 33 ms."""
     rate = busy * 1000 / 2.3
     return text(
-        f"{FROM_OUTSIDE}, arrivals: {rate:.1f}/s, timeout: 150ms, connection: {{pool: 300}}",
+        f"{FROM_OUTSIDE}, rate: {rate:.1f}/s, timeout: 150ms, connection: {{pool: 300}}",
         duration=f"{200 / rate:.3f}s",
         rate="10Mbit",
         entry="host-1",

@@ -32,7 +32,7 @@ services:
   src: {{networks: [net], placement: {{constraints: [node.role == manager]}}, work: {{cpu: 0s}}}}
   dst: {{replicas: 4, networks: [net], placement: {{constraints: [node.role == worker]}}, work: {{cpu: 0s, workers: 64}}}}
 load:
-  asks: {{from: src, to: dst, arrivals: {{poisson: 300/s}}, request: 100B, response: 1B, connection: {{pool: 64}}}}
+  asks: {{from: src, to: dst, rate: {{poisson: 300/s}}, request_size: 100B, response_size: 1B, connection: {{pool: 64}}}}
   copy: {{from: src, to: dst, bulk: 4TiB, flows: {flows}, connection: {{congestion: {control}}}}}
 """
 

@@ -34,7 +34,7 @@ nodes: {{m: {{role: manager, cores: 1, profile: zero.yaml}}}}
 outside: {{rtt: 1ms, clients: 100}}
 networks: {{net: {{}}}}
 services: {{web: {{networks: [net], ports: ["80:80"], work: {{{work}}}}}}}
-load: {{users: {{from: outside, to: "web:80", arrivals: {{poisson: {rate}/s}}, connection: {{pool: 5000}}}}}}
+load: {{users: {{from: outside, to: "web:80", rate: {{poisson: {rate}/s}}, connection: {{pool: 5000}}}}}}
 """
 
 
@@ -63,7 +63,7 @@ def test_one_worker(load: float, tmp_path: Path) -> None:
     """M/M/1."""
     length = {0.5: 30, 0.8: 80, 0.95: 900}[load]
     found = runs(
-        tmp_path, "cpu: 0s, wait: {exponential: {mean: 10ms}}, workers: 1", load * 100, length
+        tmp_path, "cpu: 0s, io_wait: {exponential: {mean: 10ms}}, workers: 1", load * 100, length
     )
     mean, half = interval(waits_s(found))
     assert abs(mean - load / (1 - load) * 0.010) < half
@@ -77,7 +77,7 @@ def test_one_worker_that_always_takes_as_long_waits_as_lindley_says(
 ) -> None:
     """D. V. Lindley's recursion over the same arrivals gives each wait, so there is no chance in it: (wait + work - gap) or nothing."""
     rate, seconds = load * 100, 100
-    (found,) = runs(tmp_path, "cpu: 0s, wait: 10ms, workers: 1", rate, seconds, replications=1)
+    (found,) = runs(tmp_path, "cpu: 0s, io_wait: 10ms, workers: 1", rate, seconds, replications=1)
     gap = gaps(Arrivals("poisson", ((0, rate),)), SEED, 0, "users")
     now, free, waits = gap(0) / rate, 0.0, []
     for index in itertools.count(1):
@@ -96,7 +96,7 @@ def test_one_worker_that_always_takes_as_long_waits_as_lindley_says(
 @pytest.mark.parametrize("load", LOADS)
 def test_many_workers_wait_as_erlang_c_says(load: float, tmp_path: Path) -> None:
     workers, length = 4, {0.5: 15, 0.8: 30, 0.95: 300}[load]
-    work = f"cpu: 0s, wait: {{exponential: {{mean: 10ms}}}}, workers: {workers}"
+    work = f"cpu: 0s, io_wait: {{exponential: {{mean: 10ms}}}}, workers: {workers}"
     mean, half = interval(waits_s(runs(tmp_path, work, load * 100 * workers, length)))
     a = load * workers
     top = a**workers / math.factorial(workers) / (1 - load)

@@ -20,11 +20,11 @@ duration: 2s
 warmup: 0s
 nodes: {{m: {{role: manager, cores: 1, profile: zero.yaml, nic: {{rate: 1Gbit}}}}}}
 fabric: {{latency: 0s, buffer: {buffer}B}}
-outside: {{rtt: 20ms, clients: 1, entry: {{nodes: [m-1]}}}}
+outside: {{rtt: 20ms, clients: 1, load_balancer: {{nodes: [m-1]}}}}
 networks: {{net: {{driver: overlay}}}}
 services: {{web: {{networks: [net], ports: [{{published: 80, target: 80}}]}}}}
 load:
-  one: {{from: outside, to: 'web:80', arrivals: {{constant: 1/s}}, request: {size}B, response: 1B, connection: {connection}}}
+  one: {{from: outside, to: 'web:80', rate: {{constant: 1/s}}, request_size: {size}B, response_size: 1B, connection: {connection}}}
 """
 
 

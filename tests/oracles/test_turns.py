@@ -20,9 +20,9 @@ networks: {{net: {{driver: overlay}}}}
 services:
   src: {{networks: [net], placement: {{constraints: [node.hostname == host-1]}}}}
   a: {{networks: [net], placement: {{constraints: [node.hostname == host-2]}}, work: {{cpu: {cpu_us}us, workers: 1}}}}
-  batch: {{networks: [net], placement: {{constraints: [node.hostname == host-2]}}, work: {{busy: {busy}}}}}
+  batch: {{networks: [net], placement: {{constraints: [node.hostname == host-2]}}, work: {{background_threads: {busy}}}}}
 load:
-  asks: {{from: src, to: a, arrivals: {{poisson: {rate}/s}}, connection: {{pool: 1}}}}
+  asks: {{from: src, to: a, rate: {{poisson: {rate}/s}}, connection: {{pool: 1}}}}
 """
 #: A kernel with 250 ticks a second looks every 4 ms whether a time slice is over. Reading and writing cost a microsecond each, so a
 #: request is more than one work of its thread.

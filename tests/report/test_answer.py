@@ -19,7 +19,7 @@ from tests.results.fake_results import result
 
 COMMAND = {
     "file": "my shop.yaml",
-    "set": {"load.users.arrivals": "{poisson: 800/s}"},
+    "set": {"load.users.rate": "{poisson: 800/s}"},
     "add": {},
     "load": "3x",
     "seed": 7,
@@ -110,9 +110,7 @@ def test_what_a_change_costs_is_left_out_where_the_run_ends_too_early() -> None:
 def test_a_change_is_tried_with_the_command_of_the_run() -> None:
     found = answered(result())
     found.data["manifest"]["command"] = COMMAND
-    words = (
-        "--set 'load.users.arrivals={poisson: 800/s}' --set nodes.worker.count=3 --load 3x --seed 7"
-    )
+    words = "--set 'load.users.rate={poisson: 800/s}' --set nodes.worker.count=3 --load 3x --seed 7"
     assert words in answer(found).advice[0].command
 
 
@@ -159,7 +157,7 @@ def test_run_it_again_only_where_it_is_known() -> None:
     found = result()
     assert "netsim run" not in render(found)
     found.data["manifest"]["command"] = COMMAND
-    words = "netsim run 'my shop.yaml' --set 'load.users.arrivals={poisson: 800/s}' --load 3x --seed 7 --replications 3"
+    words = "netsim run 'my shop.yaml' --set 'load.users.rate={poisson: 800/s}' --load 3x --seed 7 --replications 3"
     assert words in unescape(render(found))
     found.data["manifest"]["command"] = COMMAND | {"file": None}
     assert "netsim run" not in render(found)

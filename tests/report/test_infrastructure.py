@@ -15,9 +15,9 @@ from tests.helpers import ROOT
 def test_burst_credit_is_told_by_card_and_direction(credit: str, duration: str, end: str) -> None:
     given = {
         "duration": duration,
-        "load.users.arrivals": "450/s",
+        "load.users.rate": "450/s",
         "nodes.node.nic.burst.credit": credit,
-        "expect": "[]",
+        "thresholds": "[]",
     }
     result = netsim.run(netsim.load(ROOT / "scenarios" / "cloud-burst.yaml", given), runs=1)
     table = credit_table(result)
@@ -27,7 +27,7 @@ def test_burst_credit_is_told_by_card_and_direction(credit: str, duration: str, 
 
 
 def test_places_are_told_with_their_busiest_link() -> None:
-    given = {"duration": "2s", "load.copy.start": "1999ms", "expect": "[]"}
+    given = {"duration": "2s", "load.copy.start": "1999ms", "thresholds": "[]"}
     result = netsim.run(netsim.load(ROOT / "scenarios" / "leaf-spine.yaml", given), runs=2)
     table = place_table(result)
     assert [row[:3] for row in table[1:]] == [["rack a", "8", "7"], ["rack b", "8", "7"]]

@@ -28,7 +28,7 @@ from tests.report.large import large
 from tests.results.fake_results import result
 
 NEVER = {"code": "no_majority", "where": "managers", "text": "redis was never replaced"}
-EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.recovered_s < 20s")
+EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.recovery_time < 20s")
 
 
 class Page(HTMLParser):
@@ -233,8 +233,8 @@ def test_a_load_that_nobody_ever_answers_has_a_report(engine: str) -> None:
 duration: 1s
 nodes: {manager: {role: manager}, worker: {count: 2}}
 networks: {shop: {}}
-services: {web: {networks: [shop], ports: ["80:80"], work: {cpu: 10ms, workers: 1, wait: 1h}}}
-load: {users: {from: outside, to: "web:80", arrivals: {poisson: 50/s}}}
+services: {web: {networks: [shop], ports: ["80:80"], work: {cpu: 10ms, workers: 1, io_wait: 1h}}}
+load: {users: {from: outside, to: "web:80", rate: {poisson: 50/s}}}
 """
     found = run(loads(text), engine=engine, runs=1, advice="quick")
     told = found.data["answer"]["text"]

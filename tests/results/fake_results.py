@@ -27,7 +27,7 @@ MS = S // 1000
 TEXT = """netsim: 1
 name: tiny
 duration: 10s
-replications: 3
+runs: 3
 nodes:
   manager: {role: manager, cores: 2}
   worker: {count: 2, cores: 2}
@@ -40,14 +40,14 @@ services:
     placement: {constraints: [node.role == worker]}
     work: {cpu: 2ms, workers: 4}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 100/s}, connection: {pool: 20}}
+  users: {from: outside, to: "web:8080", rate: {poisson: 100/s}, connection: {pool: 20}}
 """
 
 
 def scenario(*expect: str) -> Scenario:
     """The small scenario with these expectations."""
     lines = "".join(f"  - {text!r}\n" for text in expect)
-    return loads(TEXT + (f"expect:\n{lines}" if expect else ""), "tiny.yaml")
+    return loads(TEXT + (f"thresholds:\n{lines}" if expect else ""), "tiny.yaml")
 
 
 def workload(

@@ -27,11 +27,11 @@ EXPECT = (
     "users.errors < 0.1%",
     "users.outage < 5s",
     "users.throughput > 10/s",
-    'stations."worker-1/cpu".utilisation > 90%',
-    "stations.worker-1/eth0.tx.drops < 1",
+    'resources."worker-1/cpu".utilization > 90%',
+    "resources.worker-1/eth0.tx.drops < 1",
     "nodes.worker-1.cpu < 70%",
     "bottleneck.headroom > 0.1",
-    "failover.recovered_s < 20s",
+    "failover.recovery_time < 20s",
 )
 
 
@@ -201,7 +201,7 @@ def test_incomplete_replications_do_not_count() -> None:
 
 
 def test_a_station_that_there_is_not() -> None:
-    small = scenario('stations."worker-1/eth1.tx".utilisation < 80%')
+    small = scenario('resources."worker-1/eth1.tx".utilization < 80%')
     with pytest.raises(ScenarioError) as caught:
         check_threshold_resources(small, list_resource_names(build_model(small)))
     text = str(caught.value)
@@ -257,10 +257,10 @@ def test_a_bond_has_the_samples_of_its_busiest_cable(tmp_path: Path) -> None:
     text = """netsim: 1
 duration: 1s
 warmup: 0s
-replications: 3
+runs: 3
 nodes: {m: {role: manager, nic: {bond: {links: 2}}}}
 services: {web: {ports: ['8080:80'], work: {cpu: 10us}}}
-load: {users: {from: outside, to: 'web:8080', arrivals: {constant: 50/s}, request: 600B, response: 20KiB}}
+load: {users: {from: outside, to: 'web:8080', rate: {constant: 50/s}, request_size: 600B, response_size: 20KiB}}
 """
     (tmp_path / "bond.yaml").write_text(text)
     found = netsim.run(netsim.load(tmp_path / "bond.yaml")).to_dict()
@@ -273,8 +273,8 @@ load: {users: {from: outside, to: 'web:8080', arrivals: {constant: 50/s}, reques
 def test_assumptions_tell_how_long_tasks_last_that_compute() -> None:
     scenario = loads(
         "netsim: 1\nduration: 1s\nnodes: {m: {role: manager}}\nservices:\n"
-        "  batch: {mode: replicated-job, image: {run: 5s}, work: {busy: 2}}\n"
-        "  other: {mode: replicated-job, image: {run: 5s}}\n  always: {work: {busy: 1}}\n"
+        "  batch: {mode: replicated-job, image: {job_duration: 5s}, work: {background_threads: 2}}\n"
+        "  other: {mode: replicated-job, image: {job_duration: 5s}}\n  always: {work: {background_threads: 1}}\n"
     )
     (told,) = [line for line in assumptions(scenario, build_model(scenario)) if "run time" in line]
     assert told.startswith(

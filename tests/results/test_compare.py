@@ -77,14 +77,14 @@ def test_worse_better_and_changed() -> None:
 def test_what_went_into_them() -> None:
     first, second = result(), changed({}, seed=2)
     one, other = first.data["inputs"], second.data["inputs"]
-    other["load"]["users"] = one["load"]["users"] | {"arrivals": "300/s"}
+    other["load"]["users"] = one["load"]["users"] | {"rate": "300/s"}
     other["services"]["web"] = one["services"]["web"] | {"replicas": 8}
     del other["services"]["web"]["networks"]
     other["nodes"]["db"] = {"count": 2, "cores": 4}
     other["name"] = "another name"
     second.data["manifest"]["command"] = {"load": "3x"}
     assert input_rows(compare_results(first, second)) == [
-        ("load.users.arrivals", "{poisson: 100/s}", "300/s"),
+        ("load.users.rate", "{poisson: 100/s}", "300/s"),
         ("services.web.replicas", "2", "8"),
         ("services.web.networks", "[net]", "-"),
         ("nodes.db", "-", "{count: 2, cores: 4}"),

@@ -18,7 +18,7 @@ from netsim.results.metrics.resource_columns import NUMBERS, ResourceColumns
 from netsim.results.result import flatten_metrics
 from tests.results.fake_results import result
 
-EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.recovered_s < 20s")
+EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.recovery_time < 20s")
 
 
 def test_all_files(tmp_path: Path) -> None:

@@ -31,9 +31,9 @@ def test_all_that_match_must_satisfy() -> None:
     assert (found["status"], found["where"]) == ("inconclusive", "worker-1")
     assert found["more_replications"]
     assert found["reason"]
-    (found,) = result("stations.worker-1/cpu*.utilisation < 60%").data["expectations"]
+    (found,) = result("resources.worker-1/cpu*.utilization < 60%").data["expectations"]
     assert (found["status"], found["where"]) == ("fail", "worker-1/cpu0")
-    (found,) = result("stations.worker-1/cpu?.utilisation > 10%").data["expectations"]
+    (found,) = result("resources.worker-1/cpu?.utilization > 10%").data["expectations"]
     assert (found["status"], found["where"]) == ("pass", "worker-1/cpu1")
     (found,) = result("*.errors < 1%").data["expectations"]
     assert (found["status"], found["where"]) == ("pass", "users")

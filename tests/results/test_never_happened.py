@@ -53,7 +53,7 @@ def judged(*outcomes: RecoveryOutcome, expect: str = "failover.replaced < 5s") -
     ("outcomes", "expect", "status", "reason"),
     [
         ([never(PINNED)] * 2, "failover.replaced < 5s", "fail", f"never: {PINNED.text}"),
-        ([never(PINNED)], "failover.whole < 6s", "fail", f"never: {PINNED.text}"),
+        ([never(PINNED)], "failover.recovery_time < 6s", "fail", f"never: {PINNED.text}"),
         (
             [never(PINNED)] * 2,
             "failover.replaced < 7s",

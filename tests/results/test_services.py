@@ -20,7 +20,7 @@ JOB = """netsim: 1
 duration: 60s
 warmup: 5s
 nodes: {m: {role: manager, cores: 4}, w: {count: 2, cores: 4}}
-services: {job: {mode: replicated-job, replicas: 4, max_concurrent: 2, image: {run: RUN}}}
+services: {job: {mode: replicated-job, replicas: 4, max_concurrent: 2, image: {job_duration: RUN}}}
 faults: [{at: 1s, kill_task: job.1}]
 """
 RULE = """netsim: 1
@@ -28,7 +28,7 @@ duration: 20s
 warmup: 1s
 nodes: {m: {role: manager, cores: 4}, w: {count: 2, cores: 4}}
 services: {web: {replicas: 2, ports: ['8080:80'], work: {cpu: 100us}, autoscale: {target: {requests: 10/s}, max: 9, interval: 5s}}}
-load: {users: {from: outside, to: 'web:8080', arrivals: {constant: 60/s}, connection: new}}
+load: {users: {from: outside, to: 'web:8080', rate: {constant: 60/s}, connection: new}}
 """
 
 

@@ -23,7 +23,7 @@ services:
 load:
   copy: {from: a, to: b, bulk: 50MB, start: 1s}
   long: {from: c, to: d, bulk: 10GB, start: 1s, flows: 2}
-expect: [copy.speed > 850Mbit, copy.goodput > 850Mbit]
+thresholds: [copy.speed > 850Mbit, copy.goodput > 850Mbit]
 """
 #: On the wire a packet of 1,500 bytes takes 1,538; VXLAN takes 50 of them, IP and TCP with time stamps 52.
 PAYLOAD = (1500 - 50 - 52) / 1538

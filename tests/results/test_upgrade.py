@@ -21,8 +21,8 @@ networks: {app: {}}
 services:
   traefik: {networks: [app], ports: ["80:80"]}
   web: {replicas: 2, networks: [app], healthcheck: {start_period: 30s}}
-load: {users: {from: outside, to: "traefik:80", arrivals: 10/s, connection: {pool: 3000}}}
-faults: [{at: 5s, cut: w-1, for: 8s}]
+load: {users: {from: outside, to: "traefik:80", rate: 10/s, connection: {pool: 3000}}}
+faults: [{at: 5s, link_down: w-1, for: 8s}]
 """
 
 
@@ -55,7 +55,7 @@ def test_what_a_later_release_mends_is_told() -> None:
     assert list(mended_later(said("20.10"))) == [f"with Docker 20.10 {names}"]
     assert list(mended_later(said("next"))) == []
     drained = SWARM.replace(
-        "faults: [{at: 5s, cut: w-1, for: 8s}]", "operations: [{at: 5s, drain: w-1}]"
+        "faults: [{at: 5s, link_down: w-1, for: 8s}]", "operations: [{at: 5s, drain: w-1}]"
     )
     assert list(mended_later(said("29.1.2", drained))) == [
         "with Docker 29.1.2 connections through the mesh to a task that stops are cut at once, whatever its grace period; "

@@ -24,8 +24,8 @@ services:
 containers:
   box: {node: m-1, networks: {shop: {aliases: [cache], gw_priority: 1}}}
 load:
-  in: {from: box, to: web, arrivals: {constant: 200/s}}
-  out: {from: web, to: BOX, arrivals: {constant: 100/s}}
+  in: {from: box, to: web, rate: {constant: 200/s}}
+  out: {from: web, to: BOX, rate: {constant: 100/s}}
 """
 
 
@@ -145,7 +145,7 @@ def test_an_update_of_networks_beside_aliases_is_told() -> None:
 def test_a_container_that_joins_brings_its_alias() -> None:
     base = text("database", "box").replace("{shop: {aliases: [cache], gw_priority: 1}}", "[shop]")
     scenario = loads(
-        f"{base}  late: {{from: db, to: helper, arrivals: {{constant: 10/s}}}}\n"
+        f"{base}  late: {{from: db, to: helper, rate: {{constant: 10/s}}}}\n"
         "operations: [{at: 100ms, connect: {box: {back: {aliases: [helper]}}}}]\n"
     )
     assert scenario.load["late"].to == "box"

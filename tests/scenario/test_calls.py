@@ -17,13 +17,13 @@ services:
     replicas: 2
     networks: [shop]
     ports: [{published: 80, target: 80}]
-    calls: [{to: api, count: 2, request: 1KiB, response: 1KiB}, {to: db, request: 1KiB, response: 1KiB}]
+    calls: [{to: api, count: 2, request_size: 1KiB, response_size: 1KiB}, {to: db, request_size: 1KiB, response_size: 1KiB}]
   api:
     networks: [shop]
-    calls: [{to: tasks.db, count: 3, request: 1KiB, response: 1KiB}]
+    calls: [{to: tasks.db, count: 3, request_size: 1KiB, response_size: 1KiB}]
   db: {networks: [shop]}
 load:
-  users: {from: outside, to: "web:80", arrivals: 1/s, request: 1KiB, response: 1KiB}
+  users: {from: outside, to: "web:80", rate: 1/s, request_size: 1KiB, response_size: 1KiB}
 """
 
 

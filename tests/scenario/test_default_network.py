@@ -16,7 +16,7 @@ services:
   api: {%s}
   alone: {}
 load:
-  users: {from: outside, to: "web:80", arrivals: 50/s}
+  users: {from: outside, to: "web:80", rate: 50/s}
 """
 
 

@@ -12,14 +12,14 @@ nodes:
   m: {count: 3, role: manager, hostnames: [ant, bee.example.org, m-1]}
   w: {count: 2, hostnames: [web]}
 hypervisors: {host: {cores: 8, nodes: [ant, w-*]}}
-outside: {entry: {nodes: [ant, m-2]}}
+outside: {load_balancer: {nodes: [ant, m-2]}}
 networks: {net: {}}
 services: {web: {replicas: 2, networks: [net], ports: ["80:80"]}}
 containers: {box: {node: bee.example.org}}
 faults:
   - {at: 1s, crash: ant}
   - {at: 2s, kill_task: web}
-  - {at: 3s, cut: m-1}
+  - {at: 3s, link_down: m-1}
   - {at: 4s, partition: [[ant, w-2], [bee.example.org]]}
 operations: [{at: 1s, drain: web}]
 """
@@ -37,7 +37,7 @@ def test_a_hostname_means_its_node() -> None:
     assert found.operations[0].drain == "w-1"
     assert found.containers["box"].node == "m-2"
     assert found.hypervisors["host"].nodes == ("m-1", "w-*")
-    assert found.outside.entry.nodes == (
+    assert found.outside.load_balancer.nodes == (
         "m-1",
         "m-2",
     )

@@ -15,9 +15,9 @@ services:
   web: {image: nginx, replicas: 2, ports: ["8080:80"], autoscale: {target: {requests: 50/s}, max: 9}}
   db: {image: postgres, ports: ["5432:5432"]}
 load:
-  steady: {from: outside, to: "web:8080", arrivals: {constant: 100/s}}
-  ramp: {from: outside, to: "web:8080", arrivals: {lognormal: {rate: [[0s, 10/s], [30s, 40/s]], cv: 2}}}
-  people: {from: outside, to: "web:8080", users: 5, think: 1s, connection: {pool: 4}}
+  steady: {from: outside, to: "web:8080", rate: {constant: 100/s}}
+  ramp: {from: outside, to: "web:8080", rate: {lognormal: {rate: [[0s, 10/s], [30s, 40/s]], cv: 2}}}
+  people: {from: outside, to: "web:8080", users: 5, think_time: 1s, connection: {pool: 4}}
   backup: {from: outside, to: "db:5432", bulk: 10MB, flows: 4}
 """
 
@@ -29,9 +29,9 @@ def scenario() -> Scenario:
 
 def test_every_kind_of_load_grows_in_its_own_way(scenario: Scenario) -> None:
     more = with_load(scenario, 2.5).load
-    assert more["steady"].arrivals is not None
-    assert more["steady"].arrivals.points == ((0, 250.0),)
-    ramp, before = more["ramp"].arrivals, scenario.load["ramp"].arrivals
+    assert more["steady"].rate is not None
+    assert more["steady"].rate.points == ((0, 250.0),)
+    ramp, before = more["ramp"].rate, scenario.load["ramp"].rate
     assert ramp is not None
     assert before is not None
     assert [rate for _, rate in ramp.points] == [25.0, 100.0]

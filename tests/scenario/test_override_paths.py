@@ -22,7 +22,7 @@ services:
   web: &web {image: nginx, networks: [shop], ports: ["8080:80"]}
   api: *web
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 100/s}}
+  users: {from: outside, to: "web:8080", rate: {poisson: 100/s}}
 faults: [{at: 5s, crash: worker-1}]
 """
 
@@ -44,10 +44,10 @@ def test_values_are_numbers_lists_and_mappings_as_well_as_texts(tmp_path: Path) 
         "duration": "20s",
         "services.web.ports": ["8080:80", {"published": 9090, "target": 90}],
         "nodes.worker.live_restore": True,
-        "load.users.arrivals": {"constant": "3/s"},
+        "load.users.rate": {"constant": "3/s"},
     }
     found = netsim.load(tmp_path / "f.yaml", more)
-    web, arrivals = found.services["web"], found.load["users"].arrivals
+    web, arrivals = found.services["web"], found.load["users"].rate
     assert (web.replicas, len(web.ports), found.nodes["worker"].live_restore) == (8, 2, True)
     assert arrivals is not None
     assert arrivals.points == ((0, 3.0),)
@@ -60,12 +60,12 @@ def test_values_are_numbers_lists_and_mappings_as_well_as_texts(tmp_path: Path) 
 def test_a_key_that_the_language_knows_need_not_be_in_the_file() -> None:
     more = {
         "services.web.resources.limits.cpus": 0.5,
-        "outside.entry.nodes": ["worker-1"],
+        "outside.load_balancer.nodes": ["worker-1"],
         "operations": [],
     }
     found = changed(set=more)
     assert found.services["web"].resources.limits.cpus == 0.5
-    assert found.outside.entry.nodes == ("worker-1",)
+    assert found.outside.load_balancer.nodes == ("worker-1",)
 
 
 def test_keys_with_dots_and_places_in_lists() -> None:

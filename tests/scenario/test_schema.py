@@ -77,7 +77,7 @@ BASE = "netsim: 1\nnodes: {m: {role: manager}}\n"
 
 def test_defaults_of_the_language() -> None:
     scenario = loads(BASE)
-    assert (scenario.seed, scenario.duration, scenario.replications) == (1, 60 * PS_PER_S, 5)
+    assert (scenario.seed, scenario.duration, scenario.runs) == (1, 60 * PS_PER_S, 5)
     assert scenario.warmup == 6 * PS_PER_S  # 10 % of the duration, more than 5 s
     assert loads(BASE + "duration: 20s\n").warmup == 5 * PS_PER_S
     assert loads(BASE + "warmup: 0s\n").warmup == 0
@@ -91,7 +91,7 @@ def test_overrides_change_the_scenario_and_its_hash() -> None:
 
 def test_unknown_names_in_expectations_are_told_with_the_rest() -> None:
     with pytest.raises(ScenarioError) as caught:
-        loads(BASE + "seed: -1\nexpect: ['nodes.x.cpu < 50%']\n")
+        loads(BASE + "seed: -1\nthresholds: ['nodes.x.cpu < 50%']\n")
     assert [p.code for p in caught.value.problems] == [
         "OUT_OF_RANGE"
     ]  # sums need valid parts first

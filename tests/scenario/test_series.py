@@ -22,7 +22,7 @@ DAY = "time,rate\n2026-12-20T00:00:00,10\n2026-12-20T12:00:00,1200/m\n2026-12-21
 
 def arrivals(words: str, table: str, folder: Path) -> Arrivals | None:
     (folder / "day.csv").write_text(table)
-    return scenario_from(TEXT % words, folder).load["users"].arrivals
+    return scenario_from(TEXT % words, folder).load["users"].rate
 
 
 def test_the_points_of_a_table(tmp_path: Path) -> None:

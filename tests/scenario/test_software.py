@@ -18,7 +18,7 @@ nodes: {node: {role: manager, count: 2}}
 networks: {net: {}}
 services:
   proxy: {networks: [net], PROXY, calls: [{to: web}]}
-  web: {networks: [net], work: {wait: 300ms}, WEB}
+  web: {networks: [net], work: {io_wait: 300ms}, WEB}
 """
 
 
@@ -35,7 +35,7 @@ def test_by_name_and_by_image() -> None:
         [call] = proxy.calls
         assert (call.connection.kind, call.timeout, proxy.work.backlog) == ("new", 60 * S, 511)
         assert (
-            proxy.image.stop == 10 * 0.3 * S
+            proxy.image.shutdown_time == 10 * 0.3 * S
         )  # it finishes requests, which take 300 ms in the mean
 
 
@@ -63,11 +63,11 @@ def test_images_as_they_are_called(image: str, program: str | None) -> None:
 
 def test_what_is_said_counts() -> None:
     scenario = with_words(
-        "software: nginx, work: {backlog: 9}", "software: gunicorn, image: {stop: 1s}"
+        "software: nginx, work: {backlog: 9}", "software: gunicorn, image: {shutdown_time: 1s}"
     )
     assert scenario.services["proxy"].work.backlog == 9
     assert scenario.services["web"].work.workers == 1
-    assert scenario.services["web"].image.stop == S
+    assert scenario.services["web"].image.shutdown_time == S
     assert {one.party: one.said for one in scenario.habits} == {"proxy": True, "web": True}
 
 
@@ -93,7 +93,7 @@ def test_lists_of_addresses_are_for_names_that_have_several() -> None:
         assert (call.discovery is not None) == (call.passive_check is not None) == (to != "web")
     for image, takes in (("node:20", "nearest"), ("node:20-alpine", "any")):
         [call] = with_words(f"image: '{image}'", "endpoint_mode: dnsrr").services["proxy"].calls
-        assert call.dns.takes == takes
+        assert call.dns.address_selection == takes
 
 
 def test_the_page_is_that_of_the_data() -> None:

@@ -29,7 +29,7 @@ def test_beyond_the_knee_the_uplinks_are_full() -> None:
     given = {
         "duration": "1s",
         "load.copy.start": "999ms",
-        "load.users.arrivals": "{poisson: 9500/s}",
+        "load.users.rate": "{poisson: 9500/s}",
     }
     result = netsim.run(netsim.load(ROOT / "scenarios" / "leaf-spine.yaml", given), runs=1)
     assert result.data["bottleneck"]["station"].startswith(("switch/b.up", "switch/a.down"))
@@ -59,15 +59,15 @@ def test_calls_over_the_wan_take_its_round_trip_longer() -> None:
 PARTED = """netsim: 1
 duration: 8s
 warmup: 1s
-replications: 1
+runs: 1
 nodes: {m: {role: manager, count: 6, labels: {rack: [a, b]}}}
 fabric: {leaf_spine: {spines: 2}}
-outside: {entry: {nodes: [m-1], check: none}}
+outside: {load_balancer: {nodes: [m-1], healthcheck: none}}
 networks: {shop: {}}
 services:
   web: {networks: [shop], ports: ["80:80"], placement: {constraints: [node.hostname == m-1]}, work: {workers: 64}, calls: [{to: db, connection: new, timeout: 200ms}]}
   db: {replicas: 2, networks: [shop], placement: {constraints: [node.hostname == %s]}}
-load: {users: {from: outside, to: "web:80", arrivals: {constant: 50/s}, timeout: 1s}}
+load: {users: {from: outside, to: "web:80", rate: {constant: 50/s}, timeout: 1s}}
 faults: [{at: 2s, %s, for: 2s}]
 """
 SIDES = "partition: [[m-1, m-3, m-5], [m-2, m-4, m-6]]"

@@ -37,7 +37,7 @@ def test_no_store_stops_requests_and_each_elects_in_its_own_time() -> None:
     spec = read(ROOT / "scenarios" / "sweeps" / "kv-stores.yaml")
     led = {}
     for values in spec.points():
-        data = netsim.run(netsim.load(spec.scenario, {**values, "replications": "1"})).data
+        data = netsim.run(netsim.load(spec.scenario, {**values, "runs": "1"})).data
         assert data["workloads"]["users"]["failed"] == 0
         crash, early = data["failovers"][0], data["failovers"][1]
         led[values["cluster_store.kind"], crash["fault"]] = crash["leader_elected_s"]["value"]

@@ -101,11 +101,11 @@ def test_nothing_is_lost(path: Path) -> None:
 
 def test_quickstart_offers_at_most_40000_requests_and_is_about_70_percent_busy() -> None:
     scenario = netsim.load(ROOT / "scenarios" / "quickstart.yaml")
-    arrivals = scenario.load["users"].arrivals
+    arrivals = scenario.load["users"].rate
     assert arrivals is not None
     assert scenario.warmup is not None
     seconds = (scenario.duration + scenario.warmup) / S
-    assert arrivals.points[0][1] * seconds * scenario.replications <= 40_000
+    assert arrivals.points[0][1] * seconds * scenario.runs <= 40_000
     found = netsim.run(scenario, runs=2).to_dict()
     assert 0.6 < found["bottleneck"]["utilisation"]["value"] < 0.8
     assert found["workloads"]["users"]["failed"] == 0

@@ -83,7 +83,7 @@ def test_without_the_queue_the_flow_engine_says_the_same() -> None:
     for words in (
         "{publish: orders}, ",
         "consume: orders, ",
-        "queues:\n  orders: {at: rabbitmq, size: 10000, full: reject}\n",
+        "queues:\n  orders: {at: rabbitmq, size: 10000, overflow: reject}\n",
     ):
         assert words in text
         text = text.replace(words, "")

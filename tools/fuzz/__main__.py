@@ -120,8 +120,8 @@ def _tried(kind: str, tree: Any, others: list[Any], random: Random) -> Any:
 
 def _shorten(scenario: dict[str, Any], random: Random) -> None:
     """A run of a second or two, in which everything that is to happen does."""
-    scenario |= {"duration": random.choice(("1s", "2s")), "warmup": "100ms", "replications": 1}
-    for word in ("precision", "max_time", "max_replications", "expect"):
+    scenario |= {"duration": random.choice(("1s", "2s")), "warmup": "100ms", "runs": 1}
+    for word in ("precision", "max_time", "max_runs", "thresholds"):
         scenario.pop(word, None)
     for part in ("faults", "operations"):
         events = scenario.get(part)

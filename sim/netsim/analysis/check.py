@@ -85,7 +85,7 @@ def check(
         parsed = scenario if isinstance(scenario, Scenario) else load(scenario, overrides)
         model = build_model(parsed, audit=True)
         if (
-            parsed.expect
+            parsed.thresholds
         ):  # only then: results need numpy, which takes longer to load than most checks last
             from netsim.results.metrics.resources import list_resource_names
             from netsim.results.thresholds.evaluate import check_threshold_resources
@@ -105,5 +105,5 @@ def _counts(scenario: Scenario, model: Model) -> dict[str, int]:
         "services": len(model.services),
         "tasks": len(model.tasks),
         "workloads": len(scenario.load),
-        "expectations": len(scenario.expect),
+        "expectations": len(scenario.thresholds),
     }

@@ -153,9 +153,9 @@ def _load_factor(scenario: Scenario, recording: Recording) -> float | None:
     """By how much the load has to be multiplied to be that of the measurement; None where no file tells requests of that time."""
     rate = rate_during(recording.swarm, recording.traffic)
     asked = sum(
-        load.arrivals.points[0][1]
+        load.rate.points[0][1]
         for load in scenario.load.values()
-        if load.from_ == "outside" and load.arrivals is not None
+        if load.from_ == "outside" and load.rate is not None
     )
     return rate / asked if rate and asked else None
 

@@ -17,6 +17,7 @@ import typer
 
 if TYPE_CHECKING:
     from netsim.scenario.overrides import Overrides as Asked
+    from netsim.scenario.schema.root import Scenario
 
 HELP_URL = "the project's issue tracker"
 _FACTOR = re.compile(r"([0-9]{1,6}(?:\.[0-9]{1,9})?)\s*x?")
@@ -110,6 +111,14 @@ def debugging() -> bool:
 def say(text: str) -> None:
     """A line to standard error."""
     typer.echo(text, err=True)
+
+
+def print_scenario_warnings(scenario: Scenario) -> None:
+    """Print a line to standard error for each deprecated spelling in a scenario."""
+    from netsim.report.messages import render
+
+    for warning in scenario.warnings:
+        say(f"warning: {render(warning)}")
 
 
 def on_github() -> bool:

@@ -24,6 +24,7 @@ from netsim.cli.common import (
     guarded,
     parse_overrides,
     prepare_folder,
+    print_scenario_warnings,
     say,
     terminal,
     writing,
@@ -130,6 +131,7 @@ def command(
         resolve_advice(advice)
         stored = load_result(baseline) if baseline is not None else None
         scenario = load(str(file), parse_overrides(overrides, additions, load_factor))
+        print_scenario_warnings(scenario)
         budget = read_budget(scenario, precision, max_replications, max_time)
         model = model_that_can_work(str(file), scenario, ignore_limits)
     if out is not None:

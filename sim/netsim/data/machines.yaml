@@ -1,5 +1,5 @@
 # Machines by name, for the word `machine` of a group of nodes. Each value: what it is, key of its source, confidence.
-# processor: its generation in generations.yaml. cores: what the guest sees; of most clouds' types one is a hardware thread, half a core. memory: of the machine. rate: line rate of the card, in
+# cpu_model: its generation in generations.yaml. cores: what the guest sees; of most clouds' types one is a hardware thread, half a core. memory: of the machine. rate: line rate of the card, in
 # each direction; baseline and credit: what passes for good, and how much passes at the line rate before. offloads: of the card, where they are other than a server's. price: on
 # demand, Linux, US dollars, of the region that the source names; left out where it is not published.
 # Packets per second are not published by any of these clouds: set nic.pps from a measurement of your own.
@@ -45,5 +45,5 @@ machines:
   server/10g: {cores: [16, usual, low], rate: [10Gbit, usual, low]}
   server/25g: {cores: [32, usual, low], rate: [25Gbit, usual, low]}
   server/100g: {cores: [64, usual, low], rate: [100Gbit, usual, low]}
-  board/raspberry-pi: {cores: [4, board, high], processor: [cortex-a72, board, high], rate: [1Gbit, board, high]}
-  board/raspberry-pi-5: {cores: [4, board, high], processor: [cortex-a76, board, high], rate: [1Gbit, board, high]}
+  board/raspberry-pi: {cores: [4, board, high], cpu_model: [cortex-a72, board, high], rate: [1Gbit, board, high]}
+  board/raspberry-pi-5: {cores: [4, board, high], cpu_model: [cortex-a76, board, high], rate: [1Gbit, board, high]}

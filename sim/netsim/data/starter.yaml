@@ -4,7 +4,7 @@
 netsim: 1 # version of the language
 name: starter
 duration: 20s # measured time; warm-up runs before it
-replications: 5 # repetitions with other random numbers: they give the intervals
+runs: 5 # repetitions with other random numbers: they give the intervals
 
 # Machines, in groups. They are called manager-1, worker-1, worker-2, ...
 nodes:
@@ -29,7 +29,7 @@ services:
     ports: [{published: 8080, target: 80}] # by the ingress mesh: every node answers
     placement: {constraints: [node.role == worker]}
     work: {cpu: {lognormal: {mean: 3ms, cv: 1}}, workers: 8}
-    calls: [{to: db, count: 1, request: 400B, response: 4KiB}]
+    calls: [{to: db, count: 1, request_size: 400B, response_size: 4KiB}]
   db:
     replicas: 1
     networks: [backend]
@@ -41,14 +41,14 @@ load:
   users:
     from: outside
     to: "web:8080"
-    arrivals: {poisson: 150/s} # or a line through points: {poisson: [[0s, 100/s], [20s, 300/s]]}
-    request: 600B
-    response: 12KiB
+    rate: {poisson: 150/s} # or a line through points: {poisson: [[0s, 100/s], [20s, 300/s]]}
+    request_size: 600B
+    response_size: 12KiB
     connection: {pool: 50} # or new: a connection for each request
     timeout: 2s
 
 # What has to hold. netsim run ends with 99 if one fails, with 98 if one cannot be decided.
-expect:
+thresholds:
   - users.latency.p99 < 200ms
   - users.errors < 0.1%
-  - bottleneck.utilisation < 80%
+  - bottleneck.utilization < 80%

@@ -161,7 +161,7 @@ def _place(
 
 def expectation_row(judged: Judged, scenario: Scenario, number: int) -> dict[str, object]:
     """An expectation with its verdict as in ``result.json``; ``number``: its place in the scenario."""
-    line, column = scenario.line_of(("expect", number))
+    line, column = scenario.line_of(("thresholds", number))
     return {
         "text": judged.expectation.text,
         **judged.estimate.to_dict(),

@@ -41,7 +41,7 @@ def setup(scenario: Scenario, model: Model, engine: str) -> dict[str, object]:
 
 def _entry(scenario: Scenario, model: Model) -> str:
     """How traffic from outside enters."""
-    entry = scenario.outside.entry
+    entry = scenario.outside.load_balancer
     if entry.vrrp is not None:
         back = "stays where it is" if entry.vrrp.nopreempt else "goes back"
         return (
@@ -54,14 +54,14 @@ def _entry(scenario: Scenario, model: Model) -> str:
     )
     default = " (the default: the scenario says nothing else)" if entry == Entry() else ""
     check = "no health check"
-    if entry.check is not None:
+    if entry.healthcheck is not None:
         check = (
-            f"a health check every {format_duration(entry.check.every)} that gives a node up after "
-            f"{entry.check.failures} failures"
+            f"a health check every {format_duration(entry.healthcheck.interval)} that gives a node up after "
+            f"{entry.healthcheck.failures} failures"
         )
     return (
         f"Traffic from outside enters through a load balancer or DNS list in front of {who}, "
-        f"which picks {entry.choose} per connection, with {check}{default}."
+        f"which picks {entry.algorithm} per connection, with {check}{default}."
     )
 
 
@@ -121,7 +121,7 @@ def _computing(scenario: Scenario) -> Iterator[str]:
     names = ", ".join(
         name
         for name, service in scenario.services.items()
-        if service.work.busy and service.image.run is not None
+        if service.work.background_threads and service.image.job_duration is not None
     )
     if names:
         yield (
@@ -338,16 +338,16 @@ def load_text(load: Load) -> str:
         flows = "1 flow" if load.flows == 1 else f"{load.flows} flows"
         what = f"{size_text(load.bulk)} in {flows}, from {format_duration(load.start)} on"
         return f"{load.from_} to {as_asked(load.to)}: {what}"
-    if load.datagram is not None and load.arrivals is not None:
+    if load.datagram is not None and load.rate is not None:
         sockets = "1 socket" if load.flows == 1 else f"{load.flows} sockets"
         what = f"datagrams of {size_text(load.datagram)} from {sockets}"
-        return f"{load.from_} to {as_asked(load.to)}: {what}; {arrivals_text(load.arrivals)}"
+        return f"{load.from_} to {as_asked(load.to)}: {what}; {arrivals_text(load.rate)}"
     who = "nothing"
-    if load.arrivals is not None:
-        who = arrivals_text(load.arrivals)
+    if load.rate is not None:
+        who = arrivals_text(load.rate)
     elif load.users is not None:
-        who = f"{load.users} users thinking {distribution_text(load.think)}"
-    sizes = f"{size_text(load.request)} out, {size_text(load.response)} back"
+        who = f"{load.users} users thinking {distribution_text(load.think_time)}"
+    sizes = f"{size_text(load.request_size)} out, {size_text(load.response_size)} back"
     timeout = (
         f", timeout {format_duration(load.timeout)}" if load.timeout is not None else ", no timeout"
     )

@@ -115,7 +115,7 @@ def served(spec: Service | Container) -> tuple[Served, ...]:
     """What a service or container does, route by route."""
     work, routes = spec.work, getattr(spec, "routes", None)
     if not routes:
-        return (Served("", 1.0, work.cpu, work.wait, 0, spec.calls),)
+        return (Served("", 1.0, work.cpu, work.io_wait, 0, spec.calls),)
     left = max(0.0, 1 - sum(route.share or 0.0 for route in routes.values()))
     without = sum(route.share is None for route in routes.values())
     ways, first = [], len(spec.calls)
@@ -123,7 +123,7 @@ def served(spec: Service | Container) -> tuple[Served, ...]:
         share = left / without if route.share is None else route.share
         own = route.calls is not None
         calls = spec.calls if route.calls is None else route.calls
-        cpu, wait = route.work.cpu or work.cpu, route.work.wait or work.wait
+        cpu, wait = route.work.cpu or work.cpu, route.work.io_wait or work.io_wait
         ways.append(Served(name, share, cpu, wait, first if own else 0, calls))
         first += len(calls) if own else 0
     return tuple(ways)
@@ -191,10 +191,10 @@ def chooses_address(one: Any) -> bool:
     """Whether a call or a workload takes certain addresses, leaves some out, or repeats only some of its attempts."""
     retries, passive = one.retries, getattr(one, "passive_check", None)
     return (
-        one.dns.takes != "any"
-        or retries.after != "any"
-        or retries.each
-        or retries.same
+        one.dns.address_selection != "any"
+        or retries.retry_on != "any"
+        or retries.try_all_backends
+        or retries.same_backend
         or passive is not None
     )
 

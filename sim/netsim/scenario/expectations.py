@@ -7,12 +7,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_per_second, parse_rate, parse_share
 from netsim.scenario.problems import suggest
+from netsim.scenario.renamed_keys import current_name
 
 LATENCIES = ("mean", "p50", "p90", "p95", "p99", "p999", "max")
 WORKLOAD_METRICS = (
@@ -27,17 +28,22 @@ WORKLOAD_METRICS = (
     "failed",
 )
 FAILOVER_METRICS = (
-    "exit_seen",
+    "exit_detected",
     "gossip_removed",
     "node_down",
     "leader_elected",
     "replaced",
-    "whole",
+    "recovery_time",
     "node_back",
     "takeover",
     "outage",
 )
-_STATION_METRICS = ("utilisation", "wait", "drops")
+_STATION_METRICS = ("utilization", "wait", "drops")
+_RESULT_NAMES = {
+    "utilization": "utilisation",
+    "recovery_time": "whole",
+    "exit_detected": "exit_seen",
+}
 _NODE_METRICS = ("cpu", "nic_tx", "nic_rx")
 _OVER_REPLICATIONS = ("p50", "p95", "max")
 _PATH = re.compile(r"[^\s<>=]*")
@@ -67,6 +73,7 @@ class Expectation:
     op: str
     limit: float
     relative: bool = False
+    renamed: tuple[tuple[str, str], ...] = field(default=(), compare=False)
 
     def matching(self, names: Iterable[str]) -> list[str]:
         """Those of ``names`` that it is about."""
@@ -130,7 +137,9 @@ def _parse(text: str, workloads: list[str], nodes: list[str]) -> Expectation:
     operator = _OPERATOR.match(text, at)
     if operator is None or not path[0]:
         raise ExpectError("BAD_EXPECTATION", FORM, text, column=at + 1)
-    kind, name, metric, detail = _metric(_Path(path[0], start + 1), workloads, nodes)
+    renamed: list[tuple[str, str]] = []
+    kind, name, metric, detail = _metric(_Path(path[0], start + 1), workloads, nodes, renamed)
+    metric = _RESULT_NAMES.get(metric, metric)
     at = _skip_blanks(text, operator.end())
     limit = text[at:].rstrip()
     relative = _BASELINE.fullmatch(limit)
@@ -143,7 +152,7 @@ def _parse(text: str, workloads: list[str], nodes: list[str]) -> Expectation:
         sign = -1 if relative["sign"] == "-" else 1
         share = _change(text, at + relative.start("share")) if relative["sign"] else 0.0
         return Expectation(
-            text, kind, name, metric, detail, operator[0], sign * share, relative=True
+            text, kind, name, metric, detail, operator[0], sign * share, True, tuple(renamed)
         )
     if not limit:
         raise ExpectError(
@@ -153,7 +162,7 @@ def _parse(text: str, workloads: list[str], nodes: list[str]) -> Expectation:
         number = _limit_parser(kind, metric)(limit)
     except UnitError as error:
         raise ExpectError(error.code, error.expected, limit, error.help, at + 1) from None
-    return Expectation(text, kind, name, metric, detail, operator[0], number)
+    return Expectation(text, kind, name, metric, detail, operator[0], number, False, tuple(renamed))
 
 
 def _skip_blanks(text: str, at: int) -> int:
@@ -194,7 +203,13 @@ class _Path:
         return _Path(name, self.column), _Path(word, self.column + len(self.text) - len(word))
 
 
-def _metric(path: _Path, workloads: list[str], nodes: list[str]) -> tuple[str, str, str, str]:
+def _metric(
+    path: _Path, workloads: list[str], nodes: list[str], renamed: list[tuple[str, str]]
+) -> tuple[str, str, str, str]:
+    def current(name: str, *parent: str) -> str:
+        renamed.append((name, current_name(("metric", *parent), name)))
+        return renamed[-1][1]
+
     head, rest = path.split()
     if head in workloads or (
         is_pattern(head) and any(fnmatchcase(name, head) for name in workloads)
@@ -211,19 +226,23 @@ def _metric(path: _Path, workloads: list[str], nodes: list[str]) -> tuple[str, s
             )
         return "workload", head, metric, detail.text
     if head == "bottleneck":
-        _one_of(rest, rest.text, ("utilisation", "headroom"), path)
-        return "bottleneck", "", rest.text, ""
+        metric = current(rest.text, head)
+        _one_of(rest, metric, ("utilization", "headroom"), path)
+        return "bottleneck", "", metric, ""
     if head == "failover":
         metric, detail = rest.split()
-        _one_of(rest, metric.removesuffix("_s"), FAILOVER_METRICS, path)
+        metric = current(metric.removesuffix("_s"), head)
+        _one_of(rest, metric, FAILOVER_METRICS, path)
         _one_of(detail, detail.text or "p95", _OVER_REPLICATIONS, path)
-        return "failover", "", metric.removesuffix("_s"), detail.text
-    if head in ("stations", "nodes"):
+        return "failover", "", metric, detail.text
+    head = current(head)
+    if head in ("resources", "nodes"):
         name, metric_path = rest.split_last()
+        metric = current(metric_path.text, head)
         _one_of(
             metric_path,
-            metric_path.text,
-            _STATION_METRICS if head == "stations" else _NODE_METRICS,
+            metric,
+            _STATION_METRICS if head == "resources" else _NODE_METRICS,
             path,
         )
         if head == "nodes" and not any(fnmatchcase(node, name.text) for node in nodes):
@@ -232,9 +251,9 @@ def _metric(path: _Path, workloads: list[str], nodes: list[str]) -> tuple[str, s
             )
             found, help = name.text or path.text, suggest(name.text, nodes)
             raise ExpectError("UNKNOWN_NODE", expected, found, help, name.column)
-        return head[:-1], name.text, metric_path.text, ""
-    help = suggest(head, [*workloads, "stations", "nodes", "bottleneck", "failover"])
-    expected = "a workload, stations, nodes, bottleneck or failover"
+        return "node" if head == "nodes" else "station", name.text, metric, ""
+    help = suggest(head, [*workloads, "resources", "nodes", "bottleneck", "failover"])
+    expected = "a workload, resources, nodes, bottleneck or failover"
     raise ExpectError("UNKNOWN_WORKLOAD", expected, head, help, path.column)
 
 

@@ -17,7 +17,7 @@ _PLACES: tuple[tuple[str | None, ...], ...] = (
     *(("operations", None, verb) for verb in NODE_VERBS),
     ("containers", None, "node"),
     ("hypervisors", None, "nodes", None),
-    ("outside", "entry", "nodes", None),
+    ("outside", "load_balancer", "nodes", None),
     ("cluster_store", "nodes", None),
 )
 

@@ -55,7 +55,7 @@ def filled(words: Mapping[Any, Any], facts: Mapping[str, Fact]) -> dict[Any, Any
     """The words of a group of nodes with those of its machine below them."""
     values = {
         word: facts[word].value
-        for word in ("cores", "processor", "memory", "price")
+        for word in ("cores", "cpu_model", "memory", "price")
         if word in facts
     } | dict(words)
     nic = values.get("nic")
@@ -78,7 +78,7 @@ def page() -> str:
             _cell(facts.get(word))
             for word in (
                 "cores",
-                "processor",
+                "cpu_model",
                 "memory",
                 "rate",
                 "baseline",

@@ -18,6 +18,7 @@ from netsim.scenario.problems import (
     show,
     show_path,
 )
+from netsim.scenario.renamed_keys import KeyRenamer, current_name
 from netsim.scenario.schema.introspection import keys_at
 from netsim.scenario.yaml_tree import Entry, Node, parse
 
@@ -32,12 +33,12 @@ def wrong_paths(error: ScenarioError) -> list[Problem]:
     return [p for p in error.problems if not p.line and p.file.startswith(("--set ", "--add "))]
 
 
-def apply(tree: Node, asked: Overrides, problems: list[Problem]) -> None:
+def apply(tree: Node, asked: Overrides, renamer: KeyRenamer) -> None:
     """Put all values into the tree, what is added first; the place of a value is its option, not the file."""
     for path, text in asked.add.items():
-        _Change(tree, f"--add {path}", path, str(text), True, problems).make()
+        _Change(tree, f"--add {path}", path, str(text), True, renamer.problems, renamer).make()
     for path, text in asked.set.items():
-        _Change(tree, f"--set {path}", path, str(text), False, problems).make()
+        _Change(tree, f"--set {path}", path, str(text), False, renamer.problems, renamer).make()
 
 
 @dataclass(slots=True)
@@ -50,6 +51,7 @@ class _Change:
     text: str
     new: bool
     problems: list[Problem]
+    renamer: KeyRenamer
 
     def make(self) -> None:
         parts = _PART.findall(self.path)
@@ -60,6 +62,7 @@ class _Change:
         way = self._way(parts)
         if value is None or way is None:
             return
+        self.renamer.translate(value, way, is_override=True)
         if self.new and _at(self.tree, way) is not None:
             self._refuse(
                 "a path that is not there yet", "one that is", f"--set {self.path} replaces it"
@@ -123,6 +126,9 @@ class _Change:
     ) -> tuple[str | int, list[str]] | None:
         """The key that the parts begin with, and the parts after it. Keys may have dots, like net.core.somaxconn."""
         there = node.value if node is not None and isinstance(node.value, dict) else {}
+        key = current_name(way, parts[0])
+        self.renamer.warn(parts[0], key, self.file, 0)
+        parts = [key, *parts[1:]]
         for count in range(len(parts), 0, -1):
             if ".".join(parts[:count]) in there:
                 return ".".join(parts[:count]), parts[count:]

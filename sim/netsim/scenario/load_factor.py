@@ -40,9 +40,9 @@ def with_load(scenario: Scenario, factor: float, only: Collection[str] | None = 
 
 
 def _times(load: Load, factor: float) -> Load:
-    if load.arrivals is not None:
-        points = tuple((at, rate * factor) for at, rate in load.arrivals.points)
-        return load.model_copy(update={"arrivals": replace(load.arrivals, points=points)})
+    if load.rate is not None:
+        points = tuple((at, rate * factor) for at, rate in load.rate.points)
+        return load.model_copy(update={"rate": replace(load.rate, points=points)})
     if load.users is not None:
         return load.model_copy(update={"users": max(1, round(load.users * factor))})
     if load.bulk is not None:
@@ -52,10 +52,10 @@ def _times(load: Load, factor: float) -> Load:
 
 
 def _too_much(scenario: Scenario, name: str, load: Load, factor: float) -> list[Problem]:
-    rate = 0.0 if load.arrivals is None else max(rate for _, rate in load.arrivals.points)
+    rate = 0.0 if load.rate is None else max(rate for _, rate in load.rate.points)
     problems = []
     for key, most, amount, unit in (
-        ("arrivals", MAX_PER_S, rate, "/s"),
+        ("rate", MAX_PER_S, rate, "/s"),
         ("users", MAX_USERS, load.users or 0, " users"),
         ("bulk", MAX_SIZE_BYTES, load.bulk or 0, "B"),
         ("flows", MAX_FLOWS, load.flows, " flows"),

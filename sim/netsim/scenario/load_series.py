@@ -29,7 +29,7 @@ def with_series(tree: Node, problems: list[Problem]) -> str:
     texts = []
     loads = tree.child("load")
     for name in loads.value if loads is not None and isinstance(loads.value, dict) else ():
-        arrivals = tree.child("load").child(name).child("arrivals")  # type: ignore[union-attr]
+        arrivals = tree.child("load").child(name).child("rate")  # type: ignore[union-attr]
         if arrivals is None:
             continue
         if _names_table(arrivals):
@@ -43,7 +43,7 @@ def with_series(tree: Node, problems: list[Problem]) -> str:
                 try:
                     texts.append(_put(node))
                 except UnitError as error:
-                    path = show_path(("load", name, "arrivals", *way))
+                    path = show_path(("load", name, "rate", *way))
                     problems.append(
                         Problem(
                             node.file,

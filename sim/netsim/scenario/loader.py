@@ -18,6 +18,7 @@ from netsim.scenario.aliases import by_own_names
 from netsim.scenario.call_graph import by_publishers
 from netsim.scenario.default_network import on_default_network
 from netsim.scenario.engine_versions import as_written
+from netsim.scenario.expectations import parse_expectation
 from netsim.scenario.hostnames import by_node_names
 from netsim.scenario.key_paths import apply
 from netsim.scenario.load_factor import with_load
@@ -33,6 +34,7 @@ from netsim.scenario.problems import (
     suggest,
 )
 from netsim.scenario.queues import at_brokers
+from netsim.scenario.renamed_keys import KeyRenamer
 from netsim.scenario.schema.introspection import described, keys_of, model_at
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import with_habits
@@ -84,14 +86,16 @@ def loads(
     problems: list[Problem] = []
     text = decode(text.encode("utf-8", "surrogatepass"), file)
     tree = parse(text, file, problems)
+    renamer = KeyRenamer(problems)
+    renamer.translate(tree)
     joined = None
     asked = Overrides.of(overrides).in_yaml(problems)
     files, others = asked.first(FILES)
-    apply(tree, files, problems)
+    apply(tree, files, renamer)
     if tree.child("stack") is not None or "# guess " in text:
         joined = resolve_name(STACKS)(tree, text, source or file, problems)
         text += joined.text
-    apply(tree, others, problems)
+    apply(tree, others, renamer)
     if joined is not None:
         joined = joined.changed(tree)
     text += with_series(tree, problems)
@@ -110,6 +114,12 @@ def loads(
     assert known is not None
     known, known._habits = with_habits(by_publishers(known))
     _name_releases(known, tree)
+    for number, threshold in enumerate(known.thresholds):
+        parsed = parse_expectation(threshold, known.load, known.node_names())
+        for old, new in parsed.renamed:
+            position = tree.place(("thresholds", number))
+            renamer.warn(old, new, position[0], position[1] if position[0] == file else 0)
+    known._warnings = tuple(renamer.warnings.values())
     known._source = source
     known._tree = tree
     if joined is not None:

@@ -155,7 +155,7 @@ def _value(scenario: Scenario, party: str, model: Any, key: str, fact: dict[str,
     """A value as the scenario holds it."""
     if "after" in fact:
         longest = max(MIN_PS, round(LONGEST * Course(scenario, party).work_ps()))
-        return longest + (Image.model_validate({"stop": fact["after"]}).stop or 0)
+        return longest + (Image.model_validate({"shutdown_time": fact["after"]}).shutdown_time or 0)
     if "per_core" in fact:
         return (
             int(fact["per_core"] * max(group.cores for group in scenario.nodes.values()))
@@ -209,7 +209,9 @@ def _call(scenario: Scenario, call: Call, asks: dict[str, Any], used: set[str]) 
 
 def _among_several(key: str, value: Any) -> bool:
     """Whether a habit means something only where a name has several addresses."""
-    return key in ("discovery", "passive_check", "dns") or (key == "retries" and "each" in value)
+    return key in ("discovery", "passive_check", "dns") or (
+        key == "retries" and "try_all_backends" in value
+    )
 
 
 def sentences(taken: tuple[Habits, ...]) -> Iterator[str]:

@@ -28,12 +28,12 @@ FAULTS = {
     "postgres-last-of-three": "kill_task: postgres.1",
     "two-database-connections-a-task": "kill_task: api.2",
     "one-host-for-all": "kill_task: mysql.1",
-    "web-alone": "cut: worker-2, for: 3s",
-    "reports-from-within": "cut: data-1, for: 2s",
-    "downloads-from-two-small-lines": "cut: worker-1, for: 3s",
-    "line-between-two-sites": "cut: branch-2, for: 4s",
-    "cpu-at-3-of-4": "cut: search-1, for: 3s",
-    "web-overloaded": "cut: worker-1, for: 2s",
+    "web-alone": "link_down: worker-2, for: 3s",
+    "reports-from-within": "link_down: data-1, for: 2s",
+    "downloads-from-two-small-lines": "link_down: worker-1, for: 3s",
+    "line-between-two-sites": "link_down: branch-2, for: 4s",
+    "cpu-at-3-of-4": "link_down: search-1, for: 3s",
+    "web-overloaded": "link_down: worker-1, for: 2s",
 }
 
 

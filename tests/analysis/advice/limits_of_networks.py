@@ -22,7 +22,7 @@ KIB, MBIT = 8 * 1024, 1e6
 
 def _links() -> list[LimitCase]:
     """Lines of nodes, racks and sites."""
-    entry = {"outside": {"entry": {"nodes": ["manager-1"]}}}
+    entry = {"outside": {"load_balancer": {"nodes": ["manager-1"]}}}
     downloads = {"files": Service("worker", 0.5, 2, workers=500)}
     return [
         stated(
@@ -48,7 +48,7 @@ def _links() -> list[LimitCase]:
                 {"entry": Nodes(1, gbit=0.1, role="manager"), "storage": Nodes(4)},
                 {"files": Service("storage", 0.5, 4, workers=500)},
                 {"downloads": Load("files", 60, response_kib=64)},
-                more={"outside": {"entry": {"nodes": ["entry-1"]}}},
+                more={"outside": {"load_balancer": {"nodes": ["entry-1"]}}},
             ),
         ),
         stated(
@@ -65,7 +65,7 @@ def _links() -> list[LimitCase]:
                 },
                 {
                     "pages": Load("web", 100),
-                    "backups": Load("minio", 40, "web", more={"request": "100KiB"}),
+                    "backups": Load("minio", 40, "web", more={"request_size": "100KiB"}),
                 },
             ),
         ),
@@ -79,7 +79,12 @@ def _links() -> list[LimitCase]:
                 {"app": Nodes(2), "data": Nodes(1, cores=8, gbit=1)},
                 {
                     "web": Service(
-                        "app", 6, 4, workers=200, calls={"mongo": 4}, call={"response": "128KiB"}
+                        "app",
+                        6,
+                        4,
+                        workers=200,
+                        calls={"mongo": 4},
+                        call={"response_size": "128KiB"},
                     ),
                     "mongo": Service("data", 1, 1, workers=500),
                 },
@@ -91,7 +96,7 @@ def _links() -> list[LimitCase]:
 
 def _more_links() -> list[LimitCase]:
     """Lines between racks and sites, and what clouds give of a line."""
-    entry = {"outside": {"entry": {"nodes": ["manager-1"]}}}
+    entry = {"outside": {"load_balancer": {"nodes": ["manager-1"]}}}
     office = {
         "hq": Nodes(2, role="manager", more={"labels": {"tier": "hq", "site": "hq"}}),
         "branch": Nodes(2, more={"labels": {"tier": "branch", "site": "branch"}}),
@@ -113,14 +118,19 @@ def _more_links() -> list[LimitCase]:
                 office,
                 {
                     "web": Service(
-                        "hq", 5, 2, workers=200, calls={"archive": 1}, call={"response": "64KiB"}
+                        "hq",
+                        5,
+                        2,
+                        workers=200,
+                        calls={"archive": 1},
+                        call={"response_size": "64KiB"},
                     ),
                     "archive": Service("branch", 2, 2, workers=200),
                 },
                 {"users": Load("web", 30)},
                 more={
                     "fabric": {"wan": {"label": "site", "latency": "8ms", "rate": "50Mbit"}},
-                    "outside": {"entry": {"nodes": ["hq-1", "hq-2"]}},
+                    "outside": {"load_balancer": {"nodes": ["hq-1", "hq-2"]}},
                 },
             ),
         ),
@@ -134,14 +144,19 @@ def _more_links() -> list[LimitCase]:
                 racks,
                 {
                     "web": Service(
-                        "front", 5, 2, workers=200, calls={"store": 1}, call={"response": "64KiB"}
+                        "front",
+                        5,
+                        2,
+                        workers=200,
+                        calls={"store": 1},
+                        call={"response_size": "64KiB"},
                     ),
                     "store": Service("back", 2, 2, workers=200),
                 },
                 {"users": Load("web", 120)},
                 more={
                     "fabric": {"leaf_spine": {"label": "rack", "spines": 1, "uplink": "200Mbit"}},
-                    "outside": {"entry": {"nodes": ["front-1", "front-2"]}},
+                    "outside": {"load_balancer": {"nodes": ["front-1", "front-2"]}},
                 },
             ),
         ),
@@ -173,7 +188,11 @@ def _more_links() -> list[LimitCase]:
 
 def _tables() -> list[LimitCase]:
     """What kernels count."""
-    late = {"warmup": "125s", "duration": "120s", "outside": {"entry": {"nodes": ["manager-1"]}}}
+    late = {
+        "warmup": "125s",
+        "duration": "120s",
+        "outside": {"load_balancer": {"nodes": ["manager-1"]}},
+    }
     small = "name: small\nbase: stock\nkernel: {nf_conntrack_max: 8192}\n"
     few = "name: few-ports\nbase: stock\nkernel: {ip_local_port_first: 50000, ip_local_port_last: 51999}\n"
     return [
@@ -328,7 +347,7 @@ def _never() -> list[LimitCase]:
                 {
                     "pages": Load("web", 60, response_kib=1, more={"timeout": "3s"}),
                     "uploads": Load(
-                        "web", 20, response_kib=1, more={"request": "40KiB", "timeout": "3s"}
+                        "web", 20, response_kib=1, more={"request_size": "40KiB", "timeout": "3s"}
                     ),
                 },
                 more={

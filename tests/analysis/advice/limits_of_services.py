@@ -462,10 +462,12 @@ def _closed() -> list[LimitCase]:
                 {"erp": Service("worker", 40, 4, workers=400)},
                 {
                     "clerks": Load(
-                        "erp", 145, more={"users": 300, "think": {"exponential": {"mean": "2s"}}}
+                        "erp",
+                        145,
+                        more={"users": 300, "think_time": {"exponential": {"mean": "2s"}}},
                     )
                 },
-                more={"warmup": "8s", "expect": ["clerks.latency.mean < 500ms"]},
+                more={"warmup": "8s", "thresholds": ["clerks.latency.mean < 500ms"]},
             ),
         ),
         stated(
@@ -479,10 +481,12 @@ def _closed() -> list[LimitCase]:
                 {"booking": Service("worker", 40, 2, workers=1)},
                 {
                     "terminals": Load(
-                        "booking", 50, more={"users": 60, "think": {"exponential": {"mean": "1s"}}}
+                        "booking",
+                        50,
+                        more={"users": 60, "think_time": {"exponential": {"mean": "1s"}}},
                     )
                 },
-                more={"warmup": "8s", "expect": ["terminals.latency.mean < 1s"]},
+                more={"warmup": "8s", "thresholds": ["terminals.latency.mean < 1s"]},
             ),
         ),
     ]

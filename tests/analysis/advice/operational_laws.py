@@ -179,7 +179,7 @@ class Swarm:
             "name": name,
             "duration": f"{self.duration_s}s",
             "warmup": "3s",
-            "replications": 3,
+            "runs": 3,
         }
         body = {
             "nodes": nodes,
@@ -210,7 +210,7 @@ class Swarm:
             written["resources"] = {"limits": {"cpus": service.cpus}}
         work = {"cpu": _duration(service.cpu_ms, service.spread)} if service.cpu_ms else {}
         if service.wait_ms:
-            work["wait"] = _duration(service.wait_ms, service.spread)
+            work["io_wait"] = _duration(service.wait_ms, service.spread)
         if service.workers is not None:
             work["workers"] = service.workers
         if work or service.work:
@@ -244,9 +244,9 @@ class Swarm:
         to = f"{load.to}:{self.port(load.to)}" if load.source == "outside" else load.to
         written: dict[str, Any] = {"from": load.source, "to": to}
         if "users" not in load.more:
-            written["arrivals"] = {"poisson": f"{load.per_s:g}/s"}
+            written["rate"] = {"poisson": f"{load.per_s:g}/s"}
         if load.response_kib != 4:
-            written["response"] = f"{load.response_kib:g}KiB"
+            written["response_size"] = f"{load.response_kib:g}KiB"
         if load.pool is not None:
             written["connection"] = {"pool": load.pool}
         return {**written, **load.more}

@@ -2,7 +2,7 @@
 netsim: 1
 name: shop
 duration: 45s
-replications: 2
+runs: 2
 nodes:
   manager: {role: manager, count: 2, cores: 4, price: 0.10/h}
   worker: {count: 4, cores: 8, price: 0.25/h}
@@ -35,13 +35,13 @@ services:
   db:
     networks: [backend]
     placement: {constraints: [node.hostname == worker-4]}
-    work: {cpu: {lognormal: {mean: 1ms, cv: 2}}, wait: 1ms, workers: 100}
+    work: {cpu: {lognormal: {mean: 1ms, cv: 2}}, io_wait: 1ms, workers: 100}
   redis:
     networks: [backend]
     work: {cpu: 0.05ms, workers: 1000}
 load:
-  shoppers: {from: outside, to: "traefik:443", arrivals: {poisson: 40/s}, connection: {pool: 200, tls: true}, timeout: 3s}
-  jobs: {from: api, to: worker, arrivals: {poisson: 1/s}}
-expect:
+  shoppers: {from: outside, to: "traefik:443", rate: {poisson: 40/s}, connection: {pool: 200, tls: true}, timeout: 3s}
+  jobs: {from: api, to: worker, rate: {poisson: 1/s}}
+thresholds:
   - shoppers.latency.p95 < 500ms
   - shoppers.errors < 1%

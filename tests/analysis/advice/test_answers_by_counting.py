@@ -28,7 +28,7 @@ def answer(text: str, **overrides: Any) -> dict[str, Any]:
 
 
 def crash(node: str) -> str:
-    return f"{SHOP.replace('replications: 2', 'replications: 1')}faults:\n  - {{at: 5s, crash: {node}}}\n"
+    return f"{SHOP.replace('runs: 2', 'runs: 1')}faults:\n  - {{at: 5s, crash: {node}}}\n"
 
 
 NORMAL_TIMES = answers._in_normal_times
@@ -115,14 +115,14 @@ def test_a_pool_of_the_client_that_is_too_small_is_named_and_not_the_swarm(tmp_p
     command(file)
     found = answer(
         file.read_text(),
-        **{"load.users.arrivals": "{poisson: 2100/s}", "replications": "1", "duration": "5s"},
+        **{"load.users.rate": "{poisson: 2100/s}", "replications": "1", "duration": "5s"},
     )
     assert found["causes"][0]["code"] == "client_pool"
     assert (
         "does not fit, since the connection pool of users is full. The swarm carries"
         in found["text"]
     )
-    assert "then bottleneck.utilisation < 80% fails, since the cores of worker-" in found["text"]
+    assert "then bottleneck.utilization < 80% fails, since the cores of worker-" in found["text"]
     assert any("load.users.connection" in advice["set"] for advice in found["advice"])
 
 
@@ -134,8 +134,8 @@ def test_nobody_is_told_to_replicate_a_global_service() -> None:
         **{
             "services.traefik.work": "{cpu: 20ms}",
             "services.worker.work": "{cpu: 10ms}",
-            "load.shoppers.arrivals": "{poisson: 280/s}",
-            "load.jobs.arrivals": "{poisson: 20/s}",
+            "load.shoppers.rate": "{poisson: 280/s}",
+            "load.jobs.rate": "{poisson: 20/s}",
             "duration": "10s",
         },
     )
@@ -167,7 +167,7 @@ netsim: 1
 name: small
 duration: 4s
 warmup: 1s
-replications: 1
+runs: 1
 nodes:
   manager: {role: manager, cores: 4}
   worker: {count: 2, cores: 2}
@@ -178,7 +178,7 @@ services:
     placement: {constraints: [node.role == worker]}
     work: {cpu: 5ms, workers: 8}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 100/s}, timeout: 1s}
+  users: {from: outside, to: "web:8080", rate: {poisson: 100/s}, timeout: 1s}
 """
 
 
@@ -186,9 +186,9 @@ def test_who_always_computes_is_named_and_limited() -> None:
     """Twelve threads beside the task of web on each worker, of which 200 requests a second want one core of two."""
     text = SMALL.replace(
         "load:",
-        "  batch: {replicas: 6, placement: {constraints: [node.role == worker]}, work: {busy: 4}}\nload:",
+        "  batch: {replicas: 6, placement: {constraints: [node.role == worker]}, work: {background_threads: 4}}\nload:",
     )
-    found = answer(text, **{"load.users.arrivals": "{poisson: 400/s}"})
+    found = answer(text, **{"load.users.rate": "{poisson: 400/s}"})
     assert "(mostly threads of batch that always compute)" in found["text"]
     (limited,) = [
         one for one in found["advice"] if "services.batch.resources.limits.cpus" in one["set"]
@@ -198,7 +198,7 @@ def test_who_always_computes_is_named_and_limited() -> None:
 
 def test_what_is_advised_against_far_too_much_load_is_enough() -> None:
     """2,400 requests of 5 ms are 12 cores a second, and there are 4."""
-    found = answer(SMALL, **{"load.users.arrivals": "{poisson: 2400/s}"})
+    found = answer(SMALL, **{"load.users.rate": "{poisson: 2400/s}"})
     assert found["verdict"] == "full"
     assert found["advice"][0]["before"]["factor"] == pytest.approx(1 / 3, rel=0.1)
     assert found["advice"][0]["after"]["factor"] >= 1
@@ -212,10 +212,10 @@ def test_a_backlog_that_grows_for_the_whole_run_makes_no_trial_longer_and_no_nod
     text = """
 netsim: 1
 duration: 20s
-replications: 2
+runs: 2
 nodes: {m: {count: 3, role: manager, cores: 1}}
 services: {web: {ports: ["80:80"], work: {cpu: 5ms}}}
-load: {users: {from: outside, to: "web:80", arrivals: 600/s}}
+load: {users: {from: outside, to: "web:80", rate: 600/s}}
 """
     found = answer(text)
     assert found["capacity"]["factor"]["value"] == pytest.approx(1 / 3, rel=0.1)
@@ -226,7 +226,7 @@ load: {users: {from: outside, to: "web:80", arrivals: 600/s}}
 
 def test_tasks_that_run_again_on_too_few_nodes_do_not_serve_everybody() -> None:
     """700 requests of 5 ms are 3.5 of 4 cores; without a worker there are 2. The same whether it is asked what would be, or happens."""
-    crowd = {"load.users.arrivals": "{poisson: 700/s}"}
+    crowd = {"load.users.rate": "{poisson: 700/s}"}
     asked = answer(SMALL, **crowd)["node_loss"]
     happens = netsim.run(
         loads(
@@ -252,7 +252,7 @@ def test_a_swarm_that_serves_again_has_recovered() -> None:
         loads(
             SMALL,
             overrides={
-                "load.users.arrivals": "{poisson: 300/s}",
+                "load.users.rate": "{poisson: 300/s}",
                 "duration": "26s",
                 "faults": "[{at: 1s, crash: worker-1}]",
             },
@@ -268,7 +268,7 @@ def test_who_fails_at_any_load_does_not_hide_the_others() -> None:
         "load:\n",
         """  worker: {replicas: 0, ports: ["9090:90"]}
 load:
-  jobs: {from: outside, to: "worker:9090", arrivals: {poisson: 50/s}, timeout: 1s}
+  jobs: {from: outside, to: "worker:9090", rate: {poisson: 50/s}, timeout: 1s}
 """,
     )
     found = answer(text)
@@ -283,7 +283,7 @@ load:
 
 def test_a_load_that_rises_is_judged_at_its_peak_and_says_so() -> None:
     """400 requests of 5 ms are half of the four cores."""
-    rising = {"load.users.arrivals": "{poisson: [[0s, 100/s], [4s, 400/s]]}"}
+    rising = {"load.users.rate": "{poisson: [[0s, 100/s], [4s, 400/s]]}"}
     found = answer(SMALL, **rising)
     assert "this load (users at its peak of 400/s), and up to" in found["text"]
     assert found["capacity"]["factor"]["value"] == pytest.approx(2, rel=0.1)
@@ -331,7 +331,7 @@ NEW_TO_DB = (
 
 
 def test_no_trial_goes_far_beyond_what_a_table_of_connections_ends() -> None:
-    found = answer(NEW_TO_DB, **{"load.users.arrivals": "{poisson: 300/s}"})
+    found = answer(NEW_TO_DB, **{"load.users.rate": "{poisson: 300/s}"})
     assert found["capacity"]["cause"]["code"] == "ports"
     assert found["capacity"]["factor"]["value"] == pytest.approx(470 / 300, rel=0.05)
     assert max(point["factor"] for point in found["curve"]) <= 2 * 470 / 300 * 1.05
@@ -342,7 +342,7 @@ def test_no_point_of_the_curve_is_at_a_load_that_no_trial_can_take(
 ) -> None:
     """A table is counted, not tried: half of what it allows may be hundreds of thousands of requests a second."""
     monkeypatch.setattr(normal_times, "LONGEST_VISITS", 1.0)  # twice the load is tried all the same
-    found = answer(NEW_TO_DB, **{"load.users.arrivals": "{poisson: 20/s}"})
+    found = answer(NEW_TO_DB, **{"load.users.rate": "{poisson: 20/s}"})
     assert found["capacity"]["factor"]["value"] == pytest.approx(470 / 20, rel=0.05)
     assert [point["factor"] for point in found["curve"]] == [1, 2]
 
@@ -352,7 +352,7 @@ def test_a_small_pool_between_services_is_named_and_not_the_time_out_that_it_lea
     found = answer("""
 netsim: 1
 duration: 20s
-replications: 2
+runs: 2
 nodes: {m: {count: 3, role: manager, cores: 4}, w: {count: 3, cores: 4}}
 services:
   web:
@@ -361,8 +361,8 @@ services:
     work: {cpu: 5ms}
     placement: {constraints: [node.role == worker]}
     calls: [{to: db, connection: {pool: 5}}]
-  db: {work: {cpu: 1ms, wait: 20ms}}
-load: {users: {from: outside, to: "web:80", arrivals: {poisson: 400/s}, timeout: 2s}}
+  db: {work: {cpu: 1ms, io_wait: 20ms}}
+load: {users: {from: outside, to: "web:80", rate: {poisson: 400/s}, timeout: 2s}}
 """)
     assert found["capacity"]["factor"]["value"] == pytest.approx(700 / 400, rel=0.1)
     assert (found["capacity"]["cause"]["code"], found["capacity"]["cause"]["where"]) == (

@@ -39,7 +39,9 @@ NAMES = (
 def test_changes_against_suspects(name: str) -> None:
     file = SCENARIOS / f"{name}.yaml"
     scenario = load(file)
-    short = steady(scenario).model_copy(update={"duration": 10**12, "warmup": 10**11, "expect": ()})
+    short = steady(scenario).model_copy(
+        update={"duration": 10**12, "warmup": 10**11, "thresholds": ()}
+    )
     model = build_model(short)
     trial = Trial(short, model, [simulator("fast")(short, model, 1, 0)])
     changes = [change for suspect in trial.suspects for change in suspect.changes]

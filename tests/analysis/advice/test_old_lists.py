@@ -15,7 +15,7 @@ FILE = Path(__file__).parent / "traefik.yaml"
 @pytest.mark.parametrize(
     ("changes", "cure"),
     [
-        ({"replications": 1}, "app serving on for 20 s after SIGTERM"),
+        ({"runs": 1}, "app serving on for 20 s after SIGTERM"),
         (
             {"operations": [], "faults": "[{at: 5s, kill_task: random(app)}]"},
             "a new list for traefik each second",

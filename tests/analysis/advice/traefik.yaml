@@ -2,7 +2,7 @@
 netsim: 1
 duration: 50s
 warmup: 6s
-replications: 3
+runs: 3
 nodes: {manager: {count: 3, role: manager}, worker: {count: 4}}
 networks: {web: {}}
 services:
@@ -16,7 +16,7 @@ services:
     replicas: 4
     networks: [web]
     placement: {constraints: [node.role == worker]}
-    image: {name: "app:1", start: 1500ms, stop: 10ms}
-    work: {wait: 2ms}
-load: {users: {from: outside, to: "traefik:80", arrivals: 50/s, timeout: 100s}}
-operations: [{at: 5s, update: {app: {image: {name: "app:2", start: 1500ms, stop: 10ms}}}}]
+    image: {name: "app:1", startup_time: 1500ms, shutdown_time: 10ms}
+    work: {io_wait: 2ms}
+load: {users: {from: outside, to: "traefik:80", rate: 50/s, timeout: 100s}}
+operations: [{at: 5s, update: {app: {image: {name: "app:2", startup_time: 1500ms, shutdown_time: 10ms}}}}]

@@ -33,19 +33,19 @@ def sweep(expect: bool = True, price: bool = True) -> Sweep:
                 "bottleneck.station": "node-1/cpu",
             } | ({"price_per_h": 0.1 * int(nodes)} if price else {})
             told = {"users.latency.p99 < 25ms": "pass" if p99 < 0.025 else "fail"} if expect else {}
-            values = {"nodes.node.count": nodes, "load.users.arrivals": load}
+            values = {"nodes.node.count": nodes, "load.users.rate": load}
             points.append(Point(len(points), values, "ok", "", metrics, told))
     points.append(
         Point(
             len(points),
-            {"nodes.node.count": "0", "load.users.arrivals": "100/s"},
+            {"nodes.node.count": "0", "load.users.rate": "100/s"},
             "invalid",
             "nodes: expected 1, got 0",
             {},
             {},
         )
     )
-    return Sweep("shop.yaml", ["nodes.node.count", "load.users.arrivals"], "grid", points)
+    return Sweep("shop.yaml", ["nodes.node.count", "load.users.rate"], "grid", points)
 
 
 def plan() -> Plan:

@@ -72,7 +72,7 @@ def test_whole_ranges_end_at_their_ends() -> None:
     assert (one.at(0), one.at(0.5), one.at(0.999999), one.at(1)) == ("3", "4", "5", "5")
 
 
-PATHS = ("services.web.replicas", "services.web-2.replicas", "load.users.arrivals")
+PATHS = ("services.web.replicas", "services.web-2.replicas", "load.users.rate")
 
 
 @pytest.mark.parametrize(
@@ -80,8 +80,8 @@ PATHS = ("services.web.replicas", "services.web-2.replicas", "load.users.arrival
     [
         ("services.web.replicas * 2 >= services.web-2.replicas", True),
         ("services.web.replicas > services.web-2.replicas", False),
-        ("load.users.arrivals <= 100/s * services.web.replicas", True),
-        ("not (services.web.replicas == 4) or load.users.arrivals < 1/s", False),
+        ("load.users.rate <= 100/s * services.web.replicas", True),
+        ("not (services.web.replicas == 4) or load.users.rate < 1/s", False),
         ("3 < services.web.replicas < 5 and -1 < 0", True),
         ("services.web.replicas / 0 > 1", False),
     ],
@@ -90,7 +90,7 @@ def test_constraints(text: str, holds: bool) -> None:
     point = {
         "services.web.replicas": "4",
         "services.web-2.replicas": "8",
-        "load.users.arrivals": "400/s",
+        "load.users.rate": "400/s",
     }
     assert Constraint(text, PATHS).holds(point) is holds
 
@@ -111,7 +111,7 @@ def test_constraints(text: str, holds: bool) -> None:
             "column 24: expected a comparison of numbers and varied paths, got the end",
         ),
         (
-            "load.users.arrivals > 3parsecs",
+            "load.users.rate > 3parsecs",
             "column 23: expected a number with a known unit, got 3parsecs",
         ),
         (

@@ -20,7 +20,7 @@ SCENARIO = """netsim: 1
 nodes: {m: {role: manager, cores: 2}}
 networks: {n: {driver: overlay}}
 services: {s: {networks: [n], ports: [{published: 80, target: 80}], work: {cpu: {exponential: {mean: 1ms}}}}}
-load: {w: {from: outside, to: "s:80", arrivals: 200/s}}
+load: {w: {from: outside, to: "s:80", rate: 200/s}}
 """
 
 
@@ -52,8 +52,8 @@ def test_shipped_sweeps_are_valid(path: Path) -> None:
     "words",
     [
         "vary: {services.s.replicas: [1, 2]}",
-        "vary: {services.s.replicas: {from: 1, to: 4, steps: 2}, load.w.arrivals: {from: 1/s, to: 9/s, log: true}}",
-        "vary: {load.w.arrivals: {from: 1/s, to: 9/s}}, design: sobol, points: 8, seed: 3, replications: 2",
+        "vary: {services.s.replicas: {from: 1, to: 4, steps: 2}, load.w.rate: {from: 1/s, to: 9/s, log: true}}",
+        "vary: {load.w.rate: {from: 1/s, to: 9/s}}, design: sobol, points: 8, seed: 3, replications: 2",
         "vary: {services.s.replicas: [1, 2]}, where: services.s.replicas > 1",
         "vary: {}",
         "vary: {services.s.replicas: []}",

@@ -55,18 +55,18 @@ def test_a_cheaper_point_that_is_undecided_is_told() -> None:
         "users.latency.p99 < 25ms": "fail"
     }
     assert sizes_table(sizes(found))[1:] == [
-        ("load.users.arrivals 100/s", "nodes.node.count 2 for 0.2/h", "-"),
-        ("load.users.arrivals 200/s", "nodes.node.count 3 for 0.3/h", "nodes.node.count 2"),
-        ("load.users.arrivals 300/s", "none surely holds", "-"),
+        ("load.users.rate 100/s", "nodes.node.count 2 for 0.2/h", "-"),
+        ("load.users.rate 200/s", "nodes.node.count 3 for 0.3/h", "nodes.node.count 2"),
+        ("load.users.rate 300/s", "none surely holds", "-"),
     ]
 
 
 def test_a_sweep_without_a_varied_load_has_one_answer() -> None:
     found = sweep()
-    found.points = [p for p in found.points if p.values["load.users.arrivals"] == "200/s"]
+    found.points = [p for p in found.points if p.values["load.users.rate"] == "200/s"]
     found.varied = ["nodes.node.count"]
     for point in found.points:
-        del point.values["load.users.arrivals"]
+        del point.values["load.users.rate"]
     assert answer(found).endswith("; the cheapest is nodes.node.count 3 for 0.3/h.")
 
 
@@ -122,7 +122,7 @@ def test_a_map_has_a_cell_for_each_pair() -> None:
     assert (one.xs, one.ys) == (["2", "3", "4"], ["100/s", "200/s", "300/s"])
     assert one.rows[0] == pytest.approx([4.6 / 200, 4.6 / 350, 4.6 / 500])
     assert map_reading(one).startswith(
-        "users.latency.p99 goes from 9.2 ms (nodes.node.count 4, load.users.arrivals 100/s)"
+        "users.latency.p99 goes from 9.2 ms (nodes.node.count 4, load.users.rate 100/s)"
     )
 
 

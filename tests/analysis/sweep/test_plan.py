@@ -44,7 +44,7 @@ def test_most_load_of_a_single_queue_by_its_p99(tmp_path: Path) -> None:
     lambda = mu - ln(100) / 150 ms = 69.3/s."""
     text = FREE.format(duration="200s") + f"  a: {{{ON.format(2)}, "
     text += "work: {cpu: {exponential: {mean: 10ms}}, workers: 1}}\n"
-    text += "load:\n  jobs: {from: src, to: a, arrivals: 50/s, connection: {pool: 2000}}\n"
+    text += "load:\n  jobs: {from: src, to: a, rate: 50/s, connection: {pool: 2000}}\n"
     file = write(tmp_path, text)
     found = plan(file, max_load="jobs", keep=["p99 < 150ms"], tolerance=0.03, max_replications=60)
     truth = 100 - math.log(100) / 0.150
@@ -71,10 +71,8 @@ def test_most_load_of_several_stations(tmp_path: Path) -> None:
     text += f"  a: {{{ON.format(2)}, work: {{cpu: {{exponential: {{mean: 10ms}}}}, workers: 100}}, "
     text += "calls: [{to: b, count: 2, connection: {pool: 400}}]}\n"
     text += f"  b: {{{ON.format(3)}, work: {{cpu: 6ms, workers: 100}}}}\n"
-    text += (
-        "load:\n  jobs: {from: src, to: a, arrivals: {constant: 40/s}, connection: {pool: 400}}\n"
-    )
-    keep = ["bottleneck.utilisation < 80%"]
+    text += "load:\n  jobs: {from: src, to: a, rate: {constant: 40/s}, connection: {pool: 400}}\n"
+    keep = ["bottleneck.utilization < 80%"]
     found = plan(write(tmp_path, text), max_load="jobs", keep=keep, max_replications=2)
     assert found.status == "found"
     assert found.low is not None
@@ -98,7 +96,7 @@ def mva(users: int, think_s: float, service_s: float) -> float:
 def test_most_users_that_wait_for_their_answers(tmp_path: Path) -> None:
     text = FREE.format(duration="300s") + f"  a: {{{ON.format(2)}, "
     text += "work: {cpu: {exponential: {mean: 20ms}}, workers: 1}}\n"
-    text += "load:\n  crowd: {from: src, to: a, users: 14, think: {exponential: {mean: 500ms}}, connection: {pool: 100}}\n"
+    text += "load:\n  crowd: {from: src, to: a, users: 14, think_time: {exponential: {mean: 500ms}}, connection: {pool: 100}}\n"
     found = plan(write(tmp_path, text), max_load="crowd", keep=["mean < 50ms"], tolerance=0.05)
     truth = max(n for n in range(1, 100) if mva(n, 0.5, 0.02) < 0.050)
     assert found.unit == "users"
@@ -126,7 +124,7 @@ services:
     placement: {constraints: [node.role == worker]}
     work: {cpu: {exponential: {mean: 10ms}}, workers: 100}
 load:
-  users: {from: outside, to: "web:80", arrivals: {constant: 200/s}, connection: new}
+  users: {from: outside, to: "web:80", rate: {constant: 200/s}, connection: new}
 """
 BUSY = ["nodes.worker-*.cpu < 75%"]
 
@@ -175,13 +173,13 @@ def test_a_run_carries_what_a_plan_of_short_runs_says() -> None:
     shop = Path(__file__).parents[1] / "advice" / "shop.yaml"
     base = {
         "duration": "3s",
-        "load.shoppers.arrivals": "{poisson: 200/s}",
-        "load.jobs.arrivals": "{poisson: 5/s}",
+        "load.shoppers.rate": "{poisson: 200/s}",
+        "load.jobs.rate": "{poisson: 5/s}",
     }
     found = plan(shop, max_load="shoppers", overrides=base, jobs=2)
     assert found.status == "found"
     assert found.value == pytest.approx(1380, rel=0.1)
-    longer = base | {"duration": "20s", "load.shoppers.arrivals": f"{{poisson: {found.value}/s}}"}
+    longer = base | {"duration": "20s", "load.shoppers.rate": f"{{poisson: {found.value}/s}}"}
     answer = netsim.run(loads(shop.read_text(), overrides=longer), advice="quick").data["answer"]
     assert answer["verdict"] == "tight"
     assert answer["capacity"]["factor"]["value"] >= 1
@@ -252,7 +250,7 @@ name: named
 nodes:
   m: {role: manager, count: 3}
   w: {count: 5, labels: {zone: [a, b]}}
-outside: {entry: {nodes: [w-2, w-4]}}
+outside: {load_balancer: {nodes: [w-2, w-4]}}
 networks: {net: {driver: overlay}}
 services:
   web: {networks: [net], placement: {constraints: [node.hostname == w-4]}, work: {}}
@@ -278,7 +276,7 @@ def test_what_calls_nodes_by_name_goes_on_meaning_the_same_machine() -> None:
     assert [left.nodes["w"].label("zone", i) for i in range(4)] == ["a", "b", "b", "a"]
     assert left.services["web"].placement.constraints == ("node.hostname == w-3",)
     assert left.containers["probe"].node == "w-4"
-    assert left.outside.entry.nodes == ("w-2", "w-3")
+    assert left.outside.load_balancer.nodes == ("w-2", "w-3")
     gone, reason = without(scenario, Gone(("w-4",)))
     assert reason is None
     assert gone.services["web"].placement.constraints == ("node.hostname == -",)

@@ -95,19 +95,19 @@ def test_without_salib_it_is_said_how_to_get_it(monkeypatch: pytest.MonkeyPatch)
 SCENARIO = """netsim: 1
 duration: 2s
 warmup: 0s
-replications: 2
+runs: 2
 nodes: {m: {role: manager, cores: 4}}
 outside: {rtt: 1ms}
 networks: {n: {driver: overlay}}
 services: {s: {networks: [n], ports: [{published: 80, target: 80}], work: {cpu: {exponential: {mean: 1ms}}, workers: 8}}}
-load: {w: {from: outside, to: "s:80", arrivals: 100/s}}
+load: {w: {from: outside, to: "s:80", rate: 100/s}}
 """
 #: At 1 to 10 ms of work on four cores that are at most a quarter busy, p99 is that of the work: 4.6 times its mean.
 SWEEP = """sweep:
   scenario: s.yaml
   vary:
     services.s.work.cpu.exponential.mean: {from: 1ms, to: 10ms}
-    load.w.response: {from: 1000B, to: 4000B}
+    load.w.response_size: {from: 1000B, to: 4000B}
     outside.clients: [50, 100, 200, 400]
 """
 

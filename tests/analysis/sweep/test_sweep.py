@@ -27,21 +27,21 @@ from netsim.scenario.problems import ScenarioError
 SCENARIO = """netsim: 1
 duration: 400ms
 warmup: 0s
-replications: 2
+runs: 2
 nodes: {m: {role: manager, cores: 2}}
 networks: {n: {driver: overlay}}
 services: {s: {networks: [n], ports: [{published: 80, target: 80}], work: {cpu: {exponential: {mean: 1ms}}}}}
-load: {w: {from: outside, to: "s:80", arrivals: 200/s}}
-expect: [w.latency.p50 < 1s]
+load: {w: {from: outside, to: "s:80", rate: 200/s}}
+thresholds: [w.latency.p50 < 1s]
 """
 SLOW = """netsim: 1
 duration: 3s
 warmup: 200ms
 nodes: {m: {role: manager, cores: 8}}
-services: {s: {ports: ["80:80"], work: {wait: 10ms, workers: 3}}}
-load: {users: {from: outside, to: "s:80", arrivals: 150/s}}
+services: {s: {ports: ["80:80"], work: {io_wait: 10ms, workers: 3}}}
+load: {users: {from: outside, to: "s:80", rate: 150/s}}
 """
-GRID = "sweep: {scenario: s.yaml, vary: {services.s.replicas: [1, 2], load.w.arrivals: [100/s, 200/s, 300/s]}}"
+GRID = "sweep: {scenario: s.yaml, vary: {services.s.replicas: [1, 2], load.w.rate: [100/s, 200/s, 300/s]}}"
 
 
 class Here(Executor):
@@ -71,7 +71,7 @@ def test_the_table(folder: Path) -> None:
     assert found.counts() == {"ok": 6, "cached": 0}
     frame = found.frame
     assert list(frame["services.s.replicas"]) == [1, 1, 1, 2, 2, 2]
-    assert list(frame["load.w.arrivals"]) == ["100/s", "200/s", "300/s"] * 2
+    assert list(frame["load.w.rate"]) == ["100/s", "200/s", "300/s"] * 2
     assert list(frame["expectations"]) == ["pass"] * 6
     assert (frame["w.throughput"].diff().iloc[[1, 2, 4, 5]] > 50).all()
     assert (frame["w.latency.p50.low"] <= frame["w.latency.p50"]).all()
@@ -89,7 +89,7 @@ def test_the_table(folder: Path) -> None:
         "reason",
         "expectations",
         "services.s.replicas",
-        "load.w.arrivals",
+        "load.w.rate",
     ]
     assert {"w.latency.p99", "w.latency.p99.low", "w.errors", "bottleneck.utilisation"} <= set(
         header
@@ -130,7 +130,7 @@ def test_what_is_offered_and_not_carried_is_a_failure(folder: Path) -> None:
     """Three workers of 10 ms answer 300/s; of 400/s a quarter waits for ever, without a time-out and so without an error."""
     (folder / "s.yaml").write_text(SLOW)
     (folder / "sweep.yaml").write_text(
-        "sweep: {scenario: s.yaml, vary: {load.users.arrivals: [150/s, 400/s], services.s.work.workers: [3, 9]}, replications: 2}"
+        "sweep: {scenario: s.yaml, vary: {load.users.rate: [150/s, 400/s], services.s.work.workers: [3, 9]}, replications: 2}"
     )
     found = netsim.sweep(folder / "sweep.yaml", engine="fast")
     assert [verdict(point) for point in found.points] == ["pass", "pass", "fail", "pass"]
@@ -142,7 +142,7 @@ def test_what_is_offered_and_not_carried_is_a_failure(folder: Path) -> None:
 
 def test_all_problems_of_a_file_at_once(folder: Path) -> None:
     (folder / "bad.yaml").write_text(
-        "sweep:\n  scenario: s.yaml\n  vary:\n    services.s.replica: [1]\n    load.w.arrivals: {from: 1/s}\n"
+        "sweep:\n  scenario: s.yaml\n  vary:\n    services.s.replica: [1]\n    load.w.rate: {from: 1/s}\n"
         "  design: lhc\n  where: services.s.replicas > 3\n  poinst: 5\n"
     )
     with pytest.raises(ScenarioError) as error:
@@ -151,7 +151,7 @@ def test_all_problems_of_a_file_at_once(folder: Path) -> None:
     assert told.splitlines() == [
         "bad.yaml:4:5: UNKNOWN_KEY sweep.vary.services.s.replica: expected a known key, got replica",
         "  help: did you mean services.s.replicas?",
-        "bad.yaml:5:5: BAD_VALUE sweep.vary.load.w.arrivals: expected a number with its unit for to, got nothing",
+        "bad.yaml:5:5: BAD_VALUE sweep.vary.load.w.rate: expected a number with its unit for to, got nothing",
         "bad.yaml:6:11: BAD_VALUE sweep.design: expected grid, lhs or sobol, got lhc",
         "bad.yaml:7:10: BAD_VALUE sweep.where: expected numbers, varied paths, + - * / and comparisons, got services.s.replicas",
         "bad.yaml:8:3: UNKNOWN_KEY sweep.poinst: expected a known key, got poinst",
@@ -271,7 +271,7 @@ def test_a_sweep_over_faults_has_the_clock_of_real_results(folder: Path) -> None
         "networks: {net: {}}\nservices: {web: {replicas: 2, networks: [net]}}\nfaults: [{at: 1s, crash: w-1}]\n"
     )
     (folder / "sweep.yaml").write_text(
-        "sweep: {scenario: s.yaml, vary: {faults: [[{at: 1s, crash: w-1}], [{at: 1s, cut: w-2}]]}, replications: 2}\n"
+        "sweep: {scenario: s.yaml, vary: {faults: [[{at: 1s, crash: w-1}], [{at: 1s, link_down: w-2}]]}, replications: 2}\n"
     )
     found = netsim.sweep(folder / "sweep.yaml")
     assert found.counts()["ok"] == 2

@@ -30,7 +30,7 @@ LOADS, NODES = ["users", "backup"], ["worker-1", "manager-1"]
         ("users.throughput > 900/s", "workload", "users", "throughput", "", ">", 900.0, "/s"),
         ("backup.goodput >= 5Gbit", "workload", "backup", "goodput", "", ">=", 5e9, "bit/s"),
         (
-            'stations."worker-1/eth0.tx".utilisation < 80%',
+            'resources."worker-1/eth0.tx".utilization < 80%',
             "station",
             "worker-1/eth0.tx",
             "utilisation",
@@ -40,7 +40,7 @@ LOADS, NODES = ["users", "backup"], ["worker-1", "manager-1"]
             "share",
         ),
         (
-            "stations.web.1/workers.wait < 1ms",
+            "resources.web.1/workers.wait < 1ms",
             "station",
             "web.1/workers",
             "wait",
@@ -51,9 +51,9 @@ LOADS, NODES = ["users", "backup"], ["worker-1", "manager-1"]
         ),
         ("nodes.worker-1.cpu < 70%", "node", "worker-1", "cpu", "", "<", 0.7, "share"),
         ('nodes."worker-1".cpu < 70%', "node", "worker-1", "cpu", "", "<", 0.7, "share"),
-        ("bottleneck.utilisation < 0.8", "bottleneck", "", "utilisation", "", "<", 0.8, "share"),
+        ("bottleneck.utilization < 0.8", "bottleneck", "", "utilisation", "", "<", 0.8, "share"),
         ("bottleneck.headroom > 0.3", "bottleneck", "", "headroom", "", ">", 0.3, ""),
-        ("failover.recovered_s < 20s", "failover", "", "whole", "", "<", 20.0, "s"),
+        ("failover.recovery_time < 20s", "failover", "", "whole", "", "<", 20.0, "s"),
         ("nodes.worker-*.cpu < 80%", "node", "worker-*", "cpu", "", "<", 0.8, "share"),
         ("*.errors < 0.1%", "workload", "*", "errors", "", "<", 0.001, "share"),
         (
@@ -105,7 +105,7 @@ def test_grammar(
         ("", 1, "METRIC < LIMIT"),
         ("  users.latency < 5s", 16, "one of mean"),
         ("users.errors.p99 < 5%", 14, "nothing after errors"),
-        ('stations."a/b".wait < 5', 23, "write 5s"),
+        ('resources."a/b".wait < 5', 23, "write 5s"),
         ("nodes.boss-*.cpu < 5%", 7, "a pattern that a node matches"),
         ("users.errors < baseline + 5ms", 27, "a percentage"),
         ("users.errors < baseline +", 26, "a percentage"),

@@ -59,10 +59,8 @@ def test_a_recording_has_no_secrets_and_gives_the_same_scenario(
     text = (tmp_path / "swarm.yaml").read_text()
     found = yaml.safe_load(text)
     assert SECRET not in text
-    assert found["load"]["users"]["response"] == "5000B"
-    assert float(found["load"]["users"]["arrivals"].removesuffix("/s")) == pytest.approx(
-        RATE, rel=0.01
-    )
+    assert found["load"]["users"]["response_size"] == "5000B"
+    assert float(found["load"]["users"]["rate"].removesuffix("/s")) == pytest.approx(RATE, rel=0.01)
     cost = found["services"]["api"]["work"]["cpu"]["exponential"]["mean"]
     assert float(cost.removesuffix("us")) == pytest.approx(0.4 / RATE * 1e6, rel=0.05)
     assert read_recording(folder).traffic.broken == 1  # type: ignore[union-attr]

@@ -49,7 +49,7 @@ nodes: {{a: {{count: 1, role: manager, cores: 2}}}}
 networks: {{front: {{}}}}
 services:
   web: {{networks: [front], ports: ["80:80"], resources: {{limits: {{cpus: {cores}}}}}, work: {{cpu: {work_s * 1000:g}ms}}}}
-load: {{users: {{from: outside, to: "web:80", arrivals: 0.02/s, connection: new}}}}
+load: {{users: {{from: outside, to: "web:80", rate: 0.02/s, connection: new}}}}
 """)
     found = run(scenario, runs=3, advice="none").data["workloads"]["users"]["latency_s"]
     alone = limited(

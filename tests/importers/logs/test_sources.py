@@ -77,7 +77,7 @@ def test_a_test_is_imported_like_a_log(tmp_path: Path, capsys: pytest.CaptureFix
     for name in ("locust_stats.csv", "k6-export.json", "k6-points.json"):
         true = truth_of(name)
         found, text, told = imported(tmp_path, name, capsys)
-        rate = float(found["load"]["users"]["arrivals"].removesuffix("/s"))
+        rate = float(found["load"]["users"]["rate"].removesuffix("/s"))
         assert rate == pytest.approx(
             true["requests"] / (true["last_s"] - true["first_s"]), rel=0.15
         )
@@ -90,8 +90,8 @@ def test_a_visit_tells_sizes_but_no_load(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     found, text, told = imported(tmp_path, "browser.har", capsys)
-    assert found["load"]["users"]["response"] == f"{round(truth_of('browser')['size'])}B"
-    assert "arrivals: 50/s" in text
+    assert found["load"]["users"]["response_size"] == f"{round(truth_of('browser')['size'])}B"
+    assert "rate: 50/s" in text
     assert "guess 50/s" in text
     assert "how many users come" in told
 

@@ -152,7 +152,7 @@ def test_what_is_set_is_assumed_no_more(tmp_path: Path) -> None:
     file = str(tmp_path / "stack.yml")
     first = load(file)
     assert {"nodes", "load"} <= {one.path[0] for one in first.guesses}
-    found = load(file, {"load.users.arrivals": "{poisson: 77/s}", "nodes.node.count": 9})
+    found = load(file, {"load.users.rate": "{poisson: 77/s}", "nodes.node.count": 9})
     (note,) = [one for one in found.notes if one.code == "ASSUMED"]
     assert "9 nodes with 4 cores" in note.text
     assert "requests/s" not in note.text

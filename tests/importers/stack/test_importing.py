@@ -78,7 +78,7 @@ def test_importing_again_keeps_what_somebody_changed(shop: Path) -> None:
     command = ["import", str(shop), "-o", str(out), "--quiet"]
     assert main(command) == 0
     text = out.read_text().replace("mean: 1ms", "mean: 3ms").replace("load:\n", "load: # mine\n")
-    out.write_text(text + "expect: [users.latency.p99 < 1s]\n")
+    out.write_text(text + "thresholds: [users.latency.p99 < 1s]\n")
     shop.write_text(
         SHOP.replace("  db:\n", "  cache: {image: redis}\n  db:\n").replace(
             "DB_HOST: db", "DB_HOST: db, REDIS_HOST: cache"
@@ -90,7 +90,7 @@ def test_importing_again_keeps_what_somebody_changed(shop: Path) -> None:
         assert scenario.services["db"].work.cpu.mean == 3 * 10**9
         assert "# mine" in out.read_text()
         assert [call.to for call in scenario.services["shop"].calls] == ["db", "cache"]
-        assert scenario.expect == ("users.latency.p99 < 1s",)
+        assert scenario.thresholds == ("users.latency.p99 < 1s",)
     (shop.parent / "own.yaml").write_text("netsim: 1\n")
     assert main(["import", str(shop), "-o", str(shop.parent / "own.yaml")]) == 2
 

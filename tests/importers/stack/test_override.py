@@ -40,9 +40,7 @@ def test_what_a_stack_can_say_is_written_and_the_rest_is_told(tmp_path: Path) ->
 
 def test_the_option_needs_a_stack(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "own.yaml"
-    path.write_text(
-        "netsim: 1\nduration: 1s\nwarmup: 0s\nreplications: 1\nnodes: {a: {role: manager}}\n"
-    )
+    path.write_text("netsim: 1\nduration: 1s\nwarmup: 0s\nruns: 1\nnodes: {a: {role: manager}}\n")
     assert (
         main(
             [

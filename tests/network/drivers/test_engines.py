@@ -33,7 +33,7 @@ networks: {net: {driver: sleeve, attachable: true}}
 containers:
   a: {node: m-1, networks: [net]}
   b: {node: m-2, networks: [net], work: {cpu: 100us}}
-load: {x: {from: a, to: b, arrivals: {poisson: 400/s}, response: 20KiB}}
+load: {x: {from: a, to: b, rate: {poisson: 400/s}, response_size: 20KiB}}
 """
 
 

@@ -27,14 +27,14 @@ SCENARIO = """
 netsim: 1
 duration: 1s
 warmup: 0s
-replications: 2
+runs: 2
 nodes: {m: {role: manager, count: 2}}
 networks: {mesh: {driver: weave}}
 containers:
   a: {node: m-1, networks: [mesh]}
   b: {node: m-1, networks: [mesh], work: {cpu: 100us}}
-load: {x: {from: a, to: b, arrivals: {constant: 50/s}}}
-expect: ["x.errors < 1%"]
+load: {x: {from: a, to: b, rate: {constant: 50/s}}}
+thresholds: ["x.errors < 1%"]
 """
 
 

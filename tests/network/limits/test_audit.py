@@ -70,7 +70,7 @@ def test_addresses_when_a_rule_scales() -> None:
     text = """nodes: {m: {role: manager}, w: {count: 5}}
 networks: {shop: {subnet: 10.9.0.0/28}}
 services: {web: {replicas: 2, networks: [shop], ports: ["80:80"], autoscale: {target: {requests: 50/s}, max: %d}}}
-load: {users: {from: outside, to: "web:80", arrivals: {poisson: 10/s}}}
+load: {users: {from: outside, to: "web:80", rate: {poisson: 10/s}}}
 """
     for most, used, status in (
         (4, 1 + 1 + 4 + 4, "ok"),
@@ -298,7 +298,7 @@ def test_quorum(managers: int, risk: bool) -> None:
 
 
 def test_single_points() -> None:
-    text = SHOP % 1 + "outside: {entry: {nodes: [m-1]}}\n"
+    text = SHOP % 1 + "outside: {load_balancer: {nodes: [m-1]}}\n"
     found = {(limit.id, limit.where) for limit in audit(model(text)) if limit.status == "risk"}
     assert found == {
         ("single-point.service", "rr"),

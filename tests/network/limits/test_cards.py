@@ -23,7 +23,7 @@ def limits(text: str) -> dict[str, Limit]:
 def test_the_need_of_a_card_is_what_a_run_sends() -> None:
     """Three entry nodes and tasks, answers of 256 KiB: the need that `check` counts against what the card sent."""
     path = ROOT / "scenarios" / "cloud-burst.yaml"
-    scenario = netsim.load(path, {"duration": "20s", "replications": "1"})
+    scenario = netsim.load(path, {"duration": "20s", "runs": "1"})
     counted = next(
         limit for limit in audit(build_model(scenario, audit=True)) if limit.id == "card.baseline"
     )
@@ -40,12 +40,12 @@ def test_packets_per_second_of_calls_are_counted_at_both_ends() -> None:
     from the entry node, which sends its own answers out."""
     found = limits("""
 nodes: {e: {role: manager, nic: {pps: 1000000/s}}, w: {count: 2, nic: {pps: 5000/s}}}
-outside: {entry: {nodes: [e-1]}}
+outside: {load_balancer: {nodes: [e-1]}}
 networks: {net: {}}
 services:
-  web: {networks: [net], ports: ["80:80"], placement: {constraints: [node.hostname == w-1]}, calls: [{to: db, count: 2, request: 400B, response: 4000B}]}
+  web: {networks: [net], ports: ["80:80"], placement: {constraints: [node.hostname == w-1]}, calls: [{to: db, count: 2, request_size: 400B, response_size: 4000B}]}
   db: {networks: [net], placement: {constraints: [node.hostname == w-2]}}
-load: {u: {from: outside, to: "web:80", arrivals: 1000/s, request: 100B, response: 1000B}}
+load: {u: {from: outside, to: "web:80", rate: 1000/s, request_size: 100B, response_size: 1000B}}
 """)
     limit = found["card.packets w-1"]
     assert limit.used == 1000 + 2 * 3 * 1000

@@ -57,11 +57,9 @@ def test_programs_without_such_a_limit_have_none() -> None:
 
 def test_requests_that_are_refused_for_it_say_so() -> None:
     text = TEXT.format(
-        web=5, pool=", connection: {pool: 30}", db="image: postgres:16, work: {wait: 5ms}"
+        web=5, pool=", connection: {pool: 30}", db="image: postgres:16, work: {io_wait: 5ms}"
     )
-    load = (
-        "duration: 2s\nload: {users: {from: outside, to: 'web:80', arrivals: {constant: 1000/s}}}\n"
-    )
+    load = "duration: 2s\nload: {users: {from: outside, to: 'web:80', rate: {constant: 1000/s}}}\n"
     text = text.replace("replicas: 5,", "replicas: 5, ports: ['80:80'],", 1) + load
     answer = netsim.run(loads(text), runs=1).data["answer"]["text"]
     assert "refused; a task of db: 210 of 100 connections that its callers keep open" in answer

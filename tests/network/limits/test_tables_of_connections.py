@@ -14,7 +14,7 @@ TEXT = """netsim: 1
 nodes:
   m: {role: manager, count: 3}
   w: {count: 2}
-outside: {clients: 10, entry: {nodes: [m-1, m-2]}}
+outside: {clients: 10, load_balancer: {nodes: [m-1, m-2]}}
 networks: {shop: {attachable: true}}
 services:
   web: {replicas: 4, networks: [shop], ports: ["8080:80"], calls: [{to: api, count: 2, connection: new}]}
@@ -23,11 +23,11 @@ services:
 containers:
   box: {node: w-1, networks: [shop]}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: [[0s, 100/s], [10s, 400/s]]}, connection: new}
-  kept: {from: outside, to: "web:8080", users: 60, think: 30s, connection: {pool: 60}}
-  slow: {from: outside, to: "web:8080", arrivals: {poisson: 1/m}, connection: {pool: 16%s}}
-  past: {from: outside, to: "db:5432", arrivals: {poisson: 1/m}, connection: {pool: 40}}
-  inner: {from: box, to: api, arrivals: {constant: 50/s}, connection: new}
+  users: {from: outside, to: "web:8080", rate: {poisson: [[0s, 100/s], [10s, 400/s]]}, connection: new}
+  kept: {from: outside, to: "web:8080", users: 60, think_time: 30s, connection: {pool: 60}}
+  slow: {from: outside, to: "web:8080", rate: {poisson: 1/m}, connection: {pool: 16%s}}
+  past: {from: outside, to: "db:5432", rate: {poisson: 1/m}, connection: {pool: 40}}
+  inner: {from: box, to: api, rate: {constant: 50/s}, connection: new}
 """
 
 
@@ -95,11 +95,11 @@ def test_connections_that_rest_too_long() -> None:
 FEW = """netsim: 1
 duration: 2s
 warmup: 1s
-replications: 1
+runs: 1
 nodes: {{m: {{role: manager, count: 2}}}}
 networks: {{shop: {{}}}}
 services: {{web: {{replicas: 4, networks: [shop], ports: ["8080:80"]}}}}
-load: {{kept: {{from: outside, to: "web:8080", arrivals: 100/s, connection: {{pool: {pool}}}}}}}
+load: {{kept: {{from: outside, to: "web:8080", rate: 100/s, connection: {{pool: {pool}}}}}}}
 """
 
 

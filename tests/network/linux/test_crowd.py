@@ -21,7 +21,7 @@ nodes: {{m: {{role: manager, cores: 4, profile: few.yaml, nic: {{rx_queues: 1}}}
 outside: {{rtt: 1ms, clients: 40}}
 services: {{web: {{ports: [{{published: 8080, target: 80}}], work: {{cpu: 10us}}}}}}
 load:
-  users: {{from: outside, to: 'web:8080', arrivals: {{constant: 200/s}}, connection: {{pool: 40}}}}
+  users: {{from: outside, to: 'web:8080', rate: {{constant: 200/s}}, connection: {{pool: 40}}}}
 """
 
 

@@ -31,8 +31,8 @@ containers:
   a: {node: m-1, networks: [shop]}
   b: {node: m-2, networks: [shop], work: {cpu: 10us}}
 load:
-  large: {from: a, to: b, arrivals: {constant: 50/s}, request: 600B, response: 100KiB, connection: {pool: 2}}
-  small: {from: a, to: b, arrivals: {constant: 50/s}, request: 600B, response: 600B, connection: {pool: 2}}
+  large: {from: a, to: b, rate: {constant: 50/s}, request_size: 600B, response_size: 100KiB, connection: {pool: 2}}
+  small: {from: a, to: b, rate: {constant: 50/s}, request_size: 600B, response_size: 600B, connection: {pool: 2}}
   bulk: {from: a, to: b, bulk: 5MB}
 """
 
@@ -114,7 +114,7 @@ nodes: {m: {role: manager, count: 2, cores: 2, profile: before.yaml, nic: {rate:
 hypervisors: {hv: {cores: 2, nodes: [m-*]}}
 networks: {shop: {driver: overlay, attachable: true}}
 containers: {a: {node: m-1, networks: [shop]}, b: {node: m-2, networks: [shop]}}
-load: {bulk: {from: a, to: b, bulk: 4TiB, write: 128KiB}}
+load: {bulk: {from: a, to: b, bulk: 4TiB, write_size: 128KiB}}
 """
 
 
@@ -173,7 +173,7 @@ def test_the_wire_carries_the_headers_of_fragments(encrypted: bool, folder: Path
 def test_a_packet_is_lost_with_any_of_its_fragments(folder: Path) -> None:
     """With a loss of p for each frame, packets of two are lost with 1 - (1 - p) ** 2: within four standard deviations."""
     loads = "".join(
-        f"  {name}: {{from: a, to: b, arrivals: {{constant: 2000/s}}, datagram: {size}B}}\n"
+        f"  {name}: {{from: a, to: b, rate: {{constant: 2000/s}}, datagram: {size}B}}\n"
         for name, size in (("whole", 500), ("cut", 1400))
     )
     written = text(1400)

@@ -20,7 +20,7 @@ outside: {clients: 20}
 networks: {app: {}}
 services:
   web: {replicas: 2, networks: [app], work: {cpu: 100us}, ports: ["80:80"]}
-load: {users: {from: outside, to: "web:80", arrivals: {poisson: 500/s}}}
+load: {users: {from: outside, to: "web:80", rate: {poisson: 500/s}}}
 """
 
 
@@ -54,7 +54,7 @@ def test_a_board_is_busier_with_the_same_packets() -> None:
 def test_a_profile_of_ones_own_is_taken_as_it_was_measured() -> None:
     for profile, speed in (("stock", 0.59), ("lab", 1.0)):
         model = build_model(
-            loads(TEXT.replace("WORDS", f"cores: 4, processor: cortex-a76, profile: {profile}"))
+            loads(TEXT.replace("WORDS", f"cores: 4, cpu_model: cortex-a76, profile: {profile}"))
         )
         assert model.nodes["node-1"].profile.speed == speed
 

@@ -13,15 +13,15 @@ from netsim.scenario import loads
 TEXT = """netsim: 1
 duration: 4s
 warmup: 1s
-replications: 1
+runs: 1
 nodes: {{m: {{role: manager, count: 2, cores: 2}}}}
 fabric: {{mtu: {mtu}}}
-outside: {{entry: {{nodes: [m-1]}}}}
+outside: {{load_balancer: {{nodes: [m-1]}}}}
 networks: {{shop: {{{network}}}, door: {{driver: overlay, ingress: true{door}}}}}
 services:
-  web: {{networks: [shop], ports: ["80:80"], placement: {{constraints: [node.hostname == m-2]}}, calls: [{{to: db, request: 20KiB}}]}}
+  web: {{networks: [shop], ports: ["80:80"], placement: {{constraints: [node.hostname == m-2]}}, calls: [{{to: db, request_size: 20KiB}}]}}
   db: {{networks: [shop], placement: {{constraints: [node.hostname == m-1]}}}}
-load: {{users: {{from: outside, to: "web:80", arrivals: 20/s, response: 500B, timeout: 1s}}}}
+load: {{users: {{from: outside, to: "web:80", rate: 20/s, response_size: 500B, timeout: 1s}}}}
 """
 
 

@@ -15,18 +15,18 @@ from tests.helpers import scenario_from
 TEXT = """netsim: 1
 duration: 2s
 warmup: 0s
-replications: 1
+runs: 1
 nodes:
   m: {role: manager, count: 4, cores: 2}
 hypervisors:
   a: {cores: 4, nodes: [m-1, m-2], nic: {rate: 1Gbit}}
   b: {cores: 4, nodes: [m-3], nic: {rate: 1Gbit}}
-outside: {rtt: 1ms, entry: {nodes: [m-1]}}
+outside: {rtt: 1ms, load_balancer: {nodes: [m-1]}}
 networks: {net: {attachable: true}}
 services: {web: {replicas: 4, networks: [net], ports: ["8080:80"], work: {cpu: 10us}}}
 containers: {box: {node: m-1, networks: [net]}}
 load:
-  down: {from: outside, to: "web:8080", arrivals: {constant: 100/s}, response: 64KiB}
+  down: {from: outside, to: "web:8080", rate: {constant: 100/s}, response_size: 64KiB}
 """
 
 

@@ -77,7 +77,7 @@ def test_nothing_answers_where_nothing_is_published(src: str, tmp_path: Path) ->
     with pytest.raises(ScenarioError, match=r"load\.x\.to: expected .*vm-3:81"):
         build_model(
             scenario_from(
-                f"{TEXT}load: {{x: {{from: {src}, to: 'vm-3:81', arrivals: 50/s}}}}\n", tmp_path
+                f"{TEXT}load: {{x: {{from: {src}, to: 'vm-3:81', rate: 50/s}}}}\n", tmp_path
             )
         )
 
@@ -85,7 +85,7 @@ def test_nothing_answers_where_nothing_is_published(src: str, tmp_path: Path) ->
 @pytest.mark.parametrize("src", ["a", "vm-1", "outside"])
 def test_requests_reach_a_port_of_a_node(src: str, tmp_path: Path) -> None:
     """Through the mesh by the node that is asked and no other, and straight to what is published in host mode."""
-    load = f"from: {src}, arrivals: {{constant: 50/s}}"
+    load = f"from: {src}, rate: {{constant: 50/s}}"
     text = f"{TEXT}load: {{x: {{{load}, to: 'vm-3:8080'}}, y: {{{load}, to: 'vm-2:81'}}}}\n"
     found = run(scenario_from(text, tmp_path))
     for name in ("x", "y"):
@@ -100,7 +100,7 @@ def test_a_moving_task_is_followed_at_its_port_by_the_outside_alone(
 ) -> None:
     """Others would go on to ask a task that is gone: told, and not simulated."""
     text = TEXT.replace('["8080:80"]', "[{published: 8080, target: 80, mode: host}]")
-    text += f"load: {{x: {{from: {src}, to: 'vm-2:8080', arrivals: 50/s}}}}\nfaults: [{{at: 100ms, kill_task: web.1}}]\n"
+    text += f"load: {{x: {{from: {src}, to: 'vm-2:8080', rate: 50/s}}}}\nfaults: [{{at: 100ms, kill_task: web.1}}]\n"
     if taken:
         assert scenario_from(text, tmp_path).load["x"].to == "web:8080@vm-2"
         return

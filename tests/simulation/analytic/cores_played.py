@@ -14,13 +14,13 @@ WORKS = """netsim: 1
 name: works
 duration: {seconds:.3f}s
 warmup: {warmup:.3f}s
-replications: 1
+runs: 1
 nodes: {{node: {{role: manager, cores: {cores}, profile: works.yaml, nic: {{rate: 100Gbit}}}}}}
 networks: {{app: {{}}}}
 services:
   web: {{networks: [app], ports: ["8080:80"], work: {{cpu: {work}, workers: 2000}}}}
-  batch: {{networks: [app], work: {{busy: {computing}}}}}
-load: {{users: {{from: outside, to: "web:8080", arrivals: {{poisson: {rate:.3f}/s}}, request: 0B, response: 0B, connection: {{pool: 200}}}}}}
+  batch: {{networks: [app], work: {{background_threads: {computing}}}}}
+load: {{users: {{from: outside, to: "web:8080", rate: {{poisson: {rate:.3f}/s}}, request_size: 0B, response_size: 0B, connection: {{pool: 200}}}}}}
 """
 
 

@@ -38,7 +38,7 @@ def generated(number: int) -> Scenario:
             pool = rng.choice(["{pool: 64}", "{pool: 16}", "new"])
             calls = (
                 f"calls: [{{to: {names[k + 1]}, count: {counts[names[k + 1]]}, parallel: {str(parallel).lower()}, "
-                f"connection: {pool}, response: {rng.choice(['1KiB', '4KiB', '30KiB'])}}}], "
+                f"connection: {pool}, response_size: {rng.choice(['1KiB', '4KiB', '30KiB'])}}}], "
             )
         port = "ports: [{published: 8080, target: 80}], " if name == "web" else ""
         services += (
@@ -49,9 +49,9 @@ def generated(number: int) -> Scenario:
     rate = busy * nodes * cores / seconds
     if rng.random() < 0.3:
         users = max(2, round(rate * (seconds * 1.5 + 0.1)))
-        arrivals = f"users: {users}, think: {{exponential: {{mean: 100ms}}}}"
+        arrivals = f"users: {users}, think_time: {{exponential: {{mean: 100ms}}}}"
     else:
-        arrivals = f"arrivals: {{poisson: {rate:.2f}/s}}"
+        arrivals = f"rate: {{poisson: {rate:.2f}/s}}"
     pool = rng.choice(["{pool: 200}", "{pool: 60}", "new"])
     response = rng.choice(["1KiB", "12KiB", "60KiB"])
     duration = max(2.0, min(20.0, 8000 / rate))
@@ -64,13 +64,13 @@ def generated(number: int) -> Scenario:
 name: generated-{number}
 duration: {duration:.1f}s
 warmup: 2s
-replications: 1
+runs: 1
 nodes: {{worker: {{role: manager, count: {nodes}, cores: {cores}, nic: {{rate: 10Gbit}}}}}}
 outside: {{clients: 300, rtt: {rng.choice(["1ms", "20ms"])}}}
 networks: {{net: {{driver: overlay, encrypted: {str(rng.random() < 0.2).lower()}}}}}
 services:
 {services}load:
-  users: {{from: outside, to: "web:8080", {arrivals}, response: {response}, connection: {pool}{more}}}
+  users: {{from: outside, to: "web:8080", {arrivals}, response_size: {response}, connection: {pool}{more}}}
 {changes}"""
     )
 
@@ -86,7 +86,7 @@ def changed(rng: random.Random, nodes: int, duration: float) -> str:
             f"faults: [{{at: {at}, link: worker-{node}, loss: 1%, for: 1s}}]\n",
             f"operations: [{{at: {at}, scale: {{web: {nodes + 2}}}}}]\n",
             f"operations: [{{at: {at}, scale: {{web: {max(1, nodes - 1)}}}}}]\n",
-            f'operations: [{{at: {at}, update: {{web: {{image: {{name: "web:2", stop: 1s}}}}}}}}]\n',
+            f'operations: [{{at: {at}, update: {{web: {{image: {{name: "web:2", shutdown_time: 1s}}}}}}}}]\n',
             f"operations: [{{at: {at}, drain: worker-{node}}}]\n",
         ]
     )

@@ -38,7 +38,7 @@ def generated(number: int) -> Scenario:
 name: bulk-{number}
 duration: 2s
 warmup: 0s
-replications: 1
+runs: 1
 nodes: {{front: {{role: manager, count: {front}, {nic}}}, back: {{count: {back}, {nic}}}}}
 outside: {{clients: 10, rtt: {rng.choice(["100us", "200us", "1ms"])}}}
 networks: {{net: {{driver: overlay, encrypted: {str(rng.random() < 0.2).lower()}}}}}

@@ -10,7 +10,7 @@ from netsim.scenario.schema.root import Scenario
 FAULTS = (
     "faults: [{{at: {at}s, crash: {node}}}]",
     "faults: [{{at: {at}s, crash: {node}, for: 2s}}]",
-    "faults: [{{at: {at}s, cut: {node}, for: {span}s}}]",
+    "faults: [{{at: {at}s, link_down: {node}, for: {span}s}}]",
     "faults: [{{at: {at}s, kill_task: to.{k}}}]",
     "faults: [{{at: {at}s, kill_task: from.{k}}}]",
     "faults: [{{at: {at}s, link: {node}, rate: {less}Mbit, for: {span}s}}]",
@@ -42,7 +42,7 @@ def generated(number: int) -> Scenario:
 name: changed-{number}
 duration: 6s
 warmup: 0s
-replications: 1
+runs: 1
 nodes:
   a: {{role: manager, count: 2, cores: 8, nic: {{rate: {rate}Gbit}}}}
   b: {{count: 2, cores: 8, nic: {{rate: {rate}Gbit}}}}

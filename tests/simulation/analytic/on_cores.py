@@ -17,8 +17,8 @@ outside: {{rtt: 1ms}}
 networks: {{net: {{}}}}
 services:
   web: {{networks: [net], ports: ["80:80"], work: {{cpu: {cpu}}}}}
-  batch: {{replicas: {batch}, networks: [net], work: {{busy: {busy}}}}}
-load: {{users: {{from: outside, to: "web:80", arrivals: {{poisson: {rate}/s}}, connection: {{pool: 5000}}}}}}
+  batch: {{replicas: {batch}, networks: [net], work: {{background_threads: {busy}}}}}
+load: {{users: {{from: outside, to: "web:80", rate: {{poisson: {rate}/s}}, connection: {{pool: 5000}}}}}}
 """
 PROFILE = "name: alone\nbase: zero\nquantum: {{value: {quantum_ms}, unit: ms}}\nstages: {{tcp.send: {{fixed: {write_ns}}}}}\n"
 

@@ -26,7 +26,7 @@ WEB = """netsim: 1
 name: web
 duration: {duration}s
 warmup: 1s
-replications: 1
+runs: 1
 nodes: {{w: {{role: manager, count: {nodes}, {node}, nic: {{rate: 10Gbit{card}}}}}}}
 outside: {{clients: 300, rtt: 1ms}}
 networks: {{net: {{driver: overlay}}}}
@@ -36,8 +36,8 @@ services:
     networks: [net]
     ports: [{{published: 8080, target: 80{mode}}}]
     work: {{cpu: {cpu}, workers: 64}}
-  batch: {{replicas: {batch}, networks: [net], work: {{busy: {busy}}}}}
-load: {{users: {{from: outside, to: "web:8080", arrivals: {{poisson: {rate}/s}}, response: {response}, connection: {{pool: {pool}}}, timeout: 1s}}}}
+  batch: {{replicas: {batch}, networks: [net], work: {{background_threads: {busy}}}}}
+load: {{users: {{from: outside, to: "web:8080", rate: {{poisson: {rate}/s}}, response_size: {response}, connection: {{pool: {pool}}}, timeout: 1s}}}}
 """
 USUAL: dict[str, Any] = {
     "duration": 2, "nodes": 3, "node": "cores: 4", "card": "", "mode": "", "cpu": "50us", "batch": 0, "busy": 0, "rate": 6000,
@@ -77,7 +77,9 @@ def test_a_bond_carries_on_its_cables_what_hashes_give_them() -> None:
 
 def test_a_bond_without_one_of_its_cables() -> None:
     fast, flow = near(
-        "faults: [{at: 500ms, cut: w-2, cable: 1}]\n", card=", bond: {links: 2}", response="30KiB"
+        "faults: [{at: 500ms, link_down: w-2, cable: 1}]\n",
+        card=", bond: {links: 2}",
+        response="30KiB",
     )
     for cable in ("eth0.tx1", "eth0.tx2"):
         assert used(flow, f"w-2/{cable}") == pytest.approx(used(fast, f"w-2/{cable}"), rel=0.1)
@@ -199,19 +201,19 @@ SHARED = """netsim: 1
 name: shared
 duration: 4s
 warmup: 2s
-replications: 1
+runs: 1
 nodes:
   a: {{role: manager, cores: 4, count: 2, nic: {{rate: 10Gbit}}}}
   b: {{count: 2, cores: 4, nic: {{rate: 1Gbit}}}}
 fabric: {{buffer: 4MiB, alpha: {alpha}}}
-outside: {{clients: 100, rtt: 1ms, entry: {{nodes: [a-1]}}}}
+outside: {{clients: 100, rtt: 1ms, load_balancer: {{nodes: [a-1]}}}}
 networks: {{net: {{driver: overlay}}}}
 services:
   web: {{replicas: 2, networks: [net], ports: ["8080:80"], placement: {{constraints: [node.role == worker]}},
         work: {{cpu: {{exponential: {{mean: 1ms}}}}, workers: 16}}}}
   db: {{replicas: 2, networks: [net], work: {{cpu: 0s}}, placement: {{constraints: [node.role == manager]}}}}
 load:
-  users: {{from: outside, to: "web:8080", arrivals: {{poisson: 400/s}}, response: 12KiB, connection: {{pool: 100}}}}
+  users: {{from: outside, to: "web:8080", rate: {{poisson: 400/s}}, response_size: 12KiB, connection: {{pool: 100}}}}
   copy: {{from: db, to: web, bulk: 1TiB, flows: 8}}
 """
 

@@ -60,7 +60,7 @@ def test_windows_and_links_are_what_limits(rtt_ms: int, flows: int, gbps: float)
 name: far
 duration: 10s
 warmup: 0s
-replications: 1
+runs: 1
 nodes: {{worker: {{role: manager, count: 1, cores: 8, nic: {{rate: 10Gbit}}}}}}
 outside: {{rtt: {rtt_ms}ms}}
 networks: {{net: {{driver: overlay}}}}
@@ -80,7 +80,7 @@ def test_transfers_end_when_they_do_on_the_fast_engine() -> None:
 name: short
 duration: 2s
 warmup: 0s
-replications: 1
+runs: 1
 nodes: {a: {role: manager, cores: 4, nic: {rate: 10Gbit}}, b: {cores: 4, nic: {rate: 10Gbit}}}
 networks: {net: {driver: overlay}}
 services:

@@ -25,7 +25,7 @@ def scenario() -> Scenario:
 name: two-shops
 duration: 2s
 warmup: 1s
-replications: 1
+runs: 1
 nodes: {worker: {role: manager, count: 3, cores: 4, nic: {rate: 10Gbit}}}
 networks: {net: {driver: overlay}, other: {driver: overlay}}
 services:
@@ -35,8 +35,8 @@ services:
   shop: {replicas: 5, networks: [other], ports: [{published: 9090, target: 80}], work: {cpu: 1ms, workers: 8}}
   idle: {replicas: 7, networks: [other]}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 200/s}, connection: {pool: 40}}
-  others: {from: outside, to: "shop:9090", arrivals: {poisson: 100/s}, connection: {pool: 40}}
+  users: {from: outside, to: "web:8080", rate: {poisson: 200/s}, connection: {pool: 40}}
+  others: {from: outside, to: "shop:9090", rate: {poisson: 100/s}, connection: {pool: 40}}
 """
     )
 

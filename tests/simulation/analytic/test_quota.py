@@ -43,14 +43,14 @@ def test_the_fast_engine_agrees(work_ms: int, cpus: float, per_s: int) -> None:
 name: limited
 duration: 600s
 warmup: 2s
-replications: 5
+runs: 5
 nodes: {{w: {{role: manager, count: 2, cores: 4}}}}
 outside: {{clients: 100, rtt: 1ms}}
 networks: {{net: {{driver: overlay}}}}
 services:
   web: {{replicas: 2, networks: [net], ports: ["8080:80"], work: {{cpu: {{exponential: {{mean: {work_ms}ms}}}}, workers: 16}},
         resources: {{limits: {{cpus: {cpus}}}}}}}
-load: {{users: {{from: outside, to: "web:8080", arrivals: {{poisson: {per_s}/s}}, connection: {{pool: 100}}}}}}
+load: {{users: {{from: outside, to: "web:8080", rate: {{poisson: {per_s}/s}}, connection: {{pool: 100}}}}}}
 """
     )
     fast, flow = (

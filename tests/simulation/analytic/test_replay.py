@@ -42,11 +42,11 @@ def test_as_many_requests_are_replayed_as_there_is_time_for(busy: float, calm: f
     """100/s, then up to 300/s at the end; two spans of 3 s in all, after 10 s of 40."""
     arrivals = Arrivals("poisson", ((0, 100.0), (20 * S, 100.0), (40 * S, 300.0)), None)
     load = Load.model_validate({"from": "outside", "to": "web:8080"}).model_copy(
-        update={"arrivals": arrivals, "connection": Connection("pool", 200)}
+        update={"rate": arrivals, "connection": Connection("pool", 200)}
     )
     spans = [Span(10 * S, 11 * S), Span(30 * S, 32 * S)]
     found, share = thinned(load, spans, 0, 40 * S, busy, calm)
-    assert found.arrivals is not None
+    assert found.rate is not None
 
     def count(line: Arrivals, parts: list[Span]) -> float:
         return (
@@ -54,11 +54,11 @@ def test_as_many_requests_are_replayed_as_there_is_time_for(busy: float, calm: f
         )
 
     real = count(arrivals, spans)
-    assert count(found.arrivals, spans) == pytest.approx(min(real, busy), rel=0.01)
+    assert count(found.rate, spans) == pytest.approx(min(real, busy), rel=0.01)
     assert share == pytest.approx(min(1.0, busy / real))
     assert found.connection.pool == max(1, round(200 * share))
     rest = [Span(11 * S, 30 * S), Span(32 * S, 40 * S)]
-    assert count(found.arrivals, rest) <= min(share * count(arrivals, rest), 1.2 * calm)
+    assert count(found.rate, rest) <= min(share * count(arrivals, rest), 1.2 * calm)
 
 
 def test_requests_meet_what_the_nearest_in_time_met() -> None:

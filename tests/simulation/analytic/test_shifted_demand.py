@@ -21,11 +21,11 @@ def asked() -> tuple[Probe, Sharing]:
 name: moving
 duration: 10s
 warmup: 0s
-replications: 1
+runs: 1
 nodes: {worker: {role: manager, count: 4, cores: 4, nic: {rate: 10Gbit}}}
 networks: {net: {driver: overlay}}
 services: {web: {replicas: 4, networks: [net], ports: [{published: 8080, target: 80}], work: {cpu: 1ms}}}
-load: {users: {from: outside, to: "web:8080", arrivals: 50/s, connection: new}}
+load: {users: {from: outside, to: "web:8080", rate: 50/s, connection: new}}
 """
     )
     model = build_model(scenario)

@@ -59,18 +59,18 @@ BEHIND = """netsim: 1
 name: behind
 duration: {seconds}s
 warmup: 1s
-replications: 1
+runs: 1
 nodes:
   a: {{role: manager, cores: 4, count: 2, nic: {{rate: 1Gbit}}}}
   b: {{count: 2, cores: 4, nic: {{rate: {receivers}}}}}
-outside: {{clients: 100, rtt: 1ms, entry: {{nodes: {entry}}}}}
+outside: {{clients: 100, rtt: 1ms, load_balancer: {{nodes: {entry}}}}}
 networks: {{net: {{driver: overlay}}}}
 services:
   web: {{replicas: 2, networks: [net], ports: [{{published: 8080, target: 80}}], placement: {{constraints: [node.role == manager]}},
         work: {{cpu: {{exponential: {{mean: 1ms}}}}, workers: 16}}}}
   db: {{replicas: 2, networks: [net], work: {{cpu: 0s}}, placement: {{constraints: [node.role == worker]}}}}
 load:
-  users: {{from: outside, to: "web:8080", arrivals: {{poisson: {per_s}/s}}, response: {response}, connection: {{pool: 100}}}}
+  users: {{from: outside, to: "web:8080", rate: {{poisson: {per_s}/s}}, response_size: {response}, connection: {{pool: 100}}}}
   copy: {{from: {way}, bulk: 1TiB, flows: {flows}}}
 """
 

@@ -15,7 +15,7 @@ STREAM = """netsim: 1
 name: stream
 duration: {duration}s
 warmup: 1s
-replications: 1
+runs: 1
 nodes: {{w: {{role: manager, count: 3, cores: 4, nic: {{rate: {card}}}}}}}
 outside: {{clients: 20, rtt: 2ms}}
 networks: {{net: {{driver: overlay}}}}
@@ -26,7 +26,7 @@ services:
     placement: {{constraints: [node.hostname == w-1]}}
     ports: [{{published: 514, target: 514, protocol: udp}}]
     work: {{cpu: {cpu}, workers: {workers}, receive_buffer: {buffer}}}
-load: {{logs: {{from: {way}, arrivals: {{{arrivals}}}, datagram: {size}, flows: {flows}}}}}
+load: {{logs: {{from: {way}, rate: {{{arrivals}}}, datagram: {size}, flows: {flows}}}}}
 """
 USUAL = {
     "duration": 3,

@@ -60,9 +60,9 @@ def test_the_fast_engine_is_near(congestion: str, lost: str, within: float, rtt_
 name: lossy
 duration: 60s
 warmup: 0s
-replications: 1
+runs: 1
 nodes: {{a: {{role: manager, cores: 4}}, b: {{cores: 8, nic: {{rate: 10Gbit}}}}}}
-outside: {{clients: 10, rtt: {rtt_ms}ms, entry: {{nodes: [b-1]}}}}
+outside: {{clients: 10, rtt: {rtt_ms}ms, load_balancer: {{nodes: [b-1]}}}}
 networks: {{net: {{driver: overlay}}}}
 services:
   to: {{networks: [net], work: {{cpu: 0s}}, ports: [{{published: 8080, target: 80}}], placement: {{constraints: [node.role == worker]}}}}

@@ -19,7 +19,7 @@ SCALED = """netsim: 1
 name: scaled
 duration: 60s
 warmup: 2s
-replications: 1
+runs: 1
 nodes: {manager: {count: 1, role: manager, cores: 2}, worker: {count: 4, cores: 4}}
 networks: {shop: {}}
 services:
@@ -31,13 +31,13 @@ services:
     work: {cpu: {exponential: {mean: 5ms}}, workers: 8}
     autoscale: {target: {requests: 70/s}, min: 3, max: 14, interval: 10s, cooldown: 15s}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: [[0s, 150/s], [15s, 150/s], [25s, 400/s], [60s, 400/s]]}, connection: {pool: 60}}
+  users: {from: outside, to: "web:8080", rate: {poisson: [[0s, 150/s], [15s, 150/s], [25s, 400/s], [60s, 400/s]]}, connection: {pool: 60}}
 """
 SENT = """netsim: 1
 name: sent
 duration: 12s
 warmup: 2s
-replications: 1
+runs: 1
 nodes: {w: {role: manager, count: 4, cores: 4}}
 networks: {net: {driver: overlay}}
 services:
@@ -90,10 +90,10 @@ def test_shipped_scenarios_are_near(name: str, p50: float) -> None:
 @pytest.mark.parametrize(
     ("source", "arrivals", "fault"),
     [
-        ("asks", "arrivals: {poisson: 900/s}", "kill_task: asks.2"),
-        ("asks", "arrivals: {poisson: 900/s}", "kill_task: web.2"),
-        ("asks", "users: 100, think: {exponential: {mean: 100ms}}", "crash: w-2"),
-        ("w-1", "arrivals: {poisson: 900/s}", "crash: w-1, for: 3s"),
+        ("asks", "rate: {poisson: 900/s}", "kill_task: asks.2"),
+        ("asks", "rate: {poisson: 900/s}", "kill_task: web.2"),
+        ("asks", "users: 100, think_time: {exponential: {mean: 100ms}}", "crash: w-2"),
+        ("w-1", "rate: {poisson: 900/s}", "crash: w-1, for: 3s"),
     ],
 )
 def test_senders_that_are_gone_send_nothing(source: str, arrivals: str, fault: str) -> None:
@@ -109,7 +109,7 @@ def test_senders_that_are_gone_send_nothing(source: str, arrivals: str, fault: s
 
 def test_a_rule_on_tasks_that_never_answer() -> None:
     """Who is never answered is left out, which is told; the rule then sees nobody at work."""
-    text = SCALED.replace("{exponential: {mean: 5ms}}", "5ms, wait: 1h").replace(
+    text = SCALED.replace("{exponential: {mean: 5ms}}", "5ms, io_wait: 1h").replace(
         "duration: 60s", "duration: 2s"
     )
     text = re.sub(r"\[\[.*\]\]", "100/s", text)

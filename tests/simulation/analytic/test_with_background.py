@@ -14,7 +14,7 @@ TEXT = """netsim: 1
 name: mix
 duration: 3s
 warmup: 1s
-replications: 1
+runs: 1
 nodes:
   a: {{role: manager, cores: 4, count: 2, nic: {{rate: {rate}Gbit}}}}
   b: {{count: 2, cores: 4, nic: {{rate: {rate}Gbit}}}}
@@ -25,7 +25,7 @@ services:
         work: {{cpu: {{exponential: {{mean: 1ms}}}}, workers: 16}}}}
   db: {{replicas: 2, networks: [net], work: {{cpu: 0s}}, placement: {{constraints: [node.role == worker]}}}}
 load:
-  users: {{from: outside, to: "web:8080", arrivals: {{poisson: {per_s}/s}}, response: {response}, connection: {{pool: 100}}}}
+  users: {{from: outside, to: "web:8080", rate: {{poisson: {per_s}/s}}, response_size: {response}, connection: {{pool: 100}}}}
   copy: {{from: {source}, to: {target}, bulk: {bulk}, flows: {flows}}}
 """
 CASES = [(10, 2000, "12KiB", "web", "db", "500MB", 2), (1, 1000, "30KiB", "web", "db", "1TiB", 4),

@@ -74,7 +74,7 @@ def names_back(engine: str, fault: str, dark_s: int, count: int) -> np.ndarray:
 def stops(engine: str, count: int) -> tuple[list[float], list[float]]:
     """How long before the end of a process that takes 2 s after SIGTERM its row goes, and how long after a SIGKILL (s)."""
     scenario = on(engine, "operations: [{at: 1s, scale: {web: 9}}]\n", "12s")
-    scenario = scenario.replace("dnsrr}", "dnsrr, image: {stop: 2s}}")
+    scenario = scenario.replace("dnsrr}", "dnsrr, image: {shutdown_time: 2s}}")
     early, late = [], []
     for number in range(count):
         world = swarm(scenario, replication=number)
@@ -116,7 +116,7 @@ def as_busy(case: str, event: str, engine: str) -> float:
     return float(np.median(found))
 
 
-CUT = "faults: [{at: 1s, cut: worker-2}]\n"
+CUT = "faults: [{at: 1s, link_down: worker-2}]\n"
 KILL = "faults: [{at: 1s, kill_task: random(web)}]\n"
 DRAIN = "operations: [{at: 1s, drain: worker-2}]\n"
 MORE = "operations: [{at: 1s, scale: {web: 30}}]\n"
@@ -135,7 +135,7 @@ def took(event: str, number: str, duration: str, count: int, engine: str, words:
 
 
 def elected(engine: str) -> float:
-    rest = f"swarm: {{engine: '{engine}'}}\nfaults: [{{at: 1s, cut: leader}}]\n"
+    rest = f"swarm: {{engine: '{engine}'}}\nfaults: [{{at: 1s, link_down: leader}}]\n"
     return float(np.median(samples(text(rest, workers=1, duration="60s"), "leader_elected_s", 40)))
 
 

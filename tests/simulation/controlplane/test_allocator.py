@@ -62,7 +62,7 @@ def held_once(world: Swarm) -> None:
 
 
 FAULT = st.tuples(
-    st.sampled_from(["crash", "cut", "kill_daemon", "kill_task", "kill_task", "kill_task"]),
+    st.sampled_from(["crash", "link_down", "kill_daemon", "kill_task", "kill_task", "kill_task"]),
     st.integers(0, 4),
     st.integers(1, 40),
     st.integers(1, 30),
@@ -114,7 +114,9 @@ def test_the_tasks_of_a_node_that_is_down_keep_their_addresses_until_it_is_back(
     kills = ", ".join(f"{{at: {30 + 3 * k}s, kill_task: db.1}}" for k in range(25))
     base = services(28).replace("networks: [shop, back]", "networks: [shop]")
     world = swarm(
-        text(f"{base}faults: [{{at: 1s, cut: worker-2, for: 60s}}, {kills}]\n", duration="120s")
+        text(
+            f"{base}faults: [{{at: 1s, link_down: worker-2, for: 60s}}, {kills}]\n", duration="120s"
+        )
     )
     gone = list(world.nodes[4].tasks)
     assert gone
@@ -137,7 +139,7 @@ def test_tasks_without_an_address_wait_until_one_comes_free() -> None:
     base = (
         services(28)
         .replace("networks: [shop, back]", "networks: [shop]")
-        .replace("stop_grace_period: 1s", "image: {stop: 100ms}")
+        .replace("stop_grace_period: 1s", "image: {shutdown_time: 100ms}")
     )
     world = swarm(text(base + acts, duration="60s"))
     world.env.run(until=29 * S)
@@ -162,7 +164,7 @@ def test_who_does_not_fit_at_first_runs_when_others_have_gone() -> None:
     base = (
         services(28, web=6)
         .replace("networks: [shop, back]", "networks: [shop]")
-        .replace("stop_grace_period: 1s", "image: {stop: 100ms}")
+        .replace("stop_grace_period: 1s", "image: {shutdown_time: 100ms}")
     )
     scenario = loads(text(f"{base}operations: [{{at: 5s, scale: {{db: 0}}}}]\n", duration="40s"))
     scenario.tolerate()

@@ -118,15 +118,15 @@ ALONE = """netsim: 1
 duration: 12s
 warmup: 1s
 nodes: {w: {count: 3, role: manager, cores: 4}}
-outside: {entry: {nodes: [w-1], check: none}}
+outside: {load_balancer: {nodes: [w-1], healthcheck: none}}
 networks: {net: {driver: overlay, attachable: true}}
 containers:
-  site: {node: w-1, restart: POLICY, networks: [net], ports: ["8080:80"], work: {cpu: 100us, wait: 20ms}}
-  asks: {node: w-2, restart: POLICY, networks: [net], work: {cpu: 100us, wait: 1s}, ports: ["8081:80"], calls: [{to: site, timeout: 500ms}]}
+  site: {node: w-1, restart: POLICY, networks: [net], ports: ["8080:80"], work: {cpu: 100us, io_wait: 20ms}}
+  asks: {node: w-2, restart: POLICY, networks: [net], work: {cpu: 100us, io_wait: 1s}, ports: ["8081:80"], calls: [{to: site, timeout: 500ms}]}
 load:
-  users: {from: outside, to: "site:8080", arrivals: {constant: 50/s}, timeout: 500ms, connection: CONN}
-  inside: {from: asks, to: site, arrivals: {constant: 20/s}, timeout: 500ms, connection: {pool: 4}}
-  slow: {from: outside, to: "asks:8081", arrivals: {constant: 5/s}, timeout: 3s, connection: new, retries: {max: 2, backoff: 700ms}}
+  users: {from: outside, to: "site:8080", rate: {constant: 50/s}, timeout: 500ms, connection: CONN}
+  inside: {from: asks, to: site, rate: {constant: 20/s}, timeout: 500ms, connection: {pool: 4}}
+  slow: {from: outside, to: "asks:8081", rate: {constant: 5/s}, timeout: 3s, connection: new, retries: {max: 2, backoff: 700ms}}
 faults: [FAULTS]
 """
 

@@ -29,11 +29,11 @@ services:
     replicas: {replicas}
     networks: [shop]
     ports: ['8080:80']
-    image: {{stop: 1s}}
+    image: {{shutdown_time: 1s}}
     work: {{cpu: {cpu}, workers: 2}}
     placement: {{constraints: [node.role == worker]}}
     autoscale: {{target: {{{target}}}, min: 2, max: 12, interval: {interval}s, cooldown: {cooldown}s}}
-load: {{users: {{from: outside, to: 'web:8080', arrivals: {arrivals}, timeout: 1s, connection: new}}}}
+load: {{users: {{from: outside, to: 'web:8080', rate: {arrivals}, timeout: 1s, connection: new}}}}
 """
 
 
@@ -145,7 +145,7 @@ def test_what_comes_before_a_decision_is_the_same_in_every_pass(tmp_path: Path) 
 def test_two_services_decide_at_the_same_time(tmp_path: Path) -> None:
     both = (
         text()
-        + "  more: {from: outside, to: 'api:9090', arrivals: {constant: 60/s}, connection: new}\n"
+        + "  more: {from: outside, to: 'api:9090', rate: {constant: 60/s}, connection: new}\n"
     )
     both = both.replace(
         "load: {users:",
@@ -163,7 +163,7 @@ def test_a_service_that_scales_itself_sends_what_is_said_of_all_its_tasks(tmp_pa
         .replace("load: {users:", "  api: {replicas: 2, networks: [shop]}\nload:\n  users:")
         .replace("connection: new}}\n", "connection: new}\n")
     )
-    sends += "  behind: {from: web, to: api, arrivals: {constant: 60/s}, connection: new}\n"
+    sends += "  behind: {from: web, to: api, rate: {constant: 60/s}, connection: new}\n"
     found = record(sends, tmp_path)
     counts = [detail for _, detail in steps(found)]
     assert counts[0] == "2 to 5"

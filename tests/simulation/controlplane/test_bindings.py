@@ -31,7 +31,7 @@ networks: {{shared: {{subnet: 10.20.0.0/20}}}}
 services:
   late: {{replicas: 0, networks: [shared], placement: {{constraints: [node.role == worker]}}}}
 {"".join(f"  app-{k}: {{networks: [shared], endpoint_mode: MODE, placement: {{constraints: [node.role == manager]}}}}{chr(10)}" for k in range(SERVICES))}
-operations: [{{at: 1s, scale: {{late: 1}}}}]
+operations: [{{at: 1s, scale: {{reorder: 1}}}}]
 """
 
 

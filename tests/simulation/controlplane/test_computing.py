@@ -17,7 +17,7 @@ HEAD = "netsim: 1\nduration: 1s\nnodes: {m: {role: manager}}\nservices: {a: "
 
 def service(busy: int, cpus: float | None = None) -> Service:
     limit = "" if cpus is None else f", resources: {{limits: {{cpus: {cpus}}}}}"
-    return loads(f"{HEAD}{{work: {{busy: {busy}}}{limit}}}}}\n").services["a"]
+    return loads(f"{HEAD}{{work: {{background_threads: {busy}}}{limit}}}}}\n").services["a"]
 
 
 def ends(
@@ -102,7 +102,7 @@ def test_no_core_second_is_lost_or_made(seed: int) -> None:
 
 JOB = (
     "services: {{job: {{mode: replicated-job, replicas: {replicas}, placement: {{constraints: [node.role == worker]}}, "
-    "image: {{run: {run}s}}, work: {{busy: {busy}}}{rest}}}{more}}}\n"
+    "image: {{job_duration: {run}s}}, work: {{background_threads: {busy}}}{rest}}}{more}}}\n"
 )
 
 
@@ -136,13 +136,15 @@ def test_a_limit_holds_a_job() -> None:
 
 def test_a_service_that_always_computes_slows_a_job() -> None:
     """Beside two threads of another container on two cores it has one of them."""
-    batch = ", batch: {placement: {constraints: [node.role == worker]}, work: {busy: 2}}"
+    batch = (
+        ", batch: {placement: {constraints: [node.role == worker]}, work: {background_threads: 2}}"
+    )
     assert all(20 < at < 23 for at in completed(1, 2, more=batch))
 
 
 def test_what_is_killed_gives_its_share_back() -> None:
     """24 s at half speed beside the threads of another, then 8 s alone."""
-    batch = ", batch: {restart_policy: {condition: none}, placement: {constraints: [node.role == worker]}, work: {busy: 2}}"
+    batch = ", batch: {restart_policy: {condition: none}, placement: {constraints: [node.role == worker]}, work: {background_threads: 2}}"
     found = completed(1, 2, more=batch, run_s=20, events="faults: [{at: 4s, kill_task: batch}]\n")
     assert len(found) == 1
     assert 32 < found[0] < 35
@@ -150,7 +152,7 @@ def test_what_is_killed_gives_its_share_back() -> None:
 
 def test_a_dead_node_computes_nothing() -> None:
     """Its job's task fails, and begins anew when the node has booted, alone: what it shared the cores with is not wanted any more."""
-    batch = ", batch: {restart_policy: {condition: none}, placement: {constraints: [node.role == worker]}, work: {busy: 2}}"
+    batch = ", batch: {restart_policy: {condition: none}, placement: {constraints: [node.role == worker]}, work: {background_threads: 2}}"
     crash = (
         "faults: [{at: 0s, crash: worker-1, for: 10s}]\noperations: [{at: 2s, scale: {batch: 0}}]\n"
     )
@@ -171,7 +173,7 @@ def test_a_steal_takes_cores_from_jobs() -> None:
 
 def test_a_container_outside_any_service_computes_too() -> None:
     """Until it is killed after 20 s."""
-    box = "containers: {box: {node: worker-1, work: {busy: 2}}}\n"
+    box = "containers: {box: {node: worker-1, work: {background_threads: 2}}}\n"
     assert all(20 < at < 23 for at in completed(1, 2, events=box))
     found = completed(1, 2, run_s=20, events=box + "faults: [{at: 0s, kill_task: box}]\n")
     assert len(found) == 1

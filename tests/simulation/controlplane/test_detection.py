@@ -115,7 +115,7 @@ def test_a_longer_heartbeat_notices_later_and_cries_wolf_less() -> None:
     """A link that is dark for 12 s is a false alarm if three periods end within it; a death is noticed after 2 to 3 of its period, which
     is anything within 0.5 s of what is set: 2.5 E[p^2] / E[p] in the mean, since more crashes fall into longer ones. Within 4 standard errors
     (0.9, 0.3 and 0.3 of a period over the root of 15): one false alarm in 5,000."""
-    faults = "faults: [{at: 3s, cut: worker-1, for: 12s}, {at: 30s, crash: worker-2}]"
+    faults = "faults: [{at: 3s, link_down: worker-1, for: 12s}, {at: 30s, crash: worker-2}]"
     alarms, noticed = [], []
     for period in (1, 5, 8):
         scenario = text(f"swarm: {{dispatcher_heartbeat: {period}s}}\n{faults}", duration="70s")

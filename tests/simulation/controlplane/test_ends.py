@@ -26,7 +26,7 @@ def told(record: RunRecord, what: str) -> list[str]:
 REBOOT = """
 nodes: {manager: {count: 3, role: manager, cores: 2}, worker: {count: 3, cores: 4}}
 services:
-  web: {replicas: 6, networks: [app], placement: {constraints: [node.role == worker]}, image: {stop: 1s}}
+  web: {replicas: 6, networks: [app], placement: {constraints: [node.role == worker]}, image: {shutdown_time: 1s}}
 faults: [{at: 10s, FAULT}]
 """
 
@@ -58,10 +58,10 @@ faults: [{at: 10s, reboot: node-1}]
 @pytest.mark.parametrize(
     ("image", "condition", "state"),
     [
-        ("image: {stop: 1s}", "on-failure", "not_recovered"),  # exit code 0
-        ("image: {stop: 1s}", "any", "recovered"),
+        ("image: {shutdown_time: 1s}", "on-failure", "not_recovered"),  # exit code 0
+        ("image: {shutdown_time: 1s}", "any", "recovered"),
         ("image: {name: web}", "on-failure", "recovered"),  # SIGTERM is ignored: 137
-        ("image: {stop: 1s}, stop_grace_period: 0s", "on-failure", "recovered"),
+        ("image: {shutdown_time: 1s}, stop_grace_period: 0s", "on-failure", "recovered"),
     ],
 )
 def test_exit_code_0_with_on_failure_stays_away(image: str, condition: str, state: str) -> None:

@@ -14,7 +14,7 @@ from tests.simulation.controlplane.swarms import samples, seen, swarm, text, wor
 from tests.simulation.controlplane.test_loaded import events, failed, record
 
 CHECK = "healthcheck: {interval: 4s, timeout: 3s, retries: 3}"
-WEB = f"networks: {{shop: {{}}}}\nservices: {{web: {{replicas: 3, networks: [shop], image: {{stop: 1s}}, {CHECK}}}}}\n"
+WEB = f"networks: {{shop: {{}}}}\nservices: {{web: {{replicas: 3, networks: [shop], image: {{shutdown_time: 1s}}, {CHECK}}}}}\n"
 
 
 def told(found: RunRecord | Swarm, what: str) -> list[float]:
@@ -58,7 +58,7 @@ def test_a_task_that_recovers_in_time_is_left_alone() -> None:
 
 def test_on_its_way_out_an_unhealthy_task_is_not_replaced_twice() -> None:
     """An update takes it while it drains."""
-    acts = "operations: [{at: 12s, update: {web: {image: {name: two, stop: 1s}}}}]\n"
+    acts = "operations: [{at: 12s, update: {web: {image: {name: two, shutdown_time: 1s}}}}]\n"
     world = swarm(text(WEB + acts + "faults: [{at: 1s, unhealthy: web.1}]", duration="120s"))
     world.env.run(until=119 * S)
     alive = [task for task in world.services["web"].tasks if task.runnable]
@@ -76,7 +76,7 @@ def test_a_process_that_starts_slower_than_its_checks_allow_never_runs(
     """15 s of start against three checks, one every 4 s: a crash loop by the health check, unless failures in the start
     period do not count or more of them are allowed."""
     check = f"healthcheck: {{{period}interval: 4s}}"
-    spec = f"services: {{web: {{replicas: 1, image: {{start: 15s}}, {check}}}}}\n"
+    spec = f"services: {{web: {{replicas: 1, image: {{startup_time: 15s}}, {check}}}}}\n"
     world = swarm(text(spec + "faults: [{at: 1s, kill_task: web.1}]", duration="90s"))
     world.env.run(until=89 * S)
     sick = [row for row in world.timeline if row["what"] == "unhealthy"]

@@ -43,7 +43,7 @@ def times(world: Swarm, what: str) -> list[float]:
 
 def test_tasks_that_succeed_are_counted_and_not_started_again() -> None:
     """They run from the beginning of the warm-up, 20 s before 0."""
-    world = ran(job(6, "image: {run: 30s}"))
+    world = ran(job(6, "image: {job_duration: 30s}"))
     assert states(world) == {State.COMPLETE: 6}
     assert world.jobs.done(world.services["job"]) == 6
     assert len(times(world, "running")) == 0
@@ -54,7 +54,9 @@ def test_tasks_that_succeed_are_counted_and_not_started_again() -> None:
 
 
 def test_no_more_run_at_once_than_allowed() -> None:
-    world = swarm(job(10, "max_concurrent: 3, image: {run: {uniform: {low: 5s, high: 9s}}}"))
+    world = swarm(
+        job(10, "max_concurrent: 3, image: {job_duration: {uniform: {low: 5s, high: 9s}}}")
+    )
     most, alive = 0, 0
     while world.env.now < 60 * S:
         world.env.run(until=world.env.now + S // 10)
@@ -70,7 +72,7 @@ def test_work_in_rounds_takes_as_long_as_the_rounds() -> None:
     """12 tasks of 10 s, 4 at once: three rounds, and between two of them the report, the schedule and the start."""
     scenario = job(
         0,
-        "max_concurrent: 4, image: {run: 10s}",
+        "max_concurrent: 4, image: {job_duration: 10s}",
         "operations: [{at: 1s, scale: {job: 12}}]",
         workers=6,
     )
@@ -81,7 +83,7 @@ def test_work_in_rounds_takes_as_long_as_the_rounds() -> None:
 
 def test_what_fails_is_restarted_after_the_delay_and_counts_once() -> None:
     kill = "faults: [{at: 1s, kill_task: job.2}]"
-    world = ran(job(3, "restart_policy: {delay: 4s}, image: {run: 40s}", kill))
+    world = ran(job(3, "restart_policy: {delay: 4s}, image: {job_duration: 40s}", kill))
     assert states(world)[State.COMPLETE] == 3
     assert states(world)[State.FAILED] == 1
     (began,) = times(world, "running")
@@ -96,7 +98,9 @@ def test_what_fails_is_restarted_after_the_delay_and_counts_once() -> None:
 )
 def test_the_restart_policy_bounds_what_is_restarted(policy: str, again: int) -> None:
     kills = ", ".join(f"{{at: {at}s, kill_task: job.1}}" for at in (1, 8, 15, 22))
-    world = ran(job(1, f"restart_policy: {{{policy}}}, image: {{run: 60s}}", f"faults: [{kills}]"))
+    world = ran(
+        job(1, f"restart_policy: {{{policy}}}, image: {{job_duration: 60s}}", f"faults: [{kills}]")
+    )
     assert len(times(world, "running")) == again
     assert len(times(world, "job completed")) == (again == 4)
 
@@ -104,7 +108,7 @@ def test_the_restart_policy_bounds_what_is_restarted(policy: str, again: int) ->
 def test_tasks_on_a_dead_node_are_not_moved_and_fail_when_it_is_back() -> None:
     """The orchestrator of jobs hears of tasks, not of nodes."""
     hit = "faults: [{at: 1s, crash: worker-1, for: 60s}]"
-    spec = "placement: {constraints: [node.role == worker]}, image: {run: 50s}"
+    spec = "placement: {constraints: [node.role == worker]}, image: {job_duration: 50s}"
     world = ran(job(4, spec, hit, duration="250s"), until=88)
     assert states(world) == {State.COMPLETE: 2, State.RUNNING: 2}
     assert times(world, "running") == []
@@ -116,14 +120,14 @@ def test_tasks_on_a_dead_node_are_not_moved_and_fail_when_it_is_back() -> None:
 
 
 def test_a_drained_node_goes_on_with_its_job() -> None:
-    world = ran(job(4, "image: {run: 40s}", "operations: [{at: 1s, drain: worker-1}]"))
+    world = ran(job(4, "image: {job_duration: 40s}", "operations: [{at: 1s, drain: worker-1}]"))
     assert states(world) == {State.COMPLETE: 4}
     assert times(world, "running") == []
 
 
 def test_an_update_runs_it_once_more() -> None:
-    acts = "operations: [{at: 5s, update: {job: {image: {name: two, run: 20s}}}}]"
-    world = ran(job(3, "image: {run: 60s, stop: 1s}", acts))
+    acts = "operations: [{at: 5s, update: {job: {image: {name: two, job_duration: 20s}}}}]"
+    world = ran(job(3, "image: {job_duration: 60s, shutdown_time: 1s}", acts))
     found = Counter((task.version, task.state) for task in world.services["job"].tasks)
     assert found[1, State.COMPLETE] == 3
     assert found[0, State.COMPLETE] == 0
@@ -132,7 +136,13 @@ def test_an_update_runs_it_once_more() -> None:
 
 def test_a_task_that_fails_as_the_job_begins_anew_is_not_restarted() -> None:
     """The managers know of its end, and have not yet decided about it, when the update comes."""
-    world = swarm(job(3, "image: {run: 60s, stop: 1s}", "faults: [{at: 1s, kill_task: job.2}]"))
+    world = swarm(
+        job(
+            3,
+            "image: {job_duration: 60s, shutdown_time: 1s}",
+            "faults: [{at: 1s, kill_task: job.2}]",
+        )
+    )
     service = world.services["job"]
     while not states(world)[State.FAILED]:
         world.env.step()
@@ -146,7 +156,7 @@ def test_a_task_that_fails_as_the_job_begins_anew_is_not_restarted() -> None:
 
 
 def test_a_global_job_runs_once_on_each_node() -> None:
-    spec = "services: {job: {mode: global-job, image: {run: 25s}}}\n"
+    spec = "services: {job: {mode: global-job, image: {job_duration: 25s}}}\n"
     acts = "operations: [{at: 8s, drain: worker-2}, {at: 60s, activate: worker-2}]"
     world = ran(text(spec + acts, workers=3, duration="120s"))
     tasks = [task for task in world.services["job"].tasks if task.state == State.COMPLETE]
@@ -158,7 +168,7 @@ def test_a_global_job_runs_once_on_each_node() -> None:
 def test_a_service_whose_tasks_end_is_started_again() -> None:
     """The same image as a plain service: with any it begins anew after each success, with on-failure it ends."""
     for condition, rounds in (("any", 6), ("on-failure", 0)):
-        spec = f"services: {{web: {{image: {{run: 15s}}, restart_policy: {{delay: 5s, condition: {condition}}}}}}}\n"
+        spec = f"services: {{web: {{image: {{job_duration: 15s}}, restart_policy: {{delay: 5s, condition: {condition}}}}}}}\n"
         world = ran(text(spec, duration="120s"))
         assert len(times(world, "running")) == rounds
         assert len(times(world, "complete")) == max(1, rounds)
@@ -166,9 +176,9 @@ def test_a_service_whose_tasks_end_is_started_again() -> None:
 
 def test_the_run_time_is_drawn_for_each_task() -> None:
     """Exponential with mean 10 s: of 40 x 10 tasks the mean lies within four standard errors of 0.5 s."""
-    scenario = job(10, "image: {run: {exponential: {mean: 10s}}}", duration="100s").replace(
-        "warmup: 20s", "warmup: 0s"
-    )
+    scenario = job(
+        10, "image: {job_duration: {exponential: {mean: 10s}}}", duration="100s"
+    ).replace("warmup: 20s", "warmup: 0s")
     ends = [
         float(str(row["t_s"]))
         for found in records(scenario, 40)
@@ -183,10 +193,10 @@ def test_the_run_time_is_drawn_for_each_task() -> None:
 def test_clients_feel_tasks_that_end(tmp_path: Path) -> None:
     """Nothing fails and nobody changes anything, yet the swarm has work: each of two tasks ends after 8 s and comes back
     5 s later. While both are away, connections find no back end."""
-    spec = "image: {name: web, run: 8s}, restart_policy: {delay: 5s}, work"
+    spec = "image: {name: web, job_duration: 8s}, restart_policy: {delay: 5s}, work"
     text = (
         events(duration=25)
-        .replace("image: {name: web, stop: 1s}, work", spec)
+        .replace("image: {name: web, shutdown_time: 1s}, work", spec)
         .replace("replicas: 8", "replicas: 2")
     )
     wrong = np.array(failed(record(text, tmp_path).workloads["users"].log))

@@ -23,9 +23,9 @@ outside: {rtt: 1ms, clients: 20}
 networks: {net: {}}
 services:
   web: {networks: [net], ports: ["8080:80"], placement: {constraints: [node.role == worker]}, work: {cpu: 4ms, workers: 16}}
-  job: {mode: replicated-job, replicas: 0, placement: {constraints: [node.role == worker]}, image: {run: 5s}, work: {busy: 1}}
+  job: {mode: replicated-job, replicas: 0, placement: {constraints: [node.role == worker]}, image: {job_duration: 5s}, work: {background_threads: 1}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 40/s}, connection: {pool: 20}}
+  users: {from: outside, to: "web:8080", rate: {poisson: 40/s}, connection: {pool: 20}}
 operations: [{at: 4s, scale: {job: 1}}]
 """
 
@@ -52,7 +52,10 @@ def test_requests_take_longer_while_a_job_computes(tmp_path: Path) -> None:
 
 
 def test_the_flow_engine_does_not_run_it_within_a_limit(tmp_path: Path) -> None:
-    limited = TEXT.replace("work: {busy: 1}", "work: {busy: 1}, resources: {limits: {cpus: 0.5}}")
+    limited = TEXT.replace(
+        "work: {background_threads: 1}",
+        "work: {background_threads: 1}, resources: {limits: {cpus: 0.5}}",
+    )
     scenario = scenario_from(limited, tmp_path)
     with pytest.raises(
         EngineError, match="the threads of job that always compute within a processor limit"

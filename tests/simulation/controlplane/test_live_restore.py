@@ -13,9 +13,7 @@ from tests.helpers import S
 from tests.simulation.controlplane.swarms import swarm, text
 from tests.simulation.controlplane.test_loaded import events, failed, record
 
-SERVICES = (
-    "networks: {shop: {}}\nservices: {web: {replicas: 8, networks: [shop], image: {stop: 1s}}}\n"
-)
+SERVICES = "networks: {shop: {}}\nservices: {web: {replicas: 8, networks: [shop], image: {shutdown_time: 1s}}}\n"
 
 
 def world(faults: str, live: bool, services: str = SERVICES, duration: str = "120s") -> Swarm:
@@ -67,7 +65,7 @@ def test_after_a_long_absence_what_was_replaced_is_stopped() -> None:
 
 @pytest.mark.parametrize("live", [True, False])
 def test_a_task_that_ends_meanwhile_is_told_as_what_it_was(live: bool) -> None:
-    job = "services: {job: {mode: replicated-job, replicas: 5, image: {run: 30s}}}\n"
+    job = "services: {job: {mode: replicated-job, replicas: 5, image: {job_duration: 30s}}}\n"
     found = world("{at: 1s, kill_daemon: worker-1, for: 12s}", live, job)
     found.env.run(until=60 * S)
     assert found.jobs.done(found.services["job"]) == 5
@@ -102,9 +100,9 @@ def test_a_container_outside_any_service_lives_or_dies_with_it(live: bool, tmp_p
 duration: 10s
 warmup: 1s
 nodes: {w: {count: 2, role: manager, cores: 4}}
-outside: {entry: {nodes: [w-1], check: none}}
+outside: {load_balancer: {nodes: [w-1], healthcheck: none}}
 containers: {site: {node: w-1, ports: ["8080:80"], work: {cpu: 100us}}}
-load: {users: {from: outside, to: "site:8080", arrivals: {constant: 50/s}, timeout: 500ms, connection: new}}
+load: {users: {from: outside, to: "site:8080", rate: {constant: 50/s}, timeout: 500ms, connection: new}}
 faults: [{at: 2s, kill_daemon: w-1, for: 3s}]
 """
     if live:

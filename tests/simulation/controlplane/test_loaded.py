@@ -29,10 +29,10 @@ warmup: 1s
 nodes:
   m: {role: manager, count: 1, cores: 4}
   w: {count: 4, cores: 4, labels: {rack: [a, b]}}
-outside: {entry: {nodes: [m-1], check: none}}
+outside: {load_balancer: {nodes: [m-1], healthcheck: none}}
 networks: {shop: {}, more: {}}
-services: {web: {replicas: 8, networks: [shop], ports: ['8080:80'], image: {name: web, stop: 1s}, work: {cpu: 100us}, placement: {constraints: [node.role == worker]}}}
-load: {users: {from: outside, to: 'web:8080', arrivals: {constant: 50/s}, timeout: 500ms, connection: new}}
+services: {web: {replicas: 8, networks: [shop], ports: ['8080:80'], image: {name: web, shutdown_time: 1s}, work: {cpu: 100us}, placement: {constraints: [node.role == worker]}}}
+load: {users: {from: outside, to: 'web:8080', rate: {constant: 50/s}, timeout: 500ms, connection: new}}
 """
 
 
@@ -89,7 +89,7 @@ nodes: {m: {role: manager, count: 2, cores: 4}, w: {count: 3, cores: 4}}
 networks: {shop: {attachable: true}}
 services: {web: {replicas: 3, networks: [shop], placement: {constraints: [node.role == worker]}}}
 containers: {a: {node: m-1, networks: [shop]}}
-load: {users: {from: a, to: web, arrivals: {constant: 20/s}, connection: {pool: 6}}}
+load: {users: {from: a, to: web, rate: {constant: 20/s}, connection: {pool: 6}}}
 faults: [{at: 5s, crash: w-2}]
 """
 
@@ -132,7 +132,7 @@ def test_a_killed_task_refuses_until_its_row_is_gone_and_its_replacement_serves(
 def test_a_node_whose_cable_returns_soon_serves_again_and_nothing_is_moved(tmp_path: Path) -> None:
     """Gossip drops its rows at the earliest 4 s after the cut, heartbeats are missed after 9 s: a cut of 8 s is not
     seen by the managers. Within 2 s of its end the nodes are joined again and its rows are back, on an engine that remembers them."""
-    text = events("{at: 2s, cut: w-2, for: 8s}") + "\nswarm: {engine: next}\n"
+    text = events("{at: 2s, link_down: w-2, for: 8s}") + "\nswarm: {engine: next}\n"
     found = record(text, tmp_path)
     assert found.failovers[0]["node_down_s"] is None
     assert not [r for r in found.timeline if r["what"] == "running"]
@@ -206,7 +206,7 @@ def test_a_container_that_the_outside_asks_joins_and_leaves_a_network(tmp_path: 
     text += "containers: {box: {node: m-1, networks: [br, shop], ports: ['9090:80'], work: {cpu: 100us}}}\n"
     text = text.replace(
         "load: {",
-        "load: {door: {from: outside, to: 'box:9090', arrivals: {constant: 50/s}, timeout: 500ms, connection: new}, ",
+        "load: {door: {from: outside, to: 'box:9090', rate: {constant: 50/s}, timeout: 500ms, connection: new}, ",
     )
     found = record(text, tmp_path).workloads
     assert failed(found["door"].log) == []
@@ -238,7 +238,7 @@ def test_an_update_attaches_a_service_to_a_second_network(tmp_path: Path) -> Non
 def test_an_update_fails_requests_only_if_its_last_task_stops_first(
     order: str, replicas: int, tmp_path: Path
 ) -> None:
-    act = f"{{at: 2s, update: {{web: {{image: {{name: two, stop: 1s}}, update_config: {{order: {order}, delay: 1s}}}}}}}}"
+    act = f"{{at: 2s, update: {{web: {{image: {{name: two, shutdown_time: 1s}}, update_config: {{order: {order}, delay: 1s}}}}}}}}"
     text = events(operations=act, duration=40).replace("replicas: 8", f"replicas: {replicas}")
     found = record(text, tmp_path)
     wrong = failed(found.workloads["users"].log)
@@ -252,7 +252,7 @@ def test_an_update_fails_requests_only_if_its_last_task_stops_first(
 
 def test_a_health_check_holds_new_tasks_back(tmp_path: Path) -> None:
     """With start-first and a check every 4 s, each of two replicas takes its 4 s before it is sent anything."""
-    act = "{at: 2s, update: {web: {image: {name: two, stop: 1s}, healthcheck: {interval: 4s}}}}"
+    act = "{at: 2s, update: {web: {image: {name: two, shutdown_time: 1s}, healthcheck: {interval: 4s}}}}"
     text = events(operations=act, duration=40).replace(
         "replicas: 8", "replicas: 2, update_config: {order: start-first}"
     )
@@ -276,7 +276,7 @@ def test_a_partition_is_felt_until_rows_are_dropped_and_heals(tmp_path: Path) ->
 
 def checked(faults: str, folder: Path, until: int = 40) -> list[tuple[What, str, float]]:
     text = events(faults, duration=until).replace(
-        "nodes: [m-1], check: none", "check: {every: 2s, failures: 3, timeout: 1s}"
+        "nodes: [m-1], healthcheck: none", "healthcheck: {interval: 2s, failures: 3, timeout: 1s}"
     )
     scenario = scenario_from(text, folder)
     model = build_model(scenario)
@@ -291,13 +291,13 @@ def test_the_entry_leaves_a_node_out_after_its_failed_checks_and_takes_it_back(
 ) -> None:
     # Checks are at 5 s (at the crash, -1 s + 3 x 2 s), 7 s and 9 s; the last is told at 10 s.
     assert checked("{at: 5s, crash: w-2}", tmp_path) == [(What.ENTRY_OUT, "w-2", 10.0)]
-    out, back = checked("{at: 5s, cut: w-2, for: 8s}", tmp_path)
+    out, back = checked("{at: 5s, link_down: w-2, for: 8s}", tmp_path)
     # The cable is back at 13 s, and so is the check of that time; the answer takes a round trip (40 ms).
     assert out == (What.ENTRY_OUT, "w-2", 10.0)
     assert back[:2] == (What.ENTRY_IN, "w-2")
     assert back[2] == pytest.approx(13.0, abs=0.1)
     # Two failed checks are not enough.
-    assert checked("{at: 5s, cut: w-2, for: 3s}", tmp_path) == []
+    assert checked("{at: 5s, link_down: w-2, for: 3s}", tmp_path) == []
     # Dark for less than a period each time: never three in a row.
     assert checked("{at: 5s, flap: w-2, period: 3s, times: 4}", tmp_path) == []
     # A dead daemon's node goes on forwarding.
@@ -305,7 +305,7 @@ def test_the_entry_leaves_a_node_out_after_its_failed_checks_and_takes_it_back(
 
 
 def test_when_the_only_entry_fails_everything_does(tmp_path: Path) -> None:
-    found = log(events("{at: 5s, cut: m-1, for: 4s}"), tmp_path)
+    found = log(events("{at: 5s, link_down: m-1, for: 4s}"), tmp_path)
     start = found.start_ps / S
     during = (start > 5) & (
         start < 8.4
@@ -318,14 +318,14 @@ JOINING = """netsim: 1
 duration: 20s
 warmup: 1s
 nodes: {m: {role: manager, count: 3, cores: 4}}
-outside: {entry: {nodes: [m-1], check: none}}
+outside: {load_balancer: {nodes: [m-1], healthcheck: none}}
 networks: {shop: {attachable: true}}
 services:
   web:
     {mode: global, networks: [shop], ports: ['8080:80'], work: {cpu: 100us},
      calls: [{to: box, connection: new, timeout: 300ms}]}
 containers: {box: {node: m-1, networks: [NETWORKS], work: {cpu: 100us}}}
-load: {users: {from: outside, to: 'web:8080', arrivals: {constant: 60/s}, connection: new, timeout: 900ms}}
+load: {users: {from: outside, to: 'web:8080', rate: {constant: 60/s}, connection: new, timeout: 900ms}}
 operations: [OPERATIONS]
 """
 
@@ -388,8 +388,8 @@ services:
   web: {replicas: 2, networks: [shop], work: {cpu: 100us}, placement: {constraints: [node.role == worker]}}
   src: {replicas: 3, networks: [shop], restart_policy: {delay: 1s}, update_config: {order: start-first}, placement: {constraints: [node.role == manager]}}
 load:
-  sent: {from: src, to: web, arrivals: {constant: 60/s}, connection: new, timeout: 500ms}
-  kept: {from: src, to: web, users: 6, think: 100ms, timeout: 500ms}
+  sent: {from: src, to: web, rate: {constant: 60/s}, connection: new, timeout: 500ms}
+  kept: {from: src, to: web, users: 6, think_time: 100ms, timeout: 500ms}
 """
 
 
@@ -419,7 +419,7 @@ def test_an_update_of_the_senders_leaves_the_load_as_it_is(tmp_path: Path) -> No
 def scaled_senders(tmp_path: Path, events: str) -> RunRecord:
     """Senders that end 100 ms after SIGTERM."""
     text = (
-        SENDING.replace("src: {replicas: 3,", "src: {replicas: 3, image: {stop: 100ms},")
+        SENDING.replace("src: {replicas: 3,", "src: {replicas: 3, image: {shutdown_time: 100ms},")
         + events
         + "\n"
     )
@@ -477,7 +477,7 @@ def test_a_slot_that_scaling_takes_away_while_its_task_is_dead_leaves_its_share(
 
 def test_a_process_of_a_node_sends_again_when_the_node_is_up_again(tmp_path: Path) -> None:
     text = SENDING[: SENDING.index("load:")].replace("12s", "45s") + (
-        "load: {sent: {from: w-1, to: 'web:8080', arrivals: {constant: 20/s}, timeout: 500ms}}\n"
+        "load: {sent: {from: w-1, to: 'web:8080', rate: {constant: 20/s}, timeout: 500ms}}\n"
         "faults: [{at: 5s, crash: w-1, for: 2s}]\n"
     )
     text = text.replace(
@@ -497,8 +497,8 @@ duration: 14s
 nodes: {m: {role: manager, cores: 2}, w: {count: 2, cores: 2}}
 networks: {shop: {}}
 services:
-  db: {replicas: 1, networks: [shop], ports: [{published: 9090, target: 90, mode: host}], image: {stop: 100ms}, restart_policy: {delay: 2s}, placement: {constraints: [node.hostname == w-1]}}
-load: {own: {from: w-1, to: 'localhost:9090', arrivals: {constant: 50/s}, timeout: 500ms, connection: CONNECTION}}
+  db: {replicas: 1, networks: [shop], ports: [{published: 9090, target: 90, mode: host}], image: {shutdown_time: 100ms}, restart_policy: {delay: 2s}, placement: {constraints: [node.hostname == w-1]}}
+load: {own: {from: w-1, to: 'localhost:9090', rate: {constant: 50/s}, timeout: 500ms, connection: CONNECTION}}
 """
 
 

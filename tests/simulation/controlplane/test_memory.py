@@ -109,10 +109,10 @@ services:
     replicas: 2
     networks: [app]
     ports: ["80:80"]
-    memory: {base: 100M, request: 2M}
-    work: {wait: 500ms}
+    memory: {base: 100M, per_request: 2M}
+    work: {io_wait: 500ms}
     resources: {limits: {memory: LIMIT}}
-load: {users: {from: outside, to: "web:80", arrivals: {poisson: [[0s, 50/s], [10s, 50/s], [10.1s, 400/s], [16s, 400/s]]}, timeout: 5s}}
+load: {users: {from: outside, to: "web:80", rate: {poisson: [[0s, 50/s], [10s, 50/s], [10.1s, 400/s], [16s, 400/s]]}, timeout: 5s}}
 """
 
 

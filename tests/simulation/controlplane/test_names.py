@@ -28,26 +28,26 @@ warmup: 1s
 nodes: {m: {role: manager, cores: 4}, w: {count: 4, cores: 4}}
 networks: {shop: {attachable: true}}
 services:
-  rr: {replicas: 8, endpoint_mode: dnsrr, networks: [shop], image: {name: rr, stop: 1s}, work: {cpu: 100us}, placement: {constraints: [node.role == worker]}}
-  vip: {replicas: 4, networks: [shop], image: {name: vip, stop: 1s}, work: {cpu: 100us}, placement: {constraints: [node.role == worker]}}
+  rr: {replicas: 8, endpoint_mode: dnsrr, networks: [shop], image: {name: rr, shutdown_time: 1s}, work: {cpu: 100us}, placement: {constraints: [node.role == worker]}}
+  vip: {replicas: 4, networks: [shop], image: {name: vip, shutdown_time: 1s}, work: {cpu: 100us}, placement: {constraints: [node.role == worker]}}
 containers: {a: {node: m-1, networks: [shop]}, b: {node: m-1, networks: [shop]}}
 load:
-  asks: {from: a, to: rr, arrivals: {constant: RATE/s}, timeout: 500ms, connection: new}
-  keeps: {from: b, to: rr, arrivals: {constant: RATE/s}, timeout: 500ms, connection: new, dns: {cache: true}}
-  tasks: {from: a, to: tasks.vip, arrivals: {constant: RATE/s}, timeout: 500ms, connection: new}
-  named: {from: b, to: vip, arrivals: {constant: RATE/s}, timeout: 500ms, connection: new}
+  asks: {from: a, to: rr, rate: {constant: RATE/s}, timeout: 500ms, connection: new}
+  keeps: {from: b, to: rr, rate: {constant: RATE/s}, timeout: 500ms, connection: new, dns: {cache: true}}
+  tasks: {from: a, to: tasks.vip, rate: {constant: RATE/s}, timeout: 500ms, connection: new}
+  named: {from: b, to: vip, rate: {constant: RATE/s}, timeout: 500ms, connection: new}
 """
 PORTS = """netsim: 1
 duration: 30s
 warmup: 1s
 nodes: {m: {role: manager, cores: 4}, w: {count: 4, cores: 4}}
-outside: {rtt: 1ms, entry: {nodes: [w-1, w-2, w-3, w-4], check: CHECK}}
+outside: {rtt: 1ms, load_balancer: {nodes: [w-1, w-2, w-3, w-4], check: CHECK}}
 networks: {shop: {}}
 services:
-  web: {replicas: REPLICAS, networks: [shop], ports: [{published: 8080, target: 80, mode: host}], image: {name: web, stop: 1s}, work: {cpu: 100us}, placement: {constraints: [node.role == worker]}}
-load: {users: {from: outside, to: 'web:8080', arrivals: {constant: RATE/s}, timeout: 500ms, connection: new}}
+  web: {replicas: REPLICAS, networks: [shop], ports: [{published: 8080, target: 80, mode: host}], image: {name: web, shutdown_time: 1s}, work: {cpu: 100us}, placement: {constraints: [node.role == worker]}}
+load: {users: {from: outside, to: 'web:8080', rate: {constant: RATE/s}, timeout: 500ms, connection: new}}
 """
-EVERY_2_S = "{every: 2s, failures: 3, timeout: 1s}"
+EVERY_2_S = "{interval: 2s, failures: 3, timeout: 1s}"
 
 
 def record(text: str, folder: Path, rate: int = 50, seed: int = 3) -> RunRecord:
@@ -160,14 +160,14 @@ def test_a_lookup_costs_what_its_records_cost_at_that_time(tmp_path: Path) -> No
 ASKED = """netsim: 1
 duration: 40s
 warmup: 2s
-replications: 2
+runs: 2
 nodes: {m: {role: manager, cores: 4}, w: {count: 4, cores: 4}}
 networks: {shop: {}}
 services:
   web: {replicas: 4, networks: [shop], ports: ["8080:80"], placement: {constraints: [node.role == manager]}, work: {cpu: 1ms}, calls: [{to: rr, timeout: 500ms}, {to: tasks.vip, timeout: 500ms}]}
   rr: {replicas: 8, endpoint_mode: dnsrr, networks: [shop], placement: {constraints: [node.role == worker]}, work: {cpu: 2ms}}
   vip: {replicas: 4, networks: [shop], placement: {constraints: [node.role == worker]}, work: {cpu: 2ms}}
-load: {users: {from: outside, to: "web:8080", arrivals: {poisson: 100/s}, connection: new, timeout: 2s}}
+load: {users: {from: outside, to: "web:8080", rate: {poisson: 100/s}, connection: new, timeout: 2s}}
 faults: [{at: 10s, crash: w-2}]
 """
 
@@ -252,7 +252,7 @@ def test_the_entrys_checks_of_a_port() -> None:
         away=[(30 * S, 31 * S), (40 * S, 10**9 * S)],
         listed=True,
     )
-    check = Check.model_validate({"every": "2s", "failures": 3, "timeout": "1s"})
+    check = Check.model_validate({"interval": "2s", "failures": 3, "timeout": "1s"})
     told = list(verdicts(place, check, S // 1000, 0, 60 * S))
     # Refusals come back after a round trip (checks at 10, 12, 14 s), silence after the time-out (40, 42, 44 s).
     assert told == [(14 * S + S // 1000, False), (20 * S + S // 1000, True), (45 * S, False)]

@@ -30,8 +30,8 @@ hypervisors: {lab: {cores: 2, nodes: [manager-1, worker-1, worker-2, worker-3]}}
 networks: {net: {}}
 services:
   asker: {mode: global, networks: [net]}
-  rr: {replicas: 8, networks: [net], endpoint_mode: dnsrr, image: {name: bb, stop: 25ms}, restart_policy: {condition: none}}
-  vip: {replicas: 4, networks: [net], image: {name: bb, stop: 25ms}, restart_policy: {condition: none}}
+  rr: {replicas: 8, networks: [net], endpoint_mode: dnsrr, image: {name: bb, shutdown_time: 25ms}, restart_policy: {condition: none}}
+  vip: {replicas: 4, networks: [net], image: {name: bb, shutdown_time: 25ms}, restart_policy: {condition: none}}
 """
 
 
@@ -65,7 +65,7 @@ def rows(change: Change) -> list[float]:
 
 @pytest.mark.slow
 def test_a_cut_off_nodes_addresses_go_with_its_burial() -> None:
-    event = "faults: [{at: 1s, cut: worker-3, for: 30s}]\n"
+    event = "faults: [{at: 1s, link_down: worker-3, for: 30s}]\n"
     first, last = [], []
     for journal in changes(event, "20s", COUNT):
         times = [x - 1 for c in journal if c.what == What.BACKEND_REMOVE for x in rows(c) if x < 16]

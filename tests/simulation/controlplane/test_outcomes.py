@@ -12,7 +12,7 @@ from tests.simulation.controlplane.swarms import records
 HEAD = (
     "netsim: 1\nduration: {duration}\nwarmup: 1s\nnetworks: {{shop: {{subnet: 10.5.0.0/{mask}}}}}\n"
 )
-QUICK = "image: {stop: 100ms}, restart_policy: {delay: 100ms}"
+QUICK = "image: {shutdown_time: 100ms}, restart_policy: {delay: 100ms}"
 
 
 def outcomes(text: str, duration: str = "60s", mask: int = 24) -> list[RecoveryOutcome]:
@@ -49,10 +49,10 @@ services:
   api:
     replicas: 2
     networks: [shop]
-    image: {name: "api:1", start: 8s, stop: 100ms}
+    image: {name: "api:1", startup_time: 8s, shutdown_time: 100ms}
     healthcheck: {interval: 1s, retries: 3}
     restart_policy: {delay: 1s}
-operations: [{at: 5s, update: {api: {image: {name: "api:2", start: 8s, stop: 100ms}}}}]
+operations: [{at: 5s, update: {api: {image: {name: "api:2", startup_time: 8s, shutdown_time: 100ms}}}}]
 """
 PORT = """
 nodes: {manager: {role: manager, cores: 2}, worker: {count: 2, cores: 4}}
@@ -81,8 +81,8 @@ faults: [{at: 5s, kill_task: api.1}]
 """
 NO_REGISTRY = """
 nodes: {manager: {role: manager, cores: 4}, worker: {cores: 4}}
-services: {api: {networks: [shop], image: {name: "api:1", stop: 100ms}, restart_policy: {delay: 1s}}}
-operations: [{at: 6s, update: {api: {image: {name: "api:2", size: 1MB, stop: 100ms}}}}]
+services: {api: {networks: [shop], image: {name: "api:1", shutdown_time: 100ms}, restart_policy: {delay: 1s}}}
+operations: [{at: 6s, update: {api: {image: {name: "api:2", size: 1MB, shutdown_time: 100ms}}}}]
 faults: [{at: 5s, registry_down: true}]
 """
 
@@ -227,13 +227,13 @@ faults: [{{at: 5s, {fault}}}]
 
 
 def test_a_node_that_is_back_before_anybody_missed_it_has_recovered() -> None:
-    (found,) = outcomes(FAULTS.format(fault="cut: worker-1, for: 2s"), duration="30s")
+    (found,) = outcomes(FAULTS.format(fault="link_down: worker-1, for: 2s"), duration="30s")
     assert (found.state, found.cause, found.missed) == ("recovered", None, frozenset())
 
 
 def test_what_a_later_event_leaves_open_is_not_the_earlier_ones() -> None:
     """Nobody had missed the node as an update began, which is under way as the run ends."""
-    text = FAULTS.format(fault="cut: worker-1, for: 2s")
+    text = FAULTS.format(fault="link_down: worker-1, for: 2s")
     first, second = outcomes(
         text + "operations: [{at: 10s, update: {web: {image: two}}}]\n", duration="20s"
     )
@@ -277,7 +277,7 @@ def test_a_task_that_waits_for_the_one_before_it_is_not_stuck() -> None:
 
 def test_a_job_waits_for_its_node() -> None:
     job = FAULTS.format(fault="crash: worker-1").replace(
-        "web: {", "job: {mode: replicated-job, image: {run: 60s}, "
+        "web: {", "job: {mode: replicated-job, image: {job_duration: 60s}, "
     )
     (found,) = outcomes(job, duration="30s")
     assert found.state == "not_recovered"
@@ -311,10 +311,10 @@ services:
   api:
     replicas: 2
     networks: [app]
-    image: {name: "api:1", stop: 1s}
+    image: {name: "api:1", shutdown_time: 1s}
     healthcheck: {interval: 1s, retries: 3}
     update_config: {failure_action: rollback}
-operations: [{at: 2s, update: {api: {image: {name: "api:2", start: 40s, stop: 1s}}}}]
+operations: [{at: 2s, update: {api: {image: {name: "api:2", startup_time: 40s, shutdown_time: 1s}}}}]
 """
     timeline = netsim.run(loads(text), runs=1).data["timeline"]
     assert "update failed, rolls back" in {line["what"] for line in timeline}
@@ -328,7 +328,7 @@ def test_under_load_the_requests_are_counted_that_it_cost() -> None:
     text = PINNED.replace(
         "services: {db: {", 'services: {db: {ports: ["80:80"], work: {cpu: 100us}, '
     ).replace("5s", "4s")
-    text += 'load: {users: {from: outside, to: "db:80", arrivals: {constant: 100/s}, connection: new, timeout: 1s}}\n'
+    text += 'load: {users: {from: outside, to: "db:80", rate: {constant: 100/s}, connection: new, timeout: 1s}}\n'
     result = netsim.run(loads(HEAD.format(duration="10s", mask=24) + text), runs=2)
     (row,) = result.to_dict()["failovers"]
     assert row["outcome"] is None

@@ -135,13 +135,13 @@ nodes:
   w: {count: 3, cores: 4}
   edge: {cores: 4, nic: {rate: RATE}, labels: {place: edge}}
 fabric: {buffer: 12MiB}
-outside: {entry: {nodes: [m-1], check: none}}
+outside: {load_balancer: {nodes: [m-1], healthcheck: none}}
 networks: {shop: {}}
 services:
   web: {replicas: 4, networks: [shop], ports: ['8080:80'], work: {cpu: 100us}}
   store: {networks: [shop], ports: ['9000:90'], placement: {constraints: [node.labels.place == edge]}, work: {cpu: 100us}}
 load:
-  users: {from: outside, to: 'web:8080', arrivals: {constant: 20/s}, timeout: 500ms, connection: new}
+  users: {from: outside, to: 'web:8080', rate: {constant: 20/s}, timeout: 500ms, connection: new}
 """
 UPLOAD = "  up: {from: outside, to: 'store:9000', bulk: 20GiB, flows: 16}\n"
 FAULT = "faults: [{at: 40s, kill_task: web.1}]\n"
@@ -222,11 +222,11 @@ PULL = """netsim: 1
 duration: 40s
 warmup: 1s
 nodes: {m: {role: manager, cores: 4}, w: {cores: 4, nic: {rate: 100Mbit}}}
-outside: {entry: {nodes: [w-1], check: none}, rtt: 2ms}
+outside: {load_balancer: {nodes: [w-1], healthcheck: none}, rtt: 2ms}
 networks: {shop: {}}
 services:
   web: {networks: [shop], ports: ['8080:80'], work: {cpu: 100us}, placement: {constraints: [node.role == worker]}, update_config: {order: start-first}}
-load: {users: {from: outside, to: 'web:8080', arrivals: {constant: 40/s}, request: SIZE, response: 1KiB, connection: {pool: 10}}}
+load: {users: {from: outside, to: 'web:8080', rate: {constant: 40/s}, request: SIZE, response_size: 1KiB, connection: {pool: 10}}}
 operations: [{at: 5s, update: {web: {image: {name: two, size: 100MB}}}}]
 """
 

@@ -20,7 +20,7 @@ services:
 """
 NODES = ["manager-1", "manager-2", "manager-3", "worker-1", "worker-2", "worker-3", "leader"]
 FAULT = st.tuples(
-    st.sampled_from(["crash", "cut", "kill_daemon", "flap", "reboot"]),
+    st.sampled_from(["crash", "link_down", "kill_daemon", "flap", "reboot"]),
     st.sampled_from(NODES),
     st.integers(1, 25),
     st.integers(1, 30),
@@ -90,7 +90,7 @@ def test_a_job_completes_each_of_its_slots_once(
     lines = "".join(
         f"  - {{at: {at}s, {verb}: {node}, for: {lasts}s}}\n" for verb, node, at, lasts in faults
     )
-    spec = "services: {job: {mode: replicated-job, replicas: 12, max_concurrent: 7, image: {run: 20s}}}\n"
+    spec = "services: {job: {mode: replicated-job, replicas: 12, max_concurrent: 7, image: {job_duration: 20s}}}\n"
     scenario = text(f"{spec}faults:\n{lines}", workers=3, duration="300s")
     if live:
         scenario = scenario.replace("cores: 2}", "cores: 2, live_restore: true}")
@@ -139,10 +139,11 @@ def test_the_same_seed_gives_the_same_run_and_another_one_another() -> None:
 @pytest.mark.parametrize("order", ["stop-first", "start-first"])
 def test_an_update_goes_slot_by_slot(order: str) -> None:
     config = f"update_config: {{order: {order}, delay: 3s}}"
-    service = f"services: {{web: {{replicas: 4, image: {{stop: 1s}}, {config}}}}}\n"
+    service = f"services: {{web: {{replicas: 4, image: {{shutdown_time: 1s}}, {config}}}}}\n"
     world = swarm(
         text(
-            service + "operations: [{at: 1s, update: {web: {image: {name: two, stop: 1s}}}}]",
+            service
+            + "operations: [{at: 1s, update: {web: {image: {name: two, shutdown_time: 1s}}}}]",
             duration="90s",
         )
     )

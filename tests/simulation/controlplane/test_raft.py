@@ -8,7 +8,9 @@ import pytest
 from tests.simulation.controlplane.swarms import seen, silent, swarm, text, worlds
 
 S = 10**12
-TWO_OUT = "faults: [{at: 1s, cut: manager-2, for: 40s}, {at: 1s, cut: manager-3, for: 40s}]\n"
+TWO_OUT = (
+    "faults: [{at: 1s, link_down: manager-2, for: 40s}, {at: 1s, link_down: manager-3, for: 40s}]\n"
+)
 BUSY = "services: {web: {replicas: 6}}\noperations: [{at: 20s, scale: {web: 9}}]\n"
 
 
@@ -16,7 +18,7 @@ BUSY = "services: {web: {replicas: 6}}\noperations: [{at: 20s, scale: {web: 9}}]
 def test_nobody_leads_whose_log_is_behind_those_of_a_majority(replication: int) -> None:
     """The election restriction (Ongaro and Ousterhout 2014, 5.4.1), through cuts, deaths and a quorum that comes back."""
     faults = TWO_OUT.replace(
-        "}]", "}, {at: 70s, cut: leader, for: 30s}, {at: 130s, crash: leader, for: 20s}]"
+        "}]", "}, {at: 70s, link_down: leader, for: 30s}, {at: 130s, crash: leader, for: 20s}]"
     )
     world = silent(swarm(text(BUSY + faults, duration="200s"), replication=replication))
     elected = []
@@ -52,7 +54,7 @@ def test_an_entry_that_only_the_old_leader_has_keeps_others_from_leading() -> No
 
 def test_what_was_sent_while_a_cable_was_out_arrives_when_it_is_back() -> None:
     """A node whose own link is down tries every half second, the others at most every 8 s and a fifth."""
-    world = swarm(text("faults: [{at: 1s, cut: manager-3, for: 60s}]\n", duration="120s"))
+    world = swarm(text("faults: [{at: 1s, link_down: manager-3, for: 60s}]\n", duration="120s"))
     links, out = world.raft.links, world.underlay.index["manager-3"]
     got: list[tuple[str, float]] = []
     world.env.run(until=30 * S)
@@ -73,7 +75,7 @@ def test_an_old_leader_makes_the_new_one_step_down() -> None:
     """After a minute's cut it mostly has a newer term, since it campaigned several times; after 5 s nothing has changed."""
     for out_s, least, most in ((60, 6, 10), (5, 0, 0)):
         scenario = text(
-            f"faults: [{{at: 1s, cut: leader, for: {out_s}s}}]\n", duration=f"{out_s + 40}s"
+            f"faults: [{{at: 1s, link_down: leader, for: {out_s}s}}]\n", duration=f"{out_s + 40}s"
         )
         late = [
             seen(world, "leader elected", 1 + out_s) for world in worlds(scenario, 10, gossip=False)

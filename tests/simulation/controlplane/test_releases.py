@@ -62,7 +62,7 @@ def test_a_start_took_as_much_processor_time_on_that_machine_as_is_simulated() -
 def nodes_without_names(engine: str, number: int) -> int:
     """How many lack names of a node whose cable was out for 8 s, 3 s after it is back."""
     world = swarm(
-        on(engine, "faults: [{at: 1s, cut: worker-2, for: 8s}]\n", "13s"), replication=number
+        on(engine, "faults: [{at: 1s, link_down: worker-2, for: 8s}]\n", "13s"), replication=number
     )
     world.env.run(until=12 * S)
     tasks = [task for service in world.services.values() for task in service.tasks]
@@ -133,7 +133,7 @@ def test_a_cut_node_and_a_lost_leader_take_as_long_on_all(engine: str) -> None:
     for number, name in (("down_s", "node_down_s"), ("rows_gone_s", "gossip_removed_s")):
         fits(np.array(real("cut", engine, number)), samples(cut, name, 40), polled_s=0.15)
     leader = text(
-        f"swarm: {{engine: '{engine}'}}\nfaults: [{{at: 1s, cut: leader}}]\n",
+        f"swarm: {{engine: '{engine}'}}\nfaults: [{{at: 1s, link_down: leader}}]\n",
         workers=1,
         duration="60s",
     )

@@ -36,7 +36,7 @@ def test_it_comes_out_as_reported(name: str) -> None:
 def test_an_expectation_on_what_never_ends_fails_and_says_why() -> None:
     """It is not undecided."""
     name = "full-cluster-start-first"
-    text = scenario(name) + "expect: [failover.replaced < 60s]\n"
+    text = scenario(name) + "thresholds: [failover.replaced < 60s]\n"
     result = netsim.run(loads(text), runs=1, advice="none").to_dict()
     (found,) = result["expectations"]
     assert found["status"] == "fail"
@@ -70,7 +70,7 @@ OVERLOADED = """
 netsim: 1
 nodes: {node: {role: manager, cores: 2}}
 networks: {app: {}}
-services: {batch: {replicas: 30, networks: [app], work: {busy: 4}, LIMITS}}
+services: {batch: {replicas: 30, networks: [app], work: {background_threads: 4}, LIMITS}}
 """
 
 

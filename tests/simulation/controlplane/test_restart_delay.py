@@ -9,7 +9,7 @@ from tests.simulation.controlplane.swarms import silent, swarm, text
 
 S = 10**12
 SIX = "services: {web: {replicas: 16}}\nfaults: [CUTS]\n".replace(
-    "CUTS", ", ".join(f"{{at: 1s, cut: worker-{k}}}" for k in range(1, 5))
+    "CUTS", ", ".join(f"{{at: 1s, link_down: worker-{k}}}" for k in range(1, 5))
 )
 
 

@@ -33,7 +33,7 @@ services:
   web: {replicas: 2, networks: [shop], work: {cpu: 100us}, restart_policy: {delay: 100ms}, placement: {constraints: [node.role == worker, node.hostname == w-1]}}
   db: {replicas: 2, networks: [shop], work: {cpu: 100us}, restart_policy: {delay: 100ms}, placement: {constraints: [node.hostname == w-1]}}
 containers: {a: {node: x-1, networks: [shop]}}
-load: {asks: {from: a, to: web, arrivals: {constant: 40/s}, connection: new, timeout: 300ms}}
+load: {asks: {from: a, to: web, rate: {constant: 40/s}, connection: new, timeout: 300ms}}
 """
 
 
@@ -200,7 +200,7 @@ def test_who_keeps_what_dns_said_asks_for_the_address_when_the_row_has_gone() ->
     """And gets to whoever has it now, wherever that is: from 6 s on m-3 knows the new task's row."""
     text = ROWS + (
         "containers: {a: {node: m-3, networks: [shop]}}\n"
-        "load: {kept: {from: a, to: tasks.web, arrivals: {constant: 1/s}, dns: {cache: true}}}\n"
+        "load: {kept: {from: a, to: tasks.web, rate: {constant: 1/s}, dns: {cache: true}}}\n"
     )
     scenario = loads(text.replace("shop: {}", "shop: {attachable: true}"))
     _, changes = story("db", "m-2", (5.5, 5.2, 6), (2, 3, 4))

@@ -24,16 +24,16 @@ TEXT = """netsim: 1
 duration: 40s
 warmup: 1s
 nodes: {m: {role: manager, count: 3, cores: 4}, w: {count: 4, cores: 4, labels: {logs: here}}, k: {cores: 4, profile: lasting.yaml}}
-outside: {rtt: 2ms, entry: {nodes: [w-1, w-2, w-3, w-4], check: {every: 2s, failures: 3, timeout: 1s}}}
+outside: {rtt: 2ms, load_balancer: {nodes: [w-1, w-2, w-3, w-4], healthcheck: {interval: 2s, failures: 3, timeout: 1s}}}
 networks: {shop: {attachable: true}}
 services:
-  logs: {replicas: 4, networks: [shop], image: {name: logs, stop: 1s}, ports: [{published: 514, target: 514, protocol: udp}], work: {cpu: 100us}, placement: {constraints: [node.labels.logs == here]}}
+  logs: {replicas: 4, networks: [shop], image: {name: logs, shutdown_time: 1s}, ports: [{published: 514, target: 514, protocol: udp}], work: {cpu: 100us}, placement: {constraints: [node.labels.logs == here]}}
 containers: {a: {node: m-1, networks: [shop]}, k: {node: k-1, networks: [shop]}}
 load:
-  vip: {from: a, to: logs, arrivals: {constant: 100/s}, datagram: 200B, flows: 20}
-  kept: {from: k, to: logs, arrivals: {constant: 100/s}, datagram: 200B, flows: 20}
-  name: {from: a, to: tasks.logs, arrivals: {constant: 100/s}, datagram: 200B, flows: 20}
-  mesh: {from: outside, to: 'logs:514', arrivals: {constant: 100/s}, datagram: 200B, flows: 20}
+  vip: {from: a, to: logs, rate: {constant: 100/s}, datagram: 200B, flows: 20}
+  kept: {from: k, to: logs, rate: {constant: 100/s}, datagram: 200B, flows: 20}
+  name: {from: a, to: tasks.logs, rate: {constant: 100/s}, datagram: 200B, flows: 20}
+  mesh: {from: outside, to: 'logs:514', rate: {constant: 100/s}, datagram: 200B, flows: 20}
 """
 
 
@@ -122,9 +122,9 @@ def test_a_replaced_task_that_sends_has_a_socket_of_its_own(tmp_path: Path) -> N
     event = "operations: [{at: 2s, update: {logs: {image: two}}}, {at: 3s, update: {web: {image: two}}}]\n"
     text = TEXT.replace("40s", "16s").replace(
         "containers:",
-        "  web: {replicas: 2, networks: [shop], image: {name: web, stop: 100ms}, work: {cpu: 1ms}}\ncontainers:",
+        "  web: {replicas: 2, networks: [shop], image: {name: web, shutdown_time: 100ms}, work: {cpu: 1ms}}\ncontainers:",
     )
-    text += "  sends: {from: web, to: logs, arrivals: {constant: 60/s}, datagram: 200B, flows: 6}\n"
+    text += "  sends: {from: web, to: logs, rate: {constant: 60/s}, datagram: 200B, flows: 6}\n"
     log = record(event, tmp_path, text).workloads["sends"].log
     ended = log.start_ps >= 15 * S
     assert len(log.fate[ended]) == 60  # both tasks send again
@@ -136,9 +136,9 @@ duration: 1s
 warmup: 0s
 nodes: {m: {role: manager, count: 2, cores: 2}}
 networks: {net: {driver: overlay, attachable: true}}
-services: {slow: {networks: [net], work: {cpu: 10ms, wait: 10ms, workers: 2}}}
+services: {slow: {networks: [net], work: {cpu: 10ms, io_wait: 10ms, workers: 2}}}
 containers: {a: {node: m-1, networks: [net]}}
-load: {logs: {from: a, to: slow, arrivals: {constant: 1000/s}, datagram: 100B, flows: 4}}
+load: {logs: {from: a, to: slow, rate: {constant: 1000/s}, datagram: 100B, flows: 4}}
 """
 
 
@@ -169,10 +169,10 @@ def test_what_waits_at_a_task_is_lost_with_it_and_the_books_close(
 
 def test_what_a_dead_task_has_not_sent_is_lost(tmp_path: Path) -> None:
     """Its sockets' queues end with it (reset); what has left them arrives."""
-    text = HELD.replace("cpu: 10ms, wait: 10ms, workers: 2", "cpu: 1us").replace(
+    text = HELD.replace("cpu: 10ms, io_wait: 10ms, workers: 2", "cpu: 1us").replace(
         "from: a, to: slow", "from: slow, to: a"
     )
-    text = text.replace("arrivals: {constant: 1000/s}", "arrivals: {constant: 30000/s}")
+    text = text.replace("rate: {constant: 1000/s}", "rate: {constant: 30000/s}")
     scenario = scenario_from(
         text.replace(
             "networks: [net], work", "networks: [net], resources: {limits: {cpus: 0.05}}, work"

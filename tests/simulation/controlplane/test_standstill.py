@@ -17,7 +17,7 @@ duration: 90s
 warmup: 1s
 networks: {app: {}}
 nodes: {manager: {count: 3, role: manager, cores: 2}, worker: {count: 3, cores: 4}}
-services: {web: {replicas: 6, networks: [app], image: {stop: 1s}, placement: {constraints: [node.role == worker]}}}
+services: {web: {replicas: 6, networks: [app], image: {shutdown_time: 1s}, placement: {constraints: [node.role == worker]}}}
 faults: [{at: 10s, steal: NODE, share: SHARE, for: TIME}]
 """
 
@@ -73,7 +73,7 @@ duration: 60s
 warmup: 1s
 networks: {app: {}}
 nodes: {node: {role: manager, cores: 4}}
-services: {web: {replicas: 3, networks: [app], image: {stop: 1s}}}
+services: {web: {replicas: 3, networks: [app], image: {shutdown_time: 1s}}}
 faults: [{at: 10s, steal: node-1, share: 1, for: TIME}]
 """
 
@@ -94,11 +94,11 @@ def test_a_node_serves_again_when_its_processors_are_free_again(engine: str, sha
 netsim: 1
 duration: 40s
 warmup: 1s
-replications: 1
+runs: 1
 nodes: {node: {role: manager, cores: 4}}
 networks: {app: {}}
 services: {web: {networks: [app], ports: ["8080:80"], work: {cpu: 1ms}}}
-load: {users: {from: outside, to: "web:8080", arrivals: 20/s, timeout: 2s, connection: new}}
+load: {users: {from: outside, to: "web:8080", rate: 20/s, timeout: 2s, connection: new}}
 faults: [{at: 10s, steal: node-1, share: SHARE, for: 5s}]
 """
     result = netsim.run(loads(text.replace("SHARE", share)), engine=engine, advice="none")
@@ -112,10 +112,13 @@ def test_requests_go_elsewhere_when_the_machine_is_taken_for_dead(engine: str) -
     """Gossip drops a node 5 to 9 s after it fell silent; until then a third of 60 a second goes there: 100 to 180, and five standard deviations of
     these. Those that come in by it have managers alone in front of them here. Nothing fails later, when it is back."""
     text = scenario().replace(
-        "image: {stop: 1s}", "ports: ['8080:80'], work: {cpu: 1ms}, image: {stop: 1s}"
+        "image: {shutdown_time: 1s}",
+        "ports: ['8080:80'], work: {cpu: 1ms}, image: {shutdown_time: 1s}",
     )
-    text += "outside: {entry: {nodes: [manager-1, manager-2, manager-3]}}\n"
-    text += 'load: {users: {from: outside, to: "web:8080", arrivals: 60/s, timeout: 2s, connection: new}}\n'
+    text += "outside: {load_balancer: {nodes: [manager-1, manager-2, manager-3]}}\n"
+    text += (
+        'load: {users: {from: outside, to: "web:8080", rate: 60/s, timeout: 2s, connection: new}}\n'
+    )
     result = netsim.run(loads(text), engine=engine, advice="none", runs=1)
     rows = result.timeseries[result.timeseries["t_s"] >= 20]
     assert not rows["failed_per_s"].any()

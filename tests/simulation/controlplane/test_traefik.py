@@ -34,20 +34,18 @@ services:
     replicas: 4
     networks: [web]
     placement: {constraints: [node.role == worker]}
-    image: {name: "app:1", start: 1500ms, stop: 10ms}
-    work: {wait: 2ms}
+    image: {name: "app:1", startup_time: 1500ms, shutdown_time: 10ms}
+    work: {io_wait: 2ms}
 load:
-  users: {from: outside, to: "traefik:80", arrivals: 50/s, timeout: 100s}
+  users: {from: outside, to: "traefik:80", rate: 50/s, timeout: 100s}
 """
-UPDATE = (
-    "operations: [{at: 5s, update: {app: {image: {name: 'app:2', start: 1500ms, stop: 10ms}}}}]"
-)
+UPDATE = "operations: [{at: 5s, update: {app: {image: {name: 'app:2', startup_time: 1500ms, shutdown_time: 10ms}}}}]"
 #: What happens to app, and how it is updated; how long the run is (s); from when to when the last failing request may be sent (s after it); requests lost,
 #: in seconds of the whole load. Rows that were measured on a slow swarm have the ranges of the two rules for a calm one (every 15 s a new
 #: list, and silence), over all times at which lists may be asked for; new tasks run sooner here than the 2 s of the rules, so the ends may be earlier.
 CASES = {
     "killed": ("faults: [{at: 5s, kill_task: random(app)}]", "", 45, (0, 15.3), (0, 3.9)),
-    "cable": ("faults: [{at: 5s, cut: random(app)}]", "", 60, (10.9, 28.4), (2.5, 7.2)),
+    "cable": ("faults: [{at: 5s, link_down: random(app)}]", "", 60, (10.9, 28.4), (2.5, 7.2)),
     "stop-first": (UPDATE, "{order: stop-first}", 60, (13.6, 28.2), (4.1, 8.8)),
     "start-first": (UPDATE, "{order: start-first}", 60, (0, 22.6), (0, 9.4)),
     "stop-first, 10 s apart": (UPDATE, "{order: stop-first, delay: 10s}", 85, (0, 58.4), (0, 11.8)),

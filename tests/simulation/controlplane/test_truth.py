@@ -18,7 +18,7 @@ from tests.simulation.controlplane.swarms import ONE_MACHINE, Lab, samples, text
 
 DATA = Path(__file__).parents[2] / "data" / "swarm"
 COUNT = 100
-CUT = text(ONE_MACHINE + "faults: [{at: 1s, cut: worker-2, for: 21s}]\n", duration="38s")
+CUT = text(ONE_MACHINE + "faults: [{at: 1s, link_down: worker-2, for: 21s}]\n", duration="38s")
 KILL = text(ONE_MACHINE + "faults: [{at: 1s, kill_task: random(web)}]\n", duration="12s")
 DRAIN = text(ONE_MACHINE + "operations: [{at: 1s, drain: worker-2}]\n", duration="22s")
 DAEMON = text(ONE_MACHINE + "faults: [{at: 1s, kill_daemon: worker-2}]\n", duration="30s")
@@ -121,7 +121,7 @@ ONE = text(
 def test_seven_nodes(case: str) -> None:
     """What heartbeats and the restart delay pace does not depend on the number of nodes."""
     scenario = SEVEN.replace(
-        "FAULT", {"cut": "cut: worker-4, for: 21s"}.get(case, "kill_daemon: worker-4")
+        "FAULT", {"cut": "link_down: worker-4, for: 21s"}.get(case, "kill_daemon: worker-4")
     )
     for number, name in (("node_down_s", "node_down_s"), ("replicas_restored_s", "replaced_s")):
         real = measured(case, number, "other-sizes")
@@ -156,5 +156,5 @@ def test_a_lost_leader_against_the_daemons_own_logs() -> None:
     rows = [json.loads(line) for line in (DATA / "leader.jsonl").open()]
     real = np.array([r["leader_elected_s"] for r in rows if "leader_elected_s" in r])
     assert len(real) == 10
-    leader = text("faults: [{at: 1s, cut: leader}]\n", workers=1, duration="60s")
+    leader = text("faults: [{at: 1s, link_down: leader}]\n", workers=1, duration="60s")
     fits(real, samples(leader, "leader_elected_s", COUNT))

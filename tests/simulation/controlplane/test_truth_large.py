@@ -25,13 +25,16 @@ services: {{web: {{replicas: 48, networks: [shop], endpoint_mode: dnsrr, stop_gr
 """
 LOST = [f"worker-{k}" for k in range(5, 11)]
 RACK = text(
-    LAB + f"faults: [{', '.join(f'{{at: 1s, cut: {n}}}' for n in LOST)}]\n",
+    LAB + f"faults: [{', '.join(f'{{at: 1s, link_down: {n}}}' for n in LOST)}]\n",
     workers=21,
     duration="40s",
 )
-LEADER = text(LAB + "faults: [{at: 1s, cut: leader, for: 50s}]\n", workers=21, duration="120s")
+LEADER = text(
+    LAB + "faults: [{at: 1s, link_down: leader, for: 50s}]\n", workers=21, duration="120s"
+)
 QUORUM = text(
-    LAB + "faults: [{at: 1s, cut: manager-2, for: 40s}, {at: 1s, cut: manager-3, for: 40s}]\n",
+    LAB
+    + "faults: [{at: 1s, link_down: manager-2, for: 40s}, {at: 1s, link_down: manager-3, for: 40s}]\n",
     workers=21,
     duration="120s",
 )
@@ -54,7 +57,7 @@ def burials(nodes: int) -> np.ndarray:
     """When each other node took out one whose cable was pulled: a row for each replication, ascending (s)."""
     found = []
     scenario = text(
-        "swarm: {engine: '20.10'}\nfaults: [{at: 1s, cut: worker-1}]", workers=nodes - 3
+        "swarm: {engine: '20.10'}\nfaults: [{at: 1s, link_down: worker-1}]", workers=nodes - 3
     )
     for number in range(FEW):
         world = swarm(scenario, replication=number)

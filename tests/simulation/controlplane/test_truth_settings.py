@@ -29,7 +29,7 @@ def lab(words: str, rest: str, duration: str) -> str:
 
 HEARTBEAT = lab(
     "stop_grace_period: 10s",
-    "swarm: {engine: '20.10', dispatcher_heartbeat: 2s}\nfaults: [{at: 1s, cut: worker-2, for: 30s}]\n",
+    "swarm: {engine: '20.10', dispatcher_heartbeat: 2s}\nfaults: [{at: 1s, link_down: worker-2, for: 30s}]\n",
     "28s",
 )
 KILLED = lab(
@@ -65,7 +65,7 @@ def test_heartbeats_of_two_seconds() -> None:
 def test_a_leader_lost_among_five_managers() -> None:
     found = real("leader", "leader_elected_s")
     assert len(found) == 10
-    scenario = text("faults: [{at: 1s, cut: leader}]\n", managers=5, duration="60s")
+    scenario = text("faults: [{at: 1s, link_down: leader}]\n", managers=5, duration="60s")
     fits(found, samples(scenario, "leader_elected_s", COUNT))
 
 

@@ -29,7 +29,7 @@ outside: {rtt: 1ms, clients: 20}
 networks: {net: {}}
 services:
   web: {networks: [net], ports: ["8080:80"], placement: {constraints: [node.role == worker]}, work: {cpu: {exponential: {mean: 4ms}}, workers: 16}}
-  job: {mode: replicated-job, replicas: 0, placement: {constraints: [node.role == worker]}, image: {run: 8s}, work: {busy: 2}}
+  job: {mode: replicated-job, replicas: 0, placement: {constraints: [node.role == worker]}, image: {job_duration: 8s}, work: {background_threads: 2}}
 load:
   users: {from: outside, to: "web:8080", LOAD, connection: {pool: 100}}
 operations: [{at: 4s, scale: {job: 1}}]
@@ -65,7 +65,7 @@ def took(run: Passes) -> float:
 def test_a_job_has_what_requests_leave(rate: int, tmp_path: Path) -> None:
     """16 core seconds on two cores less 4 ms for each request. The work of the 800 and more that come
     meanwhile is known to 5 %, so what is left to 2 %: three standard errors."""
-    run = passes(text(f"arrivals: {{poisson: {rate}/s}}"), tmp_path)
+    run = passes(text(f"rate: {{poisson: {rate}/s}}"), tmp_path)
     run.run()
     assert took(run) == pytest.approx(16 / (2 - 0.004 * rate), rel=0.06)
     *_, cores, _ = run.one_pass(run.managed())
@@ -87,9 +87,7 @@ def test_on_a_full_node_a_job_has_its_share_by_threads(tmp_path: Path) -> None:
 def test_more_load_never_ends_a_job_earlier(tmp_path: Path) -> None:
     found = []
     for rate in (20, 220, 420):
-        run = passes(
-            text(f"arrivals: {{poisson: {rate}/s}}").replace("run: 8s", "run: 4s"), tmp_path
-        )
+        run = passes(text(f"rate: {{poisson: {rate}/s}}").replace("run: 8s", "run: 4s"), tmp_path)
         run.run()
         found.append(took(run))
     assert found == sorted(found)
@@ -99,7 +97,7 @@ def test_more_load_never_ends_a_job_earlier(tmp_path: Path) -> None:
 def test_jobs_one_after_the_other_are_each_as_late(tmp_path: Path) -> None:
     """Four of 4 core seconds at 1.2 cores: each 3.3 s, though none but the first was where it is when the
     load was seen first."""
-    written = text("arrivals: {poisson: 200/s}").replace("run: 8s", "run: 2s")
+    written = text("rate: {poisson: 200/s}").replace("run: 8s", "run: 2s")
     run = passes(
         written.replace("replicas: 0,", "replicas: 0, max_concurrent: 1,").replace(
             "job: 1}", "job: 4}"
@@ -116,7 +114,7 @@ def test_jobs_one_after_the_other_are_each_as_late(tmp_path: Path) -> None:
 def test_the_flow_engine_tells_the_same_end(tmp_path: Path) -> None:
     """Within a tenth of what requests add."""
     scenario = scenario_from(
-        text("arrivals: {poisson: 250/s}")
+        text("rate: {poisson: 250/s}")
         .replace("run: 8s", "run: 3s")
         .replace("duration: 40s", "duration: 14s"),
         tmp_path,
@@ -137,7 +135,7 @@ def test_nothing_runs_again_where_cores_are_not_short(
 ) -> None:
     """A job beside a hundredth of the cores, and a replacement beside half of them: the result is that of a
     control plane on idle cores."""
-    written = text(f"arrivals: {{poisson: {250 if rest else 5}/s}}") + rest
+    written = text(f"rate: {{poisson: {250 if rest else 5}/s}}") + rest
     written = written.replace("operations: [{at: 4s, scale: {job: 1}}]\n", "") if rest else written
     run = passes(written, tmp_path)
     found = run.run()

@@ -33,7 +33,7 @@ COUNT = 200
 def entry(words: str, events: str, duration: str = "30s", workers: int = 1) -> str:
     """The managers hold the address, the first one by its priority."""
     head = f"""outside:
-  entry:
+  load_balancer:
     nodes: [manager-1, manager-2, manager-3]
     vrrp: {{priorities: {{manager-1: 150, manager-2: 100, manager-3: 50}}, {words}}}
 """
@@ -96,9 +96,9 @@ def test_defaults_are_the_tables() -> None:
 @pytest.mark.parametrize("name", SETS)
 def test_a_cut_master_against_a_real_one(name: str) -> None:
     """Three intervals and the second's skew after the last advertisement, whose time is by chance."""
-    cut = entry(SETS[name], "faults: [{at: 5s, cut: manager-1}]\n", "9s")
+    cut = entry(SETS[name], "faults: [{at: 5s, link_down: manager-1}]\n", "9s")
     fits(measured(name, "cut", "takeover_s"), np.array(samples(cut, "takeover_s", COUNT)))
-    scenario = entry(SETS[name], "faults: [{at: 5s, cut: manager-1, for: 10s}]\n")
+    scenario = entry(SETS[name], "faults: [{at: 5s, link_down: manager-1, for: 10s}]\n")
     # It comes back as a backup, takes no notice of a lower master, and takes over when its own clock runs out.
     back = [holders(scenario, k)[-1] for k in range(3)]
     assert {node for _, node in back} == {"manager-1"}
@@ -125,9 +125,7 @@ def test_gratuitous_arps_come_at_once_and_after_five_seconds() -> None:
     assert len(real) == 10
     assert max(real[:5]) < 0.1
     assert all(abs(at - 5) < 0.1 for at in real[5:])
-    events = (
-        "{at: 5s, cut: manager-1}, {at: 5s, link: manager-2, loss: 100%, one_way: true, for: 5s}"
-    )
+    events = "{at: 5s, link_down: manager-1}, {at: 5s, link: manager-2, loss: 100%, one_way: true, for: 5s}"
     found = moves(entry(SETS["v3"], f"faults: [{events}]\n"))
     # manager-3 does not hear manager-2 and takes over, until it does; manager-2 answers it with its own.
     assert [node for _, node in found] == ["manager-3", "manager-2"]
@@ -135,7 +133,7 @@ def test_gratuitous_arps_come_at_once_and_after_five_seconds() -> None:
 
 
 def test_a_backup_of_a_higher_priority_waits_or_leaves_it() -> None:
-    cut = "faults: [{at: 2s, cut: manager-1, for: 6s}]\n"
+    cut = "faults: [{at: 2s, link_down: manager-1, for: 6s}]\n"
     usual, left = holders(entry("", cut)), holders(entry("nopreempt: true", cut))
     late = holders(entry("preempt_delay: 10s", cut))
     assert usual[-1][1] == late[-1][1] == "manager-1"
@@ -147,9 +145,7 @@ def test_a_backup_of_a_higher_priority_waits_or_leaves_it() -> None:
 
 def test_the_router_in_front_asks_again_where_no_gratuitous_arp_comes() -> None:
     """All of them are lost, and the link is well again after that: half to one and a half of 30 s, 5 s, and three probes."""
-    events = (
-        "{at: 5s, cut: manager-1}, {at: 5s, link: manager-2, loss: 100%, one_way: true, for: 4s}"
-    )
+    events = "{at: 5s, link_down: manager-1}, {at: 5s, link: manager-2, loss: 100%, one_way: true, for: 4s}"
     words = "garp_master_delay: 0s"
     scenario = (
         entry(words, f"faults: [{events}]\n", "60s")
@@ -243,7 +239,7 @@ def test_the_highest_address_wins_between_equals_and_a_lone_holder_comes_back() 
 def test_what_is_not_simulated_while_all_is_well_changes_nothing() -> None:
     """The same with every advertisement simulated. Loss apart, nothing is drawn after the start."""
     events = (
-        "faults: [{at: 7s, cut: manager-1, for: 4s}, {at: 20s, crash: manager-2, for: 1s}, "
+        "faults: [{at: 7s, link_down: manager-1, for: 4s}, {at: 20s, crash: manager-2, for: 1s}, "
         "{at: 70s, kill_daemon: manager-1, for: 3s}, {at: 83s, flap: manager-1, period: 7s, times: 2}]\n"
     )
     scenario = entry("track_script: [{script: dockerd, fall: 2}]", events, "120s")
@@ -281,15 +277,15 @@ nodes:
   w: {count: 2, cores: 4}
 outside:
   rtt: 20ms
-  entry:
+  load_balancer:
     nodes: [m-1, m-2, m-3]
     vrrp: {priorities: {m-1: 150, m-2: 100, m-3: 50}, track_script: [{script: dockerd}]}
 networks: {shop: {}}
 services:
-  web: {replicas: 4, networks: [shop], ports: ['8080:80'], work: {cpu: 100us, wait: 50ms}, placement: {constraints: [node.role == worker]}}
+  web: {replicas: 4, networks: [shop], ports: ['8080:80'], work: {cpu: 100us, io_wait: 50ms}, placement: {constraints: [node.role == worker]}}
 load:
-  anew: {from: outside, to: 'web:8080', arrivals: {constant: 50/s}, timeout: 1500ms, connection: new}
-  kept: {from: outside, to: 'web:8080', users: 20, think: 100ms, response: 30KiB, timeout: 6s, connection: {pool: 20}}
+  anew: {from: outside, to: 'web:8080', rate: {constant: 50/s}, timeout: 1500ms, connection: new}
+  kept: {from: outside, to: 'web:8080', users: 20, think_time: 100ms, response_size: 30KiB, timeout: 6s, connection: {pool: 20}}
 faults: [FAULTS]
 """
 
@@ -308,7 +304,7 @@ def fates(record: RunRecord, load: str, since: float, until: float) -> list[str]
 def test_what_clients_feel_of_a_takeover(tmp_path: Path) -> None:
     """Dead from 5 s on. A new connection hangs, unless its SYN comes again after the takeover; what is open is reset when it
     says something after that, and what waits for an answer waits in vain. The address's way back resets all once more."""
-    found = run("{at: 5s, cut: m-1, for: 12s}", tmp_path)
+    found = run("{at: 5s, link_down: m-1, for: 12s}", tmp_path)
     took = float(found.failovers[0]["takeover_s"] or 0)
     assert 2.6 < took < 3.7
     gone, there = 5.0, 5 + took
@@ -341,7 +337,7 @@ STREAM = LOADED.replace(
     "ports: ['8080:80']", "ports: ['8080:80', {published: 514, target: 514, protocol: udp}]"
 ).replace(
     "load:\n",
-    "load:\n  logs: {from: outside, to: 'web:514', arrivals: {constant: 100/s}, datagram: 300B, flows: 10}\n",
+    "load:\n  logs: {from: outside, to: 'web:514', rate: {constant: 100/s}, datagram: 300B, flows: 10}\n",
 )
 
 
@@ -350,7 +346,9 @@ def test_datagrams_to_the_address_are_lost_while_nobody_has_it_and_then_balanced
 ) -> None:
     """A socket knows of nothing: what it sends is lost from the fault until it is sent to the new holder, which makes entries of
     its own. When the address goes back, nothing is lost."""
-    scenario = scenario_from(STREAM.replace("FAULTS", "{at: 5s, cut: m-1, for: 12s}"), tmp_path)
+    scenario = scenario_from(
+        STREAM.replace("FAULTS", "{at: 5s, link_down: m-1, for: 12s}"), tmp_path
+    )
     found = simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
     took = float(found.failovers[0]["takeover_s"] or 0)
     log = found.workloads["logs"].log

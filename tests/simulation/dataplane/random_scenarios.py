@@ -51,9 +51,7 @@ def connection(draw: Draw) -> str:
 
 def exchange(draw: Draw) -> str:
     """What requests of a workload and calls of a service have in common."""
-    text = (
-        f"request: {draw.of(*SIZES)}, response: {draw.of(*SIZES)}, connection: {connection(draw)}"
-    )
+    text = f"request_size: {draw.of(*SIZES)}, response_size: {draw.of(*SIZES)}, connection: {connection(draw)}"
     if draw.random() < 0.5:
         text += f", timeout: {draw.of('2ms', '20ms', '150ms')}"
         text += draw.maybe(
@@ -75,7 +73,12 @@ def calls(draw: Draw, targets: Sequence[str]) -> str:
 def service(draw: Draw, name: str, targets: Sequence[str]) -> str:
     work = f"cpu: {draw.of(*DURATIONS, *SPREADS)}, wait: {draw.of(*DURATIONS)}, workers: {draw.of(1, 2, 3, 4, 10_000)}"
     work += f", blocking: {draw.of('true', 'false')}, backlog: {draw.of(1, 3, 4096)}"
-    work += draw.maybe(", receive_buffer: 0B", ", receive_buffer: 3000B", ", busy: 1", ", busy: 2")
+    work += draw.maybe(
+        ", receive_buffer: 0B",
+        ", receive_buffer: 3000B",
+        ", background_threads: 1",
+        ", background_threads: 2",
+    )
     words = f"networks: [net], work: {{{work}}}, calls: {calls(draw, targets)}"
     scheduler = draw.of(
         "rr",
@@ -125,25 +128,25 @@ def load(draw: Draw, name: str) -> str:
     words = f"from: {source}, to: '{target}', "
     if kind == "bulk":
         words += f"bulk: {draw.of('100KB', '1MB', '3333333B')}, flows: {draw.randint(1, 3)}, start: {draw.of('0s', '9ms', '50ms')}"
-        words += draw.maybe(", write: 128KiB", ", write: 130000B", ", write: 5000B")
+        words += draw.maybe(", write_size: 128KiB", ", write_size: 130000B", ", write_size: 5000B")
         words += draw.maybe(
             ", connection: {tls: true}",
             ", connection: {congestion: reno}",
             ", connection: {congestion: bbr}",
         )
     elif kind == "datagrams":
-        words += f"arrivals: {{{draw.of('poisson', 'constant')}: {draw.of('300/s', '3000/s')}}}, "
+        words += f"rate: {{{draw.of('poisson', 'constant')}: {draw.of('300/s', '3000/s')}}}, "
         words += f"datagram: {draw.of('1B', '172B', '1200B')}, flows: {draw.randint(1, 3)}"
     else:
         rate = draw.of("20/s", "100/s", "400/s")
         words += (
             draw.of(
-                f"arrivals: {{poisson: {rate}}}",
-                f"arrivals: {{constant: {rate}}}",
-                f"arrivals: {{lognormal: {{rate: {rate}, cv: 3}}}}",
-                "arrivals: {poisson: [[0s, 0/s], [200ms, 300/s]]}",
-                "users: 1, think: 5ms",
-                "users: 9, think: {exponential: {mean: 10ms}}",
+                f"rate: {{poisson: {rate}}}",
+                f"rate: {{constant: {rate}}}",
+                f"rate: {{lognormal: {{rate: {rate}, cv: 3}}}}",
+                "rate: {poisson: [[0s, 0/s], [200ms, 300/s]]}",
+                "users: 1, think_time: 5ms",
+                "users: 9, think_time: {exponential: {mean: 10ms}}",
             )
             + f", {exchange(draw)}"
         )
@@ -191,10 +194,8 @@ def ground(draw: Draw) -> str:
 def scenario(draw: Draw) -> str:
     """The text of one; it may ask for more than there is."""
     text = f"netsim: 1\nseed: {draw.randint(0, 9)}\nduration: 300ms\nwarmup: {draw.of('0s', '50ms')}\n{ground(draw)}"
-    entry = f"{{choose: {draw.of('round-robin', 'random', 'source-hash', 'first')}}}"
-    text += (
-        f"outside: {{rtt: {draw.of('0s', '1ms', '20ms')}, clients: 5, entry: {entry}}}\nservices:\n"
-    )
+    entry = f"{{algorithm: {draw.of('round-robin', 'random', 'source-hash', 'first')}}}"
+    text += f"outside: {{rtt: {draw.of('0s', '1ms', '20ms')}, clients: 5, load_balancer: {entry}}}\nservices:\n"
     text += (
         service(draw, "web", ["api", "db"]) + service(draw, "api", ["db"]) + service(draw, "db", [])
     )

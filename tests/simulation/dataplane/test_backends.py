@@ -18,10 +18,10 @@ TEXT = """netsim: 1
 duration: 4s
 warmup: 0s
 nodes: {m: {role: manager, count: 2, cores: 4}}
-outside: {rtt: 1ms, clients: 4, entry: {choose: round-robin}}
+outside: {rtt: 1ms, clients: 4, load_balancer: {algorithm: round-robin}}
 networks: {net: {driver: overlay}}
 services: {web: {replicas: 2, networks: [net], ports: ['8080:80'], work: {cpu: 10us}}}
-load: {users: {from: outside, to: 'web:8080', arrivals: {constant: 200/s}, connection: CONNECTION}}
+load: {users: {from: outside, to: 'web:8080', rate: {constant: 200/s}, connection: CONNECTION}}
 """
 
 

@@ -20,10 +20,10 @@ duration: 4s
 warmup: 0s
 nodes: {m: {role: manager, cores: 4, count: 2, profile: zero.yaml, nic: {rate: 10Gbit}}}
 fabric: {latency: 0s}
-outside: {rtt: 0s, clients: 1, entry: {nodes: [m-1]}}
+outside: {rtt: 0s, clients: 1, load_balancer: {nodes: [m-1]}}
 networks: {net: {driver: overlay}}
 services: {web: {replicas: 2, networks: [net], ports: [{published: 80, target: 80}], work: {cpu: 0s}}}
-load: {users: {from: outside, to: "web:80", arrivals: {constant: 4/s}, connection: new, timeout: 100ms}}
+load: {users: {from: outside, to: "web:80", rate: {constant: 4/s}, connection: new, timeout: 100ms}}
 """
 MS = S // 1000
 

@@ -26,14 +26,14 @@ services:
     networks: [net]
     ports: ["80:80"]
     routes:
-      /: {share: 80%, work: {wait: 1ms}, calls: [{to: api}]}
-      /search: {work: {wait: 20ms}, calls: [{to: db, share: 10%}]}
+      /: {share: 80%, work: {io_wait: 1ms}, calls: [{to: api}]}
+      /search: {work: {io_wait: 20ms}, calls: [{to: db, share: 10%}]}
   api: {networks: [net], calls: [{to: mailer, wait: false, count: 2, connection: {pool: 1000}}]}
-  mailer: {networks: [net], work: {wait: 300ms}}
+  mailer: {networks: [net], work: {io_wait: 300ms}}
   db: {networks: [net]}
 load:
-  users: {from: outside, to: "web:80", arrivals: 500/s}
-  found: {from: outside, to: "web:80/search", arrivals: 100/s}
+  users: {from: outside, to: "web:80", rate: 500/s}
+  found: {from: outside, to: "web:80/search", rate: 100/s}
 """
 
 
@@ -75,7 +75,7 @@ def test_routes_shares_and_calls_that_nobody_waits_for(tmp_path: Path) -> None:
 def test_a_request_keeps_its_route_and_its_calls(tmp_path: Path) -> None:
     """Draws belong to names: other work, a retry and a further call change nobody's choice."""
     before = run(scenario_from(HEAD.replace("20s", "2s") + SHOP, tmp_path)).workloads["users"]
-    changed = SHOP.replace("wait: 20ms", "wait: 1ms").replace(
+    changed = SHOP.replace("io_wait: 20ms", "io_wait: 1ms").replace(
         "{to: api}", "{to: api}, {to: db, share: 50%}"
     )
     after = run(scenario_from(HEAD.replace("20s", "2s") + changed, tmp_path)).workloads["users"]
@@ -89,7 +89,7 @@ CIRCLE = """
 services:
   a: {networks: [net], ports: ["80:80"], calls: [{to: b, share: %s}]}
   b: {networks: [net], calls: [{to: a%s}]}
-load: {users: {from: outside, to: "a:80", arrivals: 200/s}}
+load: {users: {from: outside, to: "a:80", rate: 200/s}}
 """
 
 

@@ -13,13 +13,13 @@ from tests.helpers import run, scenario_from
 TEXT = """netsim: 1
 duration: 1s
 warmup: 0s
-replications: 1
+runs: 1
 nodes: {{n: {{role: manager, count: 2, cores: 4, profile: {profile}}}}}
 networks: {{ov: {{driver: overlay, attachable: true, encrypted: {encrypted}}}}}
 containers:
   a: {{node: n-1, networks: [{network}]}}
   b: {{node: n-2, networks: [{network}], work: {{cpu: 0s}}}}
-load: {{x: {{from: a, to: b, arrivals: {{constant: 50/s}}, request: 100B, response: 100B, connection: {connection}, dns: {{cache: true}}}}}}
+load: {{x: {{from: a, to: b, rate: {{constant: 50/s}}, request_size: 100B, response_size: 100B, connection: {connection}, dns: {{cache: true}}}}}}
 """
 REQUESTS = 50
 

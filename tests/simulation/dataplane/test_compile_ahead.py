@@ -53,14 +53,14 @@ def test_what_an_entry_calls_is_compiled_with_it() -> None:
     assert is_part(cache.entry_of, lblc)  # by way of a module
 
 
-OUT = 'from: outside, to: "s:80", users: 1, think: 1ms'
+OUT = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
 
 
 @pytest.mark.parametrize(
     ("unit", "function", "before", "after"),
     [
-        (units.bulk, bulk.flow_arrived, "users: 1, think: 1ms", "bulk: 1MB"),
-        (units.datagrams, udp.received, OUT, "from: s, to: outside, arrivals: 1/s, datagram: 9B"),
+        (units.bulk, bulk.flow_arrived, "users: 1, think_time: 1ms", "bulk: 1MB"),
+        (units.datagrams, udp.received, OUT, "from: s, to: outside, rate: 1/s, datagram: 9B"),
         (units.trouble, faults.troubled_link, "load:", "faults: [{at: 1ms, crash: m-1}]\nload:"),
         (dispatch.units("wrr")["schedule"], wrr.schedule, "work:", "ipvs: {scheduler: wrr}, work:"),
     ],

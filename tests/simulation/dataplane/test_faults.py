@@ -28,7 +28,7 @@ duration: {duration}
 warmup: 0s
 nodes: {{m: {{role: manager, cores: 4, count: 2, profile: zero.yaml, nic: {{rate: 10Gbit}}}}}}
 fabric: {{latency: 0s}}
-outside: {{rtt: 10ms, clients: 1, entry: {{choose: first}}}}
+outside: {{rtt: 10ms, clients: 1, load_balancer: {{algorithm: first}}}}
 networks: {{net: {{driver: overlay, attachable: true}}}}
 services:
   web: {{networks: [net], ports: [{{published: 80, target: 80}}], {web}}}
@@ -61,16 +61,16 @@ def near(ps: int, expected_ps: int) -> bool:
     return 0 <= ps - expected_ps < 100_000_000
 
 
-WORK = "work: {cpu: 0s, wait: 100ms, workers: 8}"
+WORK = "work: {cpu: 0s, io_wait: 100ms, workers: 8}"
 ON_TWO = (
-    "work: {cpu: 0s, wait: 100ms, workers: 8}, placement: {constraints: [node.hostname == m-2]}"
+    "work: {cpu: 0s, io_wait: 100ms, workers: 8}, placement: {constraints: [node.hostname == m-2]}"
 )
-ONCE = "arrivals: {constant: 1/s}, connection: new"
+ONCE = "rate: {constant: 1/s}, connection: new"
 
 
 def test_a_killed_task_resets_what_is_in_flight_and_refuses_what_comes(tmp_path: Path) -> None:
     running = plane(
-        tmp_path, web=WORK, load="arrivals: {constant: 20/s}, connection: new", duration="1s"
+        tmp_path, web=WORK, load="rate: {constant: 20/s}, connection: new", duration="1s"
     )
     running.apply([Change(What.TASK_GONE, "web.1", 500 * MS)])
     found = log(run_out(running))
@@ -90,10 +90,10 @@ def test_a_killed_task_resets_what_is_in_flight_and_refuses_what_comes(tmp_path:
 
 
 def test_an_idle_connection_is_opened_anew_after_fin(tmp_path: Path) -> None:
-    load = "arrivals: {constant: 1/s}, connection: {pool: 1}"
+    load = "rate: {constant: 1/s}, connection: {pool: 1}"
     running = plane(
         tmp_path,
-        web="work: {cpu: 0s, wait: 100ms, workers: 8}, replicas: 2",
+        web="work: {cpu: 0s, io_wait: 100ms, workers: 8}, replicas: 2",
         load=load,
         duration="5s",
     )
@@ -112,7 +112,7 @@ def test_an_idle_connection_is_opened_anew_after_fin(tmp_path: Path) -> None:
 def test_after_sigterm_open_connections_are_served_and_new_ones_refused(
     connection: str, tmp_path: Path
 ) -> None:
-    load = f"arrivals: {{constant: 20/s}}, connection: {connection}"
+    load = f"rate: {{constant: 20/s}}, connection: {connection}"
     running = plane(tmp_path, web=WORK, load=load, duration="1s")
     running.apply([Change(What.TASK_TERMS, "web.1", 503 * MS)])
     found = log(run_out(running))
@@ -137,7 +137,7 @@ def test_a_node_without_power_is_silent(tmp_path: Path) -> None:
 
 
 def test_syns_to_a_dead_node_come_again_after_1_3_and_7_seconds(tmp_path: Path) -> None:
-    load = "arrivals: {constant: 0.5/s}, connection: new, timeout: 8s"
+    load = "rate: {constant: 0.5/s}, connection: new, timeout: 8s"
     running = plane(tmp_path, web=ON_TWO, load=load, duration="3s")
     running.apply([Change(What.LINK, "m-2", 0, link=LinkState(up=False))])
     begun = 2 * S
@@ -208,7 +208,7 @@ def test_the_entry_uses_the_nodes_that_are_in(tmp_path: Path) -> None:
 
 def test_a_new_task_takes_the_share_of_the_one_it_replaces(tmp_path: Path) -> None:
     more = "  asks: {networks: [net], replicas: 2}"
-    text = "arrivals: {constant: 1/s}, connection: new}\n  inner: {from: asks, to: web, arrivals: {constant: 10/s}"
+    text = "rate: {constant: 1/s}, connection: new}\n  inner: {from: asks, to: web, rate: {constant: 10/s}"
     running = plane(tmp_path, web=WORK, load=text, duration="3s", more=more)
     old = running.world.model.tasks["asks.1"]
     running.advance(S)
@@ -332,7 +332,7 @@ def test_who_looks_at_a_card_sees_what_waits_there(tmp_path: Path) -> None:
 
 def test_a_worker_that_writes_to_nobody_comes_back(tmp_path: Path) -> None:
     # 4 MiB do not fit a socket's 2.5 MiB: the one worker writes for longer than the client waits.
-    load = "arrivals: {constant: 5/s}, connection: new, response: 4MiB, timeout: 40ms"
+    load = "rate: {constant: 5/s}, connection: new, response_size: 4MiB, timeout: 40ms"
     running = plane(tmp_path, web="work: {cpu: 0s, workers: 1}", load=load, duration="2s")
     record = run_out(running)
     found = log(record)
@@ -402,7 +402,7 @@ def test_a_bulk_transfer_ends_when_its_last_byte_was_read(tmp_path: Path) -> Non
 
 def test_an_idle_connection_does_not_outlive_a_boot_of_the_entry(tmp_path: Path) -> None:
     """The entry is without power between two requests: its IPVS knows the connection no more and answers with RST."""
-    load = "arrivals: {constant: 1/s}, connection: {pool: 1}, timeout: 500ms"
+    load = "rate: {constant: 1/s}, connection: {pool: 1}, timeout: 500ms"
     for changes, expected in (
         ([], ["completed"] * 4),
         (
@@ -427,8 +427,8 @@ def test_what_is_sent_again_after_a_boot_of_the_entry_is_answered_with_rst(tmp_p
         Change(what, "m-1", at)
         for what, at in ((What.NODE_DOWN, 1900 * MS), (What.NODE_UP, 2100 * MS))
     )
-    load = "arrivals: {constant: 1/s}, connection: {pool: 1}, timeout: 900ms"
-    slow = ON_TWO.replace("wait: 100ms", "wait: 600ms")
+    load = "rate: {constant: 1/s}, connection: {pool: 1}, timeout: 900ms"
+    slow = ON_TWO.replace("io_wait: 100ms", "io_wait: 600ms")
     assert slow != ON_TWO
     early = [Change(What.NODE_DOWN, "m-1", 1300 * MS), Change(What.NODE_UP, "m-1", 1400 * MS)]
     for web, changes, expected in (
@@ -449,8 +449,8 @@ def test_a_container_that_starts_again_serves_new_connections_and_knows_no_old_o
 ) -> None:
     """Its process ends at 1.55 s with a request in service, and accepts connections again from 2.35 s on: what is in service is
     reset, what comes meanwhile is not answered, and the kept connection is of no use afterwards."""
-    load = "arrivals: {constant: 1/s}, connection: {pool: 1}, timeout: 300ms"
-    web = ON_TWO.replace("wait: 100ms", "wait: 600ms")
+    load = "rate: {constant: 1/s}, connection: {pool: 1}, timeout: 300ms"
+    web = ON_TWO.replace("io_wait: 100ms", "io_wait: 600ms")
     changes = [
         Change(What.TASK_GONE, "web.1", 1550 * MS),
         Change(What.SANDBOX_GONE, "web.1", 1550 * MS),

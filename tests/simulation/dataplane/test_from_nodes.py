@@ -18,7 +18,7 @@ from tests.helpers import scenario_from
 TEXT = """netsim: 1
 duration: 2s
 warmup: 100ms
-replications: 1
+runs: 1
 nodes: {n: {role: manager, count: 2, cores: 4}}
 networks: {br: {driver: bridge}, ov: {driver: overlay}}
 services:
@@ -28,12 +28,12 @@ containers:
   b: {node: n-2, networks: [br], ports: ['81:80'], work: {cpu: 0s}}
   h: {node: n-2, networks: [host], work: {cpu: 0s}}
 load:
-  direct: {from: n-1, to: a, arrivals: {constant: 7/s}, request: 100B, response: 100B, connection: {pool: 1}}
-  own: {from: n-1, to: 'a:81', arrivals: {constant: 7/s}, request: 100B, response: 100B, connection: {pool: 1}}
-  far: {from: n-2, to: 'a:81', arrivals: {constant: 7/s}, request: 100B, response: 100B, connection: {pool: 1}}
-  proxy: {from: n-2, to: 'localhost:81', arrivals: {constant: 7/s}, request: 100B, response: 100B, connection: {pool: 1}}
-  mesh: {from: n-1, to: 'localhost:8080', arrivals: {constant: 7/s}, request: 100B, response: 100B, connection: {pool: 1}}
-  nat: {from: a, to: h, arrivals: {constant: 7/s}, request: 100B, response: 100B, connection: {pool: 1}}
+  direct: {from: n-1, to: a, rate: {constant: 7/s}, request_size: 100B, response_size: 100B, connection: {pool: 1}}
+  own: {from: n-1, to: 'a:81', rate: {constant: 7/s}, request_size: 100B, response_size: 100B, connection: {pool: 1}}
+  far: {from: n-2, to: 'a:81', rate: {constant: 7/s}, request_size: 100B, response_size: 100B, connection: {pool: 1}}
+  proxy: {from: n-2, to: 'localhost:81', rate: {constant: 7/s}, request_size: 100B, response_size: 100B, connection: {pool: 1}}
+  mesh: {from: n-1, to: 'localhost:8080', rate: {constant: 7/s}, request_size: 100B, response_size: 100B, connection: {pool: 1}}
+  nat: {from: a, to: h, rate: {constant: 7/s}, request_size: 100B, response_size: 100B, connection: {pool: 1}}
 """
 
 

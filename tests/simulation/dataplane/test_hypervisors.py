@@ -28,8 +28,8 @@ services:
   x: {networks: [net], placement: {constraints: [node.hostname == a-1]}, ports: [{published: 1, target: 80}], work: {cpu: 8ms, workers: 9}}
   y: {networks: [net], placement: {constraints: [node.hostname == b-1]}, ports: [{published: 2, target: 80}], work: {cpu: 8ms, workers: 9}}
 load:
-  u: {from: outside, to: 'x:1', arrivals: {constant: %s}, connection: {pool: 20}}
-  v: {from: outside, to: 'y:2', arrivals: {constant: %s}, connection: {pool: 20}}
+  u: {from: outside, to: 'x:1', rate: {constant: %s}, connection: {pool: 20}}
+  v: {from: outside, to: 'y:2', rate: {constant: %s}, connection: {pool: 20}}
 """
 
 

@@ -23,7 +23,7 @@ services:
   rr: {{replicas: {replicas}, networks: [net], endpoint_mode: dnsrr, work: {{cpu: 10us}}}}
 containers: {{box: {{node: m-1, networks: [net]}}}}
 load:
-  asks: {{from: box, to: {target}, arrivals: {{constant: {rate}/s}}, connection: {connection}{more}}}
+  asks: {{from: box, to: {target}, rate: {{constant: {rate}/s}}, connection: {connection}{more}}}
 """
 
 

@@ -29,9 +29,9 @@ nodes: {m: {role: manager, count: 4, profile: zero.yaml}}
 outside: {rtt: 10ms}
 networks: {net: {attachable: true}}
 services:
-  app: {replicas: 3, networks: [net], work: {wait: 300ms}, placement: {constraints: [node.hostname != m-1]}}
+  app: {replicas: 3, networks: [net], work: {io_wait: 300ms}, placement: {constraints: [node.hostname != m-1]}}
   proxy: {networks: [net], ports: [{published: 80, target: 80, mode: host}], placement: {constraints: [node.hostname == m-1]}, calls: [{to: CALL}]}
-load: {users: {from: outside, to: "proxy:80", arrivals: {constant: 10/s}, timeout: 30s}}
+load: {users: {from: outside, to: "proxy:80", rate: {constant: 10/s}, timeout: 30s}}
 """
 GONE, ENDED = What.SANDBOX_GONE, What.TASK_GONE
 
@@ -51,7 +51,7 @@ def asked(call: str, folder: Path, what: What, at_s: float = 4) -> tuple[Request
 
 
 def test_an_address_where_a_request_failed_is_left_out(tmp_path: Path) -> None:
-    nginx = "tasks.app, discovery: once, timeout: 2s, retries: {each: true, after: no-answer}, passive_check: {fail_timeout: 3s}"
+    nginx = "tasks.app, discovery: once, timeout: 2s, retries: {try_all_backends: true, retry_on: no-response}, passive_check: {fail_timeout: 3s}"
     log, failed = asked(nginx, tmp_path, GONE)
     assert not failed
     late = log.start_ps[log.finish_ps - log.start_ps > S] / S
@@ -64,7 +64,7 @@ def test_an_address_where_a_request_failed_is_left_out(tmp_path: Path) -> None:
 
 
 def test_an_address_where_none_came_about_is_asked_again(tmp_path: Path) -> None:
-    haproxy = "tasks.app, discovery: once, retries: {max: 3, backoff: 1s, doubles: false, after: no-connection, same: true}"
+    haproxy = "tasks.app, discovery: once, retries: {max: 3, backoff: 1s, exponential: false, retry_on: no-connection, same_backend: true}"
     log, failed = asked(haproxy, tmp_path, ENDED)
     assert failed["reset"] == 1
     assert failed["refused"] == pytest.approx(80 / 3, abs=1)
@@ -81,7 +81,8 @@ def test_a_dial_has_a_time_of_its_own(tmp_path: Path) -> None:
 
 def tasks_asked(takes: str, folder: Path) -> Counter[str]:
     plane = set_up(
-        TEXT.replace("CALL", f"tasks.app, connection: new, dns: {{takes: {takes}}}"), folder
+        TEXT.replace("CALL", f"tasks.app, connection: new, dns: {{address_selection: {takes}}}"),
+        folder,
     )
     run_out(plane)
     return Counter({task: plane.pool(task)[0] for task in ("app.1", "app.2", "app.3")})
@@ -102,7 +103,7 @@ def test_glibc_takes_the_address_most_like_its_own(tmp_path: Path) -> None:
 
 def test_one_more_connection_than_a_server_takes_gets_an_error(tmp_path: Path) -> None:
     text = TEXT.replace("CALL", "app, connection: new").replace(
-        "{wait: 300ms}", "{wait: 1s, connections: 2}"
+        "{io_wait: 300ms}", "{io_wait: 1s, connections: 2}"
     )
     log = run_out(set_up(text, tmp_path)).workloads["users"].log
     done = np.sum(log.fate == 0) / 12
@@ -122,8 +123,8 @@ outside: {clients: 2}
 networks: {logs: {}}
 services: {collector: {replicas: 0, networks: [logs], ports: ["514:514/udp"]}}
 load:
-  before: {from: outside, to: "collector:514", arrivals: {constant: 5/s}, datagram: 300B}
-  behind: {from: outside, to: "collector:514", arrivals: {constant: 5/s}, datagram: 300B, start: 9s}
+  before: {from: outside, to: "collector:514", rate: {constant: 5/s}, datagram: 300B}
+  behind: {from: outside, to: "collector:514", rate: {constant: 5/s}, datagram: 300B, start: 9s}
 operations: [{at: 3s, scale: {collector: 1}}]
 """
     scenario = scenario_from(text, tmp_path)
@@ -142,7 +143,7 @@ nodes: {box: {role: manager, cores: 64, profile: zero.yaml}}
 outside: {rtt: 1s}
 networks: {jobs: {}}
 services: {crawler: {networks: [jobs]}}
-load: {fetch: {from: crawler, to: outside, arrivals: {constant: 1500/s}, connection: new}}
+load: {fetch: {from: crawler, to: outside, rate: {constant: 1500/s}, connection: new}}
 """
     log = run_out(set_up(text, tmp_path)).workloads["fetch"].log
     took = (log.finish_ps - log.start_ps) / S
@@ -159,9 +160,9 @@ netsim: 1
 duration: 4s
 warmup: 0s
 nodes: {box: {role: manager, profile: k.yaml}}
-outside: {late: 0.2%, rtt: 10ms}
+outside: {reorder: 0.2%, rtt: 10ms}
 containers: {job: {node: box-1}}
-load: {fetch: {from: job, to: outside, arrivals: {constant: 10/s}, response: 300kB}}
+load: {fetch: {from: job, to: outside, rate: {constant: 10/s}, response_size: 300kB}}
 """
     reset = {}
     for version in ("5.15", "6.1"):
@@ -175,7 +176,7 @@ load: {fetch: {from: job, to: outside, arrivals: {constant: 10/s}, response: 300
 
 def test_a_circle_of_calls_that_nobody_waits_for_ends(tmp_path: Path) -> None:
     text = TEXT.replace("CALL", "app, wait: false").replace(
-        "{wait: 300ms}", "{wait: 1ms}, calls: [{to: proxy, wait: false}]"
+        "{io_wait: 300ms}", "{io_wait: 1ms}, calls: [{to: proxy, wait: false}]"
     )
     plane = set_up(text.replace("duration: 12s", "duration: 2s"), tmp_path)
     log = run_out(plane).workloads["users"].log

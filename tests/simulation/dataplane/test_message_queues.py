@@ -27,9 +27,9 @@ networks: {net: {driver: overlay}}
 services:
   web: {networks: [net], ports: ["80:80"], calls: [{publish: orders}]}
   broker: {networks: [net]}
-  packer: {replicas: 2, networks: [net], consume: orders, work: {wait: {exponential: {mean: 20ms}}, workers: 2}}
+  packer: {replicas: 2, networks: [net], consume: orders, work: {io_wait: {exponential: {mean: 20ms}}, workers: 2}}
 queues: {orders: {at: broker}}
-load: {users: {from: outside, to: "web:80", arrivals: {poisson: 160/s}, connection: {pool: 50}}}
+load: {users: {from: outside, to: "web:80", rate: {poisson: 160/s}, connection: {pool: 50}}}
 """
 
 
@@ -97,7 +97,7 @@ FULL = (
 @pytest.mark.parametrize("full", ["reject", "block", "drop"])
 def test_a_full_queue(full: str, tmp_path: Path) -> None:
     """300 messages a second for four workers that do 200."""
-    text = FULL.replace("{at: broker}", f"{{at: broker, size: 100, full: {full}}}")
+    text = FULL.replace("{at: broker}", f"{{at: broker, size: 100, overflow: {full}}}")
     record = run(scenario_from(text, tmp_path))
     found, users = record.queues["orders"], record.workloads["users"]
     assert found.depth_most == 100

@@ -31,13 +31,13 @@ containers:
   near: {node: m-1, networks: [mm, kk], work: {cpu: 50us}}
   box: {node: m-1, networks: [mm, ow], ports: ['8080:80'], work: {cpu: 50us}}
 load:
-  port_kept: {from: outside, to: 'box:8080', arrivals: {constant: 50/s}, connection: {pool: 5}, timeout: 200ms}
-  port_new: {from: outside, to: 'box:8080', arrivals: {constant: 50/s}, connection: new, timeout: 200ms}
-  out_kept: {from: box, to: outside, arrivals: {constant: 50/s}, connection: {pool: 4}, timeout: 200ms}
-  out_new: {from: box, to: outside, arrivals: {constant: 50/s}, connection: new, timeout: 200ms}
-  far_kept: {from: box, to: far, arrivals: {constant: 50/s}, connection: {pool: 4}, timeout: 200ms}
-  far_new: {from: box, to: far, arrivals: {constant: 50/s}, connection: new, timeout: 200ms}
-  near_new: {from: box, to: near, arrivals: {constant: 50/s}, connection: new, timeout: 200ms}
+  port_kept: {from: outside, to: 'box:8080', rate: {constant: 50/s}, connection: {pool: 5}, timeout: 200ms}
+  port_new: {from: outside, to: 'box:8080', rate: {constant: 50/s}, connection: new, timeout: 200ms}
+  out_kept: {from: box, to: outside, rate: {constant: 50/s}, connection: {pool: 4}, timeout: 200ms}
+  out_new: {from: box, to: outside, rate: {constant: 50/s}, connection: new, timeout: 200ms}
+  far_kept: {from: box, to: far, rate: {constant: 50/s}, connection: {pool: 4}, timeout: 200ms}
+  far_new: {from: box, to: far, rate: {constant: 50/s}, connection: new, timeout: 200ms}
+  near_new: {from: box, to: near, rate: {constant: 50/s}, connection: new, timeout: 200ms}
 operations:
   - {at: 500ms, connect: {box: kk}}
   - {at: 1s, connect: {box: ov}}
@@ -119,8 +119,8 @@ def test_a_network_that_is_joined_with_a_lower_gateway_priority_takes_no_default
 LAST = (
     MOVING[: MOVING.index("load:")]
     + """load:
-  port_kept: {from: outside, to: 'alone:8081', arrivals: {constant: 50/s}, connection: {pool: 5}, timeout: 200ms}
-  port_new: {from: outside, to: 'alone:8081', arrivals: {constant: 50/s}, connection: new, timeout: 200ms}
+  port_kept: {from: outside, to: 'alone:8081', rate: {constant: 50/s}, connection: {pool: 5}, timeout: 200ms}
+  port_new: {from: outside, to: 'alone:8081', rate: {constant: 50/s}, connection: new, timeout: 200ms}
 operations: [{at: 1s, disconnect: {alone: mm}}, {at: 2s, connect: {alone: kk}}]
 """
 )
@@ -147,12 +147,12 @@ UPDATED = """netsim: 1
 duration: 14s
 warmup: 200ms
 nodes: {m: {role: manager, count: 3, cores: 4}}
-outside: {rtt: 1ms, entry: {nodes: [m-1], check: none}}
+outside: {rtt: 1ms, load_balancer: {nodes: [m-1], healthcheck: none}}
 networks: {shop: {}, more: {}}
 services:
   web: {replicas: 3, networks: [shop, more], ports: ['8080:80'], work: {cpu: 50us}, calls: [{to: db, connection: new, timeout: 300ms}]}
-  db: {replicas: 3, networks: [shop], work: {cpu: 50us}, image: {stop: 1s}}
-load: {users: {from: outside, to: 'web:8080', arrivals: {constant: 50/s}, connection: new, timeout: 900ms}}
+  db: {replicas: 3, networks: [shop], work: {cpu: 50us}, image: {shutdown_time: 1s}}
+load: {users: {from: outside, to: 'web:8080', rate: {constant: 50/s}, connection: new, timeout: 900ms}}
 operations: [{at: 1s, update: {db: {networks: [more], update_config: {order: start-first, parallelism: 3}}}}]
 """
 

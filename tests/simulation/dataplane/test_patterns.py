@@ -33,10 +33,10 @@ services:
     calls: [{to: db}]}
   db: {replicas: 8, networks: [e]}
 load:
-  a: {from: outside, to: "web:80", users: 1, think: 1ms}
-  b: {from: outside, to: "web:81", users: 1, think: 1ms}
-  d: {from: db, to: outside, users: 1, think: 1ms}
-  c: {from: web, to: web, users: 1, think: 1ms}
+  a: {from: outside, to: "web:80", users: 1, think_time: 1ms}
+  b: {from: outside, to: "web:81", users: 1, think_time: 1ms}
+  d: {from: db, to: outside, users: 1, think_time: 1ms}
+  c: {from: web, to: web, users: 1, think_time: 1ms}
 """
 
 

@@ -28,7 +28,7 @@ networks: {net: {driver: overlay}}
 services:
   web: {networks: [net], ports: [{published: 80, target: 80}], work: {cpu: {exponential: {mean: 6ms}}, workers: 4}}
 load:
-  users: {from: outside, to: "web:80", arrivals: 300/s, response: 12KiB, connection: {pool: 20}, timeout: 40ms}
+  users: {from: outside, to: "web:80", rate: 300/s, response_size: 12KiB, connection: {pool: 20}, timeout: 40ms}
 """
 
 

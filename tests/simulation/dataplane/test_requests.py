@@ -36,10 +36,10 @@ services:
     networks: [net]
     ports: [{published: 80, target: 80}]
     work: {cpu: {exponential: {mean: 2ms}}, workers: 4}
-    calls: [{to: db, count: 2, request: 200B, response: 2KiB}]
+    calls: [{to: db, count: 2, request_size: 200B, response_size: 2KiB}]
   db: {networks: [net], work: {cpu: {lognormal: {mean: 1ms, cv: 1}}, workers: 8}}
 load:
-  users: {from: outside, to: "web:80", arrivals: 200/s, request: 600B, response: 12KiB, connection: {pool: 20}, timeout: 2s}
+  users: {from: outside, to: "web:80", rate: 200/s, request_size: 600B, response_size: 12KiB, connection: {pool: 20}, timeout: 2s}
 """
 
 
@@ -77,7 +77,7 @@ def test_same_seed_same_run_and_replications_differ(tmp_path: Path) -> None:
 
 
 def test_an_unrelated_service_changes_nobody_elses_draws(tmp_path: Path) -> None:
-    other = "  other: {networks: [net], work: {cpu: 1ms}}\nload:\n  more: {from: other, to: other, arrivals: 5/s}\n"
+    other = "  other: {networks: [net], work: {cpu: 1ms}}\nload:\n  more: {from: other, to: other, rate: 5/s}\n"
     alone = run(scenario_from(head(nodes=1) + WEB, tmp_path)).workloads["users"].log
     text = (head(nodes=1) + WEB).replace("load:\n", other)
     both = run(scenario_from(text, tmp_path)).workloads["users"].log
@@ -179,8 +179,8 @@ netsim: 1
 duration: 800ms
 warmup: 0s
 nodes: {{m: {{role: manager, cores: 8}}}}
-services: {{web: {{ports: ["80:80"], work: {{workers: 1, backlog: {backlog}, cpu: 0s, wait: 60s}}}}}}
-load: {{users: {{from: outside, to: "web:80", users: 12, think: 1ms, connection: new, timeout: 900ms}}}}
+services: {{web: {{ports: ["80:80"], work: {{workers: 1, backlog: {backlog}, cpu: 0s, io_wait: 60s}}}}}}
+load: {{users: {{from: outside, to: "web:80", users: 12, think_time: 1ms, connection: new, timeout: 900ms}}}}
 """
     found = fates(run(scenario_from(text, tmp_path)))
     held = held_by_the_kernel(backlog)
@@ -193,7 +193,7 @@ def test_a_full_listen_queue_drops_the_syn(tmp_path: Path) -> None:
     )
     text = (
         text.replace("{pool: 20}", "new")
-        .replace("arrivals: 200/s", "arrivals: 60/s")
+        .replace("rate: 200/s", "rate: 60/s")
         .replace("timeout: 2s", "timeout: 6s")
     )
     record = run(scenario_from(text, tmp_path))

@@ -17,7 +17,7 @@ networks: {net: {driver: overlay, attachable: true, encrypted: ENCRYPTED}}
 containers:
   asks: {node: m-1, networks: [net]}
   answers: {node: m-2, networks: [net], work: {cpu: 10us}}
-load: {users: {from: asks, to: answers, arrivals: {constant: 400/s}, request: 20KiB, response: 1KiB, connection: {pool: POOL}}}
+load: {users: {from: asks, to: answers, rate: {constant: 400/s}, request_size: 20KiB, response_size: 1KiB, connection: {pool: POOL}}}
 """
 
 

@@ -20,9 +20,9 @@ outside: {rtt: 1ms, clients: 20}
 networks: {net: {}}
 services:
   web: {networks: [net], ports: ["8080:80"], placement: {constraints: [node.role == worker]}, work: {cpu: {exponential: {mean: 4ms}}, workers: 16}}
-  job: {placement: {constraints: [node.role == worker]}, work: {busy: 2}}
+  job: {placement: {constraints: [node.role == worker]}, work: {background_threads: 2}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 200/s}, connection: {pool: 20}}
+  users: {from: outside, to: "web:8080", rate: {poisson: 200/s}, connection: {pool: 20}}
 """
 
 
@@ -61,9 +61,7 @@ def test_threads_that_compute_have_what_requests_leave(tmp_path: Path) -> None:
 
 def test_threads_that_want_a_core_are_counted(tmp_path: Path) -> None:
     """On a full node all workers do, and none of the job's own two threads is among them."""
-    text = TEXT.replace("arrivals: {poisson: 200/s}", "users: 100").replace(
-        "workers: 16", "workers: 7"
-    )
+    text = TEXT.replace("rate: {poisson: 200/s}", "users: 100").replace("workers: 16", "workers: 7")
     found = looks(text, tmp_path, *range(1000, 1900, 100))
     assert [look[1, 3] for look in found] == [7] * 9
 
@@ -88,8 +86,6 @@ def test_what_dockerd_has_is_none_of_the_loads(tmp_path: Path) -> None:
     assert one[1, 2] == 0
     assert both[1, 2] == S // 2
     assert S // 2 + 0.1 * S < end[1, 2] <= S // 2 + 0.2 * S
-    text = TEXT.replace("arrivals: {poisson: 200/s}", "users: 100").replace(
-        "workers: 16", "workers: 7"
-    )
+    text = TEXT.replace("rate: {poisson: 200/s}", "users: 100").replace("workers: 16", "workers: 7")
     (full,) = looks(text, tmp_path, 1050, works=True)
     assert full[1, 3] == 7

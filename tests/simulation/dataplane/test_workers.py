@@ -24,7 +24,7 @@ SHOP = """
 netsim: 1
 duration: 6s
 warmup: 1s
-replications: 1
+runs: 1
 nodes:
   manager: {role: manager, count: 2, cores: 4}
   worker: {count: 4, cores: 8}
@@ -51,7 +51,7 @@ services:
   db: {networks: [backend], work: {cpu: 1ms, workers: 8}}
   redis: {networks: [backend], work: {cpu: 0.05ms, workers: 8}}
 load:
-  shoppers: {from: outside, to: "traefik:443", arrivals: {poisson: 800/s}, connection: {pool: 200, tls: true}, timeout: 3s}
+  shoppers: {from: outside, to: "traefik:443", rate: {poisson: 800/s}, connection: {pool: 200, tls: true}, timeout: 3s}
 """
 
 ONE_POOL = """netsim: 1
@@ -60,8 +60,8 @@ warmup: 0s
 nodes: {m: {role: manager, cores: 2}}
 outside: {rtt: 1ms}
 networks: {net: {}}
-services: {web: {networks: [net], ports: ["80:80"], work: {cpu: 0s, wait: {exponential: {mean: 10ms}}, workers: 3}}}
-load: {users: {from: outside, to: "web:80", arrivals: {poisson: 200/s}, connection: {pool: 50}}}
+services: {web: {networks: [net], ports: ["80:80"], work: {cpu: 0s, io_wait: {exponential: {mean: 10ms}}, workers: 3}}}
+load: {users: {from: outside, to: "web:80", rate: {poisson: 200/s}, connection: {pool: 50}}}
 """
 
 
@@ -132,7 +132,7 @@ services:
   proxy: {networks: [net], ports: ["443:443"], work: {cpu: 2ms, workers: 30}, calls: [{to: web, timeout: 40ms, retries: 1}]}
   web: {networks: [net], work: {cpu: 4ms, workers: 8}}
 load:
-  users: {from: outside, to: "proxy:443", arrivals: {poisson: 150/s}, connection: {pool: 100, tls: true, requests: 1}, timeout: 12ms}
+  users: {from: outside, to: "proxy:443", rate: {poisson: 150/s}, connection: {pool: 100, tls: true, requests: 1}, timeout: 12ms}
 """
 
 
@@ -164,7 +164,7 @@ duration: 1s
 warmup: 100ms
 nodes: {m: {role: manager, cores: 4}}
 services: {web: {ports: ["80:80"], work: {cpu: 1ms}, resources: {limits: {cpus: 2}}}}
-load: {users: {from: outside, to: "web:80", arrivals: 20000/s}}
+load: {users: {from: outside, to: "web:80", rate: 20000/s}}
 """
     found = netsim.run(loads(text), runs=1, advice="none").data["workloads"]["users"]
     assert found["throughput_per_s"]["value"] == pytest.approx(2000, rel=0.1)

@@ -101,9 +101,9 @@ def test_a_dask_cluster_that_loses_a_worker_gives_the_same_bytes() -> None:
     """A swarm of 200 nodes of which one dies, on two workers of which one is killed after the first replication."""
     distributed = pytest.importorskip("distributed")
     scenario = loads(
-        "netsim: 1\nduration: 20s\nwarmup: 0s\nreplications: 8\nswarm: {default_addr_pool_mask_length: 18}\n"
+        "netsim: 1\nduration: 20s\nwarmup: 0s\nruns: 8\nswarm: {default_addr_pool_mask_length: 18}\n"
         "nodes: {m: {role: manager}, w: {count: 199}}\nnetworks: {app: {}}\nservices: {web: {replicas: 2000, networks: [app], ports: ['80:80']}}\n"
-        "load: {users: {from: outside, to: 'web:80', arrivals: 500/s}}\nfaults: [{at: 1s, crash: w-7}]\n"
+        "load: {users: {from: outside, to: 'web:80', rate: 500/s}}\nfaults: [{at: 1s, crash: w-7}]\n"
     )
     here, killed = netsim.run(scenario, advice="none").to_dict(), []
     with distributed.LocalCluster(

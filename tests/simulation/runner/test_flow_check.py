@@ -41,14 +41,14 @@ def scenario(more: str = "", duration: str = "20s", connection: str = "{pool: 40
 name: shop
 duration: {duration}
 warmup: 2s
-replications: 1
+runs: 1
 nodes: {{worker: {{role: manager, count: 2, cores: 4, nic: {{rate: 10Gbit}}}}}}
 networks: {{net: {{driver: overlay}}}}
 services:
   web: {{replicas: 2, networks: [net], ports: [{{published: 8080, target: 80}}],
         work: {{cpu: {{exponential: {{mean: 1ms}}}}, workers: 16}}}}
 load:
-  users: {{from: outside, to: "web:8080", arrivals: {{poisson: [[0s, 200/s], [20s, 800/s]]}}, response: 4KiB,
+  users: {{from: outside, to: "web:8080", rate: {{poisson: [[0s, 200/s], [20s, 800/s]]}}, response_size: 4KiB,
           connection: {connection}}}
 {more}"""
     )
@@ -97,7 +97,7 @@ def test_a_window_has_the_rates_of_its_time() -> None:
     whole, cut = scenario(), windowed(scenario(), Window(5 * S, 9 * S))
     assert cut.duration == 4 * S
     assert cut.warmup_ps == whole.warmup_ps
-    here, there = cut.load["users"].arrivals, whole.load["users"].arrivals
+    here, there = cut.load["users"].rate, whole.load["users"].rate
     assert here is not None
     assert there is not None
     for a, b in ((0, 1), (1, 4), (-2, 0)):

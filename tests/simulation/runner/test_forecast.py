@@ -35,21 +35,21 @@ def busy(rate: float, duration: str = "1h", more: str = "", to: str = "db, count
 name: busy
 duration: {duration}
 warmup: 5s
-replications: 5
+runs: 5
 nodes: {{worker: {{role: manager, count: 10, cores: 16, nic: {{rate: 10Gbit}}}}}}
 networks: {{net: {{driver: overlay}}}}
 services:
   web: {{replicas: 40, networks: [net], ports: [{{published: 8080, target: 80}}], work: {{cpu: 1ms, workers: 16}},
-        calls: [{{to: {to}, response: 30KiB}}]}}
+        calls: [{{to: {to}, response_size: 30KiB}}]}}
   db: {{replicas: 10, networks: [net], work: {{cpu: 1ms, workers: 64}}}}
 load:
-  users: {{from: outside, to: "web:8080", arrivals: {{poisson: {rate}/s}}, response: 100KiB, connection: {{pool: 400}}}}
+  users: {{from: outside, to: "web:8080", rate: {{poisson: {rate}/s}}, response_size: 100KiB, connection: {{pool: 400}}}}
 {more}"""
     )
 
 
 def chosen(scenario: Scenario, unfit: str | None = None) -> Choice:
-    return choose(demand(build_model(scenario)), scenario.replications, unfit)
+    return choose(demand(build_model(scenario)), scenario.runs, unfit)
 
 
 #: Outside of a third: 24 hours of hardly any load, most of which are probes of idle connections; transfers that processors hold
@@ -152,10 +152,10 @@ def test_flow_runs_what_is_only_just_over_a_table(monkeypatch: pytest.MonkeyPatc
     question: few are probed."""
     monkeypatch.setattr(probe, "PROBES", 40)
     text = (
-        "netsim: 1\nduration: 2s\nwarmup: 2s\nreplications: 1\nnodes: {m: {role: manager, count: 2, cores: 16}}\n"
+        "netsim: 1\nduration: 2s\nwarmup: 2s\nruns: 1\nnodes: {m: {role: manager, count: 2, cores: 16}}\n"
         "networks: {net: {}}\nservices:\n  web: {replicas: 1, networks: [net], work: {cpu: 10us, workers: 64}}\n"
         "  api: {replicas: 1, networks: [net], work: {cpu: 10us, workers: 64}}\n"
-        "load: {users: {from: web, to: api, arrivals: {poisson: RATE/s}, connection: new}}\n"
+        "load: {users: {from: web, to: api, rate: {poisson: RATE/s}, connection: new}}\n"
     )
     assert (
         netsim.run(loads(text.replace("RATE", "7100")), engine="flow").data["manifest"]["engine"]
@@ -169,12 +169,12 @@ def large(nodes: int, replications: int = 1) -> str:
     return f"""netsim: 1
 duration: 2s
 warmup: 0s
-replications: {replications}
+runs: {replications}
 swarm: {{default_addr_pool_mask_length: 14}}
 nodes: {{manager: {{role: manager}}, worker: {{count: {nodes - 1}, cores: 8}}}}
 networks: {{app: {{subnet: 10.64.0.0/14}}}}
 services: {{web: {{replicas: {10 * nodes}, networks: [app], ports: ["8080:80"]}}}}
-load: {{users: {{from: outside, to: "web:8080", arrivals: {nodes}/s, connection: new}}}}
+load: {{users: {{from: outside, to: "web:8080", rate: {nodes}/s, connection: new}}}}
 """
 
 

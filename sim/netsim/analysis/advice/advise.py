@@ -127,7 +127,7 @@ def leading(scenario: Scenario, records: Sequence[RunRecord]) -> str | None:
         for name, load in scenario.load.items()
         if load.bulk is None
     }
-    expected = [name for text in scenario.expect for name in asks if about(text, name)]
+    expected = [name for text in scenario.thresholds for name in asks if about(text, name)]
     if expected:
         return expected[0]
     return max(asks, key=lambda name: asks[name]) if any(asks.values()) else None
@@ -194,7 +194,7 @@ def _idle(scenario: Scenario) -> str:
 def _tireless(scenario: Scenario) -> bool:
     """Whether nobody asks but users without a pause, whose number is no load."""
     asking = [load for load in scenario.load.values() if load.bulk is None]
-    return all(load.users is not None and not load.think.mean for load in asking)
+    return all(load.users is not None and not load.think_time.mean for load in asking)
 
 
 def _in_normal_times(

@@ -66,7 +66,7 @@ class Capacity:
 
 def expecting(scenario: Scenario, kept: Kept) -> Scenario:
     """The scenario with other expectations."""
-    return scenario.model_copy(update={"expect": tuple(kept.texts)})
+    return scenario.model_copy(update={"thresholds": tuple(kept.texts)})
 
 
 @dataclass(frozen=True, slots=True)

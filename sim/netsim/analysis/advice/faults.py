@@ -86,7 +86,7 @@ def troubles(rows: Sequence[Row], requests: float, scenario: Scenario) -> list[T
 
 def _entered(scenario: Scenario, node: str) -> str:
     """What clients outside lose at a dead node by which they enter, until the check in front of the swarm gives it up."""
-    entry = scenario.outside.entry
+    entry = scenario.outside.load_balancer
     if (
         entry.vrrp is not None
         or (entry.nodes != "all" and node not in entry.nodes)
@@ -94,9 +94,9 @@ def _entered(scenario: Scenario, node: str) -> str:
         or not any(load.from_ == OUTSIDE for load in scenario.load.values())
     ):
         return ""
-    if entry.check is None:
+    if entry.healthcheck is None:
         return ", and others came in by it as long as it was gone"
-    seen_s = entry.check.notices_ps / PS_PER_S
+    seen_s = entry.healthcheck.notices_ps / PS_PER_S
     return f", and others came in by it until the check in front of the swarm gave it up, after some {seen_s:.2g} s"
 
 

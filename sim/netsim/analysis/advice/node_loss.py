@@ -50,7 +50,7 @@ def lose_a_node(
         return None
     dies = Fault.model_validate({"at": f"{DIES_S}s", "crash": node})
     spans = {"duration": total_ps, "warmup": min(scenario.warmup_ps, DIES_S * PS_PER_S)}
-    lossy = steady(scenario).model_copy(update={**spans, "expect": (), "faults": (dies,)})
+    lossy = steady(scenario).model_copy(update={**spans, "thresholds": (), "faults": (dies,)})
     row = _row(replay(lossy))
     if row is None:
         return None

@@ -43,7 +43,7 @@ class Kept(NamedTuple):
 def kept(scenario: Scenario, asked: Sequence[str], load: str | None) -> Kept:
     """What has to hold: ``asked``, in full or short for the workload ``load`` (``p99 < 50ms``), or without any the
     scenario's own expectations; and errors below 1 %. Raises `EngineError` with the column of what is wrong."""
-    texts = list(asked) or list(scenario.expect)
+    texts = list(asked) or list(scenario.thresholds)
     if not texts:
         raise EngineError(
             'nothing to keep: say --keep "p99 < 50ms", or give the scenario expectations'
@@ -74,7 +74,7 @@ def kept(scenario: Scenario, asked: Sequence[str], load: str | None) -> Kept:
 def carrying(scenario: Scenario, felt: bool = False) -> Kept:
     """What a load that is carried keeps: the scenario's expectations that more load can break, and errors below 1 %. ``felt``: only
     what users feel, and not how busy anything is."""
-    parsed = [parse(text, scenario.load, scenario.node_names()) for text in scenario.expect]
+    parsed = [parse(text, scenario.load, scenario.node_names()) for text in scenario.thresholds]
     kept = [one for one in parsed if _broken_by_load(one) and (one.kind == "workload" or not felt)]
     if any(one.metric in ("errors", "failed") for one in kept) or not scenario.load:
         return Kept(tuple(kept), 0)
@@ -88,9 +88,11 @@ def about(text: str, workload: str) -> bool:
 
 def without(scenario: Scenario, gone: Sequence[str]) -> Scenario:
     """The scenario without some workloads, and without what is expected of them."""
-    expect = tuple(text for text in scenario.expect if not any(about(text, name) for name in gone))
+    expect = tuple(
+        text for text in scenario.thresholds if not any(about(text, name) for name in gone)
+    )
     load = {name: one for name, one in scenario.load.items() if name not in gone}
-    return scenario.model_copy(update={"load": load, "expect": expect})
+    return scenario.model_copy(update={"load": load, "thresholds": expect})
 
 
 def _broken_by_load(one: Expectation) -> bool:

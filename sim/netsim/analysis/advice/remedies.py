@@ -111,9 +111,11 @@ def patient_checks(scenario: Scenario, where: str) -> Iterator[Change]:
     check = service.healthcheck
     updated = [(one.update or {}).get(where, {}).get("image") for one in scenario.operations]
     later = [
-        parse_duration(one["start"]) for one in updated if isinstance(one, dict) and "start" in one
+        parse_duration(one["startup_time"])
+        for one in updated
+        if isinstance(one, dict) and "startup_time" in one
     ]
-    longest = max(service.image.start, *later, check.interval * check.retries)
+    longest = max(service.image.startup_time, *later, check.interval * check.retries)
     path = ("services", where, "healthcheck", "start_period")
     yield _seconds(
         path, 2 * longest // PS_PER_S, f"a start period of {{}} for the health check of {where}"
@@ -170,7 +172,7 @@ def newer_lists(scenario: Scenario, where: str) -> Iterator[Change]:
     name, every_ps = lists[where]
     seconds = math.ceil((every_ps + LIST_IN_USE_S * PS_PER_S) / PS_PER_S)
     grace: PathTuple = ("services", where, "stop_grace_period")
-    stop: PathTuple = ("services", where, "image", "stop")
+    stop: PathTuple = ("services", where, "image", "shutdown_time")
     values: dict[PathTuple, Any] = {stop: None, grace: seconds * PS_PER_S}
     words = {show_path(stop): "null", show_path(grace): f"{seconds}s"}
     for i, operation in enumerate(scenario.operations):
@@ -178,9 +180,9 @@ def newer_lists(scenario: Scenario, where: str) -> Iterator[Change]:
             (operation.update or {}).get(where, {}).get("image"),
             ("operations", i, "update", where, "image"),
         )
-        if isinstance(image, dict) and "stop" in image:
-            values[path] = {word: value for word, value in image.items() if word != "stop"}
-            words[show_path((*path, "stop"))] = "null"
+        if isinstance(image, dict) and "shutdown_time" in image:
+            values[path] = {word: value for word, value in image.items() if word != "shutdown_time"}
+            words[show_path((*path, "shutdown_time"))] = "null"
     if scenario.operations:
         yield Change(values, words, f"{where} serving on for {seconds} s after SIGTERM")
     calls: dict[PathTuple, str] = {

@@ -109,9 +109,9 @@ def anyway(failing: Sequence[str], text: str, others: str) -> str:
 def load_text(scenario: Scenario) -> str:
     """``this load``, or at which time it is judged, if it changes or the swarm does."""
     peaks = [
-        f"{name} at its peak of {quantity(max(rate for _, rate in load.arrivals.points), '/s')}"
+        f"{name} at its peak of {quantity(max(rate for _, rate in load.rate.points), '/s')}"
         for name, load in scenario.load.items()
-        if load.arrivals is not None and len({rate for _, rate in load.arrivals.points}) > 1
+        if load.rate is not None and len({rate for _, rate in load.rate.points}) > 1
     ]
     scaled = [
         f"before {name} is scaled to {count}"

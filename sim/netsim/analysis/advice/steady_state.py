@@ -37,9 +37,9 @@ def steady(scenario: Scenario) -> Scenario:
     load = {}
     for name, old in scenario.load.items():
         new: dict[str, object] = {"start": 0}
-        if old.arrivals is not None and len(old.arrivals.points) > 1:
-            highest = max(rate for _, rate in old.arrivals.points)
-            new["arrivals"] = replace(old.arrivals, points=((0, highest),))
+        if old.rate is not None and len(old.rate.points) > 1:
+            highest = max(rate for _, rate in old.rate.points)
+            new["rate"] = replace(old.rate, points=((0, highest),))
         load[name] = old.model_copy(update=new)
     services = {
         name: one
@@ -68,9 +68,9 @@ class Span:
     def of(cls, scenario: Scenario, least: float) -> Span:
         """As many requests as the scenario's own measured time has by its rates of arrivals, and at least so many."""
         per_s = {
-            name: max(r for _, r in load.arrivals.points)
+            name: max(r for _, r in load.rate.points)
             for name, load in scenario.load.items()
-            if load.arrivals is not None
+            if load.rate is not None
         }
         return cls(per_s, max(least, sum(per_s.values()) * scenario.duration / PS_PER_S))
 

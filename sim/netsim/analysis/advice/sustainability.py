@@ -217,7 +217,7 @@ def _latency_expected(trial: Trial, name: str) -> bool:
     """Whether the scenario says how long users may wait."""
     parsed = (
         parse(text, trial.scenario.load, trial.scenario.node_names())
-        for text in trial.scenario.expect
+        for text in trial.scenario.thresholds
     )
     return any(one.metric == "latency" and fnmatchcase(name, one.name) for one in parsed)
 
@@ -225,6 +225,6 @@ def _latency_expected(trial: Trial, name: str) -> bool:
 def _fills_by_itself(trial: Trial) -> bool:
     """Whether something takes all that requests leave: threads that compute, or transfers."""
     services = trial.scenario.services.values()
-    return any(one.work.busy or one.image.run is not None for one in services) or any(
-        load.bulk is not None for load in trial.scenario.load.values()
-    )
+    return any(
+        one.work.background_threads or one.image.job_duration is not None for one in services
+    ) or any(load.bulk is not None for load in trial.scenario.load.values())

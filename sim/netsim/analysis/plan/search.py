@@ -184,8 +184,8 @@ def plan(
     base = Overrides.of(overrides)
     scenario = load_scenario(file, base)
     asked = kept(scenario, keep, max_load)
-    base = base.but({"expect": asked.texts})
-    scenario = scenario.model_copy(update={"expect": tuple(asked.texts)})
+    base = base.but({"thresholds": asked.texts})
+    scenario = scenario.model_copy(update={"thresholds": tuple(asked.texts)})
     if resolved == "fast":
         from netsim.simulation.runner.precompile import warm_up
 

@@ -25,8 +25,8 @@ def present_load(scenario: Scenario, name: str) -> tuple[float, str]:
             f"expected the name of a workload, got --max-load {name}"
             + (f" ({help})" if help else "")
         )
-    if load.arrivals is not None:
-        return max(rate for _, rate in load.arrivals.points), "/s"
+    if load.rate is not None:
+        return max(rate for _, rate in load.rate.points), "/s"
     if load.users is not None:
         return float(load.users), "users"
     raise EngineError(
@@ -80,8 +80,8 @@ def losses(scenario: Scenario, count: int) -> list[Gone]:
 def _named(scenario: Scenario) -> set[str]:
     """Nodes that something in the scenario calls by name."""
     names = {container.node for container in scenario.containers.values()}
-    if scenario.outside.entry.nodes != "all":
-        names |= set(scenario.outside.entry.nodes)
+    if scenario.outside.load_balancer.nodes != "all":
+        names |= set(scenario.outside.load_balancer.nodes)
     for service in scenario.services.values():
         names |= {word for text in service.placement.constraints for word in text.split()}
     return names
@@ -111,7 +111,7 @@ def without(scenario: Scenario, gone: Gone) -> tuple[Scenario, str | None]:
             hostnames = tuple(spec.hostname(group, i) for i in staying) if spec.hostnames else ()
             words = {"count": len(staying), "labels": labels, "hostnames": hostnames}
             nodes[group] = spec.model_copy(update=words)
-    entry = scenario.outside.entry
+    entry = scenario.outside.load_balancer
     if entry.nodes != "all":
         entries = tuple(moved[name] for name in entry.nodes if name in moved)
         if not entries:
@@ -124,7 +124,7 @@ def without(scenario: Scenario, gone: Gone) -> tuple[Scenario, str | None]:
         services[name] = service.model_copy(update={"placement": placement})
     update = {
         "nodes": nodes,
-        "outside": scenario.outside.model_copy(update={"entry": entry}),
+        "outside": scenario.outside.model_copy(update={"load_balancer": entry}),
         "services": services,
         "containers": {
             name: container.model_copy(update={"node": moved[container.node]})

@@ -118,7 +118,7 @@ def _points(
             )
             continue
         used = scenario.seed if seed is None else seed
-        count = replications or spec.replications or scenario.replications
+        count = replications or spec.replications or scenario.runs
         key = store.key(scenario, used, count, engine)
         row = store.get(key) if cache else None
         if row is None:

@@ -11,10 +11,20 @@ from netsim.analysis.sweep.table import verdict
 
 if TYPE_CHECKING:
     from netsim.analysis.sweep.table import Point, Sweep
+from netsim.scenario.renamed_keys import current_path
 
 PRICE = "price_per_h"
 #: Words of a workload that say how much is asked; the others say how, and can be chosen like what is bought.
-DEMAND = ("arrivals", "users", "think", "request", "response", "bulk", "flows", "datagram")
+DEMAND = (
+    "rate",
+    "users",
+    "think_time",
+    "request_size",
+    "response_size",
+    "bulk",
+    "flows",
+    "datagram",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +43,7 @@ class Size:
 
 def demand_paths(sweep: Sweep) -> list[str]:
     """The varied paths that say how much is asked."""
-    parts = {path: path.split(".") for path in sweep.varied}
+    parts = {path: current_path(path).split(".") for path in sweep.varied}
     return [
         path
         for path, words in parts.items()
@@ -97,7 +107,7 @@ def open_text(choice: Size) -> str:
 
 
 def values_text(values: Mapping[str, str]) -> str:
-    """``nodes.worker.count 2, load.users.arrivals 100/s``."""
+    """``nodes.worker.count 2, load.users.rate 100/s``."""
     return ", ".join(f"{path} {value}" for path, value in values.items())
 
 

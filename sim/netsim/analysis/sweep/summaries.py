@@ -11,6 +11,7 @@ from netsim.analysis.sweep.quantity import size
 from netsim.analysis.sweep.sizing import PRICE, chosen_text, open_text, sizes, values_text
 from netsim.analysis.sweep.table import verdict
 from netsim.core.old_formatting import quantity
+from netsim.scenario.renamed_keys import current_path
 
 if TYPE_CHECKING:
     from netsim.analysis.sweep.table import Point, Sweep
@@ -169,8 +170,8 @@ def curves(sweep: Sweep) -> list[Curve]:
     """Latency against load where a workload's load is varied over at least three values; none if too many of them."""
     lines: list[Curve] = []
     for path in sweep.varied:
-        parts = path.split(".")
-        if len(parts) != 3 or parts[0] != "load" or parts[2] not in ("arrivals", "users"):
+        parts = current_path(path).split(".")
+        if len(parts) != 3 or parts[0] != "load" or parts[2] not in ("rate", "users"):
             continue
         others = [
             other

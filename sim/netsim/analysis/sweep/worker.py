@@ -63,7 +63,7 @@ def _carried(scenario: Scenario, result: Result) -> dict[str, str]:
     be gone again."""
     if scenario.changes or not scenario.load:
         return {}
-    judged = any(".errors" in text or ".failed" in text for text in scenario.expect)
+    judged = any(".errors" in text or ".failed" in text for text in scenario.thresholds)
     for name, numbers in result.data["workloads"].items():
         load = scenario.load[name]
         failing = not judged and (numbers["error_rate"]["value"] or 0.0) >= FAILING
@@ -76,7 +76,7 @@ def _carried(scenario: Scenario, result: Result) -> dict[str, str]:
 def _falls_behind(load: Load, name: str, result: Result) -> bool:
     """Whether more and more requests wait; users who wait for their answers, and loads that change, cannot tell."""
     rows = [row for row in result.series_rows if row.workload == name]
-    if load.arrivals is None or len(load.arrivals.points) > 1 or len(rows) < 2:
+    if load.rate is None or len(load.rate.points) > 1 or len(rows) < 2:
         return False
     slice_s = rows[1].t_s - rows[0].t_s
     started, ended = (

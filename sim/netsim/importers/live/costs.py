@@ -91,7 +91,7 @@ def requests_at(sketch: Sketch) -> dict[str, float]:
     rates: dict[str, float] = {}
     for words in sketch.load.values():
         target = str(words["to"]).partition(":")[0]
-        rates[target] = rates.get(target, 0.0) + parse_per_second(words["arrivals"])
+        rates[target] = rates.get(target, 0.0) + parse_per_second(words["rate"])
     for name in reversed(order):
         for to, times in asked.get(name, {}).items():
             rates[to] = rates.get(to, 0.0) + rates.get(name, 0.0) * times
@@ -108,7 +108,7 @@ def put_costs(
     """Replace guessed costs of requests by measured ones. ``uses``: by the services' names in the scenario, with their full names."""
     rates = requests_at(sketch)
     total = sum(
-        parse_per_second(words["arrivals"])
+        parse_per_second(words["rate"])
         for words in sketch.load.values()
         if words["from"] == "outside"
     )

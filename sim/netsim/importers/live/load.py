@@ -13,12 +13,12 @@ def put_traffic(sketch: Sketch, traffic: Traffic, load: float | None = None) -> 
         if words["from"] != "outside":
             continue
         if traffic.size:
-            words["response"] = f"{round(traffic.size)}B"
+            words["response_size"] = f"{round(traffic.size)}B"
         if traffic.connections:
             each = round(traffic.requests / traffic.connections)
             words["connection"] = "new" if each < 2 else {"pool": 1000, "requests": each}
         if load is None and rate:
-            path = f"load.{name}.arrivals"
+            path = f"load.{name}.rate"
             sketch.measured[path] = (
                 f"measured: {traffic.requests:,} requests {traffic.origin}, at the rate of {when}"
             )

@@ -52,7 +52,7 @@ def put_times(sketch: Sketch, traffic: Traffic, limits: Mapping[str, float]) -> 
         _rename(sketch, f"services.{name}.work.cpu.")
     if waits_s > 0:
         waits = {"lognormal": {"mean": duration(waits_s), "cv": waits_differ}}
-        sketch.services[entrance]["work"]["wait"] = waits  # type: ignore[index]
+        sketch.services[entrance]["work"]["io_wait"] = waits  # type: ignore[index]
         sketch.remarks.append(
             f"answers take {duration(waits_s)} more than processor time in quiet moments, which {entrance} waits here"
         )

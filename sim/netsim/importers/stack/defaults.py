@@ -118,8 +118,8 @@ def _services(draft: Sketch, stack: Stack, translation: Translation, ways: CallT
             else:
                 words["routes"] = _routes(draft, name, [call.to for call in calls])
         if service.mode.endswith("-job"):
-            words["image"] = {"run": "30s"}
-            path = f"services.{translation.names[name]}.image.run"
+            words["image"] = {"job_duration": "30s"}
+            path = f"services.{translation.names[name]}.image.job_duration"
             draft.guesses.append(Guess(path, "30s", "1s", "1h", "how long a task of this job runs"))
 
 
@@ -189,12 +189,12 @@ def _workload(draft: Sketch, name: str, source: str, target: str, rate: float, w
     draft.load[name] = {
         "from": source,
         "to": target,
-        "arrivals": value,
+        "rate": value,
         "connection": {"pool": 1000 if source == "outside" else 200},
         "timeout": PATIENCE,
     }
     if why:
-        draft.guesses.append(Guess(f"load.{name}.arrivals", value, value, value, why))
+        draft.guesses.append(Guess(f"load.{name}.rate", value, value, value, why))
 
 
 def _outer_proxy(

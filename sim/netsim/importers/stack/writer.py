@@ -59,7 +59,7 @@ def blocks(draft: Sketch, files: Sequence[str], env_files: Sequence[str]) -> lis
         *([f"stack: {flow(files[0] if len(files) == 1 else list(files))}"] if files else []),
         *([f"env_file: {flow(list(env_files))}"] if env_files else []),
         "duration: 20s",
-        "replications: 3",
+        "runs: 3",
         *([f"swarm: {flow(draft.swarm)}"] if draft.swarm else []),
     ]
     parts = [Block("", tuple(head)), Block("nodes", tuple(_nodes(draft, guesses)))]
@@ -73,9 +73,7 @@ def blocks(draft: Sketch, files: Sequence[str], env_files: Sequence[str]) -> lis
     if draft.load:
         lines = ["load:"]
         for name, words in draft.load.items():
-            lines.append(
-                _line(f"  {flow(name)}: {flow(words)}", guesses.get(f"load.{name}.arrivals"))
-            )
+            lines.append(_line(f"  {flow(name)}: {flow(words)}", guesses.get(f"load.{name}.rate")))
         parts.append(Block("load", tuple(lines)))
     return parts
 
@@ -157,6 +155,7 @@ def read_blocks(text: str) -> tuple[list[Block], dict[str, str]]:
             "nodes",
             "services",
             "load",
+            "thresholds",
             "expect",
             "faults",
             "operations",

@@ -77,9 +77,9 @@ def openings(model: Model) -> list[Opening]:
 
 def rate_per_s(load: Load) -> float:
     """The most requests a second that a workload sends."""
-    if load.arrivals is not None:
-        return max(rate for _, rate in load.arrivals.points)
-    pause_s = load.think.mean / PS_PER_S
+    if load.rate is not None:
+        return max(rate for _, rate in load.rate.points)
+    pause_s = load.think_time.mean / PS_PER_S
     return (load.users or 0) / pause_s if pause_s > 0 else 0.0
 
 
@@ -104,7 +104,7 @@ def _tasks(model: Model, party: str) -> list[str]:
 def entries(model: Model) -> list[str]:
     """The nodes by which connections from outside come, each with its even share of them."""
     nodes = [name for name in model.entry_nodes() if name in model.nodes]
-    return nodes[:1] if model.outside.entry.chooses == "first" else nodes
+    return nodes[:1] if model.outside.load_balancer.chooses == "first" else nodes
 
 
 def meshed(model: Model, source: str, to: str) -> str | None:

@@ -79,7 +79,7 @@ def late_packets(model: Model) -> Iterator[Limit]:
             if load.to == OUTSIDE and load.from_ in (*model.services, *model.containers)
             else None
         )
-        if task is None or max(load.response, load.bulk or 0) < LARGE_BYTES:
+        if task is None or max(load.response_size, load.bulk or 0) < LARGE_BYTES:
             continue
         try:
             translated = reach(model, task.name, OUTSIDE).kind == "nat"
@@ -107,5 +107,5 @@ def late_packets(model: Model) -> Iterator[Limit]:
             ("load", name),
             False,
             "packets that come late from outside are INVALID for conntrack, so they are not translated, and the node resets the connection",
-            "Linux 6.1 or newer, net.netfilter.nf_conntrack_tcp_be_liberal=1, or a rule that drops INVALID packets; outside: {late: 0.01%} simulates it",
+            "Linux 6.1 or newer, net.netfilter.nf_conntrack_tcp_be_liberal=1, or a rule that drops INVALID packets; outside: {reorder: 0.01%} simulates it",
         )

@@ -16,10 +16,10 @@ def heartbeats(model: Model) -> Iterator[Limit]:
     (docs/validation.md), so the simulation does, too: a risk, not something that is foreseen."""
     wanted: dict[str, float] = defaultdict(float)
     for task in model.tasks.values():
-        if task.spec.work.busy and task.spec.image.run is None:
+        if task.spec.work.background_threads and task.spec.image.job_duration is None:
             limit = task.spec.resources.limits.cpus
             wanted[task.node.name] += min(
-                task.spec.work.busy, task.node.cores, limit or task.node.cores
+                task.spec.work.background_threads, task.node.cores, limit or task.node.cores
             )
     told = set()
     for name, cores in sorted(wanted.items(), key=lambda item: -item[1]):

@@ -92,7 +92,7 @@ def needs(model: Model) -> dict[str, Need]:
         for made in Course(scenario, load.to, load.from_, load.route).made():
             there, sizes = (
                 _where(model, party_of(scenario, made.call.to)),
-                (made.call.request, made.call.response),
+                (made.call.request_size, made.call.response_size),
             )
             needed.ask(_where(model, made.party), there, rate * made.times, sizes)
     return needed.nodes

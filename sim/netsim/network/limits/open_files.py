@@ -20,7 +20,7 @@ def held(model: Model) -> dict[str, float]:
         party = party_of(model.scenario, one.to, one.source)
         spec, tasks = spec_of(model.scenario, party), len(model.party_tasks(party))
         if spec is not None and tasks:
-            lasts_s = (spec.work.cpu.mean + spec.work.wait.mean) / PS_PER_S
+            lasts_s = (spec.work.cpu.mean + spec.work.io_wait.mean) / PS_PER_S
             files[party] = files.get(party, 0.0) + (one.kept + one.per_s * lasts_s) / tasks
         if one.source in model.scenario.services or one.source in model.scenario.containers:
             files[one.source] = files.get(one.source, 0.0) + one.kept / max(1, one.clients)

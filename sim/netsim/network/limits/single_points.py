@@ -108,7 +108,7 @@ def one_entry(model: Model) -> Iterator[Limit]:
             entries[0],
             1,
             None,
-            ("outside", "entry", "nodes"),
+            ("outside", "load_balancer", "nodes"),
             False,
             "all traffic from outside enters here",
         )

@@ -229,7 +229,7 @@ class Model:
     def entry_nodes(self) -> tuple[str, ...]:
         """The nodes by which outside traffic may enter, in order; with a virtual address in the order in which VRRP elects
         its holder: by priority, then by the higher address (RFC 5798, 6.4.3)."""
-        chosen, vrrp = self.outside.entry.nodes, self.outside.entry.vrrp
+        chosen, vrrp = self.outside.load_balancer.nodes, self.outside.load_balancer.vrrp
         names = tuple(self.nodes) if isinstance(chosen, str) else chosen
         if vrrp is None:
             return names

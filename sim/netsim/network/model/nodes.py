@@ -31,8 +31,8 @@ def build_nodes(scenario: Scenario, problems: Problems) -> dict[str, Node]:
         profile = profiles[spec.profile]
         if profile is None:
             continue
-        if spec.processor is not None and spec.profile in MEASURED_ON_SERVERS:
-            profile = of_generation(profile, spec.processor)
+        if spec.cpu_model is not None and spec.profile in MEASURED_ON_SERVERS:
+            profile = of_generation(profile, spec.cpu_model)
         if spec.kernel is not None:
             profile = replace(profile, kernel=in_version(profile.kernel, Version(spec.kernel)))
         for i in range(spec.count):

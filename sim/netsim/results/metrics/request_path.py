@@ -39,7 +39,7 @@ def _asked(model: Model) -> Iterator[tuple[str, str, str, int]]:
     for name, load in scenario.load.items():
         for made in Course(scenario, load.to, load.from_, load.route).made():
             if made.times:
-                yield name, made.party, made.call.to, made.call.request
+                yield name, made.party, made.call.to, made.call.request_size
 
 
 def _stage(line: dict[str, Any]) -> list[Any]:

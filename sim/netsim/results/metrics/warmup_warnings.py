@@ -40,7 +40,7 @@ def settling_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> list[
 def _steady(load: Load) -> bool:
     if load.bulk is not None or load.start:
         return False
-    return load.arrivals is None or len(load.arrivals.points) == 1
+    return load.rate is None or len(load.rate.points) == 1
 
 
 def unsettled_ps(parts: Sequence[WorkloadRecord], until_ps: int) -> int:

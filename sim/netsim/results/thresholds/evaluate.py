@@ -22,7 +22,7 @@ def evaluate_thresholds(
     scenario: Scenario, numbers: RunMetrics, against: Against, replications: int
 ) -> list[Judged]:
     """All expectations of the scenario, in its order."""
-    parsed = [parse(text, scenario.load, scenario.node_names()) for text in scenario.expect]
+    parsed = [parse(text, scenario.load, scenario.node_names()) for text in scenario.thresholds]
     return [_judge(expectation, numbers, against, replications) for expectation in parsed]
 
 
@@ -54,14 +54,14 @@ def _judge(
 def check_threshold_resources(scenario: Scenario, names: Iterable[str]) -> None:
     """Raises `ScenarioError` where an expectation reads a station that there is not."""
     parsed = enumerate(
-        parse(text, scenario.load, scenario.node_names()) for text in scenario.expect
+        parse(text, scenario.load, scenario.node_names()) for text in scenario.thresholds
     )
     asked = [(k, expectation) for k, expectation in parsed if expectation.kind == "station"]
     known, problems = list(names) if asked else [], []
     for k, expectation in asked:
         if any(fnmatchcase(name, expectation.name) for name in known):
             continue
-        line, col = scenario.line_of(("expect", k))
+        line, col = scenario.line_of(("thresholds", k))
         file, help = scenario.source or "<scenario>", suggest(expectation.name, known, "stations")
         expected = (
             "a pattern that a station matches"
@@ -74,7 +74,7 @@ def check_threshold_resources(scenario: Scenario, names: Iterable[str]) -> None:
                 line,
                 col,
                 "UNKNOWN_STATION",
-                f"expect[{k}]",
+                f"thresholds[{k}]",
                 describe_mismatch(expected, expectation.name),
                 help,
             )

@@ -42,7 +42,7 @@ FAULT_KINDS = {
     "crash": FaultKind("the crash of {}"),
     "reboot": FaultKind("the reboot of {}"),
     "kill_daemon": FaultKind("the dockerd failure on {}"),
-    "cut": FaultKind("the link failure of {}", ("one_way", "cable"), isolates_nodes=True),
+    "link_down": FaultKind("the link failure of {}", ("one_way", "cable"), isolates_nodes=True),
     "flap": FaultKind(
         "the link flapping of {}", ("one_way", "period", "times"), isolates_nodes=True
     ),
@@ -79,7 +79,7 @@ class Fault(Event):
         default=None, description="Node that reboots gracefully: its containers are stopped first."
     )
     kill_daemon: Text | None = Field(default=None, description="Node whose dockerd is killed.")
-    cut: Text | None = Field(default=None, description="Node whose network link goes down.")
+    link_down: Text | None = Field(default=None, description="Node whose network link goes down.")
     flap: Text | None = Field(
         default=None, description="Node whose network link goes down and up repeatedly."
     )
@@ -169,4 +169,4 @@ class Fault(Event):
     @property
     def down_target(self) -> str | None:
         """The target if its nodes are down for the duration of the fault, otherwise None."""
-        return self.crash or self.kill_daemon or (self.cut if self.cable is None else None)
+        return self.crash or self.kill_daemon or (self.link_down if self.cable is None else None)

@@ -27,7 +27,7 @@ PRIORITY = 100
 class Check(Strict):
     """The health check by which outside traffic avoids dead nodes."""
 
-    every: PositiveDuration = Field(default=2 * PS_PER_S, description="Time between two checks.")
+    interval: PositiveDuration = Field(default=2 * PS_PER_S, description="Time between two checks.")
     failures: Annotated[int, whole(1, 1000)] = Field(
         default=3, description="Checks failed in a row until a node is left out (count)."
     )
@@ -38,7 +38,7 @@ class Check(Strict):
     @property
     def notices_ps(self) -> int:
         """How long a node that has fallen silent is still used, in the mean: its first check comes after half of the time between two."""
-        return (2 * self.failures - 1) * self.every // 2 + self.timeout
+        return (2 * self.failures - 1) * self.interval // 2 + self.timeout
 
 
 def _entry_nodes(value: Any) -> str | tuple[str, ...]:
@@ -137,10 +137,10 @@ class Entry(Strict):
     ] = Field(
         default="all", description="The nodes that traffic enters by: all, or a list of names."
     )
-    choose: Annotated[str, choice("round-robin", "random", "source-hash", "first")] = Field(
+    algorithm: Annotated[str, choice("round-robin", "random", "source-hash", "first")] = Field(
         default="round-robin", description="How a node is chosen for a connection."
     )
-    check: Annotated[Check | None, BeforeValidator(_no_check)] = Field(
+    healthcheck: Annotated[Check | None, BeforeValidator(_no_check)] = Field(
         default=Check.defaults(),
         description="The health check of the entry, or none; of ports in mode host it opens a connection to the port.",
         json_schema_extra=or_words("none"),
@@ -153,4 +153,4 @@ class Entry(Strict):
     @property
     def chooses(self) -> str:
         """How a node is chosen of those that are in: with a virtual address only its holder is."""
-        return self.choose if self.vrrp is None else "first"
+        return self.algorithm if self.vrrp is None else "first"

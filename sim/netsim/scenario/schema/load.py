@@ -161,7 +161,7 @@ class Load(Strict):
         default=None,
         description="The route that is asked for, if the service has routes; also written behind to. Left out: any, by their shares.",
     )
-    arrivals: Annotated[Arrivals, WrittenAs(ArrivalsForm)] | None = Field(
+    rate: Annotated[Arrivals, WrittenAs(ArrivalsForm)] | None = Field(
         default=None,
         description="When requests start, whatever the answers do (open loop), over all clients: a rate, a line through points, or a table of "
         "times and rates beside the scenario (day.csv; {poisson: {series: day.csv, speed: 1440}} squeezes a day into a minute).",
@@ -170,11 +170,11 @@ class Load(Strict):
         default=None,
         description="Users that each wait for the answer before the next request (closed loop).",
     )
-    think: Spread = Field(
+    think_time: Spread = Field(
         default=ZERO, description="Pause of a user between answer and next request."
     )
-    request: Size = Field(default=400, description="Bytes sent (size).")
-    response: Size = Field(default=4096, description="Bytes returned (size).")
+    request_size: Size = Field(default=400, description="Bytes sent (size).")
+    response_size: Size = Field(default=4096, description="Bytes returned (size).")
     connection: ConnectionField = Field(
         default=Connection(), description="new, or {pool: N}: connections kept, over all clients."
     )
@@ -198,7 +198,7 @@ class Load(Strict):
         default=None,
         description="Arrivals are UDP datagrams of so many bytes (size) and not requests: nobody answers or sends them again.",
     )
-    write: PositiveSize | None = Field(
+    write_size: PositiveSize | None = Field(
         default=None,
         description="Bytes that a bulk transfer's sender writes at a time (size). Without it, what it writes always fills units.",
     )
@@ -215,8 +215,10 @@ class Load(Strict):
     @property
     def sizes(self) -> tuple[int, int]:
         """Bytes of what is sent and of what comes back, each time somebody asks."""
-        return (self.request, self.response) if self.datagram is None else (self.datagram, 0)
+        return (
+            (self.request_size, self.response_size) if self.datagram is None else (self.datagram, 0)
+        )
 
     @classmethod
     def what(cls) -> str:
-        return "a workload, like {from: outside, to: web:8080, arrivals: {poisson: 100/s}}"
+        return "a workload, like {from: outside, to: web:8080, rate: {poisson: 100/s}}"

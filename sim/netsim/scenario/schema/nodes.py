@@ -205,7 +205,7 @@ class NodeGroup(Strict):
         default="stock",
         description="Host profile: stock, tuned, or a YAML file relative to the scenario.",
     )
-    processor: Annotated[str, choice(*table("generations.yaml"))] | None = Field(
+    cpu_model: Annotated[str, choice(*table("generations.yaml"))] | None = Field(
         default=None,
         description="Generation of the processors, which stage costs and dockerd's work go by; without it, and with a profile of your own, the profile's.",
     )
@@ -387,19 +387,19 @@ class Outside(Strict):
     loss: Share = Field(
         default=0.0, description="Share of the packets from outside that get lost on their way."
     )
-    late: Share = Field(
+    reorder: Share = Field(
         default=0.0,
         description="Share of the packets from outside that come so late that they were sent again before: where connections are translated, "
         "kernels before 6.1 take them for invalid, and reset the connection.",
     )
-    entry: Entry = Field(
+    load_balancer: Entry = Field(
         default=Entry.defaults(), description="The load balancer or DNS list in front of the swarm."
     )
 
     @property
     def loses(self) -> bool:
         """Whether something happens to packets on their way from there."""
-        return self.loss > 0 or self.late > 0
+        return self.loss > 0 or self.reorder > 0
 
 
 class ClusterStore(Strict):

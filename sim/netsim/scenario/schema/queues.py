@@ -16,7 +16,7 @@ class MessageQueue(Strict):
     size: Annotated[int, whole(1, 10**9)] | None = Field(
         default=None, description="Messages that may wait (count); without it, any number."
     )
-    full: Annotated[str, choice("reject", "block", "drop")] = Field(
+    overflow: Annotated[str, choice("reject", "block", "drop")] = Field(
         default="reject",
         description="What happens to a message that finds no room: it is rejected, which its publisher hears; its publisher waits; "
         "or the oldest one is dropped for it.",
@@ -24,4 +24,4 @@ class MessageQueue(Strict):
 
     @classmethod
     def what(cls) -> str:
-        return "a queue, like {at: rabbitmq, size: 10000, full: reject}"
+        return "a queue, like {at: rabbitmq, size: 10000, overflow: reject}"

@@ -5,6 +5,7 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field, PrivateAttr, WithJsonSchema, model_validator
 
+from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.engine_versions import newest, releases
@@ -76,14 +77,14 @@ class Scenario(Strict):
         default=None,
         description="Time before t = 0; without it the larger of 5s and 10 % of the duration.",
     )
-    replications: Annotated[int, whole(1, 10_000)] = Field(
+    runs: Annotated[int, whole(1, 10_000)] = Field(
         default=5, description="Independent repetitions (count)."
     )
     precision: Precision | None = Field(
         default=None,
         description="Repeat until throughput, mean latency and p99 are known this well (half of the 95 % interval).",
     )
-    max_replications: Annotated[int, whole(2, 10_000)] | None = Field(
+    max_runs: Annotated[int, whole(2, 10_000)] | None = Field(
         default=None, description="Most repetitions for the precision (count); without it 100."
     )
     max_time: PositiveDuration | None = Field(
@@ -116,7 +117,7 @@ class Scenario(Strict):
     operations: tuple[Operation, ...] = Field(
         default=(), description="What operators do, and when."
     )
-    expect: tuple[ExpectText, ...] = Field(
+    thresholds: tuple[ExpectText, ...] = Field(
         default=(),
         description="What must hold, like users.latency.p99 < 50ms; docs/expectations.md.",
     )
@@ -125,6 +126,7 @@ class Scenario(Strict):
     _sha256: str = PrivateAttr(default="")
     _tree: Node | None = PrivateAttr(default=None)
     _overrides: Overrides = PrivateAttr(default=Overrides())
+    _warnings: tuple[Message, ...] = PrivateAttr(default=())
     _tolerant: bool = PrivateAttr(default=False)
     _notes: tuple[Any, ...] = PrivateAttr(default=())
     _guesses: tuple[Any, ...] = PrivateAttr(default=())
@@ -141,6 +143,11 @@ class Scenario(Strict):
     def source(self) -> str | None:
         """The file that it was read from."""
         return self._source
+
+    @property
+    def warnings(self) -> tuple[Message, ...]:
+        """One warning for each deprecated spelling in the file or its overrides."""
+        return self._warnings
 
     @property
     def notes(self) -> tuple[Any, ...]:
@@ -205,7 +212,7 @@ class Scenario(Strict):
             *((one, 1) for one in self.containers.values()),
         ]
         large = [
-            spec.memory.request > 0
+            spec.memory.per_request > 0
             or spec.memory.base > (spec.resources.limits.memory or float("inf"))
             for spec, _ in filling
         ]
@@ -216,7 +223,8 @@ class Scenario(Strict):
     @property
     def _changes_itself(self) -> bool:
         return any(
-            s.image.run is not None or s.autoscale is not None for s in self.services.values()
+            s.image.job_duration is not None or s.autoscale is not None
+            for s in self.services.values()
         )
 
     @property

@@ -133,7 +133,9 @@ class MemoryUse(Strict):
     it kills the one that has most."""
 
     base: Memory = Field(default=0, description="Once it has started (size).")
-    request: Memory = Field(default=0, description="More for each request that it works on (size).")
+    per_request: Memory = Field(
+        default=0, description="More for each request that it works on (size)."
+    )
 
     short_schema: ClassVar[dict[str, Any] | None] = {"type": "string"}
 
@@ -143,7 +145,7 @@ class MemoryUse(Strict):
 
     @classmethod
     def what(cls) -> str:
-        return "an amount of memory, like 200MiB or {base: 200MiB, request: 2MiB}"
+        return "an amount of memory, like 200MiB or {base: 200MiB, request_size: 2MiB}"
 
 
 class RestartPolicy(Strict):
@@ -271,18 +273,18 @@ class Image(Strict):
 
     name: Text = Field(default="image", description="Name and tag.")
     size: Size = Field(default=0, description="Bytes to pull where it is missing (size).")
-    start: Duration = Field(
+    startup_time: Duration = Field(
         default=0, description="Time from the container's start until it can serve."
     )
-    stop: Duration | None = Field(
+    shutdown_time: Duration | None = Field(
         default=None,
         description="Time from SIGTERM until its process ends; without it SIGTERM is ignored, as the first process of "
         "a container does that has no handler for it, and the grace period runs out.",
     )
-    run: Spread | None = Field(
+    job_duration: Spread | None = Field(
         default=None,
         description="Time from the container's start until its process ends by itself, with success; without it, never. Where its threads compute "
-        "(work.busy), the processor time that each of them needs, so it takes longer where such tasks and requests share cores.",
+        "(work.background_threads), the processor time that each of them needs, so it takes longer where such tasks and requests share cores.",
     )
 
     short_schema: ClassVar[dict[str, Any] | None] = {"type": "string"}

@@ -198,19 +198,19 @@ class Retries(Strict):
         default=0, description="Wait before the first further attempt; doubles with each one."
     )
     jitter: Share = Field(default=0.0, description="Share of the wait that is random (0 to 1).")
-    doubles: Flag = Field(
+    exponential: Flag = Field(
         default=True,
         description="Whether the wait doubles with each further attempt. With false it counts from the begin of the last one.",
     )
-    after: Annotated[str, choice("any", "no-answer", "no-connection")] = Field(
+    retry_on: Annotated[str, choice("any", "no-response", "no-connection")] = Field(
         default="any",
-        description="What is repeated. any: whatever failed, also where an answer says so; no-answer: what got none; no-connection: where none came about.",
+        description="What is repeated. any: whatever failed, also where an answer says so; no-response: what got none; no-connection: where none came about.",
     )
-    each: Flag = Field(
+    try_all_backends: Flag = Field(
         default=False,
         description="Instead of max: each address that the caller knows (discovery) is tried once, as nginx does.",
     )
-    same: Flag = Field(
+    same_backend: Flag = Field(
         default=False,
         description="Further attempts go to the same address, as those of HAProxy do; without it to the next one that the caller knows.",
     )
@@ -252,7 +252,7 @@ class Dns(Strict):
     once: Flag = Field(
         default=False, description="The first answer is kept for ever, as proxies do."
     )
-    takes: Annotated[str, choice("any", "nearest")] = Field(
+    address_selection: Annotated[str, choice("any", "nearest")] = Field(
         default="any",
         description="Which of several addresses is taken. any: the first, as Docker shuffles them (musl, Go); nearest: the one that shares the longest "
         "prefix with the caller's own, as glibc sorts them (RFC 6724).",
@@ -343,8 +343,8 @@ class Call(Strict):
     count: Annotated[int, whole(1, 1000)] = Field(
         default=1, description="Calls per request (count)."
     )
-    request: Size = Field(default=400, description="Bytes sent (size).")
-    response: Size = Field(default=4096, description="Bytes returned (size).")
+    request_size: Size = Field(default=400, description="Bytes sent (size).")
+    response_size: Size = Field(default=4096, description="Bytes returned (size).")
     parallel: Flag = Field(
         default=False,
         description="All at the same time, together with neighbouring parallel calls.",
@@ -371,7 +371,11 @@ class Call(Strict):
             return split_route(value)
         if "to" in value or "route" in value:
             raise fail("BAD_VALUE", "to or publish", found="both", at=("publish",))
-        return {"response": CONFIRM, **value, "to": value["publish"]}  # whose broker is known later
+        return {
+            "response_size": CONFIRM,
+            **value,
+            "to": value["publish"],
+        }  # whose broker is known later
 
     @property
     def per_request(self) -> float:
@@ -385,7 +389,7 @@ class RouteWork(Strict):
     cpu: Spread | None = Field(
         default=None, description="Processor time of one request; without it that of the service."
     )
-    wait: Spread | None = Field(
+    io_wait: Spread | None = Field(
         default=None,
         description="Time waiting for something else, like a disk; without it that of the service.",
     )
@@ -418,13 +422,15 @@ class Work(Strict):
     """Processor time, waiting and workers of a service."""
 
     cpu: Spread = Field(default=ZERO, description="Processor time of one request.")
-    wait: Spread = Field(default=ZERO, description="Time waiting for something else, like a disk.")
+    io_wait: Spread = Field(
+        default=ZERO, description="Time waiting for something else, like a disk."
+    )
     workers: Annotated[int, whole(1, 100_000)] = Field(
         default=NO_LIMIT,
         description="Requests that a task serves at the same time (count). Left out: no limit in practice, as for servers with an event loop.",
     )
     blocking: Flag = Field(default=True, description="A worker is held during its calls.")
-    busy: Annotated[int, whole(0, 1024)] = Field(
+    background_threads: Annotated[int, whole(0, 1024)] = Field(
         default=0,
         description="Threads that compute for as long as its process runs, besides requests (count).",
     )

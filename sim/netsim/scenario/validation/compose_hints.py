@@ -4,6 +4,7 @@ from __future__ import annotations
 
 #: By the model that would have the word.
 FOREIGN: dict[str, dict[str, str]] = {
+    "NodeGroup": {"cpus": "did you mean cores?", "instance_type": "did you mean machine?"},
     "Network": {
         "enable_ipv6": "IPv4 is simulated: leave it out",
         "driver_opts": "write options: {...}",

@@ -29,7 +29,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: Fault) -> N
     if fault.kind.targets_nodes:
         check_nodes(collector, target_path, fault.target)
     match fault.verb:
-        case "cut" if fault.cable is not None:
+        case "link_down" if fault.cable is not None:
             _check_bond_link(collector, (*path, "cable"), fault.target, fault.cable)
         case "partition":
             _check_partition(collector, target_path, fault.target)

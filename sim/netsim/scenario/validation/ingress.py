@@ -11,16 +11,16 @@ from netsim.scenario.problems import PathTuple, suggest
 if TYPE_CHECKING:
     from netsim.scenario.validation.collector import ProblemCollector
 
-HERE: PathTuple = ("outside", "entry")
+HERE: PathTuple = ("outside", "load_balancer")
 #: Unit and limits of the interval between advertisements: RFC 3768, 5.3.7 (8 bits of seconds) and RFC 5798, 5.2.7 (12 bits of
 #: hundredths of a second).
 INTERVALS = {2: (PS_PER_S, 255 * PS_PER_S), 3: (PS_PER_S // 100, 4095 * PS_PER_S // 100)}
 
 
 def check_entry(collector: ProblemCollector) -> None:
-    """All problems of ``outside.entry``."""
+    """All problems of ``outside.load_balancer``."""
     scenario = collector.scenario
-    entry, names = scenario.outside.entry, scenario.node_names()
+    entry, names = scenario.outside.load_balancer, scenario.node_names()
     if isinstance(entry.nodes, tuple):
         for i, name in enumerate(entry.nodes):
             collector.check_reference((*HERE, "nodes", i), name, names, "node")
@@ -30,10 +30,10 @@ def check_entry(collector: ProblemCollector) -> None:
 
 def _vrrp(collector: ProblemCollector, holders: list[str]) -> None:
     scenario = collector.scenario
-    entry, path = scenario.outside.entry, (*HERE, "vrrp")
+    entry, path = scenario.outside.load_balancer, (*HERE, "vrrp")
     vrrp = entry.vrrp
     assert vrrp is not None
-    for word in ("choose", "check"):
+    for word in ("algorithm", "healthcheck"):
         if word in entry.model_fields_set:
             why = "its holder is the only node that traffic enters by; what checks it are advertisements and track_script"
             collector.report_mismatch(

@@ -32,7 +32,7 @@ def check_load(collector: ProblemCollector) -> None:
 
 def _kind(collector: ProblemCollector, name: str, load: Load) -> None:
     path: PathTuple = ("load", name)
-    given = [word for word in ("arrivals", "users", "bulk") if getattr(load, word) is not None]
+    given = [word for word in ("rate", "users", "bulk") if getattr(load, word) is not None]
     if len(given) != 1:
         found = " and ".join(given) or "none of them"
         collector.report_mismatch(
@@ -40,12 +40,12 @@ def _kind(collector: ProblemCollector, name: str, load: Load) -> None:
         )
     if load.datagram is not None:
         _datagrams(collector, path, load)
-    if load.users is None and "think" in load.model_fields_set:
+    if load.users is None and "think_time" in load.model_fields_set:
         collector.report_mismatch(
-            (*path, "think"), "BAD_LOAD", "users with think", "think without users"
+            (*path, "think_time"), "BAD_LOAD", "users with think", "think without users"
         )
     if load.from_ == "outside" and "dns" in load.model_fields_set:
-        help = "the world outside finds the swarm by entry, see outside.entry"
+        help = "the world outside finds the swarm by entry, see outside.load_balancer"
         collector.report_mismatch(
             (*path, "dns"), "BAD_LOAD", "a load from a container with dns", "from: outside", help
         )
@@ -57,23 +57,23 @@ def _kind(collector: ProblemCollector, name: str, load: Load) -> None:
         collector.report_mismatch(
             (*path, "route"), "BAD_LOAD", "bulk without a route", "bulk with a route"
         )
-    if load.write is not None and load.bulk is None:
+    if load.write_size is not None and load.bulk is None:
         collector.report_mismatch(
-            (*path, "write"), "BAD_LOAD", "bulk with write", "write without bulk"
+            (*path, "write_size"), "BAD_LOAD", "bulk with write", "write without bulk"
         )
-    if load.arrivals is not None and all(rate == 0 for _, rate in load.arrivals.points):
+    if load.rate is not None and all(rate == 0 for _, rate in load.rate.points):
         collector.report_mismatch(
-            (*path, "arrivals"), "OUT_OF_RANGE", "a rate above zero somewhere", "0/s"
+            (*path, "rate"), "OUT_OF_RANGE", "a rate above zero somewhere", "0/s"
         )
 
 
 #: What requests have and datagrams have not.
-_OF_REQUESTS = ("route", "request", "response", "connection", "dns", "timeout", "retries")
+_OF_REQUESTS = ("route", "request_size", "response_size", "connection", "dns", "timeout", "retries")
 
 
 def _datagrams(collector: ProblemCollector, path: PathTuple, load: Load) -> None:
     """A stream has arrivals, and nothing of what belongs to requests; a published port is one for UDP."""
-    if load.arrivals is None:
+    if load.rate is None:
         collector.report_mismatch(
             (*path, "datagram"), "BAD_LOAD", "arrivals with datagram", "datagram without arrivals"
         )

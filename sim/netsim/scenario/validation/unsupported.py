@@ -24,9 +24,9 @@ def unsupported(scenario: Scenario) -> Iterator[Finding]:
     yield from _past_the_mesh(scenario)
     yield from _services(scenario)
     for name, container in scenario.containers.items():
-        if container.image.run is not None:
+        if container.image.job_duration is not None:
             yield (
-                ("containers", name, "image", "run"),
+                ("containers", name, "image", "job_duration"),
                 "a container that ends by itself",
                 "make it a service",
             )
@@ -133,7 +133,7 @@ def _at_their_nodes(scenario: Scenario) -> Iterator[Finding]:
 
 def _past_the_mesh(scenario: Scenario) -> Iterator[Finding]:
     """A virtual address leads to the mesh; a port of one node, or an address of the underlay, is not asked at its holder."""
-    if scenario.outside.entry.vrrp is None:
+    if scenario.outside.load_balancer.vrrp is None:
         return
     for name, load in scenario.load.items():
         party, _, port = load.to.partition(":")

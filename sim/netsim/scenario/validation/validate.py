@@ -48,16 +48,16 @@ def check(scenario: Scenario, tree: Node) -> list[Problem]:
 def _budget(collector: ProblemCollector) -> None:
     """A budget belongs to a precision."""
     scenario = collector.scenario
-    for word in ("max_replications", "max_time"):
+    for word in ("max_runs", "max_time"):
         if getattr(scenario, word) is not None and scenario.precision is None:
             help = "write precision: 5%, or replications: for a fixed number"
             collector.report_mismatch(
                 (word,), "MISSING", "the key precision beside it", "nothing", help, of_key=True
             )
-    most = scenario.max_replications
-    if scenario.precision is not None and most is not None and most < scenario.replications:
-        expected = f"at least the {scenario.replications} replications of the first round"
-        collector.report_mismatch(("max_replications",), "OUT_OF_RANGE", expected, most)
+    most = scenario.max_runs
+    if scenario.precision is not None and most is not None and most < scenario.runs:
+        expected = f"at least the {scenario.runs} replications of the first round"
+        collector.report_mismatch(("max_runs",), "OUT_OF_RANGE", expected, most)
 
 
 def _networks(collector: ProblemCollector) -> None:
@@ -185,13 +185,13 @@ def _links(collector: ProblemCollector, name: str, container: Container) -> None
 
 def _job(collector: ProblemCollector, name: str, service: Service) -> None:
     """Words of jobs belong to jobs, and jobs end."""
-    if service.is_job and service.image.run is None:
+    if service.is_job and service.image.job_duration is None:
         collector.report_mismatch(
             ("services", name),
             "MISSING",
             "how long a task of a job runs",
             "nothing",
-            "say image: {run: 30s}",
+            "say image: {job_duration: 30s}",
         )
     if service.max_concurrent and service.mode != "replicated-job":
         collector.report_mismatch(
@@ -352,7 +352,7 @@ def shares_network(collector: ProblemCollector, path: PathTuple, source: str, ta
 
 def _expectations(collector: ProblemCollector) -> None:
     scenario = collector.scenario
-    for i, text in enumerate(scenario.expect):
+    for i, text in enumerate(scenario.thresholds):
         try:
             parse_expectation(text, scenario.load, scenario.node_names())
         except ExpectError as error:
@@ -361,8 +361,8 @@ def _expectations(collector: ProblemCollector) -> None:
 
 def _at_column(collector: ProblemCollector, number: int, error: ExpectError) -> None:
     """The problem points into the text, where the text stands on one line as it is."""
-    path: PathTuple = ("expect", number)
-    item = collector.tree.child("expect")
+    path: PathTuple = ("thresholds", number)
+    item = collector.tree.child("thresholds")
     node = item.child(number) if item is not None else None
     before = 0
     if node is not None and isinstance(node.value, dict):

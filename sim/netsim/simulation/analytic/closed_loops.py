@@ -75,7 +75,7 @@ def _crowd(stations: Stations, state: State, name: str, count: int) -> None:
     pool that is less than busy counts: all who neither think nor are served (Little's law)."""
     if not state.rates[name] or max(state.busy.values()) > state.busy.get(name, 0.0):
         return
-    think = stations.scenario.load[name].think.mean / PS_PER_S
+    think = stations.scenario.load[name].think_time.mean / PS_PER_S
     more = count / state.rates[name] - think - stations.response_s(state, name)
     if more > 0:
         state.waits[name] = Wait(1.0, state.waits[name].mean_s + more)
@@ -84,7 +84,7 @@ def _crowd(stations: Stations, state: State, name: str, count: int) -> None:
 def _meet(
     stations: Stations, rates: Mapping[str, float], name: str, count: int, full: Collection[str]
 ) -> float:
-    think = stations.scenario.load[name].think.mean / PS_PER_S
+    think = stations.scenario.load[name].think_time.mean / PS_PER_S
     idle = stations.response_s(stations.solve(dict.fromkeys(rates, 0.0), full), name)
     low, high = 0.0, count / max(think + idle, 1e-9)
     for _ in range(HALVINGS):

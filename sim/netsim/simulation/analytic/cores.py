@@ -44,10 +44,10 @@ class Cores:
         #: By cores, threads that always compute, and their time slice (s).
         self.computing: dict[str, tuple[int, float]] = {}
         for task in model.tasks.values():
-            if task.spec.work.busy:
+            if task.spec.work.background_threads:
                 before = self.computing.get(task.node.cpu_station, (0, 0.0))[0]
                 self.computing[task.node.cpu_station] = (
-                    before + task.spec.work.busy,
+                    before + task.spec.work.background_threads,
                     self.quantum_s[task.node.name],
                 )
         #: Receive queues by node, where nodes have hardware threads.

@@ -94,7 +94,7 @@ class Streams:
         spec = self.tasks[pool].spec
         if any(True for _ in written_calls(spec)) or not demand.visits:
             return spec.work.cpu.mean / PS_PER_S
-        return max(0.0, demand.seconds / demand.visits - spec.work.wait.mean / PS_PER_S)
+        return max(0.0, demand.seconds / demand.visits - spec.work.io_wait.mean / PS_PER_S)
 
     def reached(self, name: str, lost: Mapping[str, float]) -> dict[str, float]:
         """Of a stream, what share of its visits each station still has. Tasks that have come meanwhile get what is left in the mean."""
@@ -206,19 +206,19 @@ class Streams:
         task, rate, gaps, sockets = self.tasks[name], 0.0, 0.0, 0.0
         for workload, probe in self.probes.items():
             if name in probe.demands:
-                arrivals = self.scenario.load[workload].arrivals
+                arrivals = self.scenario.load[workload].rate
                 each = state.rates[workload] * probe.demands[name].visits
                 cv2 = EVEN.get(arrivals.kind, arrivals.cv**2) if arrivals is not None else 1.0
                 rate, gaps = rate + each, gaps + each * cv2
                 sockets += self.scenario.load[workload].flows * probe.demands[name].visits
         work = task.spec.work
-        rest = max(0.0, hold_s - (work.cpu.mean + work.wait.mean) / PS_PER_S)
+        rest = max(0.0, hold_s - (work.cpu.mean + work.io_wait.mean) / PS_PER_S)
         # Gaps of several streams together vary as their mean by rate (Whitt, The queueing network analyzer, Bell System Technical Journal 62, 1983).
         queue = buffered(
             float(f"{total.visits:.3g}"),
             round(gaps / rate, 2) if rate else 1.0,
             work.cpu,
-            work.wait,
+            work.io_wait,
             float(f"{rest:.3g}"),
             work.workers,
             self.pools[name],

@@ -144,9 +144,9 @@ def rounds(scenario: Scenario, name: str, per_s: float) -> int:
     specs: list[Service | Container] = [*scenario.services.values(), *scenario.containers.values()]
     calls = [call for spec in specs for _, call in written_calls(spec)]
     sizes = [
-        load.request,
-        load.response,
-        *(size for call in calls for size in (call.request, call.response)),
+        load.request_size,
+        load.response_size,
+        *(size for call in calls for size in (call.request_size, call.response_size)),
     ]
     tcp = tcp_table()
     doublings = math.ceil(math.log2(max(1.0, max(sizes) / (tcp.initial_window_packets * MIN_MSS))))
@@ -165,7 +165,7 @@ def probing(
     arrivals = Arrivals("constant", ((0, PS_PER_S / gap_ps),))
     changed = load.model_copy(
         update={
-            "arrivals": arrivals,
+            "rate": arrivals,
             "users": None,
             "start": 0,
             "retries": load.retries.model_copy(update={"max": 0}),
@@ -227,8 +227,8 @@ def _level(spec: Spec, clients: int) -> Spec:
     work = spec.work.model_copy(
         update={
             "cpu": Distribution("constant", spec.work.cpu.mean),
-            "wait": Distribution("constant", spec.work.wait.mean),
-            "busy": 0,
+            "io_wait": Distribution("constant", spec.work.io_wait.mean),
+            "background_threads": 0,
         }
     )
 
@@ -248,7 +248,7 @@ def _level(spec: Spec, clients: int) -> Spec:
 
 def _level_route(route: Route, level: Callable[[tuple[Call, ...]], tuple[Call, ...]]) -> Route:
     """The same for what a route does."""
-    parts = {"cpu": route.work.cpu, "wait": route.work.wait}
+    parts = {"cpu": route.work.cpu, "io_wait": route.work.io_wait}
     work = {key: what and Distribution("constant", what.mean) for key, what in parts.items()}
     calls = None if route.calls is None else level(route.calls)
     return route.model_copy(update={"work": route.work.model_copy(update=work), "calls": calls})
@@ -272,7 +272,7 @@ def narrowed(model: Model, scenario: Scenario, *names: str, later: Iterable[str]
     kept = frozenset(later)
     specs = scenario.parties
     there |= {
-        key for key, spec in specs.items() if spec.work.busy
+        key for key, spec in specs.items() if spec.work.background_threads
     }  # they compute beside all others
     tasks = {
         key: task if key in kept else replace(task, spec=specs[task.party])

@@ -100,8 +100,8 @@ def troubled(scenario: Scenario, changes: Sequence[Change], start_ps: int) -> li
     for load in scenario.load.values():
         waits = sum(load.retries.backoff << min(k, 20) for k in range(load.retries.max))
         tail = max(tail, min(MAX_TAIL_PS, (load.timeout or 0) * (load.retries.max + 1) + waits))
-        if load.connection.kind == "pool" and load.arrivals is not None and load.datagram is None:
-            rate = max(rate for _, rate in load.arrivals.points)
+        if load.connection.kind == "pool" and load.rate is not None and load.datagram is None:
+            rate = max(rate for _, rate in load.rate.points)
             cycle = min(MAX_CYCLE_PS, round(load.connection.pool / max(rate, 1e-9) * PS_PER_S))
             lead, tail = max(lead, cycle), max(tail, cycle)
     spans = slowed(changes, scenario.duration)
@@ -155,15 +155,15 @@ def thinned(
     """A workload with at most about ``busy`` requests in ``spans`` and ``calm`` in the rest from the first of them on, and
     the share of its requests that is left in them."""
     first = spans[0].start_ps
-    if load.arrivals is None:
-        think = max(load.think.mean / PS_PER_S, 0.01)
+    if load.rate is None:
+        think = max(load.think_time.mean / PS_PER_S, 0.01)
         many = (load.users or 0) / think * (end_ps - first) / PS_PER_S
         share = min(1.0, busy / max(many, 1.0))
         users = max(1, round((load.users or 0) * share))
         return load.model_copy(
             update={"users": users, "connection": pool_of(load, share)}
         ), users / max(1, load.users or 0)
-    arrivals = load.arrivals
+    arrivals = load.rate
     many = (
         sum(mean_rate(arrivals, s.start_ps, s.end_ps) * (s.end_ps - s.start_ps) for s in spans)
         / PS_PER_S
@@ -180,7 +180,7 @@ def thinned(
     for span in spans:
         shares += [(span.start_ps, share), (span.end_ps, outside)]
     points = _stepped(arrivals, shares, end_ps)
-    changed = {"arrivals": Arrivals(arrivals.kind, points, arrivals.cv), "connection": connection}
+    changed = {"rate": Arrivals(arrivals.kind, points, arrivals.cv), "connection": connection}
     return load.model_copy(update=changed), share
 
 

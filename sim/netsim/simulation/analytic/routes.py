@@ -52,15 +52,15 @@ def with_specs(model: Model, scenario: Scenario) -> Model:
 def _split(scenario: Scenario, name: str) -> dict[str, Load]:
     """A workload by route, each with its share of the rate and of the connections."""
     load = scenario.load[name]
-    if load.arrivals is None or not routes_of(scenario, name):
+    if load.rate is None or not routes_of(scenario, name):
         return {name: load}
     loads: dict[str, Load] = {}
     for one in served(scenario.services[party_of(scenario, load.to, load.from_)]):
-        points = tuple((at, rate * one.share) for at, rate in load.arrivals.points)
+        points = tuple((at, rate * one.share) for at, rate in load.rate.points)
         pool = max(1, round(load.connection.pool * one.share))
         update = {
             "route": one.route,
-            "arrivals": replace(load.arrivals, points=points),
+            "rate": replace(load.rate, points=points),
             "connection": replace(load.connection, pool=pool),
         }
         if one.share:
@@ -75,18 +75,18 @@ def _mixed(scenario: Scenario, name: str, service: Service) -> Service:
     works, weights = served(service), [0.0] * len(service.routes)
     for load in scenario.load.values():
         if load.bulk is None and load.datagram is None:
-            rate = 1.0 if load.arrivals is None else mean_rate(load.arrivals, 0, scenario.duration)
+            rate = 1.0 if load.rate is None else mean_rate(load.rate, 0, scenario.duration)
             times = Course(scenario, load.to, load.from_, load.route).times
             weights = [
                 weight + rate * times.get((name, k), 0.0) for k, weight in enumerate(weights)
             ]
     update = {
         "cpu": _mixture([one.cpu for one in works], weights),
-        "wait": _mixture([one.wait for one in works], weights),
+        "io_wait": _mixture([one.wait for one in works], weights),
     }
     routes = {
         one.route: service.routes[one.route].model_copy(
-            update={"work": RouteWork.model_construct(cpu=one.cpu, wait=one.wait)}
+            update={"work": RouteWork.model_construct(cpu=one.cpu, io_wait=one.wait)}
         )
         for one in works
     }

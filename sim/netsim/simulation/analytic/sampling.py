@@ -42,11 +42,11 @@ PAIRS = 1_000  # of datagrams of one socket, drawn for each time slice
 def arrivals(flow: Flow, name: str) -> Floats:
     """When requests of a workload arrive (ps): the same times as in the other engines."""
     load = flow.scenario.load[name]
-    assert load.arrivals is not None
+    assert load.rate is not None
     begin = load.start or -flow.scenario.warmup_ps
-    gap = gaps(load.arrivals, flow.seed, flow.replication, name)
+    gap = gaps(load.rate, flow.seed, flow.replication, name)
     return np.fromiter(
-        arrival_times(gap, load.arrivals.points, begin, flow.scenario.duration), np.float64
+        arrival_times(gap, load.rate.points, begin, flow.scenario.duration), np.float64
     )
 
 
@@ -56,7 +56,7 @@ class Drawing:
     def __init__(self, flow: Flow, number: int, name: str) -> None:
         self.flow, self.number, self.name = flow, number, name
         self.load = flow.scenario.load[name]
-        self.size = self.load.response if self.load.datagram is None else self.load.datagram
+        self.size = self.load.response_size if self.load.datagram is None else self.load.datagram
         self.rng = np.random.default_rng(
             stream_key(flow.seed, flow.replication, name, "flow") & (2**63 - 1)
         )
@@ -73,7 +73,7 @@ class Drawing:
         if name in flow.stations.probes:
             due, sent = 0.0, 0
             exact = self._replayed()
-            arrived = arrivals(flow, name) if each == 1 and load.arrivals is not None else None
+            arrived = arrivals(flow, name) if each == 1 and load.rate is not None else None
             for period in flow.periods:
                 if arrived is None:
                     due += period.offered[name] * period.seconds / each

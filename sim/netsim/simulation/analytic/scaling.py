@@ -42,7 +42,7 @@ class Seen:
         return {
             name: np.sort(arrivals(self.flow, name)) / PS_PER_S
             for name in self.flow.stations.probes
-            if self.flow.scenario.load[name].arrivals is not None
+            if self.flow.scenario.load[name].rate is not None
         }
 
     def advance(self, until_ps: int) -> int:

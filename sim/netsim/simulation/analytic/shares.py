@@ -296,7 +296,9 @@ def _renewed(connection: Connection, per_s: float, pools: int) -> float:
 
 def computing(course: Course, edges_ps: Sequence[int]) -> Iterator[dict[str, tuple[int, float]]]:
     """Between these times, by cores, how many threads always compute there (the mean, as a whole number), and their time slice (s)."""
-    tasks = {name: task for name, task in course.model.tasks.items() if task.spec.work.busy}
+    tasks = {
+        name: task for name, task in course.model.tasks.items() if task.spec.work.background_threads
+    }
     there = {name: name not in course.later for name in tasks}
     events = sorted(
         (effective_ps(c), k, c)
@@ -313,9 +315,9 @@ def computing(course: Course, edges_ps: Sequence[int]) -> Iterator[dict[str, tup
             until = min(end, events[at][0]) if at < len(events) else end
             for name in (name for name, runs in there.items() if runs):
                 cores = tasks[name].node.cpu_station
-                threads[cores] = threads.get(cores, 0.0) + tasks[name].spec.work.busy * (
-                    until - now
-                ) / (end - start)
+                threads[cores] = threads.get(cores, 0.0) + tasks[
+                    name
+                ].spec.work.background_threads * (until - now) / (end - start)
             now = until
         slices = {
             task.node.cpu_station: task.node.profile.quantum_ps / PS_PER_S

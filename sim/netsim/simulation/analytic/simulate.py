@@ -119,9 +119,9 @@ class Flow:
 
     def _guess(self, name: str) -> float:
         load = self.scenario.load[name]
-        if load.arrivals is not None:
-            return mean_rate(load.arrivals, 0, self.scenario.duration)
-        return (load.users or 1) / max(load.think.mean / PS_PER_S, 0.01)
+        if load.rate is not None:
+            return mean_rate(load.rate, 0, self.scenario.duration)
+        return (load.users or 1) / max(load.think_time.mean / PS_PER_S, 0.01)
 
     def _edges(self) -> list[int]:
         """The warm-up's begin, and all time slices."""
@@ -182,10 +182,10 @@ class Flow:
             load = self.scenario.load[name]
             begin = min(max(load.start or -self.scenario.warmup_ps, start), end)
             active = (end - begin) / (end - start) * sending.get(name, 1.0)
-            if load.arrivals is None:
+            if load.rate is None:
                 users[name] = round((load.users or 0) * active)
             else:
-                offered[name] = active * mean_rate(load.arrivals, begin, end)
+                offered[name] = active * mean_rate(load.rate, begin, end)
         users = {name: count for name, count in users.items() if count}
         rates = (
             *(round(offered.get(n, 0.0), 9) for n in stations.probes),

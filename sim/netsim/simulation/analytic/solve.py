@@ -222,7 +222,7 @@ class Stations(Cores):
     def _sockets(self, state: State, workload: str) -> None:
         """A socket's thread sends one datagram after the other."""
         load, each_s = self.scenario.load[workload], self.streams.socket_s(workload)
-        if each_s and load.arrivals is not None:
+        if each_s and load.rate is not None:
             rate = state.rates[workload] / load.flows
             cpus = [
                 state.waits[name].mean_s
@@ -232,7 +232,7 @@ class Stations(Cores):
             hold = each_s + sum(cpus) / len(cpus)
             state.busy[workload] = rate * hold
             state.waits[workload] = wait(
-                rate, hold, 2 * hold * hold, 1, EVEN.get(load.arrivals.kind, load.arrivals.cv**2)
+                rate, hold, 2 * hold * hold, 1, EVEN.get(load.rate.kind, load.rate.cv**2)
             )
 
     def _variance(self, state: State, workload: str) -> float:
@@ -246,9 +246,9 @@ class Stations(Cores):
         for task in self.model.tasks.values():
             pool = probe.demands.get(f"{task.name}/workers")
             if pool is not None:
-                work, pause = task.spec.work, task.spec.work.wait.mean / PS_PER_S
+                work, pause = task.spec.work, task.spec.work.io_wait.mean / PS_PER_S
                 each, _ = self.spread(work, self.quantum_s[task.node.name])
-                variance += pool.visits * (each + pause * pause * cv2(work.wait))
+                variance += pool.visits * (each + pause * pause * cv2(work.io_wait))
         return variance
 
     def _pools(self, state: State, totals: Mapping[str, Demand]) -> None:
@@ -286,8 +286,8 @@ class Stations(Cores):
                     calls += times * (2 * cpu.mean_s + before.get(target, 0.0))
                 idle = total.seconds / total.visits
                 hold = idle + own + (calls if work.blocking else 0.0)
-                pause = work.wait.mean / PS_PER_S
-                square = hold * hold + variance + pause * pause * cv2(work.wait)
+                pause = work.io_wait.mean / PS_PER_S
+                square = hold * hold + variance + pause * pause * cv2(work.io_wait)
                 state.hold_s[name] = hold
                 state.busy[name] = total.visits * hold / work.workers
                 # Those who wait for the node's cores would wait for them without a pool, too, and are counted there.

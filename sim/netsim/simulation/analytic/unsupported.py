@@ -34,9 +34,9 @@ def unsupported(scenario: Scenario) -> str | None:
         if group.smt is not None and large:
             return f"the bulk transfer {large[0]} beside the hardware threads of {name}"
     for name, spec in specs.items():
-        if spec.work.busy and spec.resources.limits.cpus is not None:
+        if spec.work.background_threads and spec.resources.limits.cpus is not None:
             return f"the threads of {name} that always compute within a processor limit"
-        if spec.work.busy and large:
+        if spec.work.background_threads and large:
             return f"the threads of {name} that always compute beside the bulk transfer {large[0]}"
     for name, load in scenario.load.items():
         if load.from_ in scenario.services and _scales(scenario, load.from_):

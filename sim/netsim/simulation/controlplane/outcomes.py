@@ -216,7 +216,7 @@ def _still(swarm: Swarm) -> bool:
     if any(operation.at > now for operation in scenario.operations):
         return False
     for service in swarm.services.values():
-        if service.spec.autoscale is not None or service.spec.image.run is not None:
+        if service.spec.autoscale is not None or service.spec.image.job_duration is not None:
             return False
         if swarm.obstacles.leaves(service):
             return False

@@ -73,7 +73,10 @@ class Obstacles:
 
     def cut_short(self, task: TaskRow) -> None:
         """A process gets SIGKILL that would have ended by itself later."""
-        grace, takes = _seconds(task.spec.stop_grace_period), _seconds(task.spec.image.stop or 0)
+        grace, takes = (
+            _seconds(task.spec.stop_grace_period),
+            _seconds(task.spec.image.shutdown_time or 0),
+        )
         text = f"SIGKILL comes {grace} after SIGTERM, and its process needs {takes} to end (stop_grace_period)"
         self.killed[task.service] = self.swarm.env.now, Cause("grace_period", task.service, text)
 

@@ -85,7 +85,7 @@ class Swarm:
             tuple[str, str], int
         ] = {}  # numbers of their rows, below those of tasks
         self.services: dict[str, ServiceRow] = {}
-        words = self.scenario.outside.entry.vrrp
+        words = self.scenario.outside.load_balancer.vrrp
         self.vrrp = None if words is None else Vrrp(self, words)
         self._deploy()
 

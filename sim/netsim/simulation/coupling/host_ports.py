@@ -50,7 +50,7 @@ def port_rows(
         for load in model.scenario.load.values()
         if load.from_ == OUTSIDE
     }
-    check, rtt_ps = model.scenario.outside.entry.check, model.scenario.outside.rtt
+    check, rtt_ps = model.scenario.outside.load_balancer.healthcheck, model.scenario.outside.rtt
     until_ps, told = model.scenario.duration + DRAIN_PS, set[str]()
     for target, reached in targets.items():
         party = target.partition(":")[0]

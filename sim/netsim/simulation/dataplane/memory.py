@@ -141,10 +141,12 @@ class Memory:
         )
         run.slice_to = run.tied_time = -tables.NEVER  # to be found first of all
         run.chance = stream_key(world.seed, world.replication, "", "draws") >> 2
-        run.entry_kind = getattr(Entry, world.model.outside.entry.chooses.upper().replace("-", "_"))
+        run.entry_kind = getattr(
+            Entry, world.model.outside.load_balancer.chooses.upper().replace("-", "_")
+        )
         run.entry_key = world.stream(OUTSIDE, "entry")
         run.outside_loss = round(world.scenario.outside.loss * DRAW_STEPS)
-        run.outside_late = round(world.scenario.outside.late * DRAW_STEPS)
+        run.outside_late = round(world.scenario.outside.reorder * DRAW_STEPS)
         run.messages.head = -1
         run.initial_window, run.unit_bytes = tcp.initial_window_packets, tcp.unit_bytes
         run.window_bytes, run.send_buffer_bytes = tcp.window_limit_bytes, tcp.send_buffer_bytes
@@ -406,11 +408,11 @@ class Memory:
     def start(self) -> None:
         """Threads that compute, and the first requests of every workload."""
         for server in self.world.servers.values():
-            if server.work.busy and not server.awaited:
+            if server.work.background_threads and not server.awaited:
                 self.compute(server.name)
         for number, name in enumerate(sorted(self.world.scenario.load)):
             load = self.world.scenario.load[name]
-            if load.arrivals is not None:
+            if load.rate is not None:
                 self.call(queue_arrival, number, 0)
             else:
                 for user in range(load.users or 0):
@@ -423,7 +425,7 @@ class Memory:
     def compute(self, task: str) -> None:
         """A task's process begins: threads of it compute until it ends, or the measured time does."""
         server = self.world.servers[task]
-        for _ in range(server.work.busy if self.run.now < self.run.duration else 0):
+        for _ in range(server.work.background_threads if self.run.now < self.run.duration else 0):
             self.make_room()
             self.call(changes.compute, self.builder.server_index[task])
 

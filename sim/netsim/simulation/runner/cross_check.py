@@ -95,16 +95,16 @@ def windowed(scenario: Scenario, window: Window) -> Scenario:
     load = {}
     for name, old in scenario.load.items():
         new: dict[str, Any] = {"start": max(0, old.start - window.start_ps)}
-        if old.arrivals is not None:
-            points = tuple((at - window.start_ps, rate) for at, rate in old.arrivals.points)
-            new["arrivals"] = type(old.arrivals)(old.arrivals.kind, points, old.arrivals.cv)
+        if old.rate is not None:
+            points = tuple((at - window.start_ps, rate) for at, rate in old.rate.points)
+            new["rate"] = type(old.rate)(old.rate.kind, points, old.rate.cv)
         load[name] = old.model_copy(update=new)
     return scenario.model_copy(
         update={
             "load": load,
             "duration": window.end_ps - window.start_ps,
             "warmup": scenario.warmup_ps,
-            "expect": (),
+            "thresholds": (),
             "faults": kept(scenario.faults),
             "operations": kept(scenario.operations),
         }

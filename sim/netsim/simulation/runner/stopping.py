@@ -97,7 +97,7 @@ def rounds(
 
     Raises ``ValueError`` for what is out of range.
     """
-    count = scenario.replications if replications is None else replications
+    count = scenario.runs if replications is None else replications
     if not 1 <= count <= MOST:
         raise ValueError(f"expected 1 to {MOST} replications, got {count}")
     if precision is None and replications is None:
@@ -107,7 +107,7 @@ def rounds(
     if not 0 < precision < 1:
         raise ValueError(f"expected a precision between 0 and 1, got {precision}")
     if max_replications is None:
-        max_replications = scenario.max_replications or MAX_REPLICATIONS
+        max_replications = scenario.max_runs or MAX_REPLICATIONS
     if max_time_s is None and scenario.max_time is not None:
         max_time_s = scenario.max_time / PS_PER_S
     most = min(max_replications, MOST)

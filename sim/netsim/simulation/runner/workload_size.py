@@ -108,7 +108,7 @@ def _calls(scenario: Scenario, load: Load, requests: float) -> Iterator[_Calls]:
             made.party,
             call.to,
             made.times * requests,
-            (call.request, call.response),
+            (call.request_size, call.response_size),
             call.connection,
         )
 
@@ -185,15 +185,17 @@ def rate_per_s(scenario: Scenario, model: Model, name: str) -> float:
             sum(node.nic.rate for node in model.nodes.values()) / 8
         )  # at most what all of them send
         return min(load.bulk / _span_s(scenario), cards) / _unit_bytes(model, load)
-    if load.arrivals is not None:
+    if load.rate is not None:
         from netsim.simulation.analytic.arrival_rates import mean_rate
 
-        return mean_rate(load.arrivals, -scenario.warmup_ps, scenario.duration)
+        return mean_rate(load.rate, -scenario.warmup_ps, scenario.duration)
     try:
-        traced = trace(model, load.from_, load.to, max(load.request, load.response))
+        traced = trace(model, load.from_, load.to, max(load.request_size, load.response_size))
     except ReachError:
         return 0.0
-    idle_s = (_work_ps(scenario, load) + load.think.mean) / PS_PER_S + traced["total_ns"] / NS_PER_S
+    idle_s = (_work_ps(scenario, load) + load.think_time.mean) / PS_PER_S + traced[
+        "total_ns"
+    ] / NS_PER_S
     # Users without a pause fill what an answer takes longest at.
     each_ns: dict[str, float] = {}
     for line in traced["reply"]:

@@ -51,11 +51,11 @@ BROKEN = COMPILED.replace(
 SCENARIO = """netsim: 1
 duration: 1s
 warmup: 0s
-replications: 1
+runs: 1
 nodes: {m: {role: manager, cores: 4}}
 networks: {net: {}}
 services: {web: {replicas: 3, networks: [net], ports: ["80:80"], ipvs: {scheduler: NAME}, work: {cpu: 100us}}}
-load: {users: {from: outside, to: "web:80", arrivals: {constant: 150/s}}}
+load: {users: {from: outside, to: "web:80", rate: {constant: 150/s}}}
 """
 #: Packages are found as a process starts: one for all of them.
 RUN = """

@@ -2,4 +2,4 @@ netsim: 1
 nodes: {m: {role: manager}}
 networks: {net: {}}
 services: {web: {networks: [net], replicas: many}}
-load: {u: {from: web.3, to: web, arrivals: 10/s}}
+load: {u: {from: web.3, to: web, rate: 10/s}}

@@ -12,4 +12,4 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', arrivals: 100/s, users: 5}
+  users: {from: outside, to: 'web:8080', rate: 100/s, users: 5}

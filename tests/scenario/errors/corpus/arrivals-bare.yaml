@@ -12,4 +12,4 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', arrivals: {poisson: 100}}
+  users: {from: outside, to: 'web:8080', rate: {poisson: 100}}

@@ -12,4 +12,4 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', arrivals: {poison: 100/s}}
+  users: {from: outside, to: 'web:8080', rate: {poison: 100/s}}

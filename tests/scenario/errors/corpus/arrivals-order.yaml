@@ -12,4 +12,4 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', arrivals: {poisson: [[10s, 5/s], [0s, 9/s]]}}
+  users: {from: outside, to: 'web:8080', rate: {poisson: [[10s, 5/s], [0s, 9/s]]}}

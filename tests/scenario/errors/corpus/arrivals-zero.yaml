@@ -12,4 +12,4 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', arrivals: 0/s}
+  users: {from: outside, to: 'web:8080', rate: 0/s}

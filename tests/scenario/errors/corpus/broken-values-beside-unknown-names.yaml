@@ -4,4 +4,4 @@ networks: {net: {}}
 services:
   web: {networks: [nett], ports: ["80:80"]}
   api: {networks: [net]}
-load: {u: {from: web, to: cach, arrivals: 10/s}}
+load: {u: {from: web, to: cach, rate: 10/s}}

@@ -7,4 +7,4 @@ services:
   web: {replicas: 2, networks: [shop]}
   db: {replicas: 2, networks: [shop]}
 load:
-  a: {from: web, to: db, arrivals: 3/s, datagram: 1500B}
+  a: {from: web, to: db, rate: 3/s, datagram: 1500B}

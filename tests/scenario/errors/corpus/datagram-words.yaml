@@ -9,5 +9,5 @@ services:
     ports: [{published: 53, target: 53, protocol: udp}, {published: 80, target: 80}]
 load:
   a: {from: outside, to: 'web:53', users: 3, datagram: 100B}
-  b: {from: outside, to: 'web:80', arrivals: 3/s, datagram: 100B, response: 1KiB, timeout: 1s}
-  c: {from: outside, to: 'web:53', arrivals: 3/s}
+  b: {from: outside, to: 'web:80', rate: 3/s, datagram: 100B, response_size: 1KiB, timeout: 1s}
+  c: {from: outside, to: 'web:53', rate: 3/s}

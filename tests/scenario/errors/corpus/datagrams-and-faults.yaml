@@ -8,6 +8,6 @@ services:
     networks: [shop]
     ports: [{published: 53, target: 53, protocol: udp}, {published: 53, target: 53, mode: host}, {published: 54, target: 54, protocol: sctp}]
 load:
-  a: {from: outside, to: 'web:53', arrivals: 3/s, datagram: 100B}
+  a: {from: outside, to: 'web:53', rate: 3/s, datagram: 100B}
 faults:
   - {at: 1s, crash: m-2}

@@ -1,7 +1,7 @@
 netsim: 1
 nodes: {m: {role: manager, count: 2}}
 outside:
-  entry:
+  load_balancer:
     vrrp:
       version: 4
       priorities: {m-1: 0, m-2: 256}

@@ -3,10 +3,10 @@ nodes:
   m: {role: manager, count: 2}
   w: {count: 2}
 outside:
-  entry:
+  load_balancer:
     nodes: [m-1, w-1, x-9]
-    choose: random
-    check: none
+    algorithm: random
+    healthcheck: none
     vrrp:
       priorities: {m-1: 150, m-2: 100, y: 50}
       advert_int: 200ms
@@ -17,4 +17,4 @@ networks: {net: {}}
 services:
   web: {networks: [net], ports: [{published: 80, target: 80, mode: host}]}
 load:
-  users: {from: outside, to: 'web:80', arrivals: 10/s}
+  users: {from: outside, to: 'web:80', rate: 10/s}

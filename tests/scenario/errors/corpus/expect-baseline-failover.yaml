@@ -12,6 +12,6 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', arrivals: 100/s}
-expect:
-  - failover.whole < baseline + 5%
+  users: {from: outside, to: 'web:8080', rate: 100/s}
+thresholds:
+  - failover.recovery_time < baseline + 5%

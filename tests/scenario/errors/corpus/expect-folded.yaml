@@ -12,7 +12,7 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', arrivals: 100/s}
-expect:
+  users: {from: outside, to: 'web:8080', rate: 100/s}
+thresholds:
   - >
     users.latency.p98 < 50ms

@@ -12,6 +12,6 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', arrivals: 100/s}
-expect:
+  users: {from: outside, to: 'web:8080', rate: 100/s}
+thresholds:
   - nodes.wroker-*.cpu < 80%

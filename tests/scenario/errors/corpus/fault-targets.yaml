@@ -7,7 +7,7 @@ services:
   agent: {mode: global}
 faults:
   - {at: 1s, crash: worker-3}
-  - {at: 1s, cut: random(wroker)}
+  - {at: 1s, link_down: random(wroker)}
   - {at: 1s, kill_task: web.4}
   - {at: 1s, kill_task: db.1}
   - {at: 1s, partition: [[worker-1, worker-2], [worker-1, nobody]]}

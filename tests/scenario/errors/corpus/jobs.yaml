@@ -4,9 +4,9 @@ nodes:
 services:
   endless: {mode: replicated-job, replicas: 3}
   web: {replicas: 3, max_concurrent: 2}
-  everywhere: {mode: global-job, max_concurrent: 2, image: {run: 5s}}
+  everywhere: {mode: global-job, max_concurrent: 2, image: {job_duration: 5s}}
 containers:
-  probe: {node: manager-1, image: {run: 5s}}
+  probe: {node: manager-1, image: {job_duration: 5s}}
 operations:
   - {at: 1s, scale: {everywhere: 5}}
   - {at: 1s, update: {web: {mode: global}}}

@@ -8,7 +8,7 @@ containers:
   d: {node: m-1, networks: [in]}
   h: {node: m-2, networks: [host]}
 load:
-  far: {from: m-2, to: b, arrivals: 1/s}
-  own: {from: m-1, to: c, arrivals: 1/s}
-  lost: {from: m-2, to: "localhost:81", arrivals: 1/s}
-  shut: {from: d, to: h, arrivals: 1/s}
+  far: {from: m-2, to: b, rate: 1/s}
+  own: {from: m-1, to: c, rate: 1/s}
+  lost: {from: m-2, to: "localhost:81", rate: 1/s}
+  shut: {from: d, to: h, rate: 1/s}

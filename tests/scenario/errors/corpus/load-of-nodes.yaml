@@ -6,7 +6,7 @@ containers:
   b: {node: m-1, networks: [br]}
   c: {node: m-1, networks: [mac]}
 load:
-  node: {from: b, to: m-2, arrivals: 1/s}
-  port: {from: m-1, to: "a:82", arrivals: 1/s}
-  none: {from: m-2, to: "b:80", arrivals: 1/s}
-  from-b: {from: b, to: "localhost:81", arrivals: 1/s}
+  node: {from: b, to: m-2, rate: 1/s}
+  port: {from: m-1, to: "a:82", rate: 1/s}
+  none: {from: m-2, to: "b:80", rate: 1/s}
+  from-b: {from: b, to: "localhost:81", rate: 1/s}

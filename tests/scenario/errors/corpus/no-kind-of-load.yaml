@@ -12,4 +12,4 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', think: 1s}
+  users: {from: outside, to: 'web:8080', think_time: 1s}

@@ -8,4 +8,4 @@ containers:
   d: {node: m-1, networks: [shut]}
   e: {node: m-1, networks: [in]}
 load:
-  y: {from: e, to: outside, arrivals: {poisson: 1/s}}
+  y: {from: e, to: outside, rate: {poisson: 1/s}}

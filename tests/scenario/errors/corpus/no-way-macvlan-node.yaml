@@ -3,4 +3,4 @@ nodes: {m: {role: manager, count: 2}}
 networks: {v: {driver: macvlan, parent: eth0}}
 containers:
   a: {node: m-1, networks: [v]}
-load: {u: {from: m-1, to: a, arrivals: 1/s}}
+load: {u: {from: m-1, to: a, rate: 1/s}}

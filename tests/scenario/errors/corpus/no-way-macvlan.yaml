@@ -13,4 +13,4 @@ containers:
   e: {node: m-2, networks: [relay]}
   f: {node: m-1, networks: [cut]}
 load:
-  x: {from: f, to: outside, arrivals: {poisson: 1/s}}
+  x: {from: f, to: outside, rate: {poisson: 1/s}}

@@ -12,4 +12,4 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'db:5432', arrivals: 100/s}
+  users: {from: outside, to: 'db:5432', rate: 100/s}

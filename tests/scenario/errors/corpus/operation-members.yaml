@@ -5,7 +5,7 @@ services: {web: {networks: [open], calls: [{to: box}], ports: ["8080:80"]}}
 containers:
   box: {node: m-1, networks: [lan]}
   alone: {node: m-1, networks: [host]}
-load: {users: {from: outside, to: "web:8080", arrivals: {constant: 1/s}}}
+load: {users: {from: outside, to: "web:8080", rate: {constant: 1/s}}}
 operations:
   - {at: 9s, disconnect: {box: open}}
   - {at: 5s, connect: {box: open}}

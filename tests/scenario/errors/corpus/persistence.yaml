@@ -5,4 +5,4 @@ services:
   web: {networks: [net], ports: ["8080:80"], ipvs: {persistence: 10min, persistence_prefix: 33}}
   api: {networks: [net], ipvs: {persistence: 0s, persistance: 5m}}
 load:
-  users: {from: outside, to: "web:8080", arrivals: {poisson: 10/s}}
+  users: {from: outside, to: "web:8080", rate: {poisson: 10/s}}

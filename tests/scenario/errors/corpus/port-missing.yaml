@@ -12,4 +12,4 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: web, arrivals: 100/s}
+  users: {from: outside, to: web, rate: 100/s}

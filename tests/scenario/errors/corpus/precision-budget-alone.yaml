@@ -12,5 +12,5 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', arrivals: 100/s}
+  users: {from: outside, to: 'web:8080', rate: 100/s}
 max_time: 10m

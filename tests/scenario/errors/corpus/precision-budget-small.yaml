@@ -12,7 +12,7 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', arrivals: 100/s}
+  users: {from: outside, to: 'web:8080', rate: 100/s}
 precision: 5%
-replications: 10
-max_replications: 4
+runs: 10
+max_runs: 4

@@ -12,4 +12,4 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'web:8080', arrivals: 100/s, response: 12k}
+  users: {from: outside, to: 'web:8080', rate: 100/s, response_size: 12k}

@@ -2,4 +2,4 @@ netsim: 1
 nodes:
   m: {role: manager, count: 1}
   worker: {count: 2}
-outside: {entry: {nodes: [worker-9]}}
+outside: {load_balancer: {nodes: [worker-9]}}

@@ -12,4 +12,4 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: outside, to: 'wbe:8080', arrivals: 100/s}
+  users: {from: outside, to: 'wbe:8080', rate: 100/s}

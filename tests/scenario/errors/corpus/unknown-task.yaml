@@ -12,4 +12,4 @@ services:
   db:
     networks: [shop]
 load:
-  users: {from: web.3, to: db, arrivals: 100/s}
+  users: {from: web.3, to: db, rate: 100/s}

@@ -5,7 +5,7 @@ services:
   api: {networks: [more, shop], calls: [{to: tasks.db}]}
   web: {replicas: 2, networks: [shop], ports: ['8080:80'], calls: [{to: db}]}
   db: {replicas: 2, networks: [shop]}
-load: {users: {from: outside, to: 'web:8080', arrivals: 1/s}}
+load: {users: {from: outside, to: 'web:8080', rate: 1/s}}
 operations:
   - {at: 1s, update: {db: {networks: [more, shop]}}}
   - {at: 2s, update: {web: {networks: [more]}}}

@@ -8,5 +8,5 @@ services:
     networks: [shop]
     ports: [{published: 80, target: 80}]
 load:
-  b: {from: web, to: outside, bulk: 1GB, write: 0B}
-  c: {from: web, to: outside, bulk: 1GB, write: 131072}
+  b: {from: web, to: outside, bulk: 1GB, write_size: 0B}
+  c: {from: web, to: outside, bulk: 1GB, write_size: 131072}

@@ -8,4 +8,4 @@ services:
     networks: [shop]
     ports: [{published: 80, target: 80}]
 load:
-  a: {from: outside, to: 'web:80', users: 3, write: 128KiB}
+  a: {from: outside, to: 'web:80', users: 3, write_size: 128KiB}

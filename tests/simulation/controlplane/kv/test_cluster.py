@@ -110,7 +110,7 @@ operations: [{at: 60s, connect: {late: shop}}]"""
 
 JOINING = """operations: [{at: 2s, connect: {late: shop}}]
 load:
-  users: {from: outside, to: "web:8080", arrivals: {constant: 100/s}, timeout: 4s}
+  users: {from: outside, to: "web:8080", rate: {constant: 100/s}, timeout: 4s}
 """
 
 
@@ -187,7 +187,7 @@ def test_without_the_store_who_joins_is_refused_after(
     faults = {
         "majority": "{at: 2s, kill_daemon: store-1}, {at: 2s, kill_daemon: store-2}",
         "ports": "{at: 2s, kill_daemon: tier=store}",
-        "links": "{at: 2s, cut: tier=store}",
+        "links": "{at: 2s, link_down: tier=store}",
     }[lost]
     who = "late" if verb == "connect" else "web"
     rest = f"faults: [{faults}]\noperations: [{{at: 20s, {verb}: {{{who}: shop}}}}]"

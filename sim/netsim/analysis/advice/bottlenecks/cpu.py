@@ -80,7 +80,7 @@ def _max_work(trial: Trial, node: Node) -> tuple[str | None, str | None]:
             / PS_PER_S
         )
         computing[name] = len(here) * min(
-            service.work.busy, service.resources.limits.cpus or math.inf
+            service.work.background_threads, service.resources.limits.cpus or math.inf
         )
     asked, computes = (max(some, key=some.__getitem__, default="") for some in (work, computing))
     wanted = computing.get(computes, 0.0)
@@ -167,7 +167,7 @@ def processor_limits(trial: Trial) -> Iterator[Suspect]:
             max(rates) / trial.seconds() / len(trial.records)
         )  # the luckiest of many tasks has no more to do
         rate = max(math.fsum(rates) / len(rates), max(rates) - chance)
-        share = (rate * service.work.cpu.mean / PS_PER_S + service.work.busy) / cpus
+        share = (rate * service.work.cpu.mean / PS_PER_S + service.work.background_threads) / cpus
         times = min(share, 1.0) * trial.short / TARGET if trial.short > 1 else share / TARGET
         path = ("services", name, "resources", "limits", "cpus")
         more = math.ceil(10 * cpus * max(times, 1.5)) / 10

@@ -22,9 +22,9 @@ def memory_limits(trial: Trial) -> Iterator[Suspect]:
     """The task with most requests at a time stands for its service's."""
     for name, service in trial.scenario.services.items():
         limit, takes = service.resources.limits.memory, service.memory
-        if limit is None or not takes.request:
+        if limit is None or not takes.per_request:
             continue
-        share = (takes.base + takes.request * _at_once(trial, name)) / limit
+        share = (takes.base + takes.per_request * _at_once(trial, name)) / limit
         path: PathTuple = ("services", name, "resources", "limits", "memory")
         more = MIB * math.ceil(max(1.25, share * trial.short / TARGET) * limit / MIB)
         change = Change(

@@ -163,9 +163,10 @@ class Agents:
         )
         if not container.alive:
             return
-        if spec.image.run is not None:
+        if spec.image.job_duration is not None:
             lasts = max(
-                1, self.chance.draw(self.swarm.label(container.task), "run", spec.image.run)
+                1,
+                self.chance.draw(self.swarm.label(container.task), "run", spec.image.job_duration),
             )
         container.computes = self.computing[node].begin(
             node, spec, lasts, lambda: self.kill(container.task, State.COMPLETE), start_ps
@@ -353,8 +354,8 @@ class Agents:
                     yield from self._end(container, node, State.FAILED)
                     return
                 container.alive = container.joined = True
-                self.swarm.journal.listens(task, self.env.now + task.spec.image.start)
-                self._begins(container, node, task.spec.image.start)
+                self.swarm.journal.listens(task, self.env.now + task.spec.image.startup_time)
+                self._begins(container, node, task.spec.image.startup_time)
                 yield from self.checks.first(container)
             yield from self._run(container, node, announce=True)
         except simpy.Interrupt:
@@ -462,7 +463,7 @@ class Agents:
     def _terminate(self, container: Container) -> Generator[simpy.Event, object, tuple[float, int]]:
         """SIGTERM, and the time until the process ends or is killed: how long it would take and may take (ps)."""
         task = container.task
-        grace, takes = task.spec.stop_grace_period, task.spec.image.stop
+        grace, takes = task.spec.stop_grace_period, task.spec.image.shutdown_time
         if takes is not None:  # else the process ignores the signal
             self.swarm.journal.task(What.TASK_TERMS, task)
             if takes > grace:

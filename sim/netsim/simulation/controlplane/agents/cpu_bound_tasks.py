@@ -1,4 +1,4 @@
-"""Containers whose threads compute (`work.busy`) share the cores of their machine, so a task that ends by
+"""Containers whose threads compute (`work.background_threads`) share the cores of their machine, so a task that ends by
 itself needs longer beside others.
 
 Each container is a control group of the same weight (Docker's cpu-shares, 1024), and so is each virtual
@@ -46,7 +46,7 @@ class Computing(SharedCores):
         each has had so much processor time (None: for ever)."""
         return (
             self.env.process(self._run(node, spec, lasts_ps, done, later_ps))
-            if spec.work.busy
+            if spec.work.background_threads
             else None
         )
 
@@ -63,7 +63,7 @@ class Computing(SharedCores):
         done: Callable[[], None] | None,
         later_ps: int,
     ) -> Generator[simpy.Event, object, None]:
-        threads, limit = spec.work.busy, spec.resources.limits.cpus
+        threads, limit = spec.work.background_threads, spec.resources.limits.cpus
         left = float("inf") if lasts_ps is None else float(lasts_ps * threads)
         width = float(min(threads, self.nodes[node]))
         job = Job(node, left, width if limit is None else min(width, limit))

@@ -63,13 +63,13 @@ class Checks:
                 yield self.env.any_of(
                     [self.env.timeout(until - self.env.now), self.agents.pause(container)]
                 )
-            if self.env.now >= began + task.spec.image.start:
+            if self.env.now >= began + task.spec.image.startup_time:
                 yield from self.agents.works(task.node, "check", self.agents.table.check_work_ps)
                 container.checked = self.env.now
                 return
             failures += self.env.now - began >= check.start_period
         gives_up, answers = (
-            f"{ps / PS_PER_S:.3g} s" for ps in (self.env.now - began, task.spec.image.start)
+            f"{ps / PS_PER_S:.3g} s" for ps in (self.env.now - began, task.spec.image.startup_time)
         )
         why = f"its health check gives up {gives_up} after the start, and it answers after {answers} (start_period)"
         self._unhealthy(container, why)

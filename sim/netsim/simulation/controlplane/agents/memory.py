@@ -43,7 +43,7 @@ class Process:
 
     def takes(self, requests: float = 0) -> float:
         """Bytes, with so many requests at the same time."""
-        return self.spec.memory.base + requests * self.spec.memory.request
+        return self.spec.memory.base + requests * self.spec.memory.per_request
 
     @property
     def limit(self) -> float:
@@ -105,7 +105,7 @@ class Memory:
     ) -> Process | None:
         """A process has started. One that was there when the clock started is looked at when the measured time begins, so that
         what becomes of it is seen."""
-        if not (spec.memory.base or spec.memory.request):
+        if not (spec.memory.base or spec.memory.per_request):
             return None
         process = Process(name, node, spec, self.swarm.env.now, kill)
         self.processes.append(process)
@@ -156,7 +156,7 @@ class Filling:
 
     def looks(self, duration_ps: int) -> range:
         """When it has to be looked."""
-        asked = any(process.spec.memory.request for process in self.processes)
+        asked = any(process.spec.memory.per_request for process in self.processes)
         return range(0, duration_ps if asked and not self.full else 0, LOOK_PS)
 
     def look(self, plane: DataPlane, at_ps: int) -> Killed | None:
@@ -166,7 +166,7 @@ class Filling:
             if not process.since_ps <= at_ps < process.until_ps:
                 continue
             at_once = 0.0
-            if process.spec.memory.request:
+            if process.spec.memory.per_request:
                 # Of those that have ended since the last look: by Little's law, how many there were at a time.
                 _, busy = plane.pool(process.name)
                 at_once = (busy - self._busy.get(process.name, busy)) / LOOK_PS

@@ -131,7 +131,7 @@ class Containers:
 
     def _shut_down(self, one: Alone) -> Generator[simpy.Event, object, None]:
         one.turn += 1
-        grace, takes = self.table.stop_timeout_ps, one.spec.image.stop
+        grace, takes = self.table.stop_timeout_ps, one.spec.image.shutdown_time
         if takes is not None:  # else the process ignores the signal
             self.swarm.journal.alone(What.TASK_TERMS, one.name)
         yield self.env.timeout(max(1, grace if takes is None else min(grace, takes)))
@@ -196,5 +196,5 @@ class Containers:
         for network in one.off:
             swarm.endpoint(one.name, network, True)
         one.off = []
-        swarm.journal.alone(What.TASK_AGAIN, one.name, one.spec.image.start)
+        swarm.journal.alone(What.TASK_AGAIN, one.name, one.spec.image.startup_time)
         self._computes(one)

@@ -67,7 +67,7 @@ class FaultInjector:
         """Kill dockerd on the nodes, and start it again when the fault ends."""
         yield from self._take_down(fault, nodes, self.power.daemon_off, self.power.daemon_on)
 
-    def cut(self, fault: Fault, nodes: list[int]) -> Steps:
+    def link_down(self, fault: Fault, nodes: list[int]) -> Steps:
         """Take down the network links of the nodes, or one link of their bonds."""
         if fault.cable is None:
             self._start_failover(fault.label, nodes)
@@ -134,7 +134,7 @@ class FaultInjector:
     def switch_down(self, fault: Fault) -> Steps:
         """Take down the leaf switch of a rack, or all switches."""
         if rack := racks(self.swarm.model).get(str(fault.target)):
-            yield from self.cut(fault, [node.index for node in rack])
+            yield from self.link_down(fault, [node.index for node in rack])
             return
         self._start_failover(fault.verb, range(len(self.underlay.names)))
         self.underlay.switch = False

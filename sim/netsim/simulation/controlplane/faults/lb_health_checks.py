@@ -58,20 +58,20 @@ def verdicts(
         if answered == there:  # all later ones are alike up to the next edge
             after = bisect_right(edges, at)
             checks = max(
-                1, -(-((edges[after] if after < len(edges) else until_ps) - at) // check.every)
+                1, -(-((edges[after] if after < len(edges) else until_ps) - at) // check.interval)
             )
-        at += checks * check.every
+        at += checks * check.interval
 
 
 def entry_checks(scenario: Scenario, model: Model, changes: list[Change]) -> Iterator[Change]:
     """The entry leaves out a node, and takes it back after the first check that is answered. A check of a node fails if it has no
     power or its link is down in either direction when it comes; loss and delay are not looked at."""
     check, rtt_ps, start_ps = (
-        scenario.outside.entry.check,
+        scenario.outside.load_balancer.healthcheck,
         scenario.outside.rtt,
         -scenario.warmup_ps,
     )
-    if check is None or scenario.outside.entry.vrrp is not None:
+    if check is None or scenario.outside.load_balancer.vrrp is not None:
         return
     for name, absences in away(model, changes).items():
         node = Checked([(start_ps, NEVER_PS)], absences, True)

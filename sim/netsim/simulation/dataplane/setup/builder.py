@@ -166,7 +166,7 @@ class Builder:
             server=self.server_index[server.name],
             station=self.world.stations.all[name].row,
             size=tables.NEVER if spec.size is None else spec.size,
-            full=("reject", "block", "drop").index(spec.full),
+            full=("reject", "block", "drop").index(spec.overflow),
             messages=-1,
             blocked=-1,
         )
@@ -291,7 +291,7 @@ class Builder:
             tls=spec.tls,
             timeout=or_none(ask.timeout),
             retries=ask.retries.max,
-            backoff=ask.retries.backoff if ask.retries.doubles else -ask.retries.backoff,
+            backoff=ask.retries.backoff if ask.retries.exponential else -ask.retries.backoff,
             jitter=len(self.floats) - 1,
             count=client.count,
             parallel=client.parallel,
@@ -324,10 +324,10 @@ class Builder:
             return 0
         retries, passive = ask.retries, ask.passive_check
         return 1 + self.manners.add(
-            nearest=ask.dns.takes == "nearest",
-            repeats=("any", "no-answer", "no-connection").index(retries.after),
-            stays=retries.same,
-            each=retries.each,
+            nearest=ask.dns.address_selection == "nearest",
+            repeats=("any", "no-response", "no-connection").index(retries.retry_on),
+            stays=retries.same_backend,
+            each=retries.try_all_backends,
             max_fails=0 if passive is None else passive.max_fails,
             fail_timeout=0 if passive is None else passive.fail_timeout,
             failed=-tables.NEVER,

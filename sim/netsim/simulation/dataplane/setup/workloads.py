@@ -45,7 +45,7 @@ class Sources:
         """A workload's row, and its arrival times."""
         world, load, floats = self.world, self.world.scenario.load[name], self.builder.floats
         begin = -world.scenario.warmup_ps if load.start == 0 else load.start
-        think_kind, think = self.builder.spread(load.think)
+        think_kind, think = self.builder.spread(load.think_time)
         row = self.builder.workloads.add(
             key=name_key(name),
             gap_kind=-1,
@@ -53,20 +53,20 @@ class Sources:
             think=think,
             begin=begin,
             end=world.scenario.duration,
-            response=load.response if load.datagram is None else load.datagram,
+            response=load.response_size if load.datagram is None else load.datagram,
             bulk=load.bulk or 0,
             flows=load.flows,
-            write=load.write or 0,
+            write=load.write_size or 0,
             routes=-1,
         )
-        if load.arrivals is not None:
-            kind, key = GAPS[load.arrivals.kind], world.stream(name, "arrivals")
+        if load.rate is not None:
+            kind, key = GAPS[load.rate.kind], world.stream(name, "arrivals")
             self.builder.workloads.set(
                 row, gap_kind=kind, gap_key=key, cv=len(floats), line=len(floats) + 1
             )
-            line = Line(load.arrivals.points, begin)
+            line = Line(load.rate.points, begin)
             floats += [
-                load.arrivals.cv,
+                load.rate.cv,
                 len(line.times),
                 line.segment,
                 0.0,

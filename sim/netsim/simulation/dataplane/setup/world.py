@@ -108,8 +108,8 @@ class World:
     def _call(self, server: Server, number: int, call: Call) -> Client:
         ask = Ask(
             call.to,
-            call.request,
-            call.response,
+            call.request_size,
+            call.response_size,
             call.connection,
             call.timeout,
             call.retries,
@@ -153,7 +153,7 @@ class World:
     def _delivery(self, queue: str, broker: Server, to: Server) -> None:
         """A client by which a broker's task takes messages to a task. That has asked for them, so no name is looked up."""
         calls = [call for one in self.scenario.services.values() for _, call in written_calls(one)]
-        size = max((call.request for call in calls if call.publish == queue), default=0)
+        size = max((call.request_size for call in calls if call.publish == queue), default=0)
         ask = Ask(
             to.name, size, ACK_BYTES, Connection("pool", to.work.workers, None), None, Retries()
         )
