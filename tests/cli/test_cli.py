@@ -149,7 +149,6 @@ def test_a_run_says_how_to_repeat_it(engine: dict[str, Any], file: Callable[...,
     ("args", "words"),
     [
         (["--engine", "warp"], "expected an engine"),
-        (["--check", "20", "--engine", "fast"], "this run uses fast; say --engine flow"),
         (["--set", "duration"], "expected --set PATH=VALUE"),
         (["--add", "=3"], "expected --add PATH=VALUE"),
         (["--load", "0x"], "expected a factor above zero, like --load 3x, got --load 0x"),

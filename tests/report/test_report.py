@@ -227,8 +227,7 @@ def test_the_data_of_a_report_needs_no_plotting() -> None:
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
 
 
-@pytest.mark.parametrize("engine", ["fast", "flow"])
-def test_a_load_that_nobody_ever_answers_has_a_report(engine: str) -> None:
+def test_a_load_that_nobody_ever_answers_has_a_report() -> None:
     text = """netsim: 1
 duration: 1s
 nodes: {manager: {role: manager}, worker: {count: 2}}
@@ -236,7 +235,7 @@ networks: {shop: {}}
 services: {web: {networks: [shop], ports: ["80:80"], work: {cpu: 10ms, workers: 1, io_wait: 1h}}}
 load: {users: {from: outside, to: "web:80", rate: {poisson: 50/s}}}
 """
-    found = run(loads(text), engine=engine, runs=1, advice="quick")
+    found = run(loads(text), runs=1, advice="quick")
     told = found.data["answer"]["text"]
-    assert told.startswith("It fails at any load" if engine == "fast" else "No request ended")
+    assert told.startswith("It fails at any load")
     assert "".join(told.split()) in "".join("".join(Page(render(found)).words).split())

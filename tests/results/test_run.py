@@ -70,7 +70,6 @@ def test_progress_rises_to_one(engine: Fake) -> None:
 
 def test_engines(engine: Fake) -> None:
     assert netsim.run(scenario(), engine="auto").data["manifest"]["engine"] == "fast"
-    assert netsim.run(scenario(), engine="flow").data["manifest"]["engine"] == "flow"
     with pytest.raises(EngineError, match="expected an engine"):
         netsim.run(scenario(), engine="warp")
 

@@ -5,9 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.core.errors import EngineError
 from netsim.network.build import build_model
-from netsim.scenario import loads
 from netsim.scenario.call_graph import asked_of
 from netsim.simulation.dataplane.engine import simulate
 from tests.helpers import ROOT
@@ -69,40 +67,3 @@ def test_arithmetic_within_two_percent() -> None:
         0.2 + 0.7 * 4 + 0.25 * 12 + 0.05 * 8 + 0.7 * 0.05 + 0.62 * 1 + 0.05 * 0.1 + 0.05 * 5
     )  # ms a request
     assert 300 * own / 1000 < cores < 300 * (own + 1.5) / 1000  # and what its packets cost
-
-
-def test_what_the_flow_engine_cannot_do_it_names() -> None:
-    scenario = netsim.load(ROOT / "scenarios" / "web-shop.yaml")
-    with pytest.raises(EngineError, match="the flow engine cannot run the queue orders yet"):
-        netsim.run(scenario, engine="flow")
-
-
-@pytest.mark.slow
-def test_without_the_queue_the_flow_engine_says_the_same() -> None:
-    text = (ROOT / "scenarios" / "web-shop.yaml").read_text()
-    for words in (
-        "{publish: orders}, ",
-        "consume: orders, ",
-        "queues:\n  orders: {at: rabbitmq, size: 10000, overflow: reject}\n",
-    ):
-        assert words in text
-        text = text.replace(words, "")
-    found = []
-    for engine in ("flow", "fast"):
-        data = netsim.run(loads(text), engine=engine, runs=3, advice="none").data
-        found.append(
-            [
-                sum(
-                    one["utilisation"]["value"]
-                    for one in data["stations"].values()
-                    if one["kind"] == "cpu"
-                ),
-                sum(
-                    one["utilisation"]["value"]
-                    for name, one in data["stations"].items()
-                    if name.startswith("db.")
-                ),
-                data["workloads"]["users"]["latency_s"]["p50"]["value"],
-            ]
-        )
-    assert found[0] == pytest.approx(found[1], rel=0.02)

@@ -119,11 +119,11 @@ def scenario_read(text: str, folder: Path) -> Verdict:
 def scenario(text: str, folder: Path) -> Verdict:
     """Read, checked, and run on all engines that take it."""
     from netsim.analysis.run import run
-    from netsim.simulation.runner.run import _unfit_for_flow
+    from netsim.simulation.analytic.supported_keys import find_unsupported_key
     from netsim.simulation.runner.workload_size import demand
 
     parsed, model = _set_up(text, folder)
-    unfit = _unfit_for_flow(parsed, model)
+    unfit = find_unsupported_key(parsed)
     visits = demand(model)["visit"]
     if visits > MAX_VISITS:
         return Verdict("too large")

@@ -67,13 +67,6 @@ def command(
         ),
     ] = None,
     engine: Engine = "auto",
-    check: Annotated[
-        float | None,
-        typer.Option(
-            metavar="PERCENT",
-            help="With the flow engine: replay so much of the time with the fast one, and tell how far apart they are.",
-        ),
-    ] = None,
     jobs: Jobs = 1,
     dask: Dask = None,
     overrides: Overrides = None,

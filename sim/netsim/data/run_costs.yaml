@@ -18,8 +18,7 @@ member_second_s: {value: 1.3e-5, unit: s, source: "fitted: a node's heartbeats; 
 news_s: {value: 2.2e-4, unit: s, source: "fitted: a node's gossip about one fault or operation", confidence: low}
 started_s: {value: 2.7e-3, unit: s, source: "fitted: a task that is started while the clock runs", confidence: low}
 row_s: {value: 3.5e-6, unit: s, source: "fitted: one node hears of such a task", confidence: low}
-probe_visit_s: {value: 3.0e-5, unit: s, source: "estimated: a visit as plain Python: the flow engine's probes, and --engine reference", confidence: low}
-drawn_s: {value: 5.0e-6, unit: s, source: "estimated: a request that the flow engine draws; 200,000 of three calls take about a second", confidence: low}
+interpreted_visit_s: {value: 3.0e-5, unit: s, source: "estimated: a visit as plain Python: the flow engine's probes, and --engine reference", confidence: low}
 start_bytes: {value: 1.4e+8, unit: B, source: "fitted: Python with its libraries", confidence: high}
 station_bytes: {value: 2900, unit: B, source: "fitted: its rows and what describes it", confidence: medium}
 station_record_bytes: {value: 750, unit: B, source: "fitted: its numbers in a replication's record and in the result", confidence: medium}
@@ -30,10 +29,7 @@ flow_bytes: {value: 400, unit: B, source: "fitted: entries of conntrack and IPVS
 backend_change_bytes: {value: 4000, unit: B, source: "fitted: such changes until the list is next used, with room for the rows that they may need, while tables double", confidence: low}
 route_bytes: {value: 1800, unit: B, source: "fitted: both directions between two tasks, while tables double", confidence: low}
 repeated_visit_bytes: {value: 40, unit: B, source: "fitted: data planes of earlier passes, until they are freed; scenarios/autoscaling.yaml", confidence: low}
-drawn_bytes: {value: 600, unit: B, source: "estimated: a request that the flow engine draws, with its parts", confidence: low}
 cached_stations: {value: 1000, unit: count, source: "measured: up to here rows stay in the processor's cache; benchmarks/visits.py", confidence: low}
 cold_stations: {value: 40000, unit: count, source: "measured: from here on hardly any is there; benchmarks/visits.py", confidence: low}
 replaced_in_s: {value: 5, unit: s, source: "assumed: a task of a rolling update", confidence: low}
 pieces: {value: 1.9, unit: ratio, source: "units of transfers of more than one unit, against the largest units: 2.6 counted in scenarios/encrypted-overlay.yaml, 1.4 in leaf-spine.yaml (TSO autosizing)", confidence: low}
-patience_s: {value: 300, unit: s, source: "a choice: so long the exact engine is worth waiting for", confidence: high}
-advantage: {value: 5, unit: ratio, source: "a choice: the flow engine has to be so much faster", confidence: high}

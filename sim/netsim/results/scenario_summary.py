@@ -149,14 +149,6 @@ def _control_traffic(scenario: Scenario, model: Model, engine: str) -> Iterator[
         yield from _gossip(model)
     if not (scenario.load and scenario.changes):
         return
-    if engine == "flow":
-        yield (
-            "The flow engine leaves out what the load and control traffic do to each other: a full network delays no "
-            "heartbeat, vote or probe, and image pulls and requests do not slow each other. The fast engine has both."
-        )
-        if any(load.bulk is not None for load in scenario.load.values()):
-            yield "Beside bulk transfers the flow engine starts and stops containers as on idle cores; the fast engine does not."
-        return
     if scenario.services:
         from netsim.network.model.swarm_constants import swarm_table
 

@@ -10,7 +10,6 @@ import pytest
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.services import Autoscale
-from netsim.simulation.analytic.unsupported import unsupported
 from netsim.simulation.controlplane.managers.autoscale import Decision, wanted
 from netsim.simulation.coupling.fixed_point import Passes
 from netsim.simulation.dataplane.engine import DataPlane, drain
@@ -171,12 +170,4 @@ def test_a_service_that_scales_itself_sends_what_is_said_of_all_its_tasks(tmp_pa
     assert (
         np.histogram(found.workloads["behind"].log.start_ps / S + 0.005, np.arange(21))[0].tolist()
         == [60] * 20
-    )
-
-
-def test_the_flow_engine_leaves_load_from_tasks_that_change_to_the_others(tmp_path: Path) -> None:
-    sends = text().replace("from: outside, to: 'web:8080'", "from: web, to: outside")
-    assert (
-        unsupported(scenario_from(sends, tmp_path))
-        == "the load users from web, whose replicas change"
     )

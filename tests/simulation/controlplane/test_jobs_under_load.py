@@ -7,11 +7,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from netsim.core.errors import EngineError
 from netsim.network.build import build_model
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.engine import DataPlane
-from netsim.simulation.runner.run import fitting_engine
 from tests.helpers import S, scenario_from
 
 TEXT = """
@@ -49,15 +47,3 @@ def test_requests_take_longer_while_a_job_computes(tmp_path: Path) -> None:
     seconds = busy.reshape(16, -1).mean(axis=1)
     assert seconds[6:9] == pytest.approx(1.0, abs=0.01)
     assert seconds[12:].max() < 0.4
-
-
-def test_the_flow_engine_does_not_run_it_within_a_limit(tmp_path: Path) -> None:
-    limited = TEXT.replace(
-        "work: {background_threads: 1}",
-        "work: {background_threads: 1}, resources: {limits: {cpus: 0.5}}",
-    )
-    scenario = scenario_from(limited, tmp_path)
-    with pytest.raises(
-        EngineError, match="the threads of job that always compute within a processor limit"
-    ):
-        fitting_engine("flow", scenario, build_model(scenario))

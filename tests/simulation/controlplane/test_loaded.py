@@ -14,7 +14,6 @@ import pytest
 from netsim.network.build import build_model, with_later
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.analytic.unsupported import unsupported
 from netsim.simulation.controlplane.faults.lb_health_checks import entry_checks
 from netsim.simulation.controlplane.managers.store import State
 from netsim.simulation.controlplane.simulate import build
@@ -515,16 +514,6 @@ def test_a_node_asks_its_own_port_in_mode_host_over_a_kill(tmp_path: Path, conne
     assert between.sum() > 50
     assert {REQUEST_OUTCOMES[fate] for fate in log.fate[between]} == {"refused"}
     assert not log.fate[(starts < 3.99) | (starts > began)].any()
-
-
-def test_the_flow_engine_leaves_a_nodes_own_port_beside_faults_to_the_others(
-    tmp_path: Path,
-) -> None:
-    text = OWN_PORT.replace("CONNECTION", "new")
-    assert unsupported(scenario_from(text, tmp_path)) is None
-    assert unsupported(scenario_from(text + "faults: [{at: 4s, kill_task: db.1}]\n", tmp_path)) == (
-        "the load own from a node to its own port in mode host together with faults or operations"
-    )
 
 
 def test_a_node_is_refused_by_its_own_port_when_the_task_has_moved_on(tmp_path: Path) -> None:

@@ -116,19 +116,14 @@ load: {users: {from: outside, to: "web:80", rate: {poisson: [[0s, 50/s], [10s, 5
 """
 
 
-@pytest.mark.parametrize("engine", ["fast", "flow"])
-def test_requests_take_memory(engine: str) -> None:
+def test_requests_take_memory() -> None:
     """By Little's law a task has 400/s / 2 * 0.52 s = 104 requests at a time: 308 MiB."""
     text = HEAD.format(duration="16s") + CROWD
-    found = netsim.run(
-        loads(text.replace("LIMIT", "256M")), runs=1, engine=engine, advice="none"
-    ).to_dict()
+    found = netsim.run(loads(text.replace("LIMIT", "256M")), runs=1, advice="none").to_dict()
     kills = [line for line in found["timeline"] if line["what"] == "oom_kill"]
     assert kills
     assert all(10 < line["t_s"] < 16 for line in kills)
     assert "with its requests, and its limit is 256MiB" in kills[0]["detail"]
     assert found["failovers"][0]["cause"]["code"] in ("memory", "run_ended")
-    calm = netsim.run(
-        loads(text.replace("LIMIT", "350M")), runs=1, engine=engine, advice="none"
-    ).to_dict()
+    calm = netsim.run(loads(text.replace("LIMIT", "350M")), runs=1, advice="none").to_dict()
     assert not calm["timeline"]

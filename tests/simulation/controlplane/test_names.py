@@ -10,11 +10,9 @@ from pathlib import Path
 
 import pytest
 
-import netsim
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.scenario.schema.ingress import Check
-from netsim.simulation.analytic.unsupported import unsupported
 from netsim.simulation.controlplane.faults.lb_health_checks import verdicts
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.coupling.host_ports import Place, _rows
@@ -170,25 +168,6 @@ services:
 load: {users: {from: outside, to: "web:8080", rate: {poisson: 100/s}, connection: new, timeout: 2s}}
 faults: [{at: 10s, crash: w-2}]
 """
-
-
-@pytest.mark.slow
-def test_the_flow_engine_shares_as_the_addresses_do(tmp_path: Path) -> None:
-    """Errors of both engines over the same outage, as counts: five standard deviations, one false alarm in a million; and who serves."""
-    found = {
-        e: netsim.run(scenario_from(ASKED, tmp_path), engine=e).to_dict() for e in ("fast", "flow")
-    }
-    wrong = {e: sum(found[e]["workloads"]["users"]["errors"].values()) for e in found}
-    assert min(wrong.values()) > 100
-    assert abs(wrong["fast"] - wrong["flow"]) < 5 * sum(wrong.values()) ** 0.5
-    for task in ("rr.1", "rr.2", "vip.2"):
-        busy = [found[e]["stations"][f"{task}/workers"]["utilisation"]["value"] for e in found]
-        assert busy[0] == pytest.approx(busy[1], rel=0.25), task
-
-
-def test_what_the_flow_engine_does_not_run(tmp_path: Path) -> None:
-    text = ASKED.replace(", timeout: 500ms}, {to", ", dns: {cache: true}}, {to")
-    assert "the DNS answers that web keeps" in (unsupported(scenario_from(text, tmp_path)) or "")
 
 
 def test_a_port_whose_task_is_killed_is_refused_until_the_entry_has_seen_it(tmp_path: Path) -> None:

@@ -86,8 +86,7 @@ def test_a_single_manager_that_stood_still_takes_itself_for_dead(time: str, new:
 
 
 @pytest.mark.parametrize("share", ["1", "99%"])
-@pytest.mark.parametrize("engine", ["fast", "flow"])
-def test_a_node_serves_again_when_its_processors_are_free_again(engine: str, share: str) -> None:
+def test_a_node_serves_again_when_its_processors_are_free_again(share: str) -> None:
     """What stands still for managers does so for requests. Of 20 requests a second with a time-out of 2 s, those of the first 3 s of 5 fail (60, three standard deviations are 23), and nobody
     else: what waited is done in no time."""
     text = """
@@ -101,14 +100,13 @@ services: {web: {networks: [app], ports: ["8080:80"], work: {cpu: 1ms}}}
 load: {users: {from: outside, to: "web:8080", rate: 20/s, timeout: 2s, connection: new}}
 faults: [{at: 10s, steal: node-1, share: SHARE, for: 5s}]
 """
-    result = netsim.run(loads(text.replace("SHARE", share)), engine=engine, advice="none")
+    result = netsim.run(loads(text.replace("SHARE", share)), advice="none")
     rows = result.timeseries[result.timeseries["t_s"] >= 18]
     assert not rows["failed_per_s"].any()
     assert 37 <= result.data["workloads"]["users"]["failed"] <= 83
 
 
-@pytest.mark.parametrize("engine", ["fast", "flow"])
-def test_requests_go_elsewhere_when_the_machine_is_taken_for_dead(engine: str) -> None:
+def test_requests_go_elsewhere_when_the_machine_is_taken_for_dead() -> None:
     """Gossip drops a node 5 to 9 s after it fell silent; until then a third of 60 a second goes there: 100 to 180, and five standard deviations of
     these. Those that come in by it have managers alone in front of them here. Nothing fails later, when it is back."""
     text = scenario().replace(
@@ -119,7 +117,7 @@ def test_requests_go_elsewhere_when_the_machine_is_taken_for_dead(engine: str) -
     text += (
         'load: {users: {from: outside, to: "web:8080", rate: 60/s, timeout: 2s, connection: new}}\n'
     )
-    result = netsim.run(loads(text), engine=engine, advice="none", runs=1)
+    result = netsim.run(loads(text), advice="none", runs=1)
     rows = result.timeseries[result.timeseries["t_s"] >= 20]
     assert not rows["failed_per_s"].any()
     assert 50 <= result.data["workloads"]["users"]["failed"] <= 250

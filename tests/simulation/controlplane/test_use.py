@@ -16,8 +16,8 @@ from netsim.network.build import build_model
 from netsim.simulation.controlplane.cpu_feedback import Left, Observer, Use
 from netsim.simulation.controlplane.link_feedback import Load
 from netsim.simulation.controlplane.managers.autoscale import Decision
-from netsim.simulation.coupling.control_events import Managed, simulate_flow
-from netsim.simulation.coupling.fixed_point import Passes, simulate
+from netsim.simulation.coupling.control_events import Managed
+from netsim.simulation.coupling.fixed_point import Passes
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
 
@@ -109,24 +109,6 @@ def test_jobs_one_after_the_other_are_each_as_late(tmp_path: Path) -> None:
     assert len(runs) == 4
     assert sum(runs) == pytest.approx(16 / 1.2, rel=0.05)
     assert run.count <= 4
-
-
-def test_the_flow_engine_tells_the_same_end(tmp_path: Path) -> None:
-    """Within a tenth of what requests add."""
-    scenario = scenario_from(
-        text("rate: {poisson: 250/s}")
-        .replace("run: 8s", "run: 3s")
-        .replace("duration: 40s", "duration: 14s"),
-        tmp_path,
-    )
-    model = build_model(scenario)
-    runs = [simulate(DataPlane, scenario, model, 3, 0), simulate_flow(scenario, model, 3, 0)]
-    ends = [
-        next(float(str(row["t_s"])) for row in run.timeline if row["what"] == "complete")
-        for run in runs
-    ]
-    assert 4 + 6 < ends[0] < 4 + 7.5
-    assert ends[1] == pytest.approx(ends[0], abs=0.3)
 
 
 @pytest.mark.parametrize("rest", ["", "faults: [{at: 20s, kill_task: web.1}]\n"])

@@ -123,7 +123,7 @@ def test_the_same_sources_in_another_folder_find_what_is_compiled(tmp_path: Path
 
 def test_a_change_concerns_who_imports_it() -> None:
     """Formulas of the flow engine are no reason to compile the data plane anew."""
-    import netsim.simulation.analytic.queues  # noqa: F401
+    import netsim.simulation.analytic.simulate  # noqa: F401
 
     needed = {loop.__name__}
     while more := {name for module in needed for name in code_cache._source(module)[1]} - needed:

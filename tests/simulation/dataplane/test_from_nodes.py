@@ -12,7 +12,6 @@ from netsim.network.build import build_model
 from netsim.network.path.trace import trace
 from netsim.scenario import Scenario
 from netsim.scenario.call_graph import party_of, publishers
-from netsim.simulation.analytic import probe
 from tests.helpers import scenario_from
 
 TEXT = """netsim: 1
@@ -42,14 +41,9 @@ def scenario(tmp_path: Path) -> Scenario:
     return scenario_from(TEXT, tmp_path)
 
 
-@pytest.mark.parametrize("engine", ["fast", "flow"])
-def test_an_idle_request_takes_what_its_trace_says(
-    engine: str, scenario: Scenario, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Idle requests are all alike, so the flow engine need not ask for hundreds."""
-    monkeypatch.setattr(probe, "PROBES", 40)
+def test_an_idle_request_takes_what_its_trace_says(scenario: Scenario) -> None:
     model = build_model(scenario)
-    found = netsim.run(scenario, engine=engine).to_dict()["workloads"]
+    found = netsim.run(scenario).to_dict()["workloads"]
     for name, load in scenario.load.items():
         total = trace(model, load.from_, load.to, 100)["total_ns"]
         assert found[name]["completed"] and not found[name]["errors"], name

@@ -80,7 +80,6 @@ class Bench:
     def outcome(self, scenario: Scenario, kept: Kept) -> Outcome:
         """Replicate until every expectation is decided. What cannot be set up is bad, with the reason."""
         from netsim.network.build import build_model
-        from netsim.network.limits.connections import used_up
         from netsim.scenario.problems import ScenarioError
         from netsim.simulation.runner.run import fitting_engine
 
@@ -89,9 +88,6 @@ class Bench:
         except ScenarioError as error:
             first = error.problems[0]
             return Outcome("bad", reason=first.summary)
-        table = used_up(model) if self.engine == "flow" else None
-        if table is not None:
-            return Outcome("bad", reason=f"exceeds the limit {table.id} ({table.where})")
         engine = fitting_engine(self.engine, scenario, model)
         records: list[RunRecord] = []
         judged = Outcome("open")

@@ -15,10 +15,10 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
-import numpy.typing as npt
 
 from netsim.analysis.sweep.spec import SweepSpec, read
 from netsim.analysis.sweep.table import Sweep
+from netsim.core.arrays import Floats
 from netsim.core.errors import EngineError
 
 METHODS = ("morris", "sobol")
@@ -28,8 +28,6 @@ LEVELS = 4
 RESAMPLES = 1000
 #: What is asked for unless somebody says otherwise.
 USUAL = ".latency.p99"
-
-Floats = npt.NDArray[np.float64]
 
 
 @dataclass(frozen=True, slots=True)

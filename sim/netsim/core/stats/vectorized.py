@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
+from netsim.core.arrays import Floats, Ints
 from netsim.core.stats.intervals import (
     ALONE,
     DEPENDENT,
@@ -20,8 +21,6 @@ from netsim.core.stats.intervals import (
     spreads,
 )
 
-Floats = npt.NDArray[np.float64]
-Ints = npt.NDArray[np.int64]
 Places = npt.NDArray[np.int8]
 #: By number, why something is unknown.
 REASONS = (None, NOTHING, ALONE, FEW_BATCHES, DEPENDENT)

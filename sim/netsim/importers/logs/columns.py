@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from netsim.core.arrays import Floats
 from netsim.importers.logs.fast_reader import each
 from netsim.importers.logs.formats import Format
 
@@ -21,8 +22,6 @@ _MONTHS = {
 _OWN = re.compile(r"\d+|[0-9a-fA-F-]{16,}|(?=[^/]*\d)[\w.~=%-]{12,}|.*[@%:].*|.{40,}")
 #: Routes that are told apart (count); others count as the last one.
 MAX_ROUTES = 20_000
-
-Floats = NDArray[np.float64]
 
 
 @dataclass(slots=True)

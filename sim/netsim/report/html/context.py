@@ -34,7 +34,6 @@ from netsim.results.command_line import command_line
 from netsim.results.metrics.queues import queue_lines
 from netsim.results.metrics.services import service_lines
 from netsim.results.result import Result
-from netsim.simulation.runner.cross_check import check_table
 
 QUANTILES = (
     ("mean", "mean"),
@@ -113,8 +112,6 @@ def page(result: Result) -> dict[str, Any]:
         "kept": kept_text(result),
         "unknown": data.get("unknown", {}),
         "timeline": data.get("timeline", []),
-        "check": data.get("check"),
-        "checked": check_table(data["check"]) if data.get("check") else [],
     }
 
 

@@ -14,7 +14,6 @@ from netsim.results.metrics.failovers import failover_table
 from netsim.results.metrics.queues import queue_lines
 from netsim.results.metrics.services import service_lines
 from netsim.results.result import Result
-from netsim.simulation.runner.cross_check import check_table
 
 MAX_WORKLOADS = 8
 MAX_FAILOVERS = 12
@@ -35,7 +34,6 @@ def summary(result: Result, paths: Sequence[str] = ()) -> str:
         _unknown(data.get("unknown", {}), loads),
         "\n".join([*service_lines(data.get("services", {})), *queue_lines(data.get("queues", {}))]),
         _failovers(data["failovers"]),
-        _check(data.get("check")),
         f"{_how(result)}\n{_files(paths)}",
     ]
     return "\n\n".join(block for block in blocks if block)
@@ -82,9 +80,7 @@ def _how(result: Result) -> str:
         f"{quantity(result.data['setup']['duration_s'], 's')}, seed {manifest['seed']}, "
         f"engine {manifest['engine']}, {manifest['wall_s']:.1f} s of computing; 95 % intervals in brackets"
     )
-    choice, told = manifest.get("choice"), manifest.get("precision")
-    if choice is not None:
-        head += f"\nauto: {choice['engine']}, since {choice['why']}"
+    told = manifest.get("precision")
     return head if told is None else f"{head}\n{_precision(told)}"
 
 
@@ -163,14 +159,6 @@ def _failovers(rows: Sequence[Mapping[str, Any]]) -> str:
     if not rows:
         return ""
     return _with_rest(table(failover_table(rows[:MAX_FAILOVERS])), len(rows) - MAX_FAILOVERS)
-
-
-def _check(check: Mapping[str, Any] | None) -> str:
-    """How far the flow engine is from the fast one."""
-    if check is None:
-        return ""
-    head = f"Held against the fast engine in {len(check['windows'])} windows, {quantity(check['share'], 'share')} of the time:"
-    return f"{head}\n{table(check_table(check))}"
 
 
 def _unknown(unknown: Mapping[str, str], loads: Mapping[str, Any]) -> str:

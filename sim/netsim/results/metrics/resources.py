@@ -8,8 +8,8 @@ from itertools import takewhile
 from typing import Any, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from netsim.core.arrays import Floats, Ints
 from netsim.core.stats.intervals import ENDINGS, MIN_BATCHES, NOTHING, Estimate, across
 from netsim.core.stats.quantiles import min_for_value
 from netsim.core.stats.vectorized import REASONS, Estimates
@@ -25,8 +25,6 @@ from netsim.results.records.histogram import compute_sparse_quantile
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 
-Ints = npt.NDArray[np.int64]
-Floats = npt.NDArray[np.float64]
 #: Kind of the stations ``NODE/cpu``: all cores of a node together.
 NODE_CPU = "node_cpu"
 #: What can be the bottleneck; a core alone is not, its node's cores together are.

@@ -10,9 +10,9 @@ from functools import cached_property
 import numpy as np
 import numpy.typing as npt
 
+from netsim.core.arrays import Ints
 from netsim.results.records.run_record import ResourceRecord
 
-Ints = npt.NDArray[np.int64]
 #: The columns, as `StationRecord` names them; ``at_once``: waits of nothing at all.
 RESOURCE_COUNTERS = (
     "servers",

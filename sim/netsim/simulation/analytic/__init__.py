@@ -1,17 +1,12 @@
-"""Very large swarms by formulas: queueing for requests, fluid shares for transfers. docs/flow.md has the formulas; `unsupported` says what cannot run.
+"""The `flow` engine: bulk transfers as fluids that share resources at max-min fair rates.
 
-Requests (`simulate` leads them through):
+Its run time depends on the number of transfers and not on their size. It does not simulate
+requests, datagrams, faults or operations. Read the modules in this order:
 
-1. `routes` makes a workload of each route; `probe` asks the idle data plane what one request costs at every station.
-2. `arrival_rates` and `closed_loops` give the rates of each time slice; `shares` and `shifted_demand` say which tasks get them while the swarm changes.
-3. `solve` finds utilisations and waits, with `queues`, `cores`, `quota` and `datagram_loss`.
-4. `sampling` draws requests from these states (`request_time`), and takes those that meet a change from `replay`; `station_records` counts the stations.
-
-Bulk transfers (`bulk` leads them through, `with_background` where there are requests, too):
-
-1. `bulk_flows` opens their connections on the data plane; `flow_demand` reads off the routes what a byte costs at every station.
-2. `lifetime` gives each flow its caps and its end (`tcp_loss_formulas`, `standing_queue`).
-3. `rate_changes` runs the `fluid` from one change to the next, at the fair rates of `maxmin`.
-
-`scaling` tells the control plane how busy workers and cores are.
+1. `supported_keys` decides whether the engine can run a scenario.
+2. `simulate` runs one replication with the modules below.
+3. `connections` opens each flow's connection on the data plane, to find its backend and route.
+4. `flow_costs` derives from that route the time that one byte takes on each link and CPU.
+5. `fluid` starts and ends the transfers over time.
+6. `maxmin` computes the fair rates after each start and end, using `heaps`.
 """

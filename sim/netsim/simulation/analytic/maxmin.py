@@ -19,13 +19,10 @@ from __future__ import annotations
 from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from netsim.core.arrays import Floats, Ints
 from netsim.core.jit.compiled import entry
 from netsim.simulation.analytic.heaps import pop, pop_cap, push, push_cap, sink
-
-Floats = npt.NDArray[np.float64]
-Ints = npt.NDArray[np.int64]
 
 NOBODY = -1
 CAPPED = -2  # in place of a bottleneck: the flow's own cap

@@ -1,286 +1,69 @@
-"""One replication on the flow engine: rates by time slice, queueing formulas, and requests drawn from them."""
+"""One replication on the flow engine.
+
+Flows share links and CPUs at max-min fair rates. Each flow is also limited by its two threads and
+by its TCP window. ACKs never slow their own flow, but reduce the capacity that is left for data.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+import math
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 
 import numpy as np
-import numpy.typing as npt
 
+from netsim.core.arrays import Floats, Ints
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.results.records.run_record import RunRecord, WorkloadRecord
+from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.results.records.run_record import (
+    RequestOutcome,
+    ResourceRecord,
+    RunRecord,
+    WorkloadRecord,
+)
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.analytic import bulk
-from netsim.simulation.analytic.arrival_rates import mean_rate
-from netsim.simulation.analytic.closed_loops import settled
-from netsim.simulation.analytic.constants import constants
-from netsim.simulation.analytic.probe import Probe, narrowed, probe
-from netsim.simulation.analytic.queues import MOST
-from netsim.simulation.analytic.quota import QUOTA
-from netsim.simulation.analytic.replay import Met, Span, replay
-from netsim.simulation.analytic.routes import by_route, joined, with_specs
-from netsim.simulation.analytic.sampling import Drawing
-from netsim.simulation.analytic.shares import Course, Sharing, computing
-from netsim.simulation.analytic.shifted_demand import moved
-from netsim.simulation.analytic.solve import State, Stations
-from netsim.simulation.analytic.station_records import station_records
-from netsim.simulation.dataplane.request_stats import slice_ps
+from netsim.simulation.analytic.connections import BulkFlow, ConnectionOpener
+from netsim.simulation.analytic.flow_costs import FlowCost, FlowCostCalculator
+from netsim.simulation.analytic.fluid import Fluid, Transfers
+from netsim.simulation.dataplane.request_stats import W_ENDED, Tally, request_rows, slice_ps
+from netsim.simulation.dataplane.setup.world import World
 
-Floats = npt.NDArray[np.float64]
-Ints = npt.NDArray[np.int64]
-#: What the last scenario's probes said, for its other replications.
-KEPT: list[tuple[Scenario, int, dict[str, Probe]]] = []
+#: The cost of a byte depends on the skb size, which depends on the rate. The run is therefore
+#: solved this many times, each time with the mean rates of the previous solution.
+SOLVER_ITERATIONS = 3
+#: From this utilization on, a resource counts as a bottleneck for the accuracy warnings.
+SATURATED_UTILIZATION = 0.9
+#: Segments in an skb after packet loss. The fast engine shows 3 to 10 when an RX ring overflows.
+SEGMENTS_AFTER_LOSS = 4
+#: Stands in for the unknown rate of the first iteration, where infinity cannot be used.
+UNLIMITED_BYTES_PER_S = 1e18
+NOT_ENDED = -1
 
 
 @dataclass(slots=True)
-class Period:
-    """One time slice: its state, what each workload offers and what of it can be done (1/s), and the delay of the
-    backlog at its begin and end (s). ``sending``: the share of a workload's senders that is there, where it is not all. ``where``: what part of a
-    request's time the backlog is. ``grown_s``: by stream, how much longer its datagrams stand in buffers at the end than at the begin."""
+class FluidSolution:
+    """The progress of all open flows, sampled at the boundaries of the time slices.
 
-    start_ps: int
-    end_ps: int
-    stations: Stations
-    state: State
-    offered: dict[str, float]
-    able: dict[str, float]
-    behind_s: tuple[float, float]
-    sending: dict[str, float]
-    where: str
-    grown_s: dict[str, float]
+    Attributes:
+        costs: The cost of each flow.
+        resources: Names of the resources that the flows use.
+        sent_bytes: Cumulative payload, with shape (boundaries, flows).
+        busy_s: Cumulative busy time including ACKs, with shape (boundaries, resources).
+        ends_s: Completion time of each flow, or NaN if it did not complete.
+        saturated: The resources that reached `SATURATED_UTILIZATION` in some time slice.
+        saturated_after_loss: The cores that would reach it with the small skbs that follow a loss.
+    """
 
-    @property
-    def seconds(self) -> float:
-        """Its length."""
-        return (self.end_ps - self.start_ps) / PS_PER_S
-
-
-class Flow:
-    """One replication."""
-
-    def __init__(
-        self,
-        scenario: Scenario,
-        model: Model,
-        seed: int,
-        replication: int,
-        stop: Callable[[], bool] | None,
-        course: Course | None = None,
-        replayed: bool = True,
-    ) -> None:
-        """``replayed``: what requests meet around changes is asked of the data plane."""
-        self.scenario = scenario
-        self.model = model
-        self.seed, self.replication = seed, replication
-        self.warnings: list[str] = []
-        self.width = slice_ps(scenario.duration)
-        probes = dict(self._probes(stop))
-        for name, probed in list(probes.items()):
-            if not len(probed.parts):
-                self.warnings.append(
-                    f"No request of {name} completed even on an idle system; it is left out."
-                )
-                del probes[name]
-        self.course = course
-        there = (
-            model
-            if course is None
-            else narrowed(course.model, scenario, *probes, later=course.later)
-        )
-        self.stations = Stations(scenario, there, probes)
-        self.met: dict[str, Met] = {}
-        self.spans: list[Span] = []
-        if course is not None and replayed:
-            self.met, self.spans = replay(course, seed, replication, stop)
-        self.periods = self._periods()
-
-    def _probes(self, stop: Callable[[], bool] | None) -> dict[str, Probe]:
-        """Of all workloads. All replications ask replication 0: means, of which chance changes little."""
-        for scenario, seed, probes in KEPT:
-            if scenario is self.scenario and seed == self.seed:
-                return probes
-        by_load: dict[str, Probe] = {}
-        for name in sorted(self.scenario.load):
-            if self._has_sources(name):
-                new = probe(self.scenario, self.model, name, self.seed, 0, self._guess(name), stop)
-                if by_load:  # idle stations are kept once
-                    new.stations = {
-                        key: old for key, old in new.stations.items() if old.waits or old.bytes_sent
-                    }
-                by_load[name] = new
-        KEPT[:] = [(self.scenario, self.seed, by_load)]
-        return by_load
-
-    def _has_sources(self, name: str) -> bool:
-        source = self.scenario.load[name].from_
-        return bool(self.model.services.get(source, True))
-
-    def _guess(self, name: str) -> float:
-        load = self.scenario.load[name]
-        if load.rate is not None:
-            return mean_rate(load.rate, 0, self.scenario.duration)
-        return (load.users or 1) / max(load.think_time.mean / PS_PER_S, 0.01)
-
-    def _edges(self) -> list[int]:
-        """The warm-up's begin, and all time slices."""
-        warmup = [-self.scenario.warmup_ps] if self.scenario.warmup_ps else []
-        return [*warmup, *range(0, self.scenario.duration, self.width), self.scenario.duration]
-
-    def _periods(self) -> list[Period]:
-        periods: list[Period] = []
-        known: dict[tuple[float, ...], State] = {}
-        behind, where, able = 0.0, "", dict.fromkeys(self.stations.probes, 0.0)
-        edges, buffers = self._edges(), dict[str, float]()
-        for start, end, (stations, sending) in zip(
-            edges, edges[1:], self._shared(edges), strict=False
-        ):
-            state = self._state(stations, start, end, sending, known)
-            standing = dict(buffers)
-            if periods and stations is not periods[-1].stations:
-                behind = _rescaled(behind, where, periods[-1].state, state)
-            state = stations.streams.filled(state, buffers, (end - start) / PS_PER_S)
-            busiest, where = max(((u, name) for name, u in state.busy.items()), default=(0.0, ""))
-            after = (
-                max(0.0, behind + (busiest - 1) * (end - start) / PS_PER_S)
-                if busiest > MOST
-                else max(0.0, behind - (1 - busiest) * (end - start) / PS_PER_S)
-            )
-            if busiest:
-                able = {name: rate / busiest for name, rate in state.rates.items()}
-            periods.append(
-                Period(
-                    start,
-                    end,
-                    stations,
-                    state,
-                    dict(state.rates),
-                    able,
-                    (behind, after),
-                    sending,
-                    "queue:connection" if where in stations.probes else "queue:other",
-                    stations.streams.grown_s(standing, buffers),
-                )
-            )
-            behind = after
-        self._judge(periods)
-        return [period for period in periods if period.start_ps >= 0]
-
-    def _state(
-        self,
-        stations: Stations,
-        start: int,
-        end: int,
-        sending: dict[str, float],
-        known: dict[tuple[float, ...], State],
-    ) -> State:
-        """The steady state of a time slice, in which ``sending`` of the senders are there."""
-        offered: dict[str, float] = {}
-        users: dict[str, int] = {}
-        for name in stations.probes:
-            load = self.scenario.load[name]
-            begin = min(max(load.start or -self.scenario.warmup_ps, start), end)
-            active = (end - begin) / (end - start) * sending.get(name, 1.0)
-            if load.rate is None:
-                users[name] = round((load.users or 0) * active)
-            else:
-                offered[name] = active * mean_rate(load.rate, begin, end)
-        users = {name: count for name, count in users.items() if count}
-        rates = (
-            *(round(offered.get(n, 0.0), 9) for n in stations.probes),
-            *(users.get(n, 0) for n in stations.probes),
-        )
-        key = (id(stations), *rates)
-        if key not in known:
-            idle = {n: offered.get(n, 0.0) for n in stations.probes}
-            open_ = {n: rate for n, rate in idle.items() if n not in users}
-            known[key] = settled(stations, open_, users)
-        return known[key]
-
-    def _shared(self, edges: list[int]) -> Iterator[tuple[Stations, dict[str, float]]]:
-        """For each time slice, the stations with their demands as requests are shared then, and how many of the senders
-        are there; only what changes is made anew."""
-        if self.course is None:
-            for _ in edges[1:]:
-                yield self.stations, {}
-            return
-        shares = {
-            name: Sharing(self.course, name, probed, self._guess(name))
-            for name, probed in self.stations.probes.items()
-        }
-        first = {name: share.first() for name, share in shares.items()}
-        ways = [share.cells(self.course.changes, edges) for share in shares.values()]
-        last, stations = dict(first), self.stations
-        for threads in computing(self.course, edges):
-            cells = {name: next(way) for name, way in zip(shares, ways, strict=True)}
-            if threads != stations.computing or not all(
-                cell.same(last[name]) for name, cell in cells.items()
-            ):
-                probes = {
-                    name: moved(probed, self.stations.known, shares[name], first[name], cells[name])
-                    for name, probed in self.stations.probes.items()
-                }
-                last, stations = cells, Stations(self.scenario, self.stations.model, probes)
-                stations.known, stations.computing = self.stations.known, threads
-            yield stations, {name: cell.sending for name, cell in cells.items()}
-
-    def _judge(self, periods: list[Period]) -> None:
-        valid = constants().valid
-        top = max(
-            ((share, name) for p in periods for name, share in p.state.busy.items()),
-            default=(0.0, ""),
-        )
-        if top[0] > valid:
-            self.warnings.append(
-                f"The flow engine's formulas are held against the fast engine up to {valid:.0%} utilisation; "
-                f"{top[1]} comes to {min(top[0], 9.99):.0%}: look at waiting times with the fast engine."
-            )
-        quotas = {
-            name: share
-            for p in periods
-            for name, share in p.state.busy.items()
-            if name.endswith(QUOTA)
-        }
-        if quotas:
-            most = max(quotas, key=quotas.__getitem__)
-            self.warnings.append(
-                f"Waits for processor limits are approximate: on the fast engine p99 was up to a third off for open loads of which a period holds several "
-                f"requests, and more for small budgets and closed loops ({most.removesuffix(QUOTA)} uses {quotas[most]:.0%} of its limit); "
-                "--check tells how far off."
-            )
-
-    def record(self) -> RunRecord:
-        """Draw the requests and close the books."""
-        names = sorted(self.scenario.load)
-        workloads: dict[str, WorkloadRecord] = {}
-        for number, name in enumerate(names):
-            workloads[name] = Drawing(self, number, name).record(names)
-        visits = sum(
-            p.seconds * sum(p.offered[n] * probed.visits for n, probed in p.stations.probes.items())
-            for p in self.periods
-        )
-        return RunRecord(
-            seed=self.seed,
-            replication=self.replication,
-            duration_ps=self.scenario.duration,
-            complete=True,
-            simulated_ps=self.scenario.duration + self.scenario.warmup_ps,
-            visits=round(visits),
-            slice_ps=self.width,
-            workloads=workloads,
-            stations=station_records(self.stations, self.periods),
-            warnings=self.warnings,
-        )
-
-
-def _rescaled(behind_s: float, where: str, before: State, now: State) -> float:
-    """What waits at a station whose speed has changed takes as much longer or shorter as each request does. Where requests go no more,
-    none waits."""
-    old, new = (
-        state.busy.get(where, 0.0) / (sum(state.rates.values()) or 1.0) for state in (before, now)
-    )
-    return behind_s * new / old if old and any(now.rates.values()) else behind_s
+    costs: list[FlowCost]
+    resources: list[str]
+    sent_bytes: Floats
+    busy_s: Floats
+    ends_s: Floats
+    saturated: list[str]
+    saturated_after_loss: list[str]
 
 
 def simulate(
@@ -290,33 +73,291 @@ def simulate(
     replication: int,
     on_progress: Callable[[int], None] | None = None,
     stop: Callable[[], bool] | None = None,
-    course: Course | None = None,
 ) -> RunRecord:
-    """Compute one replication. ``on_progress(now_ps)`` is told the end; ``stop()`` ends it early by returning True
-    (the record then has ``complete`` False). ``course``: what the control plane changes meanwhile."""
-    try:
-        large = [load.bulk is not None for load in scenario.load.values()]
-        if any(large):
-            from netsim.simulation.analytic import with_background
+    """Run one replication of a scenario that has only bulk transfers.
 
-            return (
-                bulk.simulate(scenario, model, seed, replication, course)
-                if all(large)
-                else with_background.simulate(scenario, model, seed, replication, stop, course)
-            )
-        split = by_route(scenario)
-        if split is scenario:
-            record = Flow(scenario, model, seed, replication, stop, course).record()
-        else:
-            course = course and replace(course, model=with_specs(course.model, split))
-            record = joined(
-                Flow(split, with_specs(model, split), seed, replication, stop, course).record(),
-                scenario,
-            )
-    except InterruptedError:
-        return RunRecord(
-            seed, replication, scenario.duration, False, 0, 0, slice_ps(scenario.duration), {}, {}
-        )
+    Args:
+        scenario: A scenario that `supported_keys.find_unsupported_key` accepts.
+        model: The network model of the scenario.
+        seed: Random seed of the run.
+        replication: Index of the replication, from 0.
+        on_progress: Called once, at the end, with the simulated time in picoseconds.
+        stop: Ignored. A replication of this engine always completes.
+
+    Returns:
+        The record of the replication. Each flow counts as one request.
+    """
+    world = World(scenario, model, seed, replication)
+    opener = ConnectionOpener(world)
+    opener.plane.advance(scenario.duration)
+    flows = list(opener.flows.values())
+    open_flows = [flow for flow in flows if flow.routes is not None]
+    width_ps = slice_ps(scenario.duration)
+    boundaries_s = [
+        time_ps / PS_PER_S
+        for time_ps in (*range(0, scenario.duration, width_ps), scenario.duration)
+    ]
+    calculator = FlowCostCalculator(world, opener.plane.wiring.rates)
+    solution = _solve_flows(world, calculator, open_flows, boundaries_s)
+    sent_bytes = (solution.sent_bytes[-1] - solution.sent_bytes[0]).tolist()
+    events = sum(size * cost.events for size, cost in zip(sent_bytes, solution.costs, strict=True))
     if on_progress is not None:
         on_progress(scenario.duration)
-    return record
+    return RunRecord(
+        seed=seed,
+        replication=replication,
+        duration_ps=scenario.duration,
+        complete=True,
+        simulated_ps=scenario.duration + scenario.warmup_ps,
+        visits=round(events),
+        slice_ps=width_ps,
+        workloads=_build_workload_records(scenario, flows, solution.ends_s.tolist(), sent_bytes),
+        stations=_build_resource_records(world, solution, sent_bytes),
+        warnings=_find_accuracy_warnings(open_flows, solution),
+    )
+
+
+def _solve_flows(
+    world: World,
+    calculator: FlowCostCalculator,
+    flows: Sequence[BulkFlow],
+    boundaries_s: Sequence[float],
+) -> FluidSolution:
+    """Alternate between computing the flows' costs and their rates."""
+    duration_s = boundaries_s[-1]
+    opened_s = np.array([flow.handshake_end_ps for flow in flows]) / PS_PER_S
+    rates = np.full(len(flows), np.inf)  # Bytes per second.
+    rtts_s = [0.0] * len(flows)
+    utilization: dict[str, float] = {}
+    ack_load: dict[str, float] = {}
+    for _ in range(SOLVER_ITERATIONS):
+        costs = [
+            calculator.compute_cost(flow, min(rate, UNLIMITED_BYTES_PER_S), rtt_s, utilization)
+            for flow, rate, rtt_s in zip(flows, rates, rtts_s, strict=True)
+        ]
+        rtts_s = [cost.rtt_s for cost in costs]
+        resources = list(
+            dict.fromkeys(name for cost in costs for name in (*cost.data_s, *cost.ack_s))
+        )
+        capacities = _list_capacities(world.model, resources)
+        transfers, start_order = _build_transfers(world, flows, costs, resources, rates)
+        data_capacities = capacities - [ack_load.get(name, 0.0) for name in resources]
+        fluid = Fluid(np.maximum(0.0, data_capacities), transfers)
+        flow_order, sent_bytes, busy_s = np.argsort(start_order), [], []
+        for time_s in boundaries_s:
+            fluid.to(time_s)
+            sent_bytes.append(fluid.moved_bytes[flow_order])
+            busy_s.append(fluid.busy_s)
+        ends_s = fluid.ends_s[flow_order]
+        active_s = np.maximum(np.where(np.isfinite(ends_s), ends_s, duration_s) - opened_s, 1e-9)
+        rates = sent_bytes[-1] / active_s
+        ack_load = _sum_ack_time(costs, sent_bytes[-1] / duration_s)
+        longest_s = float(np.max(active_s, initial=1e-9))
+        utilization = {
+            name: seconds / longest_s + ack_load[name]
+            for name, seconds in zip(resources, busy_s[-1], strict=True)
+        }
+
+    ack_times = [_sum_ack_time(costs, sample) for sample in sent_bytes]
+    total_busy_s = np.array(busy_s) + [[ack_s[name] for name in resources] for ack_s in ack_times]
+    slice_load = np.diff(total_busy_s, axis=0) / np.diff(boundaries_s)[:, None] / capacities
+    peaks = zip(resources, slice_load.max(axis=0, initial=0.0), strict=True)
+    return FluidSolution(
+        costs,
+        resources,
+        np.array(sent_bytes),
+        total_busy_s,
+        ends_s,
+        [name for name, peak in peaks if peak > SATURATED_UTILIZATION],
+        _find_cores_saturated_after_loss(calculator, flows, rates, utilization),
+    )
+
+
+def _sum_ack_time(costs: Sequence[FlowCost], sizes_bytes: Floats) -> defaultdict[str, float]:
+    """Return the seconds that each resource spends on the ACKs for this payload of each flow."""
+    ack_s = defaultdict[str, float](float)
+    for cost, size_bytes in zip(costs, sizes_bytes.tolist(), strict=True):
+        for name, seconds in cost.ack_s.items():
+            ack_s[name] += size_bytes * seconds
+    return ack_s
+
+
+def _count_cores(model: Model) -> dict[str, int]:
+    """Return the number of cores of each node and hypervisor."""
+    nodes = model.nodes.values()
+    return {node.name: min(node.cores, node.machine_cores) for node in nodes} | {
+        node.machine: node.machine_cores for node in nodes
+    }
+
+
+def _list_capacities(model: Model, resources: Sequence[str]) -> Floats:
+    """Return the busy seconds per second that each resource offers. A link or a core offers 1."""
+    capacities = {f"{name}/cpu": float(cores) for name, cores in _count_cores(model).items()}
+    for task in model.tasks.values():
+        if task.spec.resources.limits.cpus is not None:
+            capacities[f"{task.name}/quota"] = task.spec.resources.limits.cpus
+    return np.array([capacities.get(name, 1.0) for name in resources])
+
+
+def _slow_start_delay_s(rtt_s: float, rate_bytes_per_s: float, initial_bytes: float) -> float:
+    """Return the time that slow start loses against a flow that sends at full rate at once.
+
+    The window doubles every round trip and reaches the rate after n of them. By then it has sent
+    the data of 1 - 2**-n round trips at full rate.
+    """
+    if not math.isfinite(rate_bytes_per_s):
+        return 0.0
+    round_trips = math.log2(max(1.0, rate_bytes_per_s * rtt_s / initial_bytes))
+    return rtt_s * (round_trips - 1 + 2**-round_trips)
+
+
+def _build_transfers(
+    world: World,
+    flows: Sequence[BulkFlow],
+    costs: Sequence[FlowCost],
+    resources: Sequence[str],
+    rates_bytes_per_s: Floats,
+) -> tuple[Transfers, Ints]:
+    """Return the flows as fluid transfers sorted by start time, and the index of each in `flows`."""
+    max_rates, starts_s = [], []
+    for flow, cost, rate in zip(flows, costs, rates_bytes_per_s, strict=True):
+        max_rate = min(
+            1 / cost.thread_s if cost.thread_s else math.inf,
+            world.tcp.window_limit_bytes / cost.rtt_s if cost.rtt_s else math.inf,
+        )
+        initial_bytes = world.tcp.initial_window_packets * cost.mss_bytes
+        delay_s = _slow_start_delay_s(cost.rtt_s, min(max_rate, rate), initial_bytes)
+        max_rates.append(max_rate)
+        starts_s.append(flow.handshake_end_ps / PS_PER_S + cost.one_way_s + delay_s)
+    order = np.argsort(starts_s, kind="stable")
+    usages = [costs[k].data_s for k in order]
+    resource_index = {name: k for k, name in enumerate(resources)}
+    transfers = Transfers(
+        np.array(starts_s)[order],
+        np.array([float(flows[k].size_bytes) for k in order]),
+        np.cumsum([0] + [len(usage) for usage in usages]),
+        np.array([resource_index[name] for usage in usages for name in usage], np.int64),
+        np.array([seconds for usage in usages for seconds in usage.values()], np.float64),
+        np.ones(len(flows)),
+        np.array(max_rates)[order],
+    )
+    return transfers, order
+
+
+def _build_workload_records(
+    scenario: Scenario, flows: Sequence[BulkFlow], ends_s: list[float], sent_bytes: list[float]
+) -> dict[str, WorkloadRecord]:
+    """Count each flow as one request. `ends_s` and `sent_bytes` cover the open flows only."""
+    names = sorted(scenario.load)
+    completed, goodput_bytes = [0] * len(names), [0] * len(names)
+    workload_ids = [names.index(flow.workload) for flow in flows]
+    ends_ps, outcomes = np.full((2, len(flows)), NOT_ENDED, np.int64)
+    progress = zip(ends_s, sent_bytes, strict=True)
+    for k, flow in enumerate(flows):
+        if flow.routes is not None:
+            end_s, size_bytes = next(progress)
+            goodput_bytes[workload_ids[k]] += round(size_bytes)
+            if math.isfinite(end_s):
+                ends_ps[k], outcomes[k] = round(end_s * PS_PER_S), RequestOutcome.COMPLETED
+                completed[workload_ids[k]] += 1
+        elif flow.failure is not None:
+            ends_ps[k], outcomes[k] = flow.handshake_end_ps, flow.failure
+    starts_ps = np.array([flow.requested_at_ps for flow in flows], np.int64)
+    is_completed = outcomes == RequestOutcome.COMPLETED
+    rows = request_rows(
+        workload_ids,
+        [flow.index for flow in flows],
+        starts_ps,
+        ends_ps,
+        outcomes,
+        ends_ps != NOT_ENDED,
+        np.where(is_completed, [flow.size_bytes for flow in flows], 0),
+    )
+    rows[:, W_ENDED + COMPONENT_INDEX["queue:tcp_window"]] = np.where(
+        is_completed, ends_ps - starts_ps, 0
+    )
+    tally = Tally(names, scenario.duration)
+    tally.add(rows)
+    return tally.records(completed, goodput_bytes)
+
+
+def _build_resource_records(
+    world: World, solution: FluidSolution, sent_bytes: Sequence[float]
+) -> dict[str, ResourceRecord]:
+    """Record busy time and bytes. The CPU time of threads is spread evenly over a node's cores."""
+    records = {
+        name: ResourceRecord(name, resource.kind, resource.node, resource.servers)
+        for name, resource in world.stations.all.items()
+    }
+    busy_ps = dict(
+        zip(solution.resources, np.diff(solution.busy_s, axis=0).T * PS_PER_S, strict=True)
+    )
+    softirq_ps: dict[str, Floats] = {}
+    for name, slices_ps in busy_ps.items():
+        if name in records and records[name].kind == "cpu":
+            node = records[name].node
+            softirq_ps[node] = softirq_ps.get(node, 0.0) + slices_ps
+    cores = _count_cores(world.model)
+    for name, record in records.items():
+        if record.kind == "cpu" and f"{record.node}/cpu" in busy_ps:
+            threads_ps = busy_ps[f"{record.node}/cpu"] - softirq_ps.get(record.node, 0.0)
+            busy_ps[name] = threads_ps / cores[record.node] + busy_ps.get(name, 0.0)
+        if name in busy_ps:
+            record.busy_by_slice_ps = [round(ps) for ps in busy_ps[name]]
+            record.busy_ps = sum(record.busy_by_slice_ps)
+    for size_bytes, cost in zip(sent_bytes, solution.costs, strict=True):
+        for name, wire_bytes in cost.wire_bytes.items():
+            records[name].bytes_sent += round(size_bytes * wire_bytes)
+    return records
+
+
+def _is_cpu(resource: str) -> bool:
+    return resource.rsplit("/", 1)[-1].startswith("cpu")
+
+
+def _find_cores_saturated_after_loss(
+    calculator: FlowCostCalculator,
+    flows: Sequence[BulkFlow],
+    rates_bytes_per_s: Floats,
+    utilization: Mapping[str, float],
+) -> list[str]:
+    """Return the cores that could not sustain these rates with the small skbs after a loss."""
+    load = defaultdict[str, float](float)
+    for flow, rate in zip(flows, rates_bytes_per_s, strict=True):
+        cost = calculator.compute_cost(flow, rate, 0.0, utilization, SEGMENTS_AFTER_LOSS)
+        for name, seconds in cost.data_s.items():
+            load[name] += rate * seconds
+    return [
+        name
+        for name in load
+        if _is_cpu(name) and not name.endswith("/cpu") and load[name] > SATURATED_UTILIZATION
+    ]
+
+
+def _find_accuracy_warnings(flows: Sequence[BulkFlow], solution: FluidSolution) -> list[Message]:
+    """Warn once about each situation in which TCP is known to deviate from max-min fairness."""
+    flows_at = {
+        name: {k for k, cost in enumerate(solution.costs) if name in cost.data_s}
+        for name in solution.saturated
+    }
+    warnings = []
+    for k, (flow, cost) in enumerate(zip(flows, solution.costs, strict=True)):
+        if flow.sender_node is not None and flow.sender_node == flow.receiver_node:
+            warnings.append(message("flow.same_node", node=flow.sender_node))
+        bottlenecks = [name for name in cost.data_s if name in flows_at]
+        warnings += [
+            message("flow.several_bottlenecks", resource=name)
+            for name in bottlenecks
+            if flows_at[name] != flows_at[bottlenecks[0]]
+        ]
+        warnings += [
+            message("flow.queued_acks", resource=name)
+            for name in cost.ack_s
+            if name in flows_at and k not in flows_at[name]
+        ]
+    cpus = filter(_is_cpu, solution.saturated + solution.saturated_after_loss)
+    warnings += [message("flow.saturated_cpu", resource=name) for name in cpus]
+    first_by_code: dict[str, Message] = {}
+    for warning in warnings:
+        first_by_code.setdefault(warning.code, warning)
+    return list(first_by_code.values())

@@ -7,10 +7,11 @@ from typing import NamedTuple
 
 import numpy as np
 
+from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry
 from netsim.core.jit.records import list_at
 from netsim.simulation.controlplane.gossip.views import attached
-from netsim.simulation.controlplane.reachability import Bools, Ints
+from netsim.simulation.controlplane.reachability import Bools
 from netsim.simulation.dataplane.commands import NEVER_PS
 
 

@@ -14,8 +14,8 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from netsim.core.arrays import Floats
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import swarm_table
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from netsim.simulation.controlplane.agents.cpu_bound_tasks import Computing
     from netsim.simulation.controlplane.agents.dockerd_cpu import Cores
 
-Floats = npt.NDArray[np.float64]
 
 STEP_PS = PS_PER_S
 #: Where less than this share of the cores is free, requests wait for them and would take all: threads share them by their number.

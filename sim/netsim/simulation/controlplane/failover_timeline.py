@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from netsim.core.arrays import Ints
 from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
 from netsim.simulation.controlplane.managers.store import TaskRow
-from netsim.simulation.controlplane.reachability import Ints
 
 if TYPE_CHECKING:
     from netsim.simulation.controlplane.swarm import Swarm

@@ -7,13 +7,14 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from netsim.core.arrays import Ints
 from netsim.network.build import Later
 from netsim.scenario.call_graph import discovers
 from netsim.simulation.controlplane.backend_views import forget, learn, task_rows
 from netsim.simulation.controlplane.gossip.traffic import taken
 from netsim.simulation.controlplane.gossip.views import attached
 from netsim.simulation.controlplane.managers.store import State, TaskRow
-from netsim.simulation.controlplane.reachability import Bools, Ints
+from netsim.simulation.controlplane.reachability import Bools
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, LinkState, Times, What
 
 if TYPE_CHECKING:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 import numpy.typing as npt
 
+from netsim.core.arrays import Ints
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model, card_station
 from netsim.network.model.fabric import DOWN, UP, WAN, port, rack_of, racks, site_of
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
 
     from netsim.simulation.controlplane.swarm import Swarm
 
-Ints = npt.NDArray[np.int64]
 Steps = npt.NDArray[np.int32]
 Tenths = npt.NDArray[np.int8]
 #: Looks at a link in a gossip tick; their mean is how full it was.

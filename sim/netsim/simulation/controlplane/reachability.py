@@ -8,12 +8,11 @@ from typing import NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from netsim.core.arrays import Floats, Ints
 from netsim.core.jit.compiled import entry
 from netsim.core.jit.records import Row
 
-Ints = npt.NDArray[np.int64]
 Bools = npt.NDArray[np.bool_]
-Floats = npt.NDArray[np.float64]
 
 #: Rows of what differs by direction.
 SENDS, RECEIVES = 0, 1

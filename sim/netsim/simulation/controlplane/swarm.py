@@ -6,6 +6,7 @@ from collections.abc import Generator
 
 import simpy
 
+from netsim.core.arrays import Ints
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import SwarmTable, engine, swarm_table
@@ -32,7 +33,6 @@ from netsim.simulation.controlplane.managers.store import NodeRow, ServiceRow, S
 from netsim.simulation.controlplane.managers.updates import Updater
 from netsim.simulation.controlplane.pending_reasons import Obstacles
 from netsim.simulation.controlplane.random_streams import Chance
-from netsim.simulation.controlplane.reachability import Ints
 from netsim.simulation.controlplane.tcp_delay import Streams
 from netsim.simulation.controlplane.underlay import Underlay
 from netsim.simulation.dataplane.commands import What

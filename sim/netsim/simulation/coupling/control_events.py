@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -14,18 +14,18 @@ from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.agents.memory import Process
-from netsim.simulation.controlplane.cpu_feedback import MAX_USES, Observer, Use
+from netsim.simulation.controlplane.cpu_feedback import Use
 from netsim.simulation.controlplane.faults.lb_health_checks import away, entry_checks
 from netsim.simulation.controlplane.journal import Journal
 from netsim.simulation.controlplane.link_feedback import Load
-from netsim.simulation.controlplane.managers.autoscale import Reaction, Watcher
+from netsim.simulation.controlplane.managers.autoscale import Reaction
 from netsim.simulation.controlplane.outcomes import outcomes
 from netsim.simulation.controlplane.service_counters import counted
 from netsim.simulation.coupling.address_reuse import given_again
 from netsim.simulation.coupling.host_ports import local_rows, port_rows
 from netsim.simulation.coupling.network_changes import moves
 from netsim.simulation.dataplane.commands import Change, What
-from netsim.simulation.dataplane.engine import DRAIN_PS, DataPlane
+from netsim.simulation.dataplane.engine import DRAIN_PS
 
 if TYPE_CHECKING:
     from netsim.simulation.controlplane.agents.cpu_bound_tasks import Computing
@@ -137,41 +137,6 @@ class SameSwarm:
         services = model.scenario.services
         later = [new._replace(spec=services[new.service]) for new in first.later]
         return replace(first, model=with_later(model, later), later=later)
-
-
-def simulate_flow(
-    scenario: Scenario,
-    model: Model,
-    seed: int,
-    replication: int,
-    on_progress: Callable[[int], None] | None = None,
-    stop: Callable[[], bool] | None = None,
-) -> RunRecord:
-    """Like `simulate`, on the flow engine. What rules of autoscaling decide is found in passes, as there."""
-    from netsim.simulation.analytic.scaling import look
-    from netsim.simulation.analytic.shares import Course
-    from netsim.simulation.analytic.simulate import simulate as fluid
-
-    reactions: list[Reaction] = []
-    use, uses = None, 0
-    while True:
-        control = managed(model, seed, replication, reactions, use=use)
-        course = Course(
-            control.model, control.changes, frozenset(task.name for task in control.later)
-        )
-        plane = look(scenario, model, seed, replication, stop, course)
-        if plane is None:
-            break
-        cores = Observer(model, -scenario.warmup_ps)
-        watcher = Watcher(control.model, control.processes, reactions)
-        new = watcher.follow(cast(DataPlane, plane), cores.advance)
-        if uses < MAX_USES + len(reactions) and cores.delays(control.machines):
-            use, uses = cores.use(control.machines), uses + 1
-        elif new is None:
-            break
-        else:
-            reactions.append(new)
-    return control.told(fluid(scenario, model, seed, replication, on_progress, stop, course))
 
 
 def absent(journal: Journal, now_ps: int, nodes: int) -> Iterator[Change]:

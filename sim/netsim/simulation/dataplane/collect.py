@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
+from netsim.core.arrays import Ints
 from netsim.core.jit.records import rows_of
 from netsim.network.linux.shaping import MILLION, credit_now
 from netsim.results.records.histogram import BUCKET_COUNT
@@ -13,7 +14,7 @@ from netsim.scenario.call_graph import routes_of
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.meters import close_books
 from netsim.simulation.dataplane.memory import Memory
-from netsim.simulation.dataplane.request_stats import Ints, request_rows
+from netsim.simulation.dataplane.request_stats import request_rows
 
 #: Histograms that are looked at together: more would take memory, fewer time.
 AT_A_TIME = 512

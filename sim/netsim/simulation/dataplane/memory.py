@@ -8,6 +8,7 @@ from typing import Any, cast
 import numpy as np
 import numpy.typing as npt
 
+from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import Unit
 from netsim.core.jit.interpreted import Plain
 from netsim.core.jit.records import LINE, Row, rows_of, tables_of
@@ -26,7 +27,6 @@ from netsim.simulation.dataplane.handlers.bulk import queue_flow
 from netsim.simulation.dataplane.handlers.opcodes import Entry, Status
 from netsim.simulation.dataplane.handlers.requests import think
 from netsim.simulation.dataplane.random_streams import DRAW_STEPS, stream_key
-from netsim.simulation.dataplane.request_stats import Ints
 from netsim.simulation.dataplane.setup.builder import Builder
 from netsim.simulation.dataplane.setup.datagrams import Datagrams
 from netsim.simulation.dataplane.setup.route import Route

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 import numpy as np
-import numpy.typing as npt
 from numpy.typing import ArrayLike
 
+from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
@@ -26,8 +26,6 @@ MAX_OUTAGE_BUCKETS = 65_536
 E_WL, E_SERIAL, E_START, E_FINISH, E_FATE, E_TRIES, E_BYTES = range(7)
 W_ENDED = 7
 W_ROW = W_ENDED + COMPONENT_COUNT
-
-Ints = npt.NDArray[np.int64]
 
 
 def slice_ps(duration_ps: int) -> int:

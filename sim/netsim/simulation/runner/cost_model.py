@@ -23,13 +23,11 @@ CONTROL = ("control", "managed_task", "member_second", "news", "started", "row")
 #: What each engine does while it moves.
 WORK = {
     "fast": ("second", "request", "visit", "cold_visit", "repeated_visit", "port_search"),
-    "flow": ("probe_visit", "drawn"),
+    "flow": (),
     "swarm": CONTROL,
 }
 #: What a process holds during a replication, besides what it has set up.
-HELD = {"fast": ("flow", "route", "repeated_visit"), "flow": ("drawn",), "swarm": ()}
-#: Data planes that the flow engine sets up to probe a workload, once for all replications.
-PROBED = 2
+HELD = {"fast": ("flow", "route", "repeated_visit"), "flow": (), "swarm": ()}
 #: Where Linux says how much memory a container may have: cgroup v2, and v1.
 LIMITS = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
 
@@ -68,16 +66,12 @@ def forecast(demand: Demand, engine: str) -> Forecast:
         return sum(demand[name] * cost.get(f"{name}_{unit}", 0.0) for name in names)
 
     clock_s = (
-        total(WORK[kind], "s") if engine != "reference" else demand["visit"] * cost["probe_visit_s"]
+        total(WORK[kind], "s")
+        if engine != "reference"
+        else demand["visit"] * cost["interpreted_visit_s"]
     )
-    if engine == "flow" and demand["control"]:  # it replays requests around changes
-        from netsim.simulation.analytic.constants import constants
-
-        replayed = constants().replayed_around_changes + constants().replayed_between_changes
-        clock_s += min(1.0, replayed / max(1.0, demand["request"])) * total(WORK["fast"], "s")
-    probes_s = PROBED * total(("dataplane", "station", "client"), "s") if engine == "flow" else 0.0
     return Forecast(
-        cost["start_s"] + total(["task"], "s") + probes_s,
+        cost["start_s"] + total(["task"], "s"),
         0.0 if engine == "swarm" else total((*SET_UP, *CONTROL), "s"),
         clock_s,
         cost["start_bytes"] + total((*SET_UP, *CONTROL, *HELD[kind]), "bytes"),
@@ -120,8 +114,6 @@ def refuse_too_large(
         (k for k in range(replications - 1, 0, -1) if needs.memory_bytes(k, alone) <= there), 0
     ):
         fits.append(f"--replications {fewer}" + " --jobs 1" * (jobs > 1))
-    if engine == "fast" and forecast(demand, "flow").memory_bytes(replications, jobs) <= there:
-        fits.append("--engine flow")
     start = costs()["start_bytes"]
     share = (there - start) / max(1, needs.memory_bytes(replications, alone) - start)
     if 1 <= share * len(model.nodes) < len(model.nodes):

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.gc_tuning import free_cycles
+from netsim.simulation.analytic.supported_keys import find_unsupported_key
 
 if TYPE_CHECKING:
     from netsim.network.model.entities import Model
@@ -19,9 +20,7 @@ if TYPE_CHECKING:
     from netsim.scenario.schema.root import Scenario
     from netsim.simulation.coupling.control_events import SameSwarm
     from netsim.simulation.runner.cost_model import Forecast
-    from netsim.simulation.runner.select_engine import Choice
     from netsim.simulation.runner.stopping import Rounds
-    from netsim.simulation.runner.workload_size import Demand
 
 #: Called with the share of the whole run that is done (0 to 1).
 Progress = Callable[[float], None]
@@ -66,10 +65,6 @@ def simulator(engine: str, same: SameSwarm | None = None) -> Simulator:
         from netsim.simulation.controlplane.simulate import simulate as alone
 
         return alone
-    if engine == "flow-swarm":
-        from netsim.simulation.coupling.control_events import simulate_flow
-
-        return simulate_flow
     if engine == "flow":
         from netsim.simulation.analytic.simulate import simulate as fluid
 
@@ -84,27 +79,15 @@ def simulator(engine: str, same: SameSwarm | None = None) -> Simulator:
     return partial(simulate, kind=kind)
 
 
-def _unfit_for_flow(scenario: Scenario, model: Model) -> str | None:
-    """What the flow engine cannot run of a scenario; None if nothing."""
-    from netsim.network.limits.connections import used_up
-    from netsim.simulation.analytic.unsupported import unsupported
-
-    exhausted = used_up(model)
-    return unsupported(scenario) or (
-        None if exhausted is None else f"what exceeds the limit {exhausted.id} ({exhausted.where})"
-    )
-
-
 def fitting_engine(engine: str, scenario: Scenario, model: Model) -> str:
     """The engine that runs a scenario: without load, the control plane alone. Raises `EngineError`."""
     if not scenario.load and scenario.changes:
         return "swarm"
-    if engine == "flow":
-        what = _unfit_for_flow(scenario, model)
-        if what is not None:
-            raise EngineError(
-                f"UNSUPPORTED: the flow engine cannot run {what} yet; use fast or auto"
-            )
+    if engine == "flow" and (key := find_unsupported_key(scenario)) is not None:
+        raise EngineError(
+            f'the flow engine does not support "{key}": it simulates only bulk transfers, '
+            "without faults or operations. Use --engine fast or --engine auto."
+        )
     return engine
 
 
@@ -112,15 +95,6 @@ def _watched(scenario: Scenario, engine: str) -> bool:
     """Whether links are looked at though nothing is to happen: full ones let a swarm take the living for dead."""
     several = sum(group.count for group in scenario.nodes.values()) > 1
     return several and bool(scenario.services) and engine in ("fast", "reference")
-
-
-def _chosen(engine: str, model: Model, asked: Demand, replications: int) -> Choice | None:
-    """What ``auto`` chooses; None if an engine is asked for, or there is no load to choose one by."""
-    if engine != "auto" or not model.scenario.load:
-        return None
-    from netsim.simulation.runner.select_engine import choose
-
-    return choose(asked, replications, _unfit_for_flow(model.scenario, model))
 
 
 def prepare_runs(
@@ -151,8 +125,9 @@ def prepare_runs(
     from netsim.simulation.runner.workload_size import demand
 
     scenario, resolved, size = model.scenario, resolve_engine(engine), demand(model)
-    choice = _chosen(engine, model, size, runs)
-    resolved = fitting_engine(resolved if choice is None else choice.engine, scenario, model)
+    if engine == "auto" and forecast(size, "fast").seconds(runs) > 300:
+        resolved = "fast" if find_unsupported_key(scenario) else "flow"
+    resolved = fitting_engine(resolved, scenario, model)
     refuse_too_large(model, size, resolved, runs, local_jobs)
     if resolved == "fast":
         from netsim.simulation.runner.precompile import warm_up

@@ -8,6 +8,8 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+import numpy as np
+
 from netsim.core.data_files import table
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import used_up
@@ -21,7 +23,7 @@ from netsim.scenario.schema.work import Connection
 
 if TYPE_CHECKING:
     from netsim.network.model.entities import Model
-    from netsim.scenario.schema.load import Load
+    from netsim.scenario.schema.load import Arrivals, Load
     from netsim.scenario.schema.root import Scenario
 
 NS_PER_S = 1_000_000_000
@@ -49,8 +51,6 @@ class _Calls(NamedTuple):
 
 def demand(model: Model) -> Demand:
     """Of the model's scenario."""
-    from netsim.simulation.analytic.constants import constants
-    from netsim.simulation.analytic.probe import probe_requests
 
     scenario, started, clients = model.scenario, _started(model), defaultdict[str, float](float)
     counts = defaultdict(float, _control_plane(model, sum(started.values())), task=len(model.tasks))
@@ -66,9 +66,7 @@ def demand(model: Model) -> Demand:
             visits += calls.requests * _message(model, calls)
             _add(counts, connections := _connections(model, calls))
             clients[party_of(scenario, calls.target, calls.source)] += connections["client"]
-        probes = 0 if load.bulk is not None else probe_requests(scenario, name, per_s)
-        drawn, probed = min(requests, constants().drawn), probes * visits / max(1.0, requests)
-        _add(counts, {"request": requests, "visit": visits, "drawn": drawn, "probe_visit": probed})
+        _add(counts, {"request": requests, "visit": visits})
     # Each node on which somebody asks for a service has a list of its tasks, which keeps every change until it is next used.
     lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
     counts["backend_change"] = sum(count * started[name] for name, count in lists.items())
@@ -186,8 +184,6 @@ def rate_per_s(scenario: Scenario, model: Model, name: str) -> float:
         )  # at most what all of them send
         return min(load.bulk / _span_s(scenario), cards) / _unit_bytes(model, load)
     if load.rate is not None:
-        from netsim.simulation.analytic.arrival_rates import mean_rate
-
         return mean_rate(load.rate, -scenario.warmup_ps, scenario.duration)
     try:
         traced = trace(model, load.from_, load.to, max(load.request_size, load.response_size))
@@ -203,6 +199,14 @@ def rate_per_s(scenario: Scenario, model: Model, name: str) -> float:
     most = max([ns for station, ns in each_ns.items() if station not in (None, "-")], default=0.0)
     back_ends = max(1, len(model.services.get(party_of(scenario, load.to, load.from_), ())))
     return float(min((load.users or 0) / max(idle_s, 1e-9), back_ends * NS_PER_S / max(most, 1e-3)))
+
+
+def mean_rate(arrivals: Arrivals, start_ps: int, end_ps: int) -> float:
+    """Return the mean of a piecewise-linear arrival rate over an interval, in req/s."""
+    times_ps, rates = zip(*arrivals.points, strict=True)
+    edges_ps = np.unique(np.clip([start_ps, end_ps, *times_ps], start_ps, end_ps))
+    middles_ps = (edges_ps[:-1] + edges_ps[1:]) / 2
+    return float(np.average(np.interp(middles_ps, times_ps, rates), weights=np.diff(edges_ps)))
 
 
 def _unit_bytes(model: Model, load: Load) -> float:

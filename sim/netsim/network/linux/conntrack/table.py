@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack import boot, datagrams, steps
@@ -29,7 +29,6 @@ from netsim.network.linux.ipvs.layout import (
 from netsim.network.linux.ipvs.plugin_abi import begin, cells
 from netsim.network.linux.sysctl import timeouts_ps
 
-Ints = npt.NDArray[np.int64]
 MAX_CURSORS = 1 << 16
 FIRST_ROWS = 4096
 FIRST_CELLS = (

@@ -16,11 +16,12 @@ from collections.abc import Callable, Generator, Iterable, Iterator
 import numpy as np
 import simpy
 
+from netsim.core.arrays import Floats
 from netsim.network.model.entities import Node
 from netsim.scenario.schema.services import Container, Service
 from netsim.simulation.controlplane.agents.dockerd_cpu import SharedCores
 from netsim.simulation.controlplane.agents.fair_share import Job, level
-from netsim.simulation.controlplane.cpu_feedback import MIN_SHARE, Floats
+from netsim.simulation.controlplane.cpu_feedback import MIN_SHARE
 from netsim.simulation.controlplane.environment import Environment
 from netsim.simulation.dataplane.commands import NEVER_PS
 

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 import simpy
 
+from netsim.core.arrays import Ints
 from netsim.simulation.controlplane.managers.store import TaskRow
-from netsim.simulation.controlplane.reachability import Ints
 
 if TYPE_CHECKING:
     from netsim.simulation.controlplane.swarm import Swarm

@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from netsim.simulation.controlplane.reachability import Bools, Ints
+from netsim.core.arrays import Ints
+from netsim.simulation.controlplane.reachability import Bools
 
 if TYPE_CHECKING:
     from netsim.simulation.controlplane.swarm import Swarm

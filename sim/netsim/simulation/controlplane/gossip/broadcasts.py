@@ -11,10 +11,10 @@ from typing import Any, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from netsim.core.arrays import Floats, Ints
 from netsim.core.jit.compiled import entry
 from netsim.core.jit.records import Row
 from netsim.simulation.controlplane.gossip.draws import Draws, below
-from netsim.simulation.controlplane.reachability import Floats, Ints
 
 BITS = 8
 

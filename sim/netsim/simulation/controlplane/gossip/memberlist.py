@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import simpy
 
+from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry
 from netsim.network.model.swarm_constants import SwarmTable
 from netsim.simulation.controlplane.gossip import probes, push_pull, suspicion, views
@@ -34,7 +35,7 @@ from netsim.simulation.controlplane.gossip.views import (
     REMEMBERED,
     UNBURIED,
 )
-from netsim.simulation.controlplane.reachability import Bools, Ints, delay
+from netsim.simulation.controlplane.reachability import Bools, delay
 
 if TYPE_CHECKING:
     from netsim.simulation.controlplane.swarm import Swarm

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 import simpy
 
+from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry
 from netsim.core.jit.records import Row
 from netsim.simulation.controlplane.gossip import broadcasts, views
@@ -19,7 +20,7 @@ from netsim.simulation.controlplane.gossip.broadcasts import Broadcasts, longer,
 from netsim.simulation.controlplane.gossip.draws import arrives
 from netsim.simulation.controlplane.gossip.views import ATTACHED, NOBODY
 from netsim.simulation.controlplane.managers.store import TaskRow
-from netsim.simulation.controlplane.reachability import Bools, Ints, delay
+from netsim.simulation.controlplane.reachability import Bools, delay
 
 if TYPE_CHECKING:
     from netsim.simulation.controlplane.swarm import Swarm

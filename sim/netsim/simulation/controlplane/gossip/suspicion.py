@@ -10,6 +10,7 @@ import math
 
 import numpy as np
 
+from netsim.core.arrays import Ints
 from netsim.simulation.controlplane.gossip.broadcasts import count_sent, enqueue, fill, postpone
 from netsim.simulation.controlplane.gossip.views import (
     ALIVE,
@@ -21,7 +22,6 @@ from netsim.simulation.controlplane.gossip.views import (
     belief,
     enrol,
 )
-from netsim.simulation.controlplane.reachability import Ints
 
 #: `Belief.accusers` has the last three, each in so many bits, the latest lowest: no more are needed before a suspicion is as short as it gets.
 ACCUSER_BITS = 20

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 import simpy
 
-from netsim.simulation.controlplane.reachability import Ints
+from netsim.core.arrays import Ints
 
 if TYPE_CHECKING:
     from netsim.network.model.swarm_constants import SwarmTable

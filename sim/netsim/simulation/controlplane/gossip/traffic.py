@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from netsim.core.arrays import Floats
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import SwarmTable
 from netsim.simulation.controlplane.gossip.broadcasts import BITS
 from netsim.simulation.controlplane.link_feedback import ControlLinks
-from netsim.simulation.controlplane.reachability import Floats
 from netsim.simulation.dataplane.commands import Change, LinkState, What
 
 if TYPE_CHECKING:

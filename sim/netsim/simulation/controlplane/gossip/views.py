@@ -9,11 +9,12 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
+from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry
 from netsim.core.jit.records import Row
 from netsim.simulation.controlplane.gossip.broadcasts import Broadcasts
 from netsim.simulation.controlplane.gossip.draws import below
-from netsim.simulation.controlplane.reachability import Bools, Ints, Links
+from netsim.simulation.controlplane.reachability import Bools, Links
 
 #: What a node thinks of another.
 ALIVE, SUSPECT, DEAD = 0, 1, 2

@@ -14,6 +14,7 @@ from dataclasses import replace
 
 import simpy
 
+from netsim.core.arrays import Ints
 from netsim.core.cause import Cause
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import SwarmTable
@@ -23,7 +24,6 @@ from netsim.simulation.controlplane.failover_timeline import Mark
 from netsim.simulation.controlplane.kv.constants import store_table
 from netsim.simulation.controlplane.kv.discovery import Discovery
 from netsim.simulation.controlplane.kv.stale_state import TORN, Addresses, Sandboxes, Watches
-from netsim.simulation.controlplane.reachability import Ints
 from netsim.simulation.controlplane.swarm import Swarm
 
 

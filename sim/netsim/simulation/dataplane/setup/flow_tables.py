@@ -7,10 +7,11 @@ from typing import NamedTuple
 
 import numpy as np
 
+from netsim.core.arrays import Ints
 from netsim.network.drivers.ipam import as_number
 from netsim.network.linux import sysctl as sysctls
 from netsim.network.linux.conntrack import layout as y
-from netsim.network.linux.conntrack.table import FlowTable, Ints, Persistence
+from netsim.network.linux.conntrack.table import FlowTable, Persistence
 from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
 from netsim.network.linux.ipvs.plugin_abi import plugged_warnings
 from netsim.network.model.entities import OUTSIDE, Model

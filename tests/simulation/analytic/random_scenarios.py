@@ -8,7 +8,7 @@ from netsim.scenario.loader import loads
 from netsim.scenario.schema.root import Scenario
 
 
-def generated(number: int) -> Scenario:
+def generate_scenario(number: int) -> Scenario:
     """The scenario of this number: one to three transfers between the nodes of two groups or from the outside through the mesh, over
     cards of 1 to 25 Gbit/s, some with encryption or without offloads; some end within the run."""
     rng = random.Random(number)

@@ -1,0 +1,128 @@
+"""Opens the connections of bulk transfers on the data plane, without sending their data.
+
+Running the data plane's own handshake ensures that the flow engine picks the same backends,
+ingress nodes and receive queues as the other engines.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from netsim.core.jit.interpreted import Plain
+from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.handlers import bulk, tcp_send
+from netsim.simulation.dataplane.handlers.opcodes import Content
+from netsim.simulation.dataplane.setup.connection_routes import Ways
+from netsim.simulation.dataplane.setup.world import World
+
+#: A data plane handler. Its first argument is the simulation state.
+Handler = Callable[..., None]
+
+
+@dataclass(slots=True)
+class BulkFlow:
+    """One TCP connection of a bulk transfer.
+
+    Attributes:
+        workload: Name of the workload.
+        index: Position among the flows of the workload.
+        size_bytes: Amount of data to send.
+        requested_at_ps: Time at which the client starts to connect.
+        handshake_end_ps: Time at which the connection opened or failed, or -1 if it did neither.
+        failure: Outcome of a connection that failed to open, as an index into `FATES`.
+        routes: Routes of the data and of the ACKs. None if the connection did not open.
+        flow_hash: Hash that selects receive queues and ECMP paths.
+        sender_node: Node of the sending task. None for an external client.
+        sender_task: Name of the sending task. None for an external client.
+        receiver_node: Node of the receiving task. None for an external server.
+        receiver_task: Name of the receiving task. None for an external server.
+    """
+
+    workload: str
+    index: int
+    size_bytes: int
+    requested_at_ps: int
+    handshake_end_ps: int = -1
+    failure: int | None = None
+    routes: Ways | None = None
+    flow_hash: int = 0
+    sender_node: str | None = None
+    sender_task: str | None = None
+    receiver_node: str | None = None
+    receiver_task: str | None = None
+
+
+class ConnectionOpener:
+    """An interpreted data plane that records where each flow would send its data.
+
+    Attributes:
+        plane: The data plane. Advance it to open the connections.
+        flows: All flows, by workload name and flow index.
+    """
+
+    def __init__(self, world: World) -> None:
+        self._world = world
+        hooks = {tcp_send.start_transfer: self._hook_start, bulk.end_flow: self._hook_end}
+        self.plane = DataPlane(world, None, Plain(hooks))
+        self._builder = self.plane.memory.builder
+        self._task_names = {row: name for name, row in self._builder.server_index.items()}
+        self._workloads = sorted(world.scenario.load)
+        self._routes_by_row: dict[int, Ways] = {}
+        self.flows: dict[tuple[str, int], BulkFlow] = {}
+        for name in self._workloads:
+            load = world.scenario.load[name]
+            size_bytes, remainder = divmod(load.bulk or 0, load.flows)
+            for index in range(load.flows if self._builder.sources.clients[name] else 0):
+                flow = BulkFlow(name, index, size_bytes + (index < remainder), load.start)
+                self.flows[name, index] = flow
+
+    def _find_flow(self, run: Any, attempt_id: int) -> BulkFlow:
+        """Return the flow that an attempt belongs to."""
+        attempt = run.attempts[attempt_id]
+        return self.flows[self._workloads[attempt.kind - 1], run.requests[attempt.request].index]
+
+    def _hook_start(self, start_transfer: Handler) -> Handler:
+        """Wrap the handler that starts a transfer, so that bulk data is recorded and not sent."""
+
+        def start_or_record(run: Any, transfer_id: int) -> None:
+            transfer = run.transfers[transfer_id]
+            if transfer.kind == Content.BULK:
+                self._record_connection(run, transfer)
+            else:
+                start_transfer(run, transfer_id)
+
+        return start_or_record
+
+    def _hook_end(self, end_flow: Handler) -> Handler:
+        """Wrap the handler that ends a flow, so that failures to connect are recorded."""
+
+        def record_and_end(run: Any, attempt_id: int, outcome: int) -> None:
+            if not run.attempts[attempt_id].over:
+                flow = self._find_flow(run, attempt_id)
+                flow.failure, flow.handshake_end_ps = int(outcome), run.now
+            end_flow(run, attempt_id, outcome)
+
+        return record_and_end
+
+    def _record_connection(self, run: Any, transfer: Any) -> None:
+        """Copy the endpoints and routes of a newly opened connection to its flow."""
+        flow = self._find_flow(run, transfer.attempt)
+        connection = run.connections[transfer.connection]
+        client, network = self._builder.client_list[connection.client]
+        if connection.ways not in self._routes_by_row:
+            reach = client.reach(network)
+            server_id = run.ways[connection.ways].server
+            backend = self._task_names.get(server_id, reach.candidates[connection.candidate])
+            ingress_node = reach.vias[connection.via] if reach.vias else None
+            self._routes_by_row[connection.ways] = Ways(
+                self._world.model, reach, client.source, backend, ingress_node
+            )
+        flow.routes = self._routes_by_row[connection.ways]
+        flow.flow_hash, flow.handshake_end_ps = connection.hash, run.now
+        if transfer.thread >= 0:
+            flow.sender_node, flow.sender_task = client.node, client.source
+        if connection.server >= 0:
+            flow.receiver_task = self._task_names[connection.server]
+            flow.receiver_node = self._world.servers[flow.receiver_task].node

@@ -1,0 +1,197 @@
+"""The time that one byte of a bulk flow takes on each link and CPU of its route.
+
+A resource is a link, one core (`NODE/cpu0`), all cores of a node or hypervisor together
+(`NODE/cpu`), or the CPU limit of a task (`TASK/quota`).
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from netsim.core.time_units import PS_PER_S
+from netsim.network.linux.congestion.steps import LARGEST, TICK_PS
+from netsim.network.path.stage import Context, backlog_of
+from netsim.simulation.analytic.connections import BulkFlow
+from netsim.simulation.dataplane.setup.route import (
+    FRAGMENT_BYTES,
+    MIN_FRAME_BYTES,
+    Cost,
+    Route,
+    Visit,
+)
+from netsim.simulation.dataplane.setup.world import World
+
+BITS_PER_BYTE = 8
+#: An skb holds one tick of data at the pacing rate, which is 1.2 times the flow's rate
+#: (tcp_update_pacing_rate in the kernel).
+SKB_DURATION_S = 1.2 * TICK_PS / PS_PER_S
+#: On short paths an skb holds extra segments. Their number halves with each such step of the RTT
+#: (tcp_tso_autosize in the kernel).
+TSO_RTT_STEP_PS = 512 * 1_000_000
+
+
+@dataclass(slots=True)
+class FlowCost:
+    """The resource usage of a flow, per byte of payload.
+
+    Attributes:
+        mss_bytes: Payload of a full segment.
+        skb_bytes: Payload of a typical skb.
+        data_s: Seconds that the data takes, by resource.
+        ack_s: Seconds that the ACKs take, by resource.
+        wire_bytes: Bytes on the wire, including headers, by link.
+        thread_s: CPU time of the sending or the receiving thread, whichever is greater.
+        events: Number of events that the fast engine would simulate.
+        rtt_s: Round-trip time of an skb on an idle path. Not per byte.
+        one_way_s: The part of `rtt_s` from the sender to the receiver.
+    """
+
+    mss_bytes: int
+    skb_bytes: int
+    data_s: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
+    ack_s: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
+    wire_bytes: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
+    thread_s: float = 0.0
+    events: float = 0.0
+    rtt_s: float = 0.0
+    one_way_s: float = 0.0
+
+
+def _total_ps(cost: Cost) -> int:
+    return sum(ps for _, ps in cost)
+
+
+class FlowCostCalculator:
+    """Computes the costs of flows in one replication."""
+
+    def __init__(self, world: World, link_rates_bps: Mapping[str, int | None]) -> None:
+        self._world = world
+        self._link_rates_bps = link_rates_bps
+
+    def compute_cost(
+        self,
+        flow: BulkFlow,
+        rate_bytes_per_s: float,
+        rtt_s: float,
+        utilization: Mapping[str, float],
+        max_segments: int = LARGEST,
+    ) -> FlowCost:
+        """Compute the cost of a flow whose connection is open.
+
+        Args:
+            flow: The flow.
+            rate_bytes_per_s: Expected rate of the flow. Faster flows send larger skbs.
+            rtt_s: Expected round-trip time. Flows on short paths send larger skbs.
+            utilization: Expected softirq utilization of each core, for contention between cores.
+            max_segments: Upper limit on the segments in an skb.
+        """
+        assert flow.routes is not None
+        route, servers = flow.routes.request, self._world.servers
+        mss_bytes = route.mss_bytes
+        autosized = int(rate_bytes_per_s * SKB_DURATION_S / mss_bytes) + (
+            LARGEST >> min(int(rtt_s * PS_PER_S / TSO_RTT_STEP_PS), 60)
+        )
+        segments = max(2, min(max_segments, self._world.tcp.unit_bytes // mss_bytes, autosized))
+        # A receiver without GRO processes each skb of the sender in several pieces.
+        piece_segments = route.pieces if flow.receiver_node is not None else 0
+        is_split = piece_segments > 0
+        received_segments = min(segments, piece_segments) if is_split else segments
+        skb_bytes = received_segments * mss_bytes
+
+        cost = FlowCost(mss_bytes, skb_bytes)
+        data_ps = self._add_route(cost, cost.data_s, route, skb_bytes, flow.flow_hash, utilization)
+        ack_route = flow.routes.request_ack
+        ack_ps = self._add_route(cost, cost.ack_s, ack_route, 0, flow.flow_hash, utilization)
+        send_ps = receive_ps = 0.0
+        if flow.sender_node is not None:
+            pieces = max(1, segments // received_segments)
+            later_pieces_ps = (pieces - 1) * _total_ps(route.send_cost(skb_bytes, is_split))
+            send_ps = (_total_ps(route.send_cost(skb_bytes)) + later_pieces_ps) / pieces
+            self._add_cpu_time(cost.data_s, flow.sender_node, send_ps / skb_bytes)
+        if flow.receiver_node is not None:
+            receive_ps = _total_ps(route.recv_cost(skb_bytes, is_split))
+            self._add_cpu_time(cost.data_s, flow.receiver_node, receive_ps / skb_bytes)
+        for task, cpu_ps in ((flow.sender_task, send_ps), (flow.receiver_task, receive_ps)):
+            if task in servers and servers[task].quota_ps is not None:
+                cost.data_s[f"{task}/quota"] += cpu_ps / skb_bytes / PS_PER_S
+        cost.thread_s = max(send_ps, receive_ps) / skb_bytes / PS_PER_S
+        cost.one_way_s = data_ps / PS_PER_S
+        cost.rtt_s = (send_ps + data_ps + receive_ps + ack_ps) / PS_PER_S
+        cost.events /= skb_bytes
+        return cost
+
+    def _add_cpu_time(self, usage_s: defaultdict[str, float], node: str, cpu_ps: float) -> None:
+        """Charge CPU time to a node and, if it is a virtual machine, to its hypervisor."""
+        for machine in dict.fromkeys((node, self._world.stations.cpus[node].cores[0].node)):
+            usage_s[f"{machine}/cpu"] += cpu_ps / PS_PER_S
+
+    def _add_route(
+        self,
+        cost: FlowCost,
+        usage_s: defaultdict[str, float],
+        route: Route,
+        payload_bytes: int,
+        flow_hash: int,
+        utilization: Mapping[str, float],
+    ) -> float:
+        """Charge one skb, or one ACK if the payload is 0, and return its latency in ps."""
+        latency_ps, packets = 0.0, route.packets(payload_bytes)
+        for hop in route.visits:
+            cost.events += hop.context != Context.DELAY
+            if hop.context == Context.DELAY:
+                latency_ps += _total_ps(hop.costs(payload_bytes, packets))
+            elif hop.context == Context.LINK:
+                link, wire_bytes, busy_ps = self._link_cost(hop, payload_bytes, packets, flow_hash)
+                usage_s[link] += busy_ps / cost.skb_bytes / PS_PER_S
+                cost.wire_bytes[link] += wire_bytes / cost.skb_bytes
+                latency_ps += busy_ps / packets  # The next hop starts after the first packet.
+            else:
+                core, busy_ps = self._softirq_cost(
+                    hop, payload_bytes, packets, flow_hash, utilization
+                )
+                usage_s[core] += busy_ps / cost.skb_bytes / PS_PER_S
+                self._add_cpu_time(usage_s, hop.node, busy_ps / cost.skb_bytes)
+                latency_ps += busy_ps
+        return latency_ps
+
+    def _link_cost(
+        self, hop: Visit, payload_bytes: int, packets: int, flow_hash: int
+    ) -> tuple[str, int, float]:
+        """Return the link that an skb takes, its bytes on the wire and its time there in ps."""
+        stations = self._world.stations
+        name = hop.station_of(flow_hash, stations.lanes.get(hop.station or ""))
+        fragments = hop.pieces(payload_bytes)
+        overhead_bytes = hop.overhead_bytes + (fragments - 1) * FRAGMENT_BYTES
+        wire_bytes = max(payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
+        rate_bps = self._link_rates_bps[name]
+        serialization_ps = wire_bytes * BITS_PER_BYTE * PS_PER_S / rate_bps if rate_bps else 0.0
+        packet_rate_limit_ps = packets * fragments * stations.links[name].packet_ps
+        return name, wire_bytes, max(serialization_ps, packet_rate_limit_ps)
+
+    def _softirq_cost(
+        self,
+        hop: Visit,
+        payload_bytes: int,
+        packets: int,
+        flow_hash: int,
+        utilization: Mapping[str, float],
+    ) -> tuple[str, float]:
+        """Return the core that receives an skb and its CPU time in ps, including contention."""
+        stations = self._world.stations
+        rings, queues = stations.rings[hop.node], stations.queues[hop.node]
+        ring_index = (
+            queues + backlog_of(flow_hash, len(rings) - queues)
+            if hop.steered
+            else flow_hash % queues
+        )
+        core, cores = rings[ring_index].core, stations.cpus[hop.node].cores
+        rx_cores = {ring.core for ring in rings}
+        other_load = sum(utilization.get(cores[k].name, 0.0) for k in rx_cores if k != core)
+        entries, buckets = self._world.state.tracked(hop.node)
+        cpu_ps = 0.0
+        for stage, (_, ps) in zip(hop.stages, hop.costs(payload_bytes, packets), strict=True):
+            contention_ps = ps * stage.per_core_ppt * other_load / 1000
+            cpu_ps += ps + contention_ps + stage.chain_ps * entries / buckets
+        return cores[core].name, cpu_ps

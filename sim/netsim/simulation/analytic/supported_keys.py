@@ -1,0 +1,111 @@
+"""The scenario keys that the flow engine supports.
+
+This is an allow-list: the engine refuses a scenario that sets any other key, so a key that is
+added to the scenario language is never silently ignored.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator, Mapping
+
+from pydantic import BaseModel
+
+from netsim.network.linux.qdisc import FAIR
+from netsim.scenario.schema import ingress, load, networks, nodes, services, work
+from netsim.scenario.schema.root import Scenario
+
+#: The supported fields of each class of the scenario schema, separated by spaces.
+SUPPORTED_FIELDS: dict[type, str] = {
+    Scenario: (
+        "netsim name description stack env_file seed duration warmup runs precision "
+        "max_runs max_time swarm nodes hypervisors cluster_store fabric outside networks "
+        "services containers load thresholds"
+    ),
+    nodes.Swarm: (
+        "engine dispatcher_heartbeat task_history_limit snapshot_interval max_snapshots "
+        "cert_expiry autolock data_path_port default_addr_pool default_addr_pool_mask_length"
+    ),
+    nodes.NodeGroup: (
+        "count machine role cores memory sockets profile processor kernel nic hostnames labels "
+        "engine_labels engine live_restore price"
+    ),
+    nodes.Nic: "name rate mtu rx_queues ring offloads qdisc bond pps",
+    nodes.Bond: "links mode miimon",
+    nodes.Hypervisor: "cores nodes nic",
+    nodes.ClusterStore: "kind nodes heartbeat ttl",
+    nodes.Fabric: "latency rate buffer mtu alpha vlans reflective_relay leaf_spine wan",
+    nodes.Vlan: "gateway",
+    nodes.LeafSpine: "label spines uplink buffer",
+    nodes.Wan: "label latency between rate buffer",
+    nodes.Outside: "clients rtt entry",
+    ingress.Entry: "nodes choose",
+    networks.Network: (
+        "driver encrypted attachable internal ingress subnet mtu parent mode icc options"
+    ),
+    networks.Port: "published target mode protocol",
+    services.Service: (
+        "mode replicas networks endpoint_mode ipvs ports placement resources memory restart_policy "
+        "update_config rollback_config healthcheck stop_grace_period software image work calls "
+        "routes"
+    ),
+    services.Container: "node networks links ports resources memory restart software image work",
+    services.Ipvs: "scheduler flags persistence persistence_prefix",
+    services.Placement: "constraints preferences max_replicas_per_node",
+    services.Resources: "limits reservations",
+    services.Amount: "cpus memory pids",
+    services.MemoryUse: "base",
+    services.Healthcheck: "test interval timeout retries start_period start_interval disable",
+    services.Image: "name size startup_time shutdown_time",
+    work.Work: "cpu io_wait workers blocking connections backlog receive_buffer",
+    work.Connection: "kind pool requests congestion",
+    load.Load: "from_ to connection bulk start flows",
+}
+#: These sections apply only to requests and operations, so their keys cannot affect a transfer.
+IRRELEVANT_SECTIONS = (work.Call, work.Route, services.UpdateConfig, services.RestartPolicy)
+
+
+def find_unsupported_key(scenario: Scenario) -> str | None:
+    """Find a setting that prevents the flow engine from running a scenario.
+
+    Returns:
+        The dotted path of the first such key, or None if the engine can run the scenario.
+    """
+    keys = list(_find_unlisted_keys(scenario, ""))
+    keys += [
+        f"nodes.{name}.nic.qdisc"
+        for name, group in scenario.nodes.items()
+        if group.nic.qdisc in FAIR
+    ]
+    if scenario.changes:  # With the listed keys, this means that tasks can run out of memory.
+        keys.append("services.*.memory")
+    return keys[0] if keys else None
+
+
+def _find_unlisted_keys(value: object, prefix: str) -> Iterator[str]:
+    """Yield the paths of all unlisted fields that differ from their defaults."""
+    if isinstance(value, Mapping):
+        for key, item in value.items():
+            yield from _find_unlisted_keys(item, f"{prefix}{key}.")
+    elif isinstance(value, list | tuple):
+        yield from _find_unlisted_keys(dict(enumerate(value)), prefix)
+    elif type(value) in SUPPORTED_FIELDS:
+        supported = SUPPORTED_FIELDS[type(value)].split()
+        for name, key, default in _list_fields(type(value)):
+            if name in supported:
+                yield from _find_unlisted_keys(getattr(value, name), f"{prefix}{key}.")
+            elif getattr(value, name) != default:
+                yield prefix + key
+    elif isinstance(value, BaseModel) and not isinstance(value, IRRELEVANT_SECTIONS):
+        yield prefix.removesuffix(".")
+
+
+def _list_fields(section: type) -> list[tuple[str, str, object]]:
+    """Return the attribute name, scenario key and default of each field of a section."""
+    if issubclass(section, BaseModel):
+        return [
+            (name, field.alias or name, field.get_default(call_default_factory=True))
+            for name, field in section.model_fields.items()
+        ]
+    assert dataclasses.is_dataclass(section)
+    return [(field.name, field.name, field.default) for field in dataclasses.fields(section)]

@@ -1,0 +1,99 @@
+"""The flow engine compared with the fast engine and with TCP theory."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import pytest
+
+import netsim
+from netsim.network.build import build_model
+from netsim.scenario.loader import loads
+from netsim.simulation.analytic import simulate as flow_engine
+from netsim.simulation.dataplane import engine as fast_engine
+from tests.simulation.analytic.random_scenarios import generate_scenario
+
+TOLERANCE = 0.05
+
+
+class EngineComparison(NamedTuple):
+    """The relative error of the flow engine's goodput, and whether it warned about it."""
+
+    error: float
+    warned: bool
+
+
+def compare_engines(seed: int) -> EngineComparison:
+    """Compare the total goodput. Within two seconds, TCP's split between transfers is random."""
+    scenario = generate_scenario(seed)
+    fast, flow = (
+        engine.simulate(scenario, build_model(scenario), scenario.seed, 0)
+        for engine in (fast_engine, flow_engine)
+    )
+    assert flow.workloads.keys() == fast.workloads.keys()
+    fast_bytes, flow_bytes = (
+        sum(workload.goodput_bytes_in_period for workload in record.workloads.values())
+        for record in (fast, flow)
+    )
+    return EngineComparison(flow_bytes / fast_bytes - 1, bool(flow.warnings))
+
+
+@pytest.mark.parametrize("seed", [4, 15, 24, 44])
+def test_goodput_matches_fast_engine(seed: int) -> None:
+    comparison = compare_engines(seed)
+    assert abs(comparison.error) <= TOLERANCE
+    assert not comparison.warned
+
+
+@pytest.mark.slow
+def test_every_large_error_comes_with_a_warning() -> None:
+    comparisons = [compare_engines(seed) for seed in range(60)]
+    assert not [each for each in comparisons if abs(each.error) > TOLERANCE and not each.warned]
+    assert sum(abs(each.error) <= TOLERANCE for each in comparisons) >= 30
+    assert sum(not each.warned for each in comparisons) >= 12
+
+
+@pytest.mark.parametrize(
+    ("rtt_ms", "flows", "gbps"),
+    [(20, 1, 1.25), (20, 4, 5.0), (40, 2, 1.25), (2, 1, 9.1)],
+)
+def test_goodput_is_limited_by_window_or_link(rtt_ms: int, flows: int, gbps: float) -> None:
+    """A flow sends one 3 MiB window per round trip, up to the payload rate of a 10 Gbit/s NIC."""
+    scenario = loads(
+        f"""netsim: 1
+duration: 10s
+warmup: 0s
+nodes: {{worker: {{role: manager, count: 1, cores: 8, nic: {{rate: 10Gbit}}}}}}
+outside: {{rtt: {rtt_ms}ms}}
+networks: {{net: {{driver: overlay}}}}
+services: {{web: {{networks: [net], work: {{cpu: 0s}}, ports: [{{published: 8080, target: 80}}]}}}}
+load: {{copy: {{from: outside, to: "web:8080", bulk: 1TiB, flows: {flows}}}}}
+"""
+    )
+    workloads = netsim.run(scenario, engine="flow", runs=1).to_dict()["workloads"]
+    assert workloads["copy"]["goodput_bps"]["value"] == pytest.approx(gbps * 1e9, rel=0.05)
+
+
+def test_transfer_times_match_fast_engine() -> None:
+    scenario = loads(
+        """netsim: 1
+duration: 2s
+warmup: 0s
+nodes: {a: {role: manager, cores: 4, nic: {rate: 10Gbit}}, b: {cores: 4, nic: {rate: 10Gbit}}}
+networks: {net: {driver: overlay}}
+services:
+  from: {networks: [net], work: {cpu: 0s}, placement: {constraints: [node.role == manager]}}
+  to: {networks: [net], work: {cpu: 0s}, placement: {constraints: [node.role == worker]}}
+load:
+  large: {from: from, to: to, bulk: 500MB}
+  small: {from: from, to: to, bulk: 20MB, start: 1s}
+"""
+    )
+    fast, flow = (
+        netsim.run(scenario, engine=engine, runs=1).to_dict()["workloads"]
+        for engine in ("fast", "flow")
+    )
+    for name in ("large", "small"):
+        assert flow[name]["completed"] == fast[name]["completed"] == 1
+        fast_s, flow_s = (data[name]["latency_s"]["mean"]["value"] for data in (fast, flow))
+        assert flow_s == pytest.approx(fast_s, rel=0.03), name
