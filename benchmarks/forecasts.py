@@ -18,9 +18,9 @@ from rich.console import Console
 from rich.progress import track
 from rich.table import Table
 
+from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
 from netsim.network.limits import audit
-from netsim.scenario.loader import load, loads
 from netsim.simulation.runner.cost_model import forecast
 from netsim.simulation.runner.precompile import warm_up
 from netsim.simulation.runner.workload_size import demand

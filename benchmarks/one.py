@@ -12,9 +12,9 @@ from scale import scenario as scaled
 from transfers import LINK_BYTES_PER_S
 from transfers import star as transfers
 
+from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
-from netsim.scenario import Scenario, load
-from netsim.scenario.loader import loads
+from netsim.scenario import Scenario
 from netsim.simulation.runner.precompile import warm_up
 from netsim.simulation.runner.run import simulator
 from netsim.testing.star_benchmark import Setup

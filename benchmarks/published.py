@@ -17,7 +17,7 @@ from typing import Any
 import yaml
 
 import netsim
-from netsim.scenario import loads
+from netsim.analysis.loading import loads
 
 DATA = Path(__file__).parents[1] / "tests" / "data" / "published.yaml"
 #: How far a prediction may be off, as a ratio.

@@ -15,8 +15,8 @@ from rich.progress import track
 from rich.table import Table
 from scale import scenario
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.scenario.loader import loads
 from netsim.simulation.dataplane.engine import DataPlane, advance_to
 from netsim.simulation.dataplane.setup.world import World
 from netsim.simulation.dataplane.tables import NEVER

@@ -6,9 +6,10 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import netsim
+from netsim.analysis.loading import load
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario import Scenario, load
+from netsim.scenario import Scenario
 from netsim.simulation.dataplane.engine import simulate
 
 ROOT = Path(__file__).parents[1]

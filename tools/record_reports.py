@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from netsim.analysis.loading import load
 from netsim.analysis.run import Execution, run
 from netsim.core.process_pool import usable_cores
 from netsim.network.build import build_model
@@ -21,7 +22,6 @@ from netsim.network.limits import audit
 from netsim.report.html.pages import write_report
 from netsim.results.io import RESOURCES_FILE, RESULT_FILE, TIMESERIES_FILE, save, write_atomic
 from netsim.results.result import Result
-from netsim.scenario.loader import load
 
 KEPT = (RESULT_FILE, TIMESERIES_FILE, RESOURCES_FILE, "latency.svg")
 FIRST = "first.json"

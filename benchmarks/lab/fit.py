@@ -23,9 +23,9 @@ from collections.abc import Callable
 from pathlib import Path
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.path.trace import trace
-from netsim.scenario import loads
 
 ROOT = Path(__file__).parents[2]
 DATA = ROOT / "tests" / "data" / "lab"

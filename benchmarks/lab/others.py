@@ -16,12 +16,12 @@ from typing import Any
 
 import numpy as np
 
+from netsim.analysis.loading import loads
 from netsim.analysis.run import run
 from netsim.analysis.verify import way_s
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
 from netsim.scenario.load_factor import with_load
-from netsim.scenario.loader import loads
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
 

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from netsim.analysis.sweep.run import sweep as sweep
     from netsim.analysis.trace import Trace as Trace
     from netsim.analysis.trace import trace as trace
+    from netsim.api.load import load as load
     from netsim.api.run import run as run
     from netsim.core.errors import EngineError as EngineError
     from netsim.core.errors import NetsimError as NetsimError
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
     from netsim.network.path.routes import ReachError as ReachError
     from netsim.results.io import load_result as load_result
     from netsim.results.result import Result as Result
-    from netsim.scenario.loader import load as load
     from netsim.scenario.overrides import Overrides as Overrides
     from netsim.scenario.problems import Problem as Problem
     from netsim.scenario.problems import ScenarioError as ScenarioError
@@ -61,7 +61,7 @@ _MODULE_BY_NAME = {
     "check": "netsim.analysis.check",
     "compare": "netsim.analysis.compare.run",
     "import_stack": "netsim.importers.stack.importer",
-    "load": "netsim.scenario.loader",
+    "load": "netsim.api.load",
     "load_result": "netsim.results.io",
     "plan": "netsim.analysis.plan.search",
     "run": "netsim.api.run",

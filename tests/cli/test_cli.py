@@ -16,12 +16,12 @@ import jsonschema
 import pytest
 from typer.testing import CliRunner
 
+from netsim.analysis.loading import loads
 from netsim.cli import main as cli
 from netsim.cli.common import parse_overrides
 from netsim.cli.init import starter
 from netsim.results.command_line import command_line
 from netsim.results.io import build_json_schema
-from netsim.scenario.loader import loads
 from netsim.simulation.runner import run as runner
 from tests.helpers import INSTALLED, ROOT
 from tests.results.fake_results import TEXT, record

@@ -9,8 +9,8 @@ import pytest
 from typer.testing import CliRunner
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.cli import main as cli
-from netsim.scenario.loader import loads
 
 RUN = CliRunner()
 #: Two workers at 70 % of one core each, the rest of a round trip away.

@@ -14,9 +14,9 @@ import jsonschema
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.cli.main import main
 from netsim.results.io import build_json_schema
-from netsim.scenario.loader import loads
 from tests.helpers import INSTALLED
 from tests.results.fake_results import TEXT
 

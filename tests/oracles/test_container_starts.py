@@ -9,10 +9,10 @@ from unittest.mock import patch
 import numpy as np
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.scenario.engine_versions import fact
-from netsim.scenario.loader import loads
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import ROOT

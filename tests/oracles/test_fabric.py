@@ -9,11 +9,11 @@ import numpy as np
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import audit
 from netsim.network.path.stage import lane
 from netsim.network.path.trace import trace
-from netsim.scenario.loader import loads
 from netsim.simulation.controlplane.underlay import HOSTS_PS, Underlay
 
 RACKS = """netsim: 1

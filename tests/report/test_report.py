@@ -13,6 +13,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.analysis.run import run
 from netsim.report.html.data import parts
 from netsim.report.html.figures import FIGURES, figure
@@ -22,7 +23,6 @@ from netsim.report.html.palette import stage_colours
 from netsim.report.html.svg import latency_svg
 from netsim.results.metrics.resource_columns import ResourceColumns
 from netsim.results.result import Result
-from netsim.scenario import loads
 from tests.report.answers import answered
 from tests.report.large import large
 from tests.results.fake_results import result

@@ -6,6 +6,7 @@ from functools import lru_cache
 
 import numpy as np
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.results.build import build_result
 from netsim.results.records.histogram import get_bucket_index
@@ -17,7 +18,6 @@ from netsim.results.records.run_record import (
     WorkloadRecord,
 )
 from netsim.results.result import Result
-from netsim.scenario.loader import loads
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.request_stats import W_ENDED, W_ROW, Tally
 

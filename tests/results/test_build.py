@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.core.stats.intervals import across
 from netsim.network.build import build_model
 from netsim.results.build import build_result
@@ -18,7 +19,6 @@ from netsim.results.metrics.resources import find_bottleneck, list_resource_name
 from netsim.results.metrics.timeseries import series
 from netsim.results.scenario_summary import assumptions
 from netsim.results.thresholds.evaluate import check_threshold_resources
-from netsim.scenario.loader import loads
 from netsim.scenario.problems import ScenarioError
 from tests.results.fake_results import MS, S, record, result, scenario, station
 

@@ -9,11 +9,11 @@ import pytest
 import yaml
 
 import netsim
+from netsim.analysis.loading import load
 from netsim.network.build import build_model
 from netsim.results.io import build_json_schema
 from netsim.results.metrics.request_path import MAX_WAYS, request_ways
 from netsim.results.validity import WHEN, validity
-from netsim.scenario.loader import load
 
 ROOT = Path(__file__).parents[2]
 

@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.report.text.terminal import summary
 from netsim.results.build import build_result
 from netsim.results.metrics.warmup_warnings import unsettled_ps
 from netsim.results.records.run_record import RunRecord
 from netsim.results.result import Result
-from netsim.scenario.loader import loads
 from netsim.scenario.schema.root import Scenario
 from tests.results.fake_results import MS, S, record, scenario, workload
 

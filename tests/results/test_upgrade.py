@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.analysis.sweep.spec import read
 from netsim.network.build import build_model
 from netsim.network.limits.open_files import open_files
 from netsim.results import scenario_summary as setups
 from netsim.results.docker_releases import mended_later, upgrade_lines
-from netsim.scenario.loader import loads
 
 SWARM = """
 netsim: 1

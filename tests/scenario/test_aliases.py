@@ -7,8 +7,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.scenario.loader import loads
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.dataplane.engine import simulate
 from tests.helpers import scenario_from

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.scenario.call_graph import asked_of, party_of
-from netsim.scenario.loader import loads
 
 TEXT = """
 netsim: 1

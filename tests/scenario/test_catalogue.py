@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.scenario import ScenarioError, loads
+from netsim.analysis.loading import loads
+from netsim.scenario import ScenarioError
 from netsim.scenario.instance_types import catalogue, page
 from tests.helpers import ROOT
 

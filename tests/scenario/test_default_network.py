@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.scenario import ScenarioError, loads
+from netsim.analysis.loading import loads
+from netsim.scenario import ScenarioError
 
 CALLS = """
 netsim: 1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.scenario import loads
+from netsim.analysis.loading import loads
 from netsim.scenario.problems import ScenarioError
 
 TEXT = """netsim: 1

@@ -12,9 +12,9 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
+from netsim.analysis.loading import loads
 from netsim.cli import main as cli
 from netsim.scenario import ScenarioError
-from netsim.scenario.loader import loads
 from tests.helpers import ROOT
 
 ORDERS = "\x1b\x07\x7f\x9b\r\u202e"

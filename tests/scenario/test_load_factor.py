@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.scenario import Scenario, ScenarioError, loads
+from netsim.analysis.loading import loads
+from netsim.scenario import Scenario, ScenarioError
 from netsim.scenario.load_factor import with_load
 
 TEXT = """

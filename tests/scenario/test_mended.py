@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 import yaml
 
+from netsim.analysis.loading import loads
 from netsim.scenario import ScenarioError
-from netsim.scenario.loader import loads
 from netsim.scenario.validation.partial import NAMES
 from tests.helpers import ROOT
 

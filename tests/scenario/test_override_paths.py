@@ -9,7 +9,8 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.scenario import Scenario, ScenarioError, loads
+from netsim.analysis.loading import loads
+from netsim.scenario import Scenario, ScenarioError
 from netsim.scenario.overrides import Overrides
 
 TEXT = """

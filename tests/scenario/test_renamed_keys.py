@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from netsim.scenario import Scenario, ScenarioError, loads
+from netsim.analysis.loading import loads
+from netsim.scenario import Scenario, ScenarioError
 from netsim.scenario.expectations import parse_expectation
 from netsim.scenario.renamed_keys import RENAMED, current_path
 

@@ -9,8 +9,9 @@ import jsonschema
 import pytest
 import yaml
 
+from netsim.analysis.loading import load, loads
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario import ScenarioError, json_schema, load, loads
+from netsim.scenario import ScenarioError, json_schema
 
 ROOT = Path(__file__).parents[2]
 SCENARIOS = sorted((ROOT / "scenarios").glob("*.yaml"))

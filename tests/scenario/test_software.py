@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.scenario import Scenario
-from netsim.scenario.loader import loads
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.software import programs
 from netsim.scenario.software_presets import by_image

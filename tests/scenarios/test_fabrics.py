@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.scenario import loads
+from netsim.analysis.loading import loads
 from tests.helpers import ROOT
 
 

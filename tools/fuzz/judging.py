@@ -100,9 +100,9 @@ def _mapped_bytes() -> int:
 
 def _set_up(text: str, folder: Path) -> tuple[Scenario, Model]:
     """Read, checked, and whatever limits it exceeds."""
+    from netsim.analysis.loading import loads
     from netsim.network.build import build_model
     from netsim.network.limits import audit
-    from netsim.scenario.loader import loads
 
     parsed = loads(text, source=str(folder / "fuzzed.yaml"))
     if any(limit.status == "exceeded" for limit in audit(build_model(parsed, audit=True))):

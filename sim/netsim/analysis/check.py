@@ -8,11 +8,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
+from netsim.analysis.loading import load
 from netsim.importers.stack.notes import WILL_NOT_DEPLOY
 from netsim.network.build import build_model
 from netsim.network.limits.base import audit, to_dict
 from netsim.network.model.entities import Model
-from netsim.scenario.loader import load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from netsim.analysis.advice.advise import LEVELS, Level, Simulated, answer
+from netsim.analysis.loading import load
 from netsim.core.errors import EngineError
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
@@ -18,7 +19,6 @@ from netsim.results.io import load_result
 from netsim.results.metrics.resources import list_resource_names
 from netsim.results.result import Result
 from netsim.results.thresholds.evaluate import check_threshold_resources
-from netsim.scenario.loader import load
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.run import prepare_runs, run_replications, stop_flag
 from netsim.simulation.runner.stopping import rounds

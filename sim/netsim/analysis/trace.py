@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from netsim.analysis.loading import load
 from netsim.network.build import build_model
 from netsim.network.path import trace as way
-from netsim.scenario.loader import load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
 

@@ -112,12 +112,12 @@ def command(
     What cannot work is refused first (exit code 4), as netsim check tells it.
     """
     with all_stays():
+        from netsim.analysis.loading import load
         from netsim.analysis.run import Execution, ProgressCallbacks, Stopping, resolve_advice
         from netsim.api.run import run as run_scenario
         from netsim.cli.ci import tell_servers
         from netsim.core.process_pool import usable_cores
         from netsim.results.io import load_result
-        from netsim.scenario.loader import load
         from netsim.simulation.runner.run import resolve_engine
 
         resolve_engine(engine)

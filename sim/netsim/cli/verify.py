@@ -58,12 +58,12 @@ def command(
 
     Where a log was recorded, the scenario is run at the load of that time. What is far off comes with the guess that explains it best.
     """
+    from netsim.analysis.loading import load
     from netsim.analysis.run import run
     from netsim.analysis.verify import verify
     from netsim.core.process_pool import usable_cores
     from netsim.core.units import UnitError, parse_share
     from netsim.importers.live.recording import read_recording
-    from netsim.scenario.loader import load
 
     try:
         most = parse_share(within)

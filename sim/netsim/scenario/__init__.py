@@ -1,16 +1,20 @@
-"""What the user wrote: the scenario language, read with a place for every problem.
+"""The scenario language: its schema, loading and validation.
 
-`load` takes a file through these, in their order:
+Read a file with `netsim.analysis.loading.load` (public as `netsim.load`). To learn this package,
+start with `schema.root.Scenario`, then follow `loader.parse_scenario` through its steps:
 
-1. `yaml_marks` makes a tree in which every value knows its line; `paths` puts the values of ``--set`` in, `series` recorded load, and
-   `hostnames` the own names of nodes.
-2. The classes of ``schema*`` give every word its type and unit (`units`). Where some value is wrong, `mended` goes on without it.
-3. `queues`, `aliases`, `default_network` and `calls` say who is meant by a name, and `check` with ``check_*`` what no single value shows.
-4. `software` fills in the habits of known programs, and `load_factor` multiplies the load.
+1. `yaml_tree` parses the text into a tree in which every value knows its line and column.
+2. `renamed_keys`, `key_paths`, `load_series` and `hostnames` edit the tree: they translate old
+   spellings, apply overrides, read CSV files and resolve hostnames.
+3. The models in `schema` check the type, unit and range of each value.
+4. `queues`, `aliases` and `default_network` resolve names, and `validation` checks the values
+   against each other. Every error is a `problems.Problem`.
+5. `software_presets` fills in the defaults of known programs, and `load_factor` scales the load.
+
+`call_graph`, `engine_versions`, `images` and `replace` answer questions about a loaded scenario.
 """
 
-from netsim.scenario.loader import load, loads
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
 
-__all__ = ["Problem", "Scenario", "ScenarioError", "load", "loads"]
+__all__ = ["Problem", "Scenario", "ScenarioError"]

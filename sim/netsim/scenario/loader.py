@@ -3,13 +3,10 @@
 from __future__ import annotations
 
 import hashlib
-import os
-import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from pkgutil import resolve_name
-from typing import Any
+from typing import Any, Protocol
 
 from pydantic import ValidationError
 
@@ -38,62 +35,75 @@ from netsim.scenario.renamed_keys import KeyRenamer
 from netsim.scenario.schema.introspection import described, keys_of, model_at
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import with_habits
+from netsim.scenario.validation.collector import DriverChecks
 from netsim.scenario.validation.compose_hints import instead
-from netsim.scenario.validation.file_kind import refuse_another_kind
 from netsim.scenario.validation.partial import NAMES, mended
 from netsim.scenario.validation.validate import check
-from netsim.scenario.yaml_tree import Node, decode, parse, read_text
+from netsim.scenario.yaml_tree import Node, decode, parse
 
 MAX_PROBLEMS = 100
-#: Who reads stack files. A later room, so it is named here and imported for a scenario that has some.
-STACKS = "netsim.importers.stack.include:join"
 #: Keys that say which files are read: what is set there counts before they are.
 FILES = ("stack", "env_file")
-#: Who guesses a scenario beside a stack file.
-GUESSES = "netsim.importers.stack.importer:guessed"
-_SERVICES = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
-_LANGUAGE = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
 
 
-def load(
-    path: str | os.PathLike[str], overrides: Mapping[str, object] | Overrides | None = None
-) -> Scenario:
-    """Read a scenario file, or a stack file (services without ``netsim:``), for which the rest is guessed.
+class IncludedStack(Protocol):
+    """The result of merging stack files into a scenario's tree."""
 
-    ``overrides`` maps paths like ``services.web.replicas`` to new values: numbers, true or false, lists, mappings, or
-    texts in YAML, like ``"200/s"``; None takes a value away. The file or the language has to know the path. `Overrides`
-    also add what is new and multiply the load. Raises `ScenarioError` with all problems, in the order of the file.
-    """
-    file = os.fspath(path)
-    text = read_text(file)
-    if not _LANGUAGE.search(text):
-        if _SERVICES.search(text):
-            return loads(
-                resolve_name(GUESSES)(file), f"guesses beside {file}", overrides, source=file
-            )
-        refuse_another_kind(text, file)
-    return loads(text, file, overrides, source=file)
+    @property
+    def text(self) -> str:
+        """The text of the stack files, which is part of the scenario's hash."""
+
+    @property
+    def notes(self) -> tuple[Any, ...]:
+        """The findings about the stack files."""
+
+    @property
+    def guesses(self) -> tuple[Any, ...]:
+        """The values in the scenario that are marked as assumptions."""
+
+    def changed(self, tree: Node) -> IncludedStack:
+        """Return a copy without the assumptions that overrides in the tree have replaced."""
 
 
-def loads(
+#: Merges stack files into a tree, given the tree, the scenario's text, its path and the problems.
+StackIncluder = Callable[[Node, str, str, list[Problem]], IncludedStack | None]
+
+
+def parse_scenario(
     text: str,
     file: str = "<text>",
     overrides: Mapping[str, object] | Overrides | None = None,
     *,
+    driver_checks: DriverChecks,
+    include: StackIncluder | None = None,
     source: str | None = None,
 ) -> Scenario:
-    """Like `load`, from a text; ``file`` is its name in messages."""
+    """Parse and validate a scenario. Most code calls `netsim.analysis.loading.loads` instead.
+
+    Args:
+        text: The scenario in YAML.
+        file: The file name to show in problems.
+        overrides: New values by key path.
+        driver_checks: The checks that depend on network drivers.
+        include: Resolves the `stack` key. If None, stack files are not read.
+        source: The path that the text was read from, if any.
+
+    Returns:
+        The validated scenario.
+
+    Raises:
+        ScenarioError: The scenario is invalid. The exception lists every problem.
+    """
     problems: list[Problem] = []
     text = decode(text.encode("utf-8", "surrogatepass"), file)
     tree = parse(text, file, problems)
     renamer = KeyRenamer(problems)
     renamer.translate(tree)
-    joined = None
     asked = Overrides.of(overrides).in_yaml(problems)
     files, others = asked.first(FILES)
     apply(tree, files, renamer)
-    if tree.child("stack") is not None or "# guess " in text:
-        joined = resolve_name(STACKS)(tree, text, source or file, problems)
+    joined = include(tree, text, source or file, problems) if include else None
+    if joined is not None:
         text += joined.text
     apply(tree, others, renamer)
     if joined is not None:
@@ -105,7 +115,7 @@ def loads(
     if known is not None:
         known, wrong = by_own_names(at_brokers(known))
         known = on_default_network(known)
-        for batch in ([_problem(tree, *one) for one in wrong], check(known, tree)):
+        for batch in ([_problem(tree, *one) for one in wrong], check(known, tree, driver_checks)):
             told = {(p.file, p.line, p.col) for p in problems}
             heard = (p for p in batch if scenario is not None or p.code in NAMES)
             problems += [p for p in heard if (p.file, p.line, p.col) not in told]

@@ -16,6 +16,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, ClassVar
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.drivers import registry
 from netsim.network.drivers.base import Driver, Stages
@@ -23,7 +24,6 @@ from netsim.network.linux.host_profile import BESIDE, STAGES
 from netsim.network.model.entities import Model
 from netsim.network.path.routes import ReachError, reach, reply_path, request_path
 from netsim.network.path.stage import Path
-from netsim.scenario.loader import loads
 from netsim.scenario.schema.networks import Network
 
 __all__ = ["DriverContract", "installed"]

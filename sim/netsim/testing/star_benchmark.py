@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.path.stage import Context, Path, PathStage
 from netsim.results.records.run_record import ResourceRecord
-from netsim.scenario.loader import loads
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.collect import station_records
 from netsim.simulation.dataplane.handlers.skb import datagram

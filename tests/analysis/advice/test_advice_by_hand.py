@@ -10,7 +10,7 @@ import pytest
 
 import netsim
 from netsim.analysis.advice.faults import REPLICATIONS
-from netsim.scenario.loader import load
+from netsim.analysis.loading import load
 
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 #: Shipped scenarios for which something is advised, and how much has to be tried for that. Every fifth, from the first on, has advice of

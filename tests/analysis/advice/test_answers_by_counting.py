@@ -14,8 +14,8 @@ import netsim
 from netsim.analysis.advice import advise as answers
 from netsim.analysis.advice import steady_state as normal_times
 from netsim.analysis.advice.advise import Answer
+from netsim.analysis.loading import loads
 from netsim.report.text.verdict import answer_lines
-from netsim.scenario.loader import loads
 
 SHOP = (Path(__file__).parent / "shop.yaml").read_text()
 

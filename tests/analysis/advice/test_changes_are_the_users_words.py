@@ -10,8 +10,8 @@ import pytest
 from netsim.analysis.advice.remedies import REMEDIES
 from netsim.analysis.advice.steady_state import steady
 from netsim.analysis.advice.trial import Trial
+from netsim.analysis.loading import load
 from netsim.network.build import build_model
-from netsim.scenario.loader import load
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.replace import replaced
 from netsim.simulation.runner.run import simulator

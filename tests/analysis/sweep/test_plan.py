@@ -13,10 +13,10 @@ import pytest
 import netsim
 from netsim.analysis.advice.objectives import kept
 from netsim.analysis.advice.trial_runner import schedule
+from netsim.analysis.loading import loads
 from netsim.analysis.plan.search import Plan, plan, remaining
 from netsim.analysis.plan.variants import Gone, losses, without
 from netsim.core.errors import EngineError
-from netsim.scenario.loader import loads
 
 FREE = """netsim: 1
 name: capacity

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from netsim.analysis.loading import load
 from netsim.analysis.sweep.spec import read
-from netsim.scenario.loader import load
 from tests.helpers import ROOT
 
 

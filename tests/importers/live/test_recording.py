@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.cli.main import main
 from netsim.core.units import parse_duration
 from netsim.importers.live.api_models import Container, Look
@@ -17,7 +18,6 @@ from netsim.importers.live.costs import regression
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
 from netsim.importers.logs.traffic import Traffic
-from netsim.scenario.loader import loads
 from tests.importers.live.engines import engines, recording
 from tests.importers.live.test_live import SECRET, hosts, planted
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.analysis.run import run
 from netsim.analysis.verify import way_s
 from netsim.importers.live.api_models import Container, Look, Node, Swarm
@@ -14,7 +15,6 @@ from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.service_times import PERIOD_S, fit, limited
 from netsim.importers.logs.reader import read_log
 from netsim.importers.logs.traffic import Traffic, traffic_of
-from netsim.scenario.loader import loads
 
 
 def lognormal(rng: np.random.Generator, mean: float, cv: float, count: int) -> np.ndarray:

@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.loading import load
 from netsim.cli.main import main
 from netsim.importers.stack.call_graph import call_graph
 from netsim.importers.stack.lint import findings
 from netsim.importers.stack.loader import read_texts
 from netsim.importers.stack.notes import Note
-from netsim.scenario.loader import load
 
 
 def found(text: str, code: str, folder: Path | None = None, **variables: str) -> list[Note]:

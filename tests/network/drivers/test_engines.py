@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.drivers.base import Stages
 from netsim.network.drivers.overlay import Overlay
 from netsim.network.path.routes import reach, request_path
 from netsim.network.path.stage import Context
-from netsim.scenario import loads
 from netsim.scenario.schema.networks import Network
 from netsim.simulation.dataplane.engine import simulate
 from netsim.testing import installed

@@ -7,12 +7,12 @@ import time
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import Limit, audit, rule
 from netsim.network.limits.base import RULES, to_dict
 from netsim.network.model.entities import Model
 from netsim.network.model.problems import ModelError
-from netsim.scenario import loads
 
 
 def model(text: str) -> Model:

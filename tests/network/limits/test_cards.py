@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import Limit, audit
-from netsim.scenario import loads
 from tests.helpers import ROOT
 
 HEAD = "netsim: 1\nduration: 5s\nwarmup: 1s\n"

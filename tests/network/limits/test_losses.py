@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import Limit, audit
-from netsim.scenario import loads
 
 
 def limits(text: str, id: str) -> list[Limit]:

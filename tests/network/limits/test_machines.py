@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import audit
-from netsim.scenario import loads
 
 TEXT = """netsim: 1
 nodes: {m: {role: manager, count: %d, cores: 2}, w: {count: 2, cores: 4}}

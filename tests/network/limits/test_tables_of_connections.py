@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import Limit, audit
 from netsim.network.limits.connections import openings
-from netsim.scenario import loads
 
 TEXT = """netsim: 1
 nodes:

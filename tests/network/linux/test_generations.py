@@ -7,10 +7,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.linux.cpu_speed import WAITS, of_generation, speeds
 from netsim.network.linux.host_profile import load_profile
-from netsim.scenario import ScenarioError, loads
+from netsim.scenario import ScenarioError
 
 TEXT = """netsim: 1
 duration: 4s

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
-from netsim.scenario import loads
 
 HEAD = """netsim: 1
 nodes: {m: {role: manager, count: 2}}

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import audit
 from netsim.network.model.problems import ModelError
-from netsim.scenario import loads
 
 TEXT = """netsim: 1
 duration: 4s

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from netsim.analysis.loading import loads
 from netsim.network.build import ModelError, build_model
 from netsim.network.model.entities import Model
-from netsim.scenario import loads
 
 HEAD = "netsim: 1\nnodes:\n  m: {role: manager}\n  w: {count: 4, labels: {zone: [a, b]}}\nnetworks: {shop: {}, back: {}}\n"
 

@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.network.path.dns import asking, dns_table, lookup_cost
 from netsim.network.path.reachability import ReachError, reach
 from netsim.network.path.trace import trace
-from netsim.scenario import loads
 
 TEXT = """
 netsim: 1

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.path.routes import ReachError, reach, reply_path, request_path
 from netsim.network.path.stage import Context, Path
-from netsim.scenario import loads
 
 TEXT = """
 netsim: 1

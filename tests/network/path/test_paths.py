@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.linux.host_profile import load_profile
 from netsim.network.model.entities import Model
 from netsim.network.path.routes import ReachError, link_specs, reach, reply_path, request_path
 from netsim.network.path.stage import Context, Path, PathStage
 from netsim.network.path.trace import trace
-from netsim.scenario import loads
 from netsim.simulation.dataplane.setup.route import stage_cost_ps
 
 TEXT = """

@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
-from netsim.scenario import ScenarioError, load, loads
+from netsim.scenario import ScenarioError
 
 CORPUS = Path(__file__).parent / "corpus"
 BAD = sorted(CORPUS.glob("*.yaml"))

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from netsim.scenario import ScenarioError, loads
+from netsim.analysis.loading import loads
+from netsim.scenario import ScenarioError
 
 ROOT = Path(__file__).parents[3]
 SEEDS = sorted((ROOT / "scenarios").glob("*.yaml"))

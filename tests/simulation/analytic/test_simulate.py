@@ -7,8 +7,8 @@ from typing import NamedTuple
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.scenario.loader import loads
 from netsim.simulation.analytic import simulate as flow_engine
 from netsim.simulation.dataplane import engine as fast_engine
 from tests.simulation.analytic.random_scenarios import generate_scenario

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.scenario.loader import loads
+from netsim.analysis.loading import loads
 from netsim.scenario.schema.load import Load
 from netsim.simulation.analytic.supported_keys import (
     SUPPORTED_FIELDS,

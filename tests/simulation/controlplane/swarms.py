@@ -10,10 +10,10 @@ from unittest.mock import patch
 
 import numpy as np
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.swarm_constants import Engine, SwarmTable, engine, swarm_table
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.loader import loads
 from netsim.simulation.controlplane.simulate import build, simulate
 from netsim.simulation.controlplane.swarm import Swarm
 

@@ -8,9 +8,9 @@ from itertools import pairwise
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.drivers.ipam import dotted
-from netsim.scenario.loader import loads
 from netsim.simulation.controlplane.managers.store import State
 from netsim.simulation.controlplane.simulate import build
 from netsim.simulation.controlplane.swarm import Swarm

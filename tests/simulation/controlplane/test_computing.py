@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from netsim.scenario.loader import loads
+from netsim.analysis.loading import loads
 from netsim.scenario.schema.services import Service
 from netsim.simulation.controlplane.agents.cpu_bound_tasks import Computing
 from netsim.simulation.controlplane.environment import Environment

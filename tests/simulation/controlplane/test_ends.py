@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario import ScenarioError, loads
+from netsim.scenario import ScenarioError
 from tests.simulation.controlplane.swarms import records, swarm
 
 HEAD = "netsim: 1\nduration: {duration}\nwarmup: 1s\nnetworks: {{app: {{}}}}\n"

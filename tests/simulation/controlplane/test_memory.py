@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.problems import ModelError
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.loader import loads
 from tests.simulation.controlplane.swarms import records
 
 HEAD = "netsim: 1\nduration: {duration}\nwarmup: 1s\nnetworks: {{app: {{}}}}\n"

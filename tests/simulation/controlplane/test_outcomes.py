@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RecoveryOutcome
-from netsim.scenario.loader import loads
 from tests.simulation.controlplane.swarms import records
 
 HEAD = (

@@ -12,9 +12,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.loader import loads
 from netsim.simulation.controlplane.link_feedback import ControlLinks, Load, Recorder
 from netsim.simulation.controlplane.simulate import build, failovers
 from netsim.simulation.controlplane.swarm import Swarm

@@ -9,9 +9,9 @@ import pytest
 import yaml
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import audit
-from netsim.scenario import loads
 from tests.simulation.controlplane.swarms import records
 
 REPORTS: dict[str, dict[str, Any]] = yaml.safe_load(

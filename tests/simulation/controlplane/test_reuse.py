@@ -13,10 +13,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import Later, build_model, with_later
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.scenario.loader import loads
 from netsim.simulation.coupling.address_reuse import given_again
 from netsim.simulation.coupling.control_events import managed
 from netsim.simulation.coupling.fixed_point import simulate

@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 import netsim
-from netsim.scenario.loader import loads
+from netsim.analysis.loading import loads
 from tests.simulation.controlplane.swarms import records, swarm
 
 S = 10**12

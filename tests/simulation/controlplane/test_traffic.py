@@ -13,10 +13,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.fabric import WAN, port
 from netsim.network.model.swarm_constants import swarm_table
-from netsim.scenario.loader import loads
 from netsim.simulation.controlplane.gossip.traffic import at_rest, row_rates, steady_bps
 from netsim.simulation.controlplane.link_feedback import ControlLinks
 from netsim.simulation.dataplane.commands import Change, What

@@ -18,11 +18,12 @@ from typing import Any
 import numpy as np
 import yaml
 
+from netsim.analysis.loading import load
 from netsim.core.units import parse_duration
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
-from netsim.scenario import Scenario, load
+from netsim.scenario import Scenario
 from netsim.scenario.load_factor import with_load
 from netsim.simulation.coupling.fixed_point import simulate as with_swarm
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, LinkState, Message, What

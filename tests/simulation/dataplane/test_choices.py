@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.call_graph import Course, asked_of
-from netsim.scenario.loader import loads
 from netsim.scenario.problems import ScenarioError
 from tests.helpers import run, scenario_from
 

@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.cli.progress import Compiling
 from netsim.core import process_pool as workers
 from netsim.core.cache_dir import kept, unkept
@@ -19,7 +20,6 @@ from netsim.core.jit import code_cache, compiled
 from netsim.core.jit import llvm as machine
 from netsim.network.linux.conntrack import table
 from netsim.network.linux.ipvs import cache, dispatch, wrr
-from netsim.scenario.loader import loads
 from netsim.simulation.dataplane.handlers import bulk, loop, udp
 from netsim.simulation.dataplane.handlers import cpu as cores
 from netsim.simulation.dataplane.handlers import lazy_units as units

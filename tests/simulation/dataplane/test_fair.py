@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.core.jit.interpreted import Plain
 from netsim.network.build import build_model
-from netsim.scenario import loads
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers import cpu as cores
 from netsim.simulation.dataplane.handlers import eevdf as fair

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario import Scenario
-from netsim.scenario.loader import loads
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.engine import DataPlane

@@ -6,10 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
 from netsim.network.linux.conntrack.layout import NAMESPACES, namespace_at
-from netsim.scenario import load
-from netsim.scenario.loader import loads
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.memory import Memory
 from netsim.simulation.dataplane.setup.connection_routes import Ways

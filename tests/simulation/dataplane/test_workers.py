@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.core.jit.interpreted import Plain
 from netsim.network.build import build_model
-from netsim.scenario import loads
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.handlers import cpu
 from netsim.simulation.dataplane.handlers import server as service

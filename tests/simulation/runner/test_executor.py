@@ -17,10 +17,10 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.core.errors import EngineError
 from netsim.core.process_pool import workers
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.loader import loads
 from netsim.simulation.runner import executor
 from tests.helpers import ROOT, S
 

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.results.result import Result
-from netsim.scenario.loader import loads
 from netsim.simulation.runner import run as runner
 from netsim.simulation.runner import stopping
 from tests.helpers import ROOT, S

@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from netsim.analysis.compare.diff import Comparison, compare_results
+from netsim.analysis.loading import load
 from netsim.analysis.run import Execution, ProgressCallbacks, run
 from netsim.core.errors import ResultError
 from netsim.results.io import load_result
 from netsim.results.result import Result
-from netsim.scenario.loader import load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.run import Progress

@@ -15,10 +15,10 @@ from netsim.analysis.advice.objectives import Kept, kept
 from netsim.analysis.advice.steady_state import Span, steady
 from netsim.analysis.advice.sustainability import Outcome
 from netsim.analysis.advice.trial_runner import FIRST, Bench, schedule
+from netsim.analysis.loading import load as load_scenario
 from netsim.analysis.plan.variants import Gone, losses, present_load, without
 from netsim.core.errors import EngineError
 from netsim.scenario.load_factor import with_load
-from netsim.scenario.loader import load as load_scenario
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario

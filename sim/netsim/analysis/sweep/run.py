@@ -7,13 +7,13 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
+from netsim.analysis.loading import load
 from netsim.analysis.sweep import cache as store
 from netsim.analysis.sweep.executors import Job, dask, local, run_all
 from netsim.analysis.sweep.spec import SweepSpec, read
 from netsim.analysis.sweep.table import Point, Sweep
 from netsim.analysis.sweep.worker import OK
 from netsim.scenario.key_paths import wrong_paths
-from netsim.scenario.loader import load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.runner.run import resolve_engine, stop_flag

@@ -209,7 +209,7 @@ def _count(reader: _Reader, words: dict[str, Any], design: str, axes: dict[str, 
 
 def _unknown_paths(reader: _Reader, scenario: Path, axes: dict[str, Axis]) -> list[Problem]:
     """Problems of the scenario itself, and of paths that it has not."""
-    from netsim.scenario.loader import load
+    from netsim.analysis.loading import load
 
     try:
         load(scenario)

@@ -22,6 +22,7 @@ from netsim.network.drivers.registry import (
     driver_of,
     drivers,
 )
+from netsim.network.drivers.scheduler_checks import check_schedulers
 from netsim.network.drivers.subinterface import interface
 from netsim.scenario.engine_versions import fact
 from netsim.scenario.problems import PathTuple, suggest
@@ -78,6 +79,7 @@ class DriverFacts:
             self._attachment(path, network_name)
         check_members(self)
         check_publishing(self)
+        check_schedulers(self.finder)
 
     def _least(self, word: str) -> Any:
         """The least that the engines of the nodes allow."""

@@ -1,14 +1,12 @@
 """Services and containers, in the words of compose."""
 
 import re
-from pkgutil import resolve_name
 from typing import Annotated, Any, ClassVar
 
 from pydantic import Field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
-from netsim.scenario.problems import suggest
 from netsim.scenario.schema.attachments import Networks
 from netsim.scenario.schema.networks import Port
 from netsim.scenario.schema.software import Software
@@ -29,6 +27,7 @@ from netsim.scenario.schema.types import (
     Value,
     choice,
     fail,
+    parse_text,
     whole,
 )
 from netsim.scenario.schema.work import Call, Route, RouteName, Spread, Work
@@ -222,33 +221,13 @@ SCHEDULERS = (
 )
 
 
-def _scheduler(value: Any) -> str:
-    """One that the kernel has, or one of an installed package."""
-    if isinstance(value, str) and value in SCHEDULERS:
-        return value
-    registry = resolve_name("netsim.network.linux.ipvs.registry")  # a later room
-    try:
-        known = tuple(registry.names())
-    except registry.SchedulerError as error:
-        raise UnitError(
-            "BAD_SCHEDULER", "schedulers that can be loaded", found=str(error)
-        ) from None
-    if not isinstance(value, str) or value not in known:
-        raise UnitError(
-            "BAD_VALUE",
-            "the name of a scheduler",
-            help=suggest(value, known, "schedulers") or f"schedulers: {', '.join(known)}",
-        )
-    return value
-
-
 class Ipvs(Strict):
     """How IPVS balances a service. Docker has no such setting: rr, each task of weight 1."""
 
     scheduler: Annotated[
         str,
         Value(
-            _scheduler, {"anyOf": [{"enum": list(SCHEDULERS)}, {"type": "string", "minLength": 1}]}
+            parse_text, {"anyOf": [{"enum": list(SCHEDULERS)}, {"type": "string", "minLength": 1}]}
         ),
     ] = Field(
         default="rr",

@@ -97,7 +97,7 @@ def _label_name(value: Any) -> str:
     return value
 
 
-def _word(value: Any) -> str:
+def parse_text(value: Any) -> str:
     if not isinstance(value, str):
         raise UnitError("WRONG_TYPE", "a text")
     if not value.strip() or len(value) > 1000:
@@ -116,13 +116,13 @@ def _expect(value: Any) -> str:
                 found=f"a mapping of {key}",
             )
         return f"baseline: {value['baseline']}"
-    return _word(value)
+    return parse_text(value)
 
 
 def _label(value: Any) -> str:
     if isinstance(value, (bool, int)) and not isinstance(value, float):
         return show(value)
-    return _word(value)
+    return parse_text(value)
 
 
 def _option(value: Any) -> str | int | bool:
@@ -294,7 +294,7 @@ Cpus = Annotated[
 ]
 Restart = Annotated[str, Value(_restart, {"type": "string", "pattern": f"^({RESTART.pattern})$"})]
 Flag = Annotated[bool, Value(_flag, {"type": "boolean"})]
-Text = Annotated[str, Value(_word, {"type": "string", "minLength": 1})]
+Text = Annotated[str, Value(parse_text, {"type": "string", "minLength": 1})]
 ExpectText = Annotated[
     str,
     Value(

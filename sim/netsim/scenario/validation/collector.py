@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from pkgutil import resolve_name
-from typing import TYPE_CHECKING, Protocol
+from collections.abc import Callable, Iterable
+from typing import Protocol
 
 from netsim.scenario.problems import PathTuple, Problem, describe_mismatch, show, show_path, suggest
+from netsim.scenario.schema.root import Scenario
 from netsim.scenario.yaml_tree import Node
-
-if TYPE_CHECKING:
-    from netsim.scenario.schema.root import Scenario
-
-NETWORK_FACTS = "netsim.network.drivers.validation:DriverFacts"
 
 
 class NetworkFacts(Protocol):
@@ -28,6 +23,10 @@ class NetworkFacts(Protocol):
         """Return whether external clients reach endpoints on it without a published port."""
 
 
+#: Creates the driver checks for a collector. The `network` package provides the implementation.
+DriverChecks = Callable[["ProblemCollector"], NetworkFacts]
+
+
 class ProblemCollector:
     """Collects the problems of a scenario and looks up their positions in the file.
 
@@ -38,11 +37,11 @@ class ProblemCollector:
         facts: What the network drivers know about the scenario's networks.
     """
 
-    def __init__(self, scenario: Scenario, tree: Node) -> None:
+    def __init__(self, scenario: Scenario, tree: Node, driver_checks: DriverChecks) -> None:
         self.scenario = scenario
         self.tree = tree
         self.problems: list[Problem] = []
-        self.facts: NetworkFacts = resolve_name(NETWORK_FACTS)(self)
+        self.facts = driver_checks(self)
 
     def report(
         self,

@@ -11,7 +11,7 @@ from netsim.scenario.queues import check_queues
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import Container, Service
 from netsim.scenario.validation.calls import check_calls
-from netsim.scenario.validation.collector import ProblemCollector
+from netsim.scenario.validation.collector import DriverChecks, ProblemCollector
 from netsim.scenario.validation.engine_versions import check_releases
 from netsim.scenario.validation.events import check_events
 from netsim.scenario.validation.ingress import check_entry
@@ -24,9 +24,9 @@ BUILT_IN_NETWORKS = ("bridge", "host", "none")
 RESERVED_NETWORKS = (*BUILT_IN_NETWORKS, "ingress", "docker_gwbridge")
 
 
-def check(scenario: Scenario, tree: Node) -> list[Problem]:
+def check(scenario: Scenario, tree: Node, driver_checks: DriverChecks) -> list[Problem]:
     """All problems of a scenario whose single values are valid."""
-    collector = ProblemCollector(scenario, tree)
+    collector = ProblemCollector(scenario, tree, driver_checks)
     _budget(collector)
     check_nodes(collector)
     check_releases(collector)

@@ -42,10 +42,11 @@ def warm_up(
 def _lose_a_node() -> None:
     """The control plane's loops are small, and their arguments are its own tables: they are compiled by using them."""
     from netsim.network.build import build_model
-    from netsim.scenario.loader import loads
+    from netsim.network.drivers.validation import DriverFacts
+    from netsim.scenario.loader import parse_scenario
     from netsim.simulation.controlplane.simulate import simulate
 
-    scenario = loads(LOSS)
+    scenario = parse_scenario(LOSS, driver_checks=DriverFacts)
     simulate(scenario, build_model(scenario), 1, 0)
 
 

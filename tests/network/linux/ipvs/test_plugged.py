@@ -60,7 +60,7 @@ load: {users: {from: outside, to: "web:80", rate: {constant: 150/s}}}
 #: Packages are found as a process starts: one for all of them.
 RUN = """
 import json, sys, netsim
-from netsim.scenario.loader import loads
+from netsim.analysis.loading import loads
 text, asked = json.load(sys.stdin)
 print(json.dumps([netsim.run(loads(text.replace("NAME", name)), engine=engine).to_dict() for name, engine in asked]))
 """

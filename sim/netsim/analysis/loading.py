@@ -1,0 +1,98 @@
+"""Loading of scenarios and stack files.
+
+The `scenario` package cannot import the stack importer or the network drivers. This module joins
+the three into the loader that everything else uses.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping
+
+from netsim.network.drivers.validation import DriverFacts
+from netsim.scenario.loader import IncludedStack, parse_scenario
+from netsim.scenario.overrides import Overrides
+from netsim.scenario.problems import Problem
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.validation.file_kind import refuse_another_kind
+from netsim.scenario.yaml_tree import Node, read_text
+
+_SERVICES_KEY = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
+_VERSION_KEY = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
+
+
+def load(
+    path: str | os.PathLike[str], overrides: Mapping[str, object] | Overrides | None = None
+) -> Scenario:
+    """Read and validate a scenario file or a Docker stack file.
+
+    A file with `services` but without `netsim: 1` is read as a stack file. Its nodes, load and
+    CPU times are then assumed.
+
+    Args:
+        path: The file to read.
+        overrides: New values by key path, as with `--set`. A value is a number, a boolean, a list,
+            a mapping or a string of YAML such as `"200/s"`; None removes the key. Pass `Overrides`
+            to also add new entries or to multiply the load.
+
+    Returns:
+        The validated scenario, with defaults and software presets applied.
+
+    Raises:
+        ScenarioError: The file cannot be read or is invalid. The exception lists every problem.
+
+    Example:
+        >>> import netsim
+        >>> scenario = netsim.load("scenarios/quickstart.yaml", {"services.web.replicas": 8})
+        >>> scenario.services["web"].replicas
+        8
+    """
+    file = name = os.fspath(path)
+    text = read_text(file)
+    if not _VERSION_KEY.search(text):
+        if _SERVICES_KEY.search(text):
+            # Imported here because plain scenarios should not pay for importing it.
+            from netsim.importers.stack.importer import guessed
+
+            text, name = guessed(file), f"scenario generated from {file}"
+        else:
+            refuse_another_kind(text, file)
+    return loads(text, name, overrides, source=file)
+
+
+def loads(
+    text: str,
+    file: str = "<text>",
+    overrides: Mapping[str, object] | Overrides | None = None,
+    *,
+    source: str | None = None,
+) -> Scenario:
+    """Read and validate a scenario from a string.
+
+    Args:
+        text: The scenario in YAML.
+        file: The file name to show in problems.
+        overrides: New values by key path; see `load`.
+        source: The path that the text was read from, if any. Stack files are relative to it.
+
+    Returns:
+        The validated scenario.
+
+    Raises:
+        ScenarioError: The scenario is invalid.
+    """
+    return parse_scenario(
+        text, file, overrides, source=source, driver_checks=DriverFacts, include=_include_stack
+    )
+
+
+def _include_stack(
+    tree: Node, text: str, source: str, problems: list[Problem]
+) -> IncludedStack | None:
+    """Merge stack files into the tree. Return None if there are neither these nor assumptions."""
+    if tree.child("stack") is None and "# guess " not in text:
+        return None
+    from netsim.importers.stack.include import join
+
+    return join(tree, text, source, problems)

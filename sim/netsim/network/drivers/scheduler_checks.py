@@ -1,0 +1,32 @@
+"""Checks that the IPVS schedulers which a scenario names are built in or installed."""
+
+from __future__ import annotations
+
+from netsim.network.linux.ipvs.registry import SchedulerError, names
+from netsim.scenario.problems import PathTuple, suggest
+from netsim.scenario.schema.services import SCHEDULERS
+from netsim.scenario.validation.collector import ProblemCollector
+
+
+def check_schedulers(collector: ProblemCollector) -> None:
+    """Report unknown schedulers in services and in updates of services."""
+    scenario = collector.scenario
+    used: dict[PathTuple, object] = {
+        ("services", name): service.ipvs.scheduler for name, service in scenario.services.items()
+    }
+    for index, operation in enumerate(scenario.operations):
+        for name, update in (operation.update or {}).items():
+            if isinstance(ipvs := update.get("ipvs"), dict):
+                used["operations", index, "update", name] = ipvs.get("scheduler", "rr")
+    for service_path, scheduler in used.items():
+        if scheduler in SCHEDULERS:  # Skips the slow search for plug-ins.
+            continue
+        path = (*service_path, "ipvs", "scheduler")
+        try:
+            known = list(names())
+        except SchedulerError as error:
+            collector.report(path, "BAD_SCHEDULER", f"cannot load a scheduler plug-in: {error}")
+            continue
+        if scheduler not in known:
+            help = suggest(scheduler, known) or f"valid schedulers: {', '.join(known)}"
+            collector.report(path, "BAD_VALUE", f'unknown IPVS scheduler "{scheduler}"', help)
