@@ -20,7 +20,7 @@ from rich.table import Table
 
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
-from netsim.network.limits import audit
+from netsim.network.limits import check_limits
 from netsim.simulation.runner.cost_model import forecast
 from netsim.simulation.runner.precompile import warm_up
 from netsim.simulation.runner.workload_size import demand
@@ -53,7 +53,9 @@ faults: [{f"{{at: 5s, crash: {crash}}}" if crash else ""}]
 def cases() -> Iterator[tuple[str, Path | str, int | None]]:
     """A name, the file or its text, and replications if they are not the scenario's."""
     for file in sorted(SCENARIOS.glob("*.yaml")):
-        if not any(limit.refused for limit in audit(build_model(load(file), audit=True))):
+        if not any(
+            limit.blocks_simulation for limit in check_limits(build_model(load(file), audit=True))
+        ):
             yield file.stem, file, None
     for name, (kind, nodes, crash, replications, _) in swarms.CASES.items():
         if kind != "command":

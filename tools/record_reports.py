@@ -18,7 +18,7 @@ from netsim.analysis.loading import load
 from netsim.analysis.run import Execution, run
 from netsim.core.process_pool import usable_cores
 from netsim.network.build import build_model
-from netsim.network.limits import audit
+from netsim.network.limits import check_limits
 from netsim.report.html.pages import write_report
 from netsim.results.io import RESOURCES_FILE, RESULT_FILE, TIMESERIES_FILE, save, write_atomic
 from netsim.results.result import Result
@@ -58,7 +58,9 @@ def record(scenarios: Path, reports: Path, names: Sequence[str] = ()) -> list[st
         if names and file.stem not in names:
             continue
         scenario = load(file)
-        if any(limit.refused for limit in audit(build_model(scenario, audit=True))):
+        if any(
+            limit.blocks_simulation for limit in check_limits(build_model(scenario, audit=True))
+        ):
             continue  # what it shows is that it cannot work
         result = run(scenario, execution=Execution(jobs=usable_cores()))
         folder = reports / file.stem

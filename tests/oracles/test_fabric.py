@@ -11,7 +11,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.limits import audit
+from netsim.network.limits import check_limits
 from netsim.network.path.stage import lane
 from netsim.network.path.trace import trace
 from netsim.simulation.controlplane.underlay import HOSTS_PS, Underlay
@@ -148,15 +148,17 @@ def test_limits_of_racks_and_sites() -> None:
     model = build_model(
         loads(text(", leaf_spine: {spines: 2, uplink: 10Gbit}, wan: {latency: 3ms, rate: 1Gbit}"))
     )
-    found = {(limit.id, limit.where): limit for limit in audit(model)}
+    found = {(limit.id, limit.where): limit for limit in check_limits(model)}
     over = found["oversubscription", "rack a"]
     assert (over.used, over.most, over.status) == (40.0, 20.0, "risk")
     assert "2 to 1" in over.detail
     quorum = found["single-point.site-quorum", "site x"]
     assert (quorum.used, quorum.most, quorum.status) == (4, 3, "risk")
-    assert not any(limit.id == "single-point.switch" for limit in audit(model))
+    assert not any(limit.id == "single-point.switch" for limit in check_limits(model))
     one = build_model(loads(text(", leaf_spine: {spines: 1, uplink: 40Gbit}")))
-    assert any(limit.id == "single-point.switch" and limit.where == "spine" for limit in audit(one))
+    assert any(
+        limit.id == "single-point.switch" and limit.where == "spine" for limit in check_limits(one)
+    )
 
 
 ZONES = """netsim: 1

@@ -10,7 +10,7 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.analysis.sweep.spec import read
 from netsim.network.build import build_model
-from netsim.network.limits.open_files import open_files
+from netsim.network.limits.open_files import check_open_files
 from netsim.results import scenario_summary as setups
 from netsim.results.docker_releases import mended_later, upgrade_lines
 
@@ -130,9 +130,9 @@ def test_a_release_without_quotes_keeps_its_last_zero(value: object, tmp_path: P
 def test_open_files_are_a_risk_since_the_units_name_no_limit() -> None:
     """One task holds the 3,000 connections of its clients."""
     for engine, expected in (("20.10", []), ("29.7", [("a task of traefik", 1024, "risk")])):
-        found = open_files(build_model(loads(SWARM, "s", {"swarm.engine": engine})))
-        assert [(limit.where, limit.most, limit.status) for limit in found] == expected
+        found = check_open_files(build_model(loads(SWARM, "s", {"swarm.engine": engine})))
+        assert [(limit.where, limit.max, limit.status) for limit in found] == expected
     image = {"swarm.engine": "29.7", "services.traefik.image": "docker.io/library/traefik:v3"}
     assert not list(
-        open_files(build_model(loads(SWARM, "s", image)))
+        check_open_files(build_model(loads(SWARM, "s", image)))
     )  # a program in Go raises its limit itself

@@ -10,7 +10,7 @@ import pytest
 
 import netsim
 from netsim.network.build import build_model
-from netsim.network.limits import audit
+from netsim.network.limits import check_limits
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import simulate
 from tests.helpers import ROOT, S
@@ -33,7 +33,7 @@ def test_is_short_and_says_what_it_shows(path: Path) -> None:
 @pytest.mark.parametrize("name", list(REFUSED))
 def test_is_refused_for_its_limit_and_works_with_the_remedy(name: str) -> None:
     path = ROOT / "scenarios" / f"{name}.yaml"
-    found = audit(build_model(netsim.load(path), audit=True))
+    found = check_limits(build_model(netsim.load(path), audit=True))
     assert {limit.id for limit in found if limit.status == "exceeded"} == {REFUSED[name]}
     with pytest.raises(netsim.ModelError):
         build_model(netsim.load(path))
@@ -44,7 +44,7 @@ def test_is_refused_for_its_limit_and_works_with_the_remedy(name: str) -> None:
         if "=" in word
     )
     remedy = {key: value.rstrip(".") for key, value in remedy.items()}
-    again = audit(build_model(netsim.load(path, remedy), audit=True))
+    again = check_limits(build_model(netsim.load(path, remedy), audit=True))
     assert not [limit for limit in again if limit.status == "exceeded"]
     build_model(netsim.load(path, remedy))
 

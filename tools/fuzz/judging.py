@@ -102,10 +102,10 @@ def _set_up(text: str, folder: Path) -> tuple[Scenario, Model]:
     """Read, checked, and whatever limits it exceeds."""
     from netsim.analysis.loading import loads
     from netsim.network.build import build_model
-    from netsim.network.limits import audit
+    from netsim.network.limits import check_limits
 
     parsed = loads(text, source=str(folder / "fuzzed.yaml"))
-    if any(limit.status == "exceeded" for limit in audit(build_model(parsed, audit=True))):
+    if any(limit.status == "exceeded" for limit in check_limits(build_model(parsed, audit=True))):
         parsed.tolerate()
     return parsed, build_model(parsed)
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from netsim.analysis.loading import load
 from netsim.importers.stack.notes import WILL_NOT_DEPLOY
 from netsim.network.build import build_model
-from netsim.network.limits.base import audit, to_dict
+from netsim.network.limits.base import check_limits
 from netsim.network.model.entities import Model
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
@@ -93,7 +93,7 @@ def check(
             check_threshold_resources(parsed, list_resource_names(model))
     except ScenarioError as error:
         return Checked(error.problems)
-    limits = [to_dict(limit, model) for limit in audit(model)]
+    limits = [limit.model_dump(mode="json") for limit in check_limits(model)]
     return Checked([], _counts(parsed, model), limits, [note.to_dict() for note in parsed.notes])
 
 

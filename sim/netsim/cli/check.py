@@ -76,7 +76,9 @@ def limits_text(limits: Sequence[Mapping[str, Any]]) -> str:
         most = "-" if limit["max"] is None else f"{limit['max']:,}"
         line = str(limit["line"] or "-")
         numbers = (f"{limit['used']:,}", most)
-        rows.append((limit["id"], limit["where"], *numbers, limit["status"], line, limit["detail"]))
+        rows.append(
+            (limit["id"], limit["where"], *numbers, limit["status"], line, limit["detail"]["code"])
+        )
     return table(rows, right=(2, 3, 5))
 
 
@@ -89,8 +91,8 @@ def tell_exceeded(file: str, limits: Sequence[Mapping[str, Any]]) -> Code:
         say(
             f"{place}: LIMIT {limit['path']}: {limit['id']} of {limit['where']}: {numbers} ({limit['detail']})"
         )
-        if limit["help"]:
-            say(f"  help: {limit['help']}")
+        if limit["fix"]:
+            say(f"  help: {limit['fix']}")
     if not exceeded:
         return Code.DONE
     count = len(exceeded)

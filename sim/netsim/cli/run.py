@@ -217,7 +217,7 @@ def model_that_can_work(file: str, scenario: Scenario, ignore: bool) -> Model:
     """Exits with the limits that are exceeded. If they are to be ignored, the scenario is told so instead."""
     from netsim.cli.check import tell_exceeded
     from netsim.network.build import ModelError, build_model
-    from netsim.network.limits import audit, to_dict
+    from netsim.network.limits import check_limits
 
     try:
         model, whole = build_model(scenario), True
@@ -228,7 +228,10 @@ def model_that_can_work(file: str, scenario: Scenario, ignore: bool) -> Model:
         if model.starved:
             names = ", ".join(model.starved[:3]) + (" ..." if len(model.starved) > 3 else "")
             say(f"netsim: {len(model.starved)} tasks get no address and do not run: {names}")
-    elif tell_exceeded(file, [to_dict(limit, model) for limit in audit(model) if limit.refused]):
+    elif tell_exceeded(
+        file,
+        [limit.model_dump(mode="json") for limit in check_limits(model) if limit.blocks_simulation],
+    ):
         say("netsim run --ignore-limits goes on as far as it can")
         raise typer.Exit(Code.LIMIT)
     return model if whole else build_model(scenario)

@@ -106,7 +106,7 @@ def duration(seconds: float) -> str:
 
 def limit_text(limit: Mapping[str, Any]) -> str:
     """How much of a limit is used, and what counts: ``200 of 254: 1 gateway, 199 tasks``, or where there is no maximum ``60 cores are wanted``."""
-    used, most, detail = limit["used"], limit["max"], limit.get("detail") or ""
+    used, most, detail = limit["used"], limit["max"], limit["detail"]["code"]
     if most is None or used is None:
         counted = used and not limit["id"].startswith("single-point")  # whose words say how many
         return f"{used:,.6g} {detail}" if counted else detail

@@ -107,11 +107,10 @@ def _grounds(
 def _limits(model: Model) -> list[dict[str, object]]:
     """What `netsim check` finds, the worst first."""
     from netsim.network.limits import (
-        audit,
-        to_dict,
+        check_limits,
     )  # a later room, which is not needed to read results
 
-    return [to_dict(limit, model) for limit in audit(model)]
+    return [limit.model_dump(mode="json") for limit in check_limits(model)]
 
 
 def _manifest(

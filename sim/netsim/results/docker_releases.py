@@ -8,8 +8,8 @@ from ipaddress import IPv4Network
 from typing import Any
 
 from netsim.core.units import UnitError
-from netsim.network.limits.base import NEAR
-from netsim.network.limits.open_files import held, most
+from netsim.network.limits.base import NEAR_LIMIT_FRACTION
+from netsim.network.limits.open_files import open_connections_per_task, open_file_limit
 from netsim.network.model.entities import Model
 from netsim.scenario.engine_versions import facts, parse_release, recorded, releases
 from netsim.scenario.schema.root import Scenario
@@ -89,7 +89,8 @@ MATTERS: dict[str, Callable[[Scenario, Model], bool]] = {
     "nodes that join": _overlaid,
     "tools that ask dockerd": _asks_dockerd,
     "connections": lambda _, model: any(
-        used > NEAR * most(model, party, recorded()) for party, used in held(model).items()
+        used > NEAR_LIMIT_FRACTION * open_file_limit(model, party, recorded())
+        for party, used in open_connections_per_task(model).items()
     ),
     "names without an answer": lambda scenario, _: any(
         net.internal for net in scenario.networks.values()

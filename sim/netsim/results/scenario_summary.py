@@ -173,10 +173,10 @@ def _control_traffic(scenario: Scenario, model: Model, engine: str) -> Iterator[
 
 def _gossip(model: Model) -> Iterator[str]:
     """What gossip takes of the links."""
+    from netsim.network.model.gossip_load import steady_gossip_bps
     from netsim.network.model.swarm_constants import swarm_table
-    from netsim.simulation.controlplane.gossip.traffic import steady_bps
 
-    steady = steady_bps(model, swarm_table())
+    steady = steady_gossip_bps(model, swarm_table())
     if not steady.any():
         return
     least, most = (rate_text(float(rate)) for rate in (steady.min(), steady.max()))

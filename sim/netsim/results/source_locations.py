@@ -11,7 +11,6 @@ from typing import Any, Literal, NamedTuple
 from urllib.parse import quote
 
 from netsim.core.old_formatting import found_text, quantity
-from netsim.network.model.station_labels import station_text
 from netsim.results.result import Result
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
@@ -84,7 +83,7 @@ def findings(result: Result) -> list[Finding]:
     busiest = result.data["bottleneck"]
     if busiest["station"] is not None:
         use = quantity(busiest["utilisation"]["value"], "share")
-        text = f"The busiest place: {station_text(result, busiest['station'])}, {use} of the time."
+        text = f"The busiest place: {busiest['station']}, {use} of the time."
         remarks.append(
             Finding("bottleneck", "note", text, busiest.get("line", 0), busiest.get("column", 0))
         )

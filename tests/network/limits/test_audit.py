@@ -9,7 +9,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.limits import Limit, audit, rule
+from netsim.network.limits import Limit, check_limits, limit_rule
 from netsim.network.limits.base import RULES, to_dict
 from netsim.network.model.entities import Model
 from netsim.network.model.problems import ModelError
@@ -20,8 +20,10 @@ def model(text: str) -> Model:
 
 
 def find(found: Model, id: str, where: str) -> Limit:
-    limits = [limit for limit in audit(found) if limit.id == id and limit.where.startswith(where)]
-    assert len(limits) == 1, [(limit.id, limit.where) for limit in audit(found)]
+    limits = [
+        limit for limit in check_limits(found) if limit.id == id and limit.where.startswith(where)
+    ]
+    assert len(limits) == 1, [(limit.id, limit.where) for limit in check_limits(found)]
     return limits[0]
 
 
@@ -124,7 +126,7 @@ networks: {{shop: {{subnet: 10.9.0.0/28}}}}
 services: {{web: {{replicas: 8, networks: [shop]}}}}
 faults: [{{at: 1s, {fault}}}]
 """
-    found = [limit for limit in audit(model(text)) if limit.id == "addresses.lost"]
+    found = [limit for limit in check_limits(model(text)) if limit.id == "addresses.lost"]
     assert [(limit.used, limit.most, limit.status) for limit in found] == (
         [(16, 14, status)] if status else []
     )
@@ -249,7 +251,7 @@ def test_what_a_sender_does_not_learn_of(
 def test_what_is_cut_into_fragments(network: str, nic: int, used: int | None) -> None:
     """The full packets that are larger than the sender's card, and an MTU with which none is."""
     text = f"nodes: {{m: {{role: manager, count: 3, nic: {{mtu: {nic}}}}}}}\nnetworks: {{shop: {{{network}}}}}\nservices: {{web: {{mode: global, networks: [shop]}}}}\n"
-    found = [limit for limit in audit(model(text)) if limit.id == "fragments"]
+    found = [limit for limit in check_limits(model(text)) if limit.id == "fragments"]
     assert [(limit.used, limit.most, limit.status) for limit in found] == (
         [] if used is None else [(used, nic, "risk")]
     )
@@ -258,7 +260,7 @@ def test_what_is_cut_into_fragments(network: str, nic: int, used: int | None) ->
         again = build_model(
             loads("netsim: 1\n" + text, overrides={"networks.shop.mtu": mtu}), audit=True
         )
-        assert not [limit for limit in audit(again) if limit.id == "fragments"]
+        assert not [limit for limit in check_limits(again) if limit.id == "fragments"]
 
 
 def test_published_ports() -> None:
@@ -292,14 +294,17 @@ def test_passthru_takes_one() -> None:
 @pytest.mark.parametrize(("managers", "risk"), [(1, True), (2, True), (3, False), (5, False)])
 def test_quorum(managers: int, risk: bool) -> None:
     found = [
-        limit.id for limit in audit(model(f"nodes: {{m: {{role: manager, count: {managers}}}}}\n"))
+        limit.id
+        for limit in check_limits(model(f"nodes: {{m: {{role: manager, count: {managers}}}}}\n"))
     ]
     assert ("single-point.managers" in found) == risk
 
 
 def test_single_points() -> None:
     text = SHOP % 1 + "outside: {load_balancer: {nodes: [m-1]}}\n"
-    found = {(limit.id, limit.where) for limit in audit(model(text)) if limit.status == "risk"}
+    found = {
+        (limit.id, limit.where) for limit in check_limits(model(text)) if limit.status == "risk"
+    }
     assert found == {
         ("single-point.service", "rr"),
         ("single-point.entry", "m-1"),
@@ -309,7 +314,7 @@ def test_single_points() -> None:
 
 def test_the_worst_come_first() -> None:
     order = ["exceeded", "risk", "near", "ok"]
-    found = [order.index(limit.status) for limit in audit(model(SHOP % 1))]
+    found = [order.index(limit.status) for limit in check_limits(model(SHOP % 1))]
     assert found == sorted(found)
 
 
@@ -317,9 +322,9 @@ def test_a_new_limit_is_one_function() -> None:
     def mine(found: Model):  # type: ignore[no-untyped-def]
         yield Limit("mine", "here", 3, 2, ("nodes",))
 
-    rule(mine)
+    limit_rule(mine)
     try:
-        assert audit(model("nodes: {m: {role: manager}}\n"))[0].id == "mine"
+        assert check_limits(model("nodes: {m: {role: manager}}\n"))[0].id == "mine"
     finally:
         RULES.remove(mine)
 
@@ -334,7 +339,7 @@ def counting(tasks: int) -> float:
     gc.disable()  # what tests before this one left behind is not counted
     began = time.process_time()
     found = model(f"{nodes}networks:\n{networks}services:\n{services}")
-    limits = audit(found)
+    limits = check_limits(found)
     spent = time.process_time() - began
     gc.enable()
     assert len(found.tasks) == tasks

@@ -7,7 +7,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.limits import Limit, audit
+from netsim.network.limits import Limit, check_limits
 from tests.helpers import ROOT
 
 HEAD = "netsim: 1\nduration: 5s\nwarmup: 1s\n"
@@ -16,7 +16,7 @@ HEAD = "netsim: 1\nduration: 5s\nwarmup: 1s\n"
 def limits(text: str) -> dict[str, Limit]:
     return {
         f"{limit.id} {limit.where}": limit
-        for limit in audit(build_model(loads(HEAD + text), audit=True))
+        for limit in check_limits(build_model(loads(HEAD + text), audit=True))
     }
 
 
@@ -25,7 +25,9 @@ def test_the_need_of_a_card_is_what_a_run_sends() -> None:
     path = ROOT / "scenarios" / "cloud-burst.yaml"
     scenario = netsim.load(path, {"duration": "20s", "runs": "1"})
     counted = next(
-        limit for limit in audit(build_model(scenario, audit=True)) if limit.id == "card.baseline"
+        limit
+        for limit in check_limits(build_model(scenario, audit=True))
+        if limit.id == "card.baseline"
     )
     result = netsim.run(scenario)
     sent = max(row["sustained"]["value"] for row in result.data["credit"]) * 256

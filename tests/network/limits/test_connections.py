@@ -7,7 +7,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.limits import Limit, audit
+from netsim.network.limits import Limit, check_limits
 
 TEXT = """netsim: 1
 nodes: {{m: {{role: manager, count: 3}}}}
@@ -21,7 +21,9 @@ services:
 
 def found(web: int, pool: str, db: str) -> list[Limit]:
     written = loads(TEXT.format(web=web, pool=f", connection: {pool}" if pool else "", db=db))
-    return [one for one in audit(build_model(written, audit=True)) if one.id == "connections"]
+    return [
+        one for one in check_limits(build_model(written, audit=True)) if one.id == "connections"
+    ]
 
 
 @pytest.mark.parametrize(

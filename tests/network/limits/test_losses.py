@@ -6,11 +6,11 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.limits import Limit, audit
+from netsim.network.limits import Limit, check_limits
 
 
 def limits(text: str, id: str) -> list[Limit]:
-    found = audit(
+    found = check_limits(
         build_model(loads("netsim: 1\nnetworks: {app: {subnet: 10.9.0.0/27}}\n" + text), audit=True)
     )
     return [limit for limit in found if limit.id == id]

@@ -6,7 +6,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.limits import audit
+from netsim.network.limits import check_limits
 
 TEXT = """netsim: 1
 nodes: {m: {role: manager, count: %d, cores: 2}, w: {count: 2, cores: 4}}
@@ -22,7 +22,7 @@ def limits(text: str) -> dict[tuple[str, str], tuple[float, float | None, str, i
     model = build_model(loads(text), audit=True)
     return {
         (x.id, x.where): (x.used, x.most, x.status, model.scenario.line_of(x.path)[0])
-        for x in audit(model)
+        for x in check_limits(model)
     }
 
 

@@ -7,8 +7,8 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.limits import Limit, audit
-from netsim.network.limits.connections import openings
+from netsim.network.limits import Limit, check_limits
+from netsim.network.limits.connections import connection_demands
 
 TEXT = """netsim: 1
 nodes:
@@ -32,12 +32,12 @@ load:
 
 
 def found(text: str, id: str) -> dict[str, Limit]:
-    limits = audit(build_model(loads(text), audit=True))
+    limits = check_limits(build_model(loads(text), audit=True))
     return {limit.where: limit for limit in limits if limit.id == id}
 
 
 def test_new_connections_follow_the_calls() -> None:
-    rates = {(o.source, o.to): o.per_s for o in openings(build_model(loads(TEXT % "")))}
+    rates = {(o.source, o.to): o.per_s for o in connection_demands(build_model(loads(TEXT % "")))}
     users, kept, slow = 400, 60 / 30, 1 / 60
     assert rates["outside", "web:8080"] == 0  # the last one of the same pair: from a pool, for ever
     assert rates["web", "api"] == pytest.approx(2 * (users + kept + slow))
@@ -84,11 +84,11 @@ def test_connections_that_rest_too_long() -> None:
     }  # db's port goes round IPVS, and api is not asked from a pool
     every = [
         limit
-        for limit in audit(build_model(loads(TEXT % ""), audit=True))
+        for limit in check_limits(build_model(loads(TEXT % ""), audit=True))
         if limit.id == "ipvs-idle"
     ]
     assert sorted((limit.used, limit.status) for limit in every) == [(30, "ok"), (960, "risk")]
-    closed = audit(build_model(loads(TEXT % ", idle: 10m"), audit=True))
+    closed = check_limits(build_model(loads(TEXT % ", idle: 10m"), audit=True))
     assert max(limit.used for limit in closed if limit.id == "ipvs-idle") == 600
 
 

@@ -7,7 +7,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.limits import audit
+from netsim.network.limits import check_limits
 from netsim.network.model.problems import ModelError
 
 TEXT = """netsim: 1
@@ -46,7 +46,7 @@ def test_the_network_that_the_help_names_fits(mtu: int) -> None:
     scenario = loads(TEXT.format(mtu=mtu, network=words, door=f", {words}" if words else ""))
     limits = {
         limit.where.partition(" ")[0]: limit
-        for limit in audit(build_model(scenario, audit=True))
+        for limit in check_limits(build_model(scenario, audit=True))
         if limit.id == "mtu"
     }
     assert limits["shop"].used == min(mtu, 1500)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from netsim.network.build import build_model
-from netsim.network.limits import audit
+from netsim.network.limits import check_limits
 from netsim.network.linux.host_profile import load_profile
 from netsim.network.linux.sysctl import numbers
 from netsim.network.path.routes import reach, request_path
@@ -111,7 +111,7 @@ services: {{web: {{networks: [safe, open], mode: global}}}}
 """
     limits = [
         one
-        for one in audit(build_model(scenario_from(text, tmp_path)))
+        for one in check_limits(build_model(scenario_from(text, tmp_path)))
         if one.id == "encrypted-gso"
     ]
     assert [one.where for one in limits] == (["safe from n-1"] if told else [])

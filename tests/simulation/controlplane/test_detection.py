@@ -8,10 +8,10 @@ from unittest.mock import patch
 import numpy as np
 import pytest
 
+from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.simulation.controlplane.gossip.broadcasts import retransmits
 from netsim.simulation.controlplane.gossip.suspicion import suspicion_left, suspicion_ps
-from netsim.simulation.controlplane.gossip.traffic import push_pull_ps
 from tests.simulation.controlplane.swarms import records, samples, swarm, text, view, worlds
 
 S = 10**12
@@ -232,4 +232,4 @@ def test_a_late_answer_counts_for_those_who_wait() -> None:
     ("members", "interval"), [(5, 30), (32, 30), (33, 60), (64, 60), (65, 90), (128, 90)]
 )
 def test_full_exchanges_are_rarer_in_large_swarms(members: int, interval: int) -> None:
-    assert push_pull_ps(30 * S, members) == interval * S
+    assert push_pull_interval_ps(30 * S, members) == interval * S

@@ -11,7 +11,7 @@ import yaml
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.limits import audit
+from netsim.network.limits import check_limits
 from tests.simulation.controlplane.swarms import records
 
 REPORTS: dict[str, dict[str, Any]] = yaml.safe_load(
@@ -61,9 +61,9 @@ def shared(services: int) -> str:
 @pytest.mark.parametrize(("services", "status"), [(112, "near"), (124, "near"), (125, "exceeded")])
 def test_services_that_fit_on_a_network_are_counted(services: int, status: str) -> None:
     """Two addresses for each, one for each node's balancer and one for the gateway (moby#37338)."""
-    found = audit(build_model(loads(shared(services)), audit=True))
+    found = check_limits(build_model(loads(shared(services)), audit=True))
     (limit,) = [one for one in found if one.id == "addresses" and one.where == "shared"]
-    assert (limit.used, limit.most, limit.status) == (2 * services + 2 + 3 + 1, 254, status)
+    assert (limit.used, limit.max, limit.status) == (2 * services + 2 + 3 + 1, 254, status)
 
 
 OVERLOADED = """
@@ -80,7 +80,7 @@ services: {batch: {replicas: 30, networks: [app], work: {background_threads: 4},
 def test_full_processors_are_a_risk_for_heartbeats(limits: str, risk: bool) -> None:
     """Reports blame them for containers that all start again (moby#43508, #48145). A real dockerd sent its heartbeats beside 120 threads on two cores, so
     that is told and not foreseen."""
-    found = audit(build_model(loads(OVERLOADED.replace("LIMITS", limits)), audit=True))
+    found = check_limits(build_model(loads(OVERLOADED.replace("LIMITS", limits)), audit=True))
     told = [one.detail for one in found if one.id == "heartbeats"]
     assert bool(told) == risk
     assert not risk or "missed three heartbeats and had all containers started again" in told[0]

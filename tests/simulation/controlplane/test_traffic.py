@@ -16,8 +16,9 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.fabric import WAN, port
+from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import swarm_table
-from netsim.simulation.controlplane.gossip.traffic import at_rest, row_rates, steady_bps
+from netsim.simulation.controlplane.gossip.traffic import at_rest, row_rates
 from netsim.simulation.controlplane.link_feedback import ControlLinks
 from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.engine import DataPlane
@@ -44,7 +45,7 @@ def test_a_swarm_at_rest_by_hand() -> None:
     state = 3 * TABLE.member_state_bytes + 6 * TABLE.network_entry_bytes
     rows = (12 + 3 + 3) * TABLE.table_message_bytes
     streams = 6 * TABLE.stream_bytes + TABLE.stream_compression * 2 * (state + rows)
-    assert steady_bps(model, TABLE) == pytest.approx([PROBES + 8 * streams / 30] * 3)
+    assert steady_gossip_bps(model, TABLE) == pytest.approx([PROBES + 8 * streams / 30] * 3)
 
 
 def test_tasks_with_published_ports_have_two_rows_more_each() -> None:
@@ -56,7 +57,7 @@ def test_tasks_with_published_ports_have_two_rows_more_each() -> None:
         managers=1,
         workers=2,
     )
-    more = steady_bps(published, TABLE) - steady_bps(model, TABLE)
+    more = steady_gossip_bps(published, TABLE) - steady_gossip_bps(model, TABLE)
     assert more == pytest.approx(
         [8 * TABLE.stream_compression * 2 * 12 * TABLE.table_message_bytes / 30] * 3
     )
@@ -64,7 +65,7 @@ def test_tasks_with_published_ports_have_two_rows_more_each() -> None:
 
 def test_a_node_alone_says_nothing() -> None:
     alone = build_model(loads("netsim: 1\nname: one\nnodes: {m: {role: manager}}\n" + SHOP))
-    assert steady_bps(alone, TABLE).tolist() == [0.0]
+    assert steady_gossip_bps(alone, TABLE).tolist() == [0.0]
 
 
 SITES = """fabric: {wan: {label: site, latency: 10ms, rate: 100Mbit}}
@@ -101,7 +102,7 @@ def test_links_have_so_much_less_for_the_load() -> None:
     lines = ControlLinks(model)
     plane = DataPlane(World(model.scenario, model, 1, 0))
     plane.apply(list(at_rest(model, lines, TABLE, plane.now_ps)))
-    steady = steady_bps(model, TABLE)
+    steady = steady_gossip_bps(model, TABLE)
     rates = row_rates(lines, steady, steady)
     for row, names in enumerate(lines.stations):
         for name in names:
@@ -186,5 +187,5 @@ def test_a_real_swarm_at_rest(replicas: int) -> None:
             (r[f"{proto}_out_bytes"] + FRAMING * r[f"{proto}_out_packets"]) / r["seconds"]
             for r in rows
         ]
-        wanted = PROBES / 8 if proto == "udp" else (steady_bps(model, TABLE)[0] - PROBES) / 8
+        wanted = PROBES / 8 if proto == "udp" else (steady_gossip_bps(model, TABLE)[0] - PROBES) / 8
         assert np.mean(sent) == pytest.approx(wanted, rel=share)

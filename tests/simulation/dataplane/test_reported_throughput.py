@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from netsim.network.build import build_model
-from netsim.network.limits import audit
+from netsim.network.limits import check_limits
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario import Scenario
 from netsim.simulation.coupling.fixed_point import simulate
@@ -53,7 +53,9 @@ def failed(record: RunRecord, load: str) -> dict[str, float]:
 def test_it_comes_out_as_reported(name: str, variant: str, tmp_path: Path) -> None:
     right = REPORTS[name]["variants"][variant]
     scenario = written(name, variant, tmp_path)
-    found = {f"{one.id} {one.where}": one for one in audit(build_model(scenario, audit=True))}
+    found = {
+        f"{one.id} {one.where}": one for one in check_limits(build_model(scenario, audit=True))
+    }
     for limit, wanted in right.get("limits", {}).items():
         assert [found[limit].used, found[limit].most, found[limit].status] == wanted
     if right.keys() <= {"limits"}:

@@ -10,7 +10,7 @@ from netsim.analysis.advice.remedies import call_time_outs
 from netsim.analysis.advice.steady_state import steady
 from netsim.core.old_formatting import duration, requests
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.node_loss import stranding
+from netsim.network.limits.node_loss import find_irreplaceable_nodes
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.recovery import count_requests_and_responses, is_underserved
 from netsim.results.records.resource_table import ResourceTable
@@ -80,7 +80,7 @@ def _worst(scenario: Scenario, model: Model, usual: RunRecord) -> str | None:
     if scenario.planned or scenario.cluster_store is not None or len(model.nodes) < 2:
         return None
     busy = ResourceTable.of(usual.stations).busy_cores()
-    hosts = stranding(model) or {
+    hosts = find_irreplaceable_nodes(model) or {
         task.node.name for tasks in model.services.values() for task in tasks
     }
     return max(sorted(hosts), key=lambda name: busy.get(name, 0), default=None)

@@ -129,18 +129,18 @@ def _behind(trial: Trial, cause: str) -> Limit | None:
     from netsim.network.limits import max_connections as programs
 
     rules = {
-        "ports_exhausted": (flows.client_ports,),
-        "snat_exhausted": (flows.masqueraded, flows.translated),
-        "dns": (names.lookups,),
-        "refused": (programs.binding,),
+        "ports_exhausted": (flows.check_client_ports,),
+        "snat_exhausted": (flows.check_masquerade_ports, flows.check_snat_ports),
+        "dns": (names.check_dns_lookups,),
+        "refused": (programs.enforced_connection_limits,),
     }.get(cause, ())
     limits = [
         limit
         for rule in rules
         for limit in rule(trial.model)
-        if limit.most and limit.used > limit.most
+        if limit.max and limit.used > limit.max
     ]
-    return max(limits, key=lambda limit: limit.used / (limit.most or 1), default=None)
+    return max(limits, key=lambda limit: limit.used / (limit.max or 1), default=None)
 
 
 def why(present: Outcome) -> str:
@@ -158,7 +158,7 @@ def why(present: Outcome) -> str:
         told_by = (
             ""
             if limit is None
-            else f"; {limit.where}: {limit.used:,} of {limit.most:,} {limit.detail}"
+            else f"; {limit.where}: {limit.used:,} of {limit.max:,} {limit.detail}"
         )
         return f"{quantity(told['value'], 'share')} of the requests of {worst} fail ({', '.join(causes[:2])}{told_by})"
     return f"{told['text']} does not hold ({quantity(told['value'], told['unit'])})"

@@ -396,17 +396,19 @@ def _first(error: ScenarioError) -> str:
 def _exceeded(scenario: Scenario) -> str | None:
     """The first hard limit that a scenario exceeds."""
     from netsim.network.build import build_model
-    from netsim.network.limits import audit
+    from netsim.network.limits import check_limits
 
     if scenario.tolerant:
         return None
     try:
-        over = [limit for limit in audit(build_model(scenario, audit=True)) if limit.refused]
+        over = [
+            limit
+            for limit in check_limits(build_model(scenario, audit=True))
+            if limit.blocks_simulation
+        ]
     except ScenarioError as error:
         return _first(error)
-    return (
-        f"{over[0].id} of {over[0].where}: {over[0].used:,} of {over[0].most:,}" if over else None
-    )
+    return f"{over[0].id} of {over[0].where}: {over[0].used:,} of {over[0].max:,}" if over else None
 
 
 def _worse(a: Outcome, b: Outcome) -> Outcome:

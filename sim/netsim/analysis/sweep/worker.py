@@ -39,13 +39,13 @@ def run_point(scenario: Scenario, seed: int, replications: int, engine: str) -> 
 def _run(scenario: Scenario, seed: int, replications: int, engine: str) -> dict[str, Any]:
     from netsim.analysis.run import run
     from netsim.network.build import build_model
-    from netsim.network.limits import audit
+    from netsim.network.limits import check_limits
 
     if not scenario.tolerant:
         model = build_model(scenario, audit=True)
-        over = [limit for limit in audit(model) if limit.refused]
+        over = [limit for limit in check_limits(model) if limit.blocks_simulation]
         if over:
-            reason = f"{over[0].id} of {over[0].where}: {over[0].used} of {over[0].most}"
+            reason = f"{over[0].id} of {over[0].where}: {over[0].used} of {over[0].max}"
             return {"status": LIMIT, "reason": reason, "metrics": {}, "expectations": {}}
     result = run(scenario, seed=seed, runs=replications, engine=engine, advice="none")
     data = result.to_dict()

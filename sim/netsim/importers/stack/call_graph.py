@@ -14,8 +14,7 @@ from dataclasses import dataclass, field
 from netsim.importers.stack.addresses import hosts_in
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import listed
-from netsim.importers.stack.service import StackService
-from netsim.scenario.images import (
+from netsim.importers.stack.roles import (
     STORES,
     WATCHERS,
     asks_what_it_waits_for,
@@ -23,6 +22,7 @@ from netsim.scenario.images import (
     role_of,
     usually_asks,
 )
+from netsim.importers.stack.service import StackService
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.yaml_tree import Node, read_text
 

@@ -14,8 +14,9 @@ from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.entry_points import CallTree, Entrance, call_tree
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.nodes import machines_for
+from netsim.importers.stack.roles import role_of
 from netsim.importers.stack.translate import Translation, network_name
-from netsim.scenario.images import facts, role_of
+from netsim.scenario.images import image_facts
 
 #: Requests per second where nobody says how many, and where language models answer them.
 USUAL_LOAD, LOAD_OF_MODELS = 50.0, 1.0
@@ -107,10 +108,10 @@ def _services(draft: Sketch, stack: Stack, translation: Translation, ways: CallT
             one.alone and one.service == name for one in ways.entrances
         ):
             role = role_of(service)
-            low, value, high = facts()["roles"][role]["cpu"]
+            low, value, high = image_facts()["roles"][role]["cpu"]
             words["work"] = {"cpu": {"exponential": {"mean": value}}}
             path = f"services.{translation.names[name]}.work.cpu.exponential.mean"
-            why = f"processor time of a request at {facts()['roles'][role]['what']}"
+            why = f"processor time of a request at {image_facts()['roles'][role]['what']}"
             draft.guesses.append(Guess(path, value, low, high, why))
             calls = [replace(call, to=translation.names[call.to]) for call in ways.calls[name]]
             if len(calls) < 2 or role != "proxy":
@@ -212,7 +213,7 @@ def _outer_proxy(
             if not set(map(network_name, service.networks)) & set(networks)
             else []
         )
-    low, value, high = facts()["roles"]["proxy"]["cpu"]
+    low, value, high = image_facts()["roles"]["proxy"]["cpu"]
     words: dict[str, object] = {
         "networks": networks,
         "ports": ["80:80"],

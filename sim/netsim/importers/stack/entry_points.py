@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 
 from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.roles import role_of
 from netsim.importers.stack.service import Port, StackService
-from netsim.scenario.images import role_of
 
 #: Programs that answer users.
 _ANSWERING = ("proxy", "app", "pages", "model")

@@ -17,8 +17,8 @@ from netsim.importers.stack.deploy_checks import (
 from netsim.importers.stack.interpolation import several
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.notes import REFUSED, Note
+from netsim.importers.stack.roles import STORES, WATCHERS, keeps_data, product_of, role_of
 from netsim.importers.stack.service import Mount, StackService
-from netsim.scenario.images import STORES, WATCHERS, keeps_data, product_of, role_of
 from netsim.scenario.schema.services import read_constraint
 
 #: Where data goes that somebody will miss.

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 
 from netsim.importers.stack.lint import constraints
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.roles import STORES, role_of
 from netsim.importers.stack.service import StackService
-from netsim.scenario.images import STORES, role_of
 
 #: Nodes and cores of each that are taken where nobody says more.
 USUAL = (3, 4)

@@ -1,40 +1,29 @@
-"""Limits that can be checked without simulating. A new limit is a rule in a module that is imported here.
+"""Static limit checks: what `netsim check` finds without running a simulation.
 
-1. `checked` (``netsim check``) reads a scenario and builds its model.
-2. `limit.audit` gives the model to every function that is marked with `limit.rule`.
-3. Each yields a `limit.Limit` for what it counts: how much is used of how much there is. Modules are named after that: `addresses`, `ports`, `memory`, ...
-4. Rules that need the scenario's connections (`cards`, `names`, `open_files`) have them from `flows`.
+Read `base` first. It defines `Limit` and `check_limits`, which runs every function decorated with
+`limit_rule`. Each other module holds the rules for one subject. `connections` also estimates the
+connection rates that the rules in `dns`, `nic` and `open_files` use.
+
+To add a limit, write a rule in a module that is imported below, and add its title and messages to
+`netsim/report/messages/limit.yaml`.
 """
 
-from netsim.network.limits import addresses, memory, open_files, ports, racks
-from netsim.network.limits import connections as flows
-from netsim.network.limits import devices as links
-from netsim.network.limits import dns as names
-from netsim.network.limits import dockerd as daemons
-from netsim.network.limits import hypervisors as machines
-from netsim.network.limits import max_connections as programs
-from netsim.network.limits import nic as cards
-from netsim.network.limits import node_loss as losses
-from netsim.network.limits import single_points as points
-from netsim.network.limits.base import Limit, audit, rule, to_dict
+from netsim.network.limits import (  # noqa: F401 (importing a module registers its rules)
+    addresses,
+    connections,
+    devices,
+    dns,
+    dockerd,
+    hypervisors,
+    max_connections,
+    memory,
+    nic,
+    node_loss,
+    open_files,
+    ports,
+    racks,
+    single_points,
+)
+from netsim.network.limits.base import Limit, check_limits
 
-__all__ = [
-    "Limit",
-    "addresses",
-    "audit",
-    "cards",
-    "daemons",
-    "flows",
-    "links",
-    "losses",
-    "machines",
-    "memory",
-    "names",
-    "open_files",
-    "points",
-    "ports",
-    "programs",
-    "racks",
-    "rule",
-    "to_dict",
-]
+__all__ = ["Limit", "check_limits"]

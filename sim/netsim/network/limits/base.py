@@ -1,82 +1,150 @@
-"""A limit that can be checked without simulating, and the registry of all of them."""
+"""The `Limit` model and the registry of rules that find limits."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Literal, get_args
 
-from netsim.network.model.entities import Model, once_per_model
+from pydantic import BaseModel, ConfigDict, Field
+
+from netsim.core.messages import Message, message
+from netsim.network.model.entities import Model, Node, once_per_model
 from netsim.scenario.problems import PathTuple, show_path
 
-#: Above this share of its maximum a limit is near.
-NEAR = 0.8
+#: Default fraction of the maximum above which a limit has the status "near".
+NEAR_LIMIT_FRACTION = 0.8
+
+#: Ordered from worst to best.
+LimitStatus = Literal["exceeded", "risk", "near", "ok"]
 
 
-class Limit(NamedTuple):
-    """One limit at one place.
+class Limit(BaseModel):
+    """The usage of one limit, or one risk, found without running a simulation."""
 
-    ``used`` of ``most``; ``most`` is None where there is no number, only a risk. ``hard``: beyond it something does
-    not work; otherwise beyond it something is at risk. ``path``: what in the scenario causes it.
-    ``near``: the share of ``most`` above which it is near; 1 where a limit that is just met is as good as any. ``later``:
-    whether all is well at first, and an operation or a fault goes beyond it.
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    id: str = Field(description="The kind of limit, such as conntrack or single-point.service.")
+    where: str = Field(description="The node, network, service or connection that it applies to.")
+    used: int | float = Field(description="The amount needed. The detail gives the unit.")
+    max: int | float | None = Field(
+        description="The amount available, or null for a risk that has no numeric maximum."
+    )
+    status: LimitStatus = Field(
+        description="exceeded: a hard limit is exceeded. risk: a soft limit is exceeded, or there "
+        "is no numeric maximum. near: the usage is close to the maximum. ok: none of these."
+    )
+    detail: Message = Field(description="What was found, with its names and numbers.")
+    fix: Message | None = Field(description="What to change. Null if the status is ok.")
+    path: str = Field(description="The scenario key that causes the usage.")
+    key_path: PathTuple = Field(description="The same key as a list of names and indexes.")
+    line: int | None = Field(default=None, description="The line of that key, if known.")
+    allows_start: bool = Field(
+        description="Whether the swarm starts even if the limit is exceeded, so that a simulation "
+        "can show the effect."
+    )
+
+    @property
+    def title(self) -> Message:
+        """A short name for this kind of limit, for table rows and headings."""
+        return message("limit.title", id=self.id)
+
+    @property
+    def blocks_simulation(self) -> bool:
+        """Whether a hard limit is exceeded from the start, so that the swarm cannot be set up."""
+        return self.status == "exceeded" and not self.allows_start
+
+
+def make_limit(
+    limit_id: str,
+    where: str,
+    used: float,
+    maximum: float | None,
+    key_path: PathTuple,
+    detail: Message,
+    fix: Message | None = None,
+    *,
+    is_hard: bool = False,
+    near_fraction: float = NEAR_LIMIT_FRACTION,
+    allows_start: bool = False,
+) -> Limit:
+    """Create a `Limit` and derive its status from the usage.
+
+    Args:
+        limit_id: The kind of limit.
+        where: The node, network, service or connection that it applies to.
+        used: The amount needed.
+        maximum: The amount available, or None for a risk without a numeric maximum.
+        key_path: The scenario key that causes the usage.
+        detail: What was found.
+        fix: What to change. It is dropped if the status is "ok".
+        is_hard: Whether exceeding the maximum is certain to fail, rather than a risk.
+        near_fraction: Fraction of the maximum above which the status is "near". Use 1 for
+            limits that need no headroom.
+        allows_start: Whether the swarm starts even if the limit is exceeded.
     """
-
-    id: str
-    where: str
-    used: float
-    most: float | None
-    path: PathTuple
-    hard: bool = True
-    detail: str = ""
-    help: str | None = None
-    near: float = NEAR
-    later: bool = False
-
-    @property
-    def status(self) -> str:
-        """``exceeded`` (hard), ``risk`` (not hard and exceeded, or without a number), ``near`` or ``ok``."""
-        if self.most is None:
-            return "risk"
-        if self.used > self.most:
-            return "exceeded" if self.hard else "risk"
-        return "near" if self.used > self.near * self.most else "ok"
-
-    @property
-    def refused(self) -> bool:
-        """Whether there is nothing to simulate: what is exceeded only later, a run can show."""
-        return self.status == "exceeded" and not self.later
+    status: LimitStatus
+    if maximum is None:
+        status = "risk"
+    elif used > maximum:
+        status = "exceeded" if is_hard else "risk"
+    else:
+        status = "near" if used > near_fraction * maximum else "ok"
+    return Limit(
+        id=limit_id,
+        where=where,
+        used=used,
+        max=maximum,
+        status=status,
+        detail=detail,
+        fix=None if status == "ok" else fix,
+        path=show_path(key_path),
+        key_path=key_path,
+        allows_start=allows_start,
+    )
 
 
-#: Finds the limits of one kind.
-Rule = Callable[[Model], Iterator[Limit]]
-RULES: list[Rule] = []
+LimitRule = Callable[[Model], Iterator[Limit]]
+LIMIT_RULES: list[LimitRule] = []
 
 
-def rule(function: Rule) -> Rule:
-    """Registers a rule; its module has to be imported by `netsim.network.limits`."""
-    RULES.append(function)
+def limit_rule(function: LimitRule) -> LimitRule:
+    """Register a function that yields limits, so that `check_limits` calls it."""
+    LIMIT_RULES.append(function)
     return function
 
 
 @once_per_model
-def audit(model: Model) -> Sequence[Limit]:
-    """Every limit of the model, the worst first, then in the order of the rules.
+def check_limits(model: Model) -> Sequence[Limit]:
+    """Run every limit rule on a model.
 
-    ``model``: built with ``audit=True``, so that what does not fit is there to be counted.
+    Args:
+        model: The model to check. Build it with `audit=True`, because `build_model` otherwise
+            raises an error for some exceeded limits before they can be counted.
+
+    Returns:
+        The limits, sorted by status from worst to best and then in the order of the rules.
     """
-    order = ("exceeded", "risk", "near", "ok")
-    limits = [limit for find in RULES for limit in find(model)]
-    return sorted(limits, key=lambda limit: order.index(limit.status))
+    limits = [
+        limit.model_copy(update={"line": model.scenario.line_of(limit.key_path)[0] or None})
+        for rule in LIMIT_RULES
+        for limit in rule(model)
+    ]
+    return sorted(limits, key=lambda limit: get_args(LimitStatus).index(limit.status))
 
 
-def cause(model: Model, network: str) -> PathTuple:
-    """What in the scenario a network is there for: its own entry, or the first who needs one of Docker's own."""
+def endpoint_key_path(model: Model, endpoint: str) -> PathTuple:
+    """Return the scenario key that defines a service or standalone container."""
+    return ("services" if endpoint in model.scenario.services else "containers", endpoint)
+
+
+def network_key_path(model: Model, network: str) -> PathTuple:
+    """Return the scenario key that defines a network, or that first uses a built-in network."""
     scenario = model.scenario
     if network in scenario.networks:
         return ("networks", network)
     if network == model.mesh:
-        meshed = (port.party for port in model.ports if port.mode == "ingress")
-        return ("services", next(meshed, ""), "ports")
+        publishers = (port.party for port in model.ports if port.mode == "ingress")
+        return ("services", next(publishers, ""), "ports")
     for name, spec in scenario.services.items():
         if any(task.egress == network for task in model.services[name][:1]):
             return ("services", name, "networks") if spec.networks else ("services", name)
@@ -86,16 +154,12 @@ def cause(model: Model, network: str) -> PathTuple:
     return ("containers", users[0]) if users else ("nodes",)
 
 
-def to_dict(limit: Limit, model: Model) -> dict[str, object]:
-    """A limit as in ``limits`` of ``result.json``, with what causes it and its line in the scenario."""
-    return {
-        "id": limit.id,
-        "where": limit.where,
-        "used": limit.used,
-        "max": limit.most,
-        "status": limit.status,
-        "detail": limit.detail,
-        "path": show_path(limit.path),
-        "line": model.scenario.line_of(limit.path)[0] or None,
-        "help": limit.help,
-    }
+def busiest_node_per_group(
+    model: Model, usage_by_node: Mapping[str, float]
+) -> Iterable[tuple[Node, float]]:
+    """Return the node with the highest non-zero usage in each node group, with that usage."""
+    busiest: dict[str, tuple[Node, float]] = {}
+    for name, usage in sorted(usage_by_node.items(), key=lambda item: -item[1]):
+        if usage:
+            busiest.setdefault(model.nodes[name].group, (model.nodes[name], usage))
+    return busiest.values()

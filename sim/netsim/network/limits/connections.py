@@ -1,8 +1,9 @@
-"""Tables of connections at the scenario's load: tracked connections, ports of translated ones, ports of clients.
+"""Limits that depend on the connection rate: conntrack entries, SNAT ports and ephemeral ports.
 
-A closed connection stays in each for the time-outs of ``data/conntrack.yaml``, so what a table holds is its rate of new
-connections times that (Little's law). Beyond it some connections fail and others do not: a risk, not a thing that
-cannot work. Rates of users are what they would ask if answers took no time.
+A closed connection stays in each table for a timeout from `data/conntrack.yaml`, so by Little's law
+a table holds the rate of new connections times that timeout. When a table is full, only some
+connections fail, so these limits are soft. Closed-loop users are counted at the rate they would
+reach if responses took no time.
 """
 
 from __future__ import annotations
@@ -11,335 +12,339 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.base import Limit, rule
+from netsim.network.limits.base import Limit, endpoint_key_path, limit_rule, make_limit
 from netsim.network.linux.sysctl import entry_bytes, settings, timeouts_ps
-from netsim.network.model.entities import Model
+from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.reachability import ReachError, reach
 from netsim.scenario.call_graph import Course, party_of
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.load import Load
 from netsim.scenario.schema.work import AT, Call, Connection
 
-OUTSIDE = "outside"
-#: Ports from which the kernel chooses for a source port of 1024 or more (nf_nat_core.c, nf_nat_l4proto_unique_tuple).
-TRANSLATED_PORTS = 65_536 - 1_024
-#: So many connections that are kept are worth a line.
-MANY_KEPT = 1_000
-#: A load of chance can ask for a little less than its mean: only what is so far over its limit surely meets it.
-SURELY = 1.1
+#: Ports that the kernel can choose when it translates a source port of 1024 or above
+#: (nf_nat_l4proto_unique_tuple in nf_nat_core.c).
+SNAT_PORT_COUNT = 65_536 - 1_024
+#: Port usage by fewer keep-alive connections than this is not reported.
+MIN_REPORTED_CONNECTIONS = 1_000
+#: Random arrivals can fall short of their mean rate, so a table is only certain to fill up if the
+#: expected usage exceeds its size by this factor.
+EXHAUSTION_MARGIN = 1.1
 
 
-class Opening(NamedTuple):
-    """Connections that one party opens to another: ``per_s`` new ones (1/s), ``kept`` that stay. ``clients``: how many
-    addresses they come from."""
+class ConnectionDemand(NamedTuple):
+    """The connections that one workload or call opens to its destination.
+
+    Attributes:
+        source: The service, container or node that connects, or "outside".
+        destination: The destination as written in the scenario, such as "web:80".
+        new_per_s: New connections per second, over all clients.
+        keep_alive_count: Connections that stay open, over all clients.
+        client_count: Number of source IP addresses.
+        key_path: The scenario key of the workload or call.
+    """
 
     source: str
-    to: str
-    per_s: float
-    kept: int
-    clients: int
-    path: PathTuple
+    destination: str
+    new_per_s: float
+    keep_alive_count: int
+    client_count: int
+    key_path: PathTuple
 
 
-def openings(model: Model) -> list[Opening]:
-    """Of all workloads and of the calls that follow from them."""
+def connection_demands(model: Model) -> list[ConnectionDemand]:
+    """Estimate the connections of every workload and of the calls that its requests cause."""
     scenario = model.scenario
-    asked: dict[tuple[str, PathTuple], tuple[Call, float]] = {}
-    opened = []
+    call_rates: dict[tuple[str, PathTuple], tuple[Call, float]] = {}
+    demands = []
     for name, load in scenario.load.items():
         if load.bulk is not None:
             continue
-        rate = rate_per_s(load)
-        clients = (
-            scenario.outside.clients if load.from_ == OUTSIDE else len(_tasks(model, load.from_))
-        )
-        if load.datagram is not None:  # a socket is one flow for as long as it sends
-            clients = max(1, min(clients, load.flows))
-            opened.append(Opening(load.from_, load.to, 0.0, load.flows, clients, ("load", name)))
+        rate, source, key_path = peak_request_rate(load), load.from_, ("load", name)
+        clients = scenario.outside.clients if source == OUTSIDE else len(_task_names(model, source))
+        if load.datagram is not None:  # A UDP socket is one flow for as long as it sends.
+            new_per_s, keep_alive, clients = 0.0, load.flows, min(clients, load.flows)
         else:
-            opened.append(
-                _opening(load.from_, load.to, rate, load.connection, clients, 1, ("load", name))
-            )
-        for made in Course(scenario, load.to, load.from_, load.route).made():
-            _, before = asked.get((made.party, made.path), (made.call, 0.0))
-            asked[made.party, made.path] = made.call, before + rate * made.times
-    for (name, path), (call, rate) in asked.items():
-        room, count = (
-            "services" if name in scenario.services else "containers",
-            len(_tasks(model, name)),
+            new_per_s, keep_alive = _count_connections(load.connection, rate, 1)
+        demands.append(
+            ConnectionDemand(source, load.to, new_per_s, keep_alive, max(1, clients), key_path)
         )
-        opened.append(
-            _opening(name, call.to, rate, call.connection, count, count, (room, name, *path))
+        for made in Course(scenario, load.to, source, load.route).made():
+            _, previous_rate = call_rates.get((made.party, made.path), (made.call, 0.0))
+            call_rates[made.party, made.path] = made.call, previous_rate + rate * made.times
+    for (caller, call_path), (call, rate) in call_rates.items():
+        tasks = len(_task_names(model, caller))
+        new_per_s, keep_alive = _count_connections(call.connection, rate, tasks)
+        full_path = (*endpoint_key_path(model, caller), *call_path)
+        demands.append(
+            ConnectionDemand(caller, call.to, new_per_s, keep_alive, max(1, tasks), full_path)
         )
-    return opened
+    return demands
 
 
-def rate_per_s(load: Load) -> float:
-    """The most requests a second that a workload sends."""
+def peak_request_rate(load: Load) -> float:
+    """Return a workload's highest rate in req/s, or 0 for users without think time."""
     if load.rate is not None:
         return max(rate for _, rate in load.rate.points)
-    pause_s = load.think_time.mean / PS_PER_S
-    return (load.users or 0) / pause_s if pause_s > 0 else 0.0
+    think_s = load.think_time.mean / PS_PER_S
+    return (load.users or 0) / think_s if think_s > 0 else 0.0
 
 
-def _opening(
-    source: str,
-    to: str,
-    rate: float,
-    connection: Connection,
-    clients: int,
-    pools: int,
-    path: PathTuple,
-) -> Opening:
-    per_s = rate / connection.requests if connection.requests is not None else 0.0
-    kept = 0 if connection.kind == "new" else connection.pool * pools
-    return Opening(source, to, per_s, kept, max(1, clients), path)
+def _count_connections(
+    connection: Connection, requests_per_s: float, pool_count: int
+) -> tuple[float, int]:
+    """Return the new connections per second and the number of connections that stay open."""
+    new_per_s = requests_per_s / connection.requests if connection.requests is not None else 0.0
+    return new_per_s, 0 if connection.kind == "new" else connection.pool * pool_count
 
 
-def _tasks(model: Model, party: str) -> list[str]:
-    return [task.name for task in model.services[party]] if party in model.services else [party]
+def _task_names(model: Model, endpoint: str) -> list[str]:
+    tasks = model.services.get(endpoint)
+    return [endpoint] if tasks is None else [task.name for task in tasks]
 
 
-def entries(model: Model) -> list[str]:
-    """The nodes by which connections from outside come, each with its even share of them."""
+def active_entry_nodes(model: Model) -> list[str]:
+    """Return the nodes that receive external connections. Each gets an equal fraction."""
     nodes = [name for name in model.entry_nodes() if name in model.nodes]
     return nodes[:1] if model.outside.load_balancer.chooses == "first" else nodes
 
 
-def meshed(model: Model, source: str, to: str) -> str | None:
-    """The service that connections from outside reach through the mesh; None if they go another way."""
+def routing_mesh_service(model: Model, source: str, destination: str) -> str | None:
+    """Return the service that a connection reaches through the routing mesh, if it uses it."""
     if source != OUTSIDE:
         return None
-    party, port = party_of(model.scenario, to), to.partition(":")[2].partition(AT)[0]
-    for one in model.ports:
-        if one.party == party and one.mode == "ingress" and port in ("", str(one.published)):
-            return one.party if one.party in model.services else None
-    return None
+    endpoint = party_of(model.scenario, destination)
+    port_text = destination.partition(":")[2].partition(AT)[0]
+    is_published = any(
+        port.mode == "ingress" and port_text in ("", str(port.published))
+        for port in model.ports_of(endpoint)
+    )
+    return endpoint if is_published and endpoint in model.services else None
 
 
-def used_up(model: Model) -> Limit | None:
-    """The first table that the load fills within the run, or rest that is too long in it: requests fail for it that no
-    queue explains."""
-    scenario, times = model.scenario, timeouts_ps()
-    span_ps = scenario.duration + scenario.warmup_ps
-    for one, held in (
-        (tracked, "time_wait"),
-        (translated, "time_wait"),
-        (client_ports, "client_time_wait"),
+def find_exhausted_table(model: Model) -> Limit | None:
+    """Find a connection table that runs out during the simulated time.
+
+    Requests then fail although no queue is overloaded.
+
+    Args:
+        model: The model to check.
+
+    Returns:
+        The first conntrack or port limit that the load is certain to exceed, or else an IPVS idle
+        timeout that expires during the run. None if there is neither.
+    """
+    timeouts = timeouts_ps()
+    simulated_ps = model.scenario.duration + model.scenario.warmup_ps
+    for rule, timeout_name in (
+        (check_conntrack, "time_wait"),
+        (check_snat_ports, "time_wait"),
+        (check_client_ports, "client_time_wait"),
     ):
-        share = min(1.0, span_ps / times[held])  # what a shorter run fills of it
-        for limit in one(model):
-            if limit.most is not None and limit.used * share > SURELY * limit.most:
+        # A run that is shorter than the timeout reaches only part of the steady-state usage.
+        fraction = min(1.0, simulated_ps / timeouts[timeout_name])
+        for limit in rule(model):
+            if limit.max is not None and limit.used * fraction > EXHAUSTION_MARGIN * limit.max:
                 return limit
-    rests = resting(model) if span_ps > times["idle"] else ()
-    return next(
-        (limit for limit in rests if limit.most is not None and limit.used > limit.most), None
-    )
+    idle_limits = check_ipvs_idle_timeout(model) if simulated_ps > timeouts["idle"] else ()
+    return next((limit for limit in idle_limits if limit.status == "risk"), None)
 
 
-@rule
-def tracked(model: Model) -> Iterator[Limit]:
-    """The mesh's sandbox of an entry node tracks every connection that enters there, as any namespace up to
-    nf_conntrack_max."""
-    doors = entries(model)
-    mine = [o for o in openings(model) if meshed(model, o.source, o.to)]
-    if not mine or not doors:
+@limit_rule
+def check_conntrack(model: Model) -> Iterator[Limit]:
+    """Compare the connections tracked in an entry node's ingress sandbox with nf_conntrack_max."""
+    nodes = active_entry_nodes(model)
+    hold_s = timeouts_ps()["time_wait"] / PS_PER_S
+    entries = {
+        demand.key_path: demand.new_per_s * hold_s + demand.keep_alive_count
+        for demand in connection_demands(model)
+        if routing_mesh_service(model, demand.source, demand.destination)
+    }
+    if not entries or not nodes:
         return
-    held_s = timeouts_ps()["time_wait"] / PS_PER_S
-    used = sum(o.per_s * held_s + o.kept for o in mine) / len(doors)
-    node = min(doors, key=lambda name: model.nodes[name].profile.kernel["nf_conntrack_max"])
-    most = model.nodes[node].profile.kernel["nf_conntrack_max"]
-    biggest = max(mine, key=lambda o: o.per_s * held_s + o.kept)
-    mebibytes = used * entry_bytes() / 2**20
-    help = (
-        "a larger nf_conntrack_max, more entry nodes, or connections that are kept"
-        if used > most
-        else None
-    )
-    yield Limit(
+    used = sum(entries.values()) / len(nodes)
+    node = min(nodes, key=lambda name: model.nodes[name].profile.kernel["nf_conntrack_max"])
+    maximum = round(model.nodes[node].profile.kernel["nf_conntrack_max"])
+    yield make_limit(
         "conntrack",
         node,
         round(used),
-        round(most),
-        biggest.path,
-        False,
-        f"entries: new connections from outside stay for {held_s:g} s, and take {mebibytes:.3g} MiB",
-        help,
+        maximum,
+        max(entries, key=entries.__getitem__),
+        message(
+            "limit.conntrack",
+            node=node,
+            used=round(used),
+            max=maximum,
+            hold_s=hold_s,
+            memory_bytes=used * entry_bytes(),
+        ),
+        message("limit.fix_conntrack"),
     )
 
 
-@rule
-def translated(model: Model) -> Iterator[Limit]:
-    """An entry node gives each connection a source port of its own towards the task that serves it."""
-    doors = entries(model)
-    held_s = timeouts_ps()["time_wait"] / PS_PER_S
-    for opening in openings(model):
-        service = meshed(model, opening.source, opening.to)
-        if service is None or not doors or not model.services[service] or opening.per_s == 0:
+@limit_rule
+def check_snat_ports(model: Model) -> Iterator[Limit]:
+    """Count the SNAT source ports that an entry node needs for its connections to one task."""
+    nodes = active_entry_nodes(model)
+    hold_s = timeouts_ps()["time_wait"] / PS_PER_S
+    for demand in connection_demands(model):
+        service = routing_mesh_service(model, demand.source, demand.destination)
+        if service is None or not nodes or not model.services[service] or demand.new_per_s == 0:
             continue
-        used = opening.per_s * held_s / len(doors) / len(model.services[service])
-        help = (
-            "more entry nodes, more tasks, or connections that are kept"
-            if used > TRANSLATED_PORTS
-            else None
-        )
-        yield Limit(
+        used = round(demand.new_per_s * hold_s / len(nodes) / len(model.services[service]))
+        yield make_limit(
             "snat-ports",
-            f"{doors[0]} to a task of {service}",
-            round(used),
-            TRANSLATED_PORTS,
-            opening.path,
-            False,
-            f"source ports: each is taken for {held_s:g} s",
-            help,
+            f"{nodes[0]} -> {service}",
+            used,
+            SNAT_PORT_COUNT,
+            demand.key_path,
+            message(
+                "limit.snat_ports",
+                node=nodes[0],
+                service=service,
+                used=used,
+                max=SNAT_PORT_COUNT,
+                hold_s=hold_s,
+            ),
+            message("limit.fix_snat_ports"),
         )
 
 
-@rule
-def client_ports(model: Model) -> Iterator[Limit]:
-    """A client's port towards one address is taken as long as its connection is kept, and until TIME_WAIT is over."""
-    held_s = timeouts_ps()["client_time_wait"] / PS_PER_S
-    for opening in openings(model):
-        kept = opening.kept / opening.clients
-        if opening.per_s == 0 and kept < MANY_KEPT:
+@limit_rule
+def check_client_ports(model: Model) -> Iterator[Limit]:
+    """Count a client's ephemeral ports to one destination, open or in TIME_WAIT."""
+    hold_s = timeouts_ps()["client_time_wait"] / PS_PER_S
+    for demand in connection_demands(model):
+        keep_alive = demand.keep_alive_count / demand.client_count
+        if demand.new_per_s == 0 and keep_alive < MIN_REPORTED_CONNECTIONS:
             continue
-        kernel = settings()
-        if opening.source != OUTSIDE:
-            first = _tasks(model, opening.source)[:1]
-            kernel = (
-                model.tasks[first[0]].node.profile.kernel
-                if first and first[0] in model.tasks
-                else kernel
-            )
-        most = round(kernel["ip_local_port_last"] - kernel["ip_local_port_first"] + 1)
-        used = opening.per_s * held_s / opening.clients + kept
-        why, help = f"each is taken for {held_s:g} s", "more clients, or connections that are kept"
-        if kept > opening.per_s * held_s / opening.clients:
-            why, help = (
-                "one for each connection that is kept",
-                "a smaller pool, or more local ports (net.ipv4.ip_local_port_range)",
-            )
-        yield Limit(
+        tasks = model.party_tasks(demand.source)
+        kernel = tasks[0].node.profile.kernel if tasks else settings()
+        maximum = round(kernel["ip_local_port_last"] - kernel["ip_local_port_first"] + 1)
+        time_wait = demand.new_per_s * hold_s / demand.client_count
+        yield make_limit(
             "client-ports",
-            f"{opening.source} to {opening.to}",
-            round(used),
-            most,
-            opening.path,
-            False,
-            f"ports of one client: {why}",
-            help if used > most else None,
+            f"{demand.source} -> {demand.destination}",
+            round(time_wait + keep_alive),
+            maximum,
+            demand.key_path,
+            message(
+                "limit.client_ports",
+                source=demand.source,
+                destination=demand.destination,
+                used=round(time_wait + keep_alive),
+                max=maximum,
+                hold_s=None if keep_alive > time_wait else hold_s,
+            ),
+            message("limit.fix_pool_ports")
+            if keep_alive > time_wait
+            else message("limit.fix_time_wait_ports"),
         )
 
 
-@rule
-def masqueraded(model: Model) -> Iterator[Limit]:
-    """Containers of a node go out by its address: towards one address and port, all of their connections share its ports."""
-    held_s = timeouts_ps()["time_wait"] / PS_PER_S
-    used: dict[tuple[str, str], float] = defaultdict(float)
-    paths: dict[tuple[str, str], PathTuple] = {}
-    for opening in openings(model):
-        for name in _tasks(model, opening.source) if opening.source != OUTSIDE else ():
-            if name in model.tasks and _goes_out(model, name, opening.to):
-                key = model.tasks[name].node.name, opening.to
-                used[key] += (opening.kept + opening.per_s * held_s) / opening.clients
-                paths.setdefault(key, opening.path)
-    for (node, to), count in used.items():
-        if to == OUTSIDE or count < MANY_KEPT:  # outside are many addresses
-            continue
-        help = (
-            "fewer connections that are kept, or containers on more nodes"
-            if count > TRANSLATED_PORTS
-            else None
-        )
-        yield Limit(
-            "masqueraded-ports",
-            f"{node} to {to}",
-            round(count),
-            TRANSLATED_PORTS,
-            paths[node, to],
-            False,
-            "ports of a node's address, by which all of its containers go out",
-            help,
-        )
+@limit_rule
+def check_masquerade_ports(model: Model) -> Iterator[Limit]:
+    """Count the source ports that a node's containers share for one masqueraded destination."""
+    hold_s = timeouts_ps()["time_wait"] / PS_PER_S
+    ports: dict[tuple[str, str], float] = defaultdict(float)
+    key_paths: dict[tuple[str, str], PathTuple] = {}
+    for demand in connection_demands(model):
+        per_task = (demand.keep_alive_count + demand.new_per_s * hold_s) / demand.client_count
+        for task in model.party_tasks(demand.source):
+            if is_masqueraded(model, task.name, demand.destination):
+                ports[task.node.name, demand.destination] += per_task
+                key_paths.setdefault((task.node.name, demand.destination), demand.key_path)
+    for (node, destination), count in ports.items():
+        # "outside" stands for many addresses, and each has its own port range.
+        if destination != OUTSIDE and count >= MIN_REPORTED_CONNECTIONS:
+            yield make_limit(
+                "masqueraded-ports",
+                f"{node} -> {destination}",
+                round(count),
+                SNAT_PORT_COUNT,
+                key_paths[node, destination],
+                message(
+                    "limit.masquerade_ports",
+                    node=node,
+                    destination=destination,
+                    used=round(count),
+                    max=SNAT_PORT_COUNT,
+                ),
+                message("limit.fix_masquerade_ports"),
+            )
 
 
-def _goes_out(model: Model, task: str, to: str) -> bool:
+def is_masqueraded(model: Model, task: str, destination: str) -> bool:
+    """Return whether a task reaches a destination through source NAT to its node's address."""
     try:
-        return reach(model, task, to).kind == "nat"
+        return reach(model, task, destination).kind == "nat"
     except ReachError:
         return False
 
 
-@rule
-def resting(model: Model) -> Iterator[Limit]:
-    """IPVS forgets a connection that rests for too long; its next request is answered with a reset."""
-    max_s = timeouts_ps()["idle"] / PS_PER_S
+@limit_rule
+def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
+    """Compare the idle time of keep-alive connections with the time until IPVS forgets them."""
+    timeout_s = timeouts_ps()["idle"] / PS_PER_S
     for name, load in model.scenario.load.items():
-        connection, party = load.connection, party_of(model.scenario, load.to, load.from_)
-        rate = rate_per_s(load)
-        if (
-            connection.kind == "new"
-            or load.bulk is not None
-            or rate == 0
-            or not _balanced(model, load)
-        ):
+        connection, rate = load.connection, peak_request_rate(load)
+        if connection.kind == "new" or load.bulk is not None or not rate:
             continue
-        rests_s = connection.pool / rate
-        if connection.idle is not None and connection.idle < max_s * PS_PER_S:
-            rests_s = min(rests_s, connection.idle / PS_PER_S)
-        help = (
-            "clients that close connections before (idle: 10min), TCP keep-alives, endpoint_mode: dnsrr or "
-            "ports in mode host"
-        )
-        yield Limit(
-            "ipvs-idle",
-            f"{load.from_} to {party}",
-            round(rests_s, 1),
-            max_s,
-            ("load", name),
-            False,
-            "seconds that a kept connection rests",
-            help if rests_s > max_s else None,
-        )
-
-
-@rule
-def same_first_back_ends(model: Model) -> Iterator[Limit]:
-    """Each entry node has a round-robin pointer of its own, and all begin at the same back end: kept connections that are
-    few for each entry meet the first tasks of the list on every one of them."""
-    doors = len(entries(model))
-    for name, load in model.scenario.load.items():
-        service = meshed(model, load.from_, load.to)
-        if service is None or load.bulk is not None or load.connection.kind == "new" or doors < 2:
-            continue
-        tasks = len(model.services[service])
-        spec = model.scenario.services[service]
-        if (
-            spec.ipvs.scheduler not in ("rr", "wrr")
-            or tasks < 2
-            or load.connection.requests is not None
-        ):
-            continue
-        met = min(tasks, -(-load.connection.pool // doors))
-        if met < tasks:
-            yield Limit(
-                "balance.first-tasks",
-                f"{service} by {name}",
-                tasks,
-                met,
+        if _uses_ipvs(model, load):
+            idle_s = connection.pool / rate
+            if connection.idle is not None and connection.idle < timeout_s * PS_PER_S:
+                idle_s = min(idle_s, connection.idle / PS_PER_S)
+            yield make_limit(
+                "ipvs-idle",
+                f"{load.from_} -> {party_of(model.scenario, load.to, load.from_)}",
+                round(idle_s, 1),
+                timeout_s,
                 ("load", name),
-                False,
-                f"tasks, of which {load.connection.pool} kept connections by {doors} entries meet the first",
-                "more kept connections, some that end (requests: 100), or fewer entries",
+                message("limit.ipvs_idle", workload=name, idle_s=idle_s, timeout_s=timeout_s),
+                message("limit.fix_ipvs_idle"),
             )
 
 
-def _balanced(model: Model, load: Load) -> bool:
-    """Whether IPVS stands between the two ends."""
+@limit_rule
+def check_round_robin_coverage(model: Model) -> Iterator[Limit]:
+    """Find services that have tasks which no keep-alive connection reaches.
+
+    Each entry node has its own round-robin pointer, and all start at the same backend. With few
+    connections per node, they all go to the first tasks in the list.
+    """
+    node_count = len(active_entry_nodes(model))
+    for name, load in model.scenario.load.items():
+        service, connection = routing_mesh_service(model, load.from_, load.to), load.connection
+        if service is None or load.bulk is not None or connection.kind == "new" or node_count < 2:
+            continue
+        tasks, reached = len(model.services[service]), -(-connection.pool // node_count)
+        is_round_robin = model.scenario.services[service].ipvs.scheduler in ("rr", "wrr")
+        if is_round_robin and connection.requests is None and reached < tasks:
+            yield make_limit(
+                "balance.first-tasks",
+                f"{name} -> {service}",
+                tasks,
+                reached,
+                ("load", name),
+                message(
+                    "limit.round_robin_coverage",
+                    workload=name,
+                    service=service,
+                    tasks=tasks,
+                    reached=reached,
+                    connections=connection.pool,
+                    entry_nodes=node_count,
+                ),
+                message("limit.fix_round_robin_coverage"),
+            )
+
+
+def _uses_ipvs(model: Model, load: Load) -> bool:
     spec = model.scenario.services.get(load.to.partition(":")[0])
     if spec is None:
         return False
     if load.from_ == OUTSIDE:
-        return meshed(model, OUTSIDE, load.to) is not None
+        return routing_mesh_service(model, OUTSIDE, load.to) is not None
     return spec.endpoint_mode == "vip"

@@ -1,188 +1,223 @@
-"""Tables and packet sizes of the networks' devices: bridge ports, neighbours, forwarding tables, MTUs."""
+"""Limits of network devices: bridge ports, neighbor and forwarding tables, and MTUs."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
 
+from netsim.core.messages import Message, message
 from netsim.network.drivers.bridge import MAX_PORTS
 from netsim.network.drivers.registry import GWBRIDGE
 from netsim.network.drivers.validation import passthru
-from netsim.network.limits.base import NEAR, Limit, cause, rule
+from netsim.network.limits.base import (
+    NEAR_LIMIT_FRACTION,
+    Limit,
+    limit_rule,
+    make_limit,
+    network_key_path,
+)
 from netsim.network.linux.sysctl import cuts_no_tunnel
 from netsim.network.model.entities import Model
-from netsim.network.model.mtu_checks import cut_by_kernels, largest_sent, mtu_help
+from netsim.network.model.mtu_checks import (
+    Sent,
+    cut_by_kernels,
+    fitting_mtu,
+    largest_sent,
+    told_in_vain,
+)
 
-#: Neighbours of a namespace, as the overlay driver sets gc_thresh3 (drivers/overlay/ostweaks_linux.go).
-NEIGHBOURS = 65_536
-#: Forwarding entries of a node at which stale ones have been reported (moby#52661).
-FDB_ENTRIES = 30_000
+#: The gc_thresh3 that the overlay driver sets (drivers/overlay/ostweaks_linux.go).
+MAX_NEIGHBOR_ENTRIES = 65_536
+#: Size of a node's forwarding database at which users have reported stale entries (moby#52661).
+MAX_FDB_ENTRIES = 30_000
 
 
-def _endpoints(model: Model) -> dict[str, Counter[str]]:
-    """Endpoints by network and node; sandboxes are among them."""
+def _count_endpoints(model: Model) -> dict[str, Counter[str]]:
+    """Count endpoints by network and node, with load-balancer sandboxes. Skip empty networks."""
     counts = {name: Counter(model.endpoints.get(name)) for name in model.addresses}
     for name, plan in model.addresses.items():
         counts[name].update(plan.balancers.keys())
-    meshed = model.addresses[model.mesh].balancers
-    counts[GWBRIDGE].update(meshed.keys())
-    return counts
+    counts[GWBRIDGE].update(model.addresses[model.mesh].balancers.keys())
+    return {name: by_node for name, by_node in counts.items() if by_node}
 
 
-@rule
-def bridge_ports(model: Model) -> Iterator[Limit]:
-    """A bridge has 1023 ports: one for each endpoint, and on an overlay one for the tunnel."""
-    for name, nodes in _endpoints(model).items():
-        plan = model.addresses[name]
-        if nodes and not plan.driver.on_parent:
-            node, count = nodes.most_common(1)[0]
-            used = count + (plan.driver.scope == "swarm" and len(nodes) > 1)
-            help = "spread the tasks over more nodes" if used > MAX_PORTS else None
-            yield Limit(
+@limit_rule
+def check_bridge_ports(model: Model) -> Iterator[Limit]:
+    """Count the ports of each bridge: one per endpoint, plus one for an overlay's VXLAN device."""
+    for name, by_node in _count_endpoints(model).items():
+        driver = model.addresses[name].driver
+        if not driver.on_parent:
+            node, count = by_node.most_common(1)[0]
+            used = count + (driver.scope == "swarm" and len(by_node) > 1)
+            yield make_limit(
                 "bridge-ports",
                 f"{name} on {node}",
                 used,
                 MAX_PORTS,
-                cause(model, name),
-                True,
-                "endpoints of one bridge",
-                help,
+                network_key_path(model, name),
+                message("limit.bridge_ports", network=name, node=node, used=used, max=MAX_PORTS),
+                message("limit.fix_bridge_ports"),
+                is_hard=True,
             )
 
 
-@rule
-def uncut(model: Model) -> Iterator[Limit]:
-    """What some kernels lose of encrypted overlays: 113 MB/s fell to 0.3 (coreos/bugs#2294), 900 Mbit/s to 3 to 55 (weave#3075), and a
-    hundredth was left of Docker's own (moby#33133)."""
-    for name, nodes in model.endpoints.items():
+@limit_rule
+def check_encrypted_gso(model: Model) -> Iterator[Limit]:
+    """Find encrypted overlays on kernels that drop their GSO packets.
+
+    Users have reported a drop from 113 to 0.3 MB/s (coreos/bugs#2294), from 900 to between 3 and
+    55 Mbit/s (weave#3075), and to 1% of the throughput (moby#33133).
+    """
+    for name, by_node in model.endpoints.items():
         plan = model.addresses[name]
-        if len(nodes) < 2 or "esp.encrypt" not in plan.driver.leave(plan.spec):
+        if len(by_node) < 2 or "esp.encrypt" not in plan.driver.leave(plan.spec):
             continue
-        wrong = [
-            node
-            for node in map(model.nodes.__getitem__, nodes)
-            if cuts_no_tunnel(node.profile.kernel["version"])
-        ]
-        if wrong:
-            yield Limit(
+        versions = {node: model.nodes[node].profile.kernel["version"] for node in by_node}
+        affected = [node for node, version in versions.items() if cuts_no_tunnel(version)]
+        if affected:
+            yield make_limit(
                 "encrypted-gso",
-                f"{name} from {wrong[0].name}",
-                len(wrong),
+                f"{name} on {affected[0]}",
+                len(affected),
                 0,
-                cause(model, name),
-                False,
-                f"nodes on which Linux {wrong[0].profile.kernel['version']} loses what TCP sends in large units: about a hundredth of the throughput is left, "
-                "which is not simulated",
-                "Linux 4.14 or newer, or a network that is not encrypted",
+                network_key_path(model, name),
+                message(
+                    "limit.encrypted_gso",
+                    network=name,
+                    nodes=affected,
+                    kernel=str(versions[affected[0]]),
+                ),
+                message("limit.fix_encrypted_gso"),
             )
 
 
-@rule
-def broadcasts(model: Model) -> Iterator[Limit]:
-    """A bridge copies an ARP request to each port at once, into the backlog of one core: ports beyond its length never hear it, and they are always
-    the same ones, the oldest (br_flood in net/bridge/br_forward.c; enqueue_to_backlog in net/core/dev.c; moby#44973)."""
-    for name, nodes in _endpoints(model).items():
-        if nodes and not model.addresses[name].driver.on_parent:
-            node, count = nodes.most_common(1)[0]
-            most = int(model.nodes[node].profile.kernel["netdev_max_backlog"]) + 1
-            if count > NEAR * most:
-                help = "a larger net.core.netdev_max_backlog, or networks with fewer containers"
-                deaf = f": the oldest {count - most} never hear it" if count > most else ""
-                yield Limit(
-                    "arp",
-                    f"{name} on {node}",
-                    count,
-                    most,
-                    cause(model, name),
-                    False,
-                    f"ports that an ARP request is copied to, into the backlog of one core{deaf}",
-                    help,
-                )
+@limit_rule
+def check_arp_flooding(model: Model) -> Iterator[Limit]:
+    """Find bridges that have more ports than one CPU's backlog can hold ARP requests for.
+
+    A bridge copies a broadcast to all ports at once. The copies that overflow the backlog are
+    always those for the oldest ports (br_flood in net/bridge/br_forward.c, enqueue_to_backlog in
+    net/core/dev.c, moby#44973).
+    """
+    for name, by_node in _count_endpoints(model).items():
+        node, count = by_node.most_common(1)[0]
+        maximum = int(model.nodes[node].profile.kernel["netdev_max_backlog"]) + 1
+        if not model.addresses[name].driver.on_parent and count > NEAR_LIMIT_FRACTION * maximum:
+            yield make_limit(
+                "arp",
+                f"{name} on {node}",
+                count,
+                maximum,
+                network_key_path(model, name),
+                message("limit.arp", network=name, node=node, used=count, max=maximum),
+                message("limit.fix_arp"),
+            )
 
 
-@rule
-def tunnel_tables(model: Model) -> Iterator[Limit]:
-    """On every node of an overlay, a neighbour and a forwarding entry for each endpoint elsewhere."""
-    everyone = _endpoints(model)
-    fdb: Counter[str] = Counter()
-    for name, nodes in everyone.items():
-        if model.addresses[name].driver.scope != "swarm" or not nodes:
-            continue
-        total = nodes.total()
-        far = {node: total - here for node, here in nodes.items()}
-        fdb.update(far)
-        node = max(far, key=lambda key: far[key])
-        yield Limit(
-            "neighbours",
-            f"{name} on {node}",
-            far[node],
-            NEIGHBOURS,
-            cause(model, name),
-            False,
-            "permanent neighbours of the tunnel",
-        )
-    if fdb:
-        node, used = fdb.most_common(1)[0]
-        yield Limit(
+@limit_rule
+def check_vxlan_tables(model: Model) -> Iterator[Limit]:
+    """Count the neighbor and FDB entries that overlay nodes keep, one per remote endpoint."""
+    fdb_entries: Counter[str] = Counter()
+    for name, by_node in _count_endpoints(model).items():
+        if model.addresses[name].driver.scope == "swarm":
+            total = by_node.total()
+            remote = Counter({node: total - local for node, local in by_node.items()})
+            fdb_entries.update(remote)
+            node, used = remote.most_common(1)[0]
+            yield make_limit(
+                "neighbours",
+                f"{name} on {node}",
+                used,
+                MAX_NEIGHBOR_ENTRIES,
+                network_key_path(model, name),
+                message(
+                    "limit.neighbors", network=name, node=node, used=used, max=MAX_NEIGHBOR_ENTRIES
+                ),
+                message("limit.fix_overlay_size"),
+            )
+    for node, used in fdb_entries.most_common(1):
+        yield make_limit(
             "fdb",
             node,
             used,
-            FDB_ENTRIES,
+            MAX_FDB_ENTRIES,
             ("networks",),
-            False,
-            "forwarding entries of all tunnels",
+            message("limit.fdb", node=node, used=used, max=MAX_FDB_ENTRIES),
+            message("limit.fix_overlay_size"),
         )
 
 
-@rule
-def packet_sizes(model: Model) -> Iterator[Limit]:
-    """What a network sends between nodes fits into the cards' MTU."""
-    for sent in largest_sent(model):
-        detail = "largest packet between nodes (bytes)"
-        help = mtu_help(sent) if sent.oversize else None
-        yield Limit(
+@limit_rule
+def check_mtu(model: Model) -> Iterator[Limit]:
+    """Compare each network's largest packet between nodes with the MTU of the underlay."""
+    for packet in largest_sent(model):
+        network, node = packet.plan.name, packet.node
+        yield make_limit(
             "mtu",
-            f"{sent.plan.name} on {sent.node.name}",
-            sent.bytes,
-            sent.node.takes_bytes,
-            cause(model, sent.plan.name),
-            True,
-            detail,
-            help,
-            near=1,
+            f"{network} on {node.name}",
+            packet.bytes,
+            node.takes_bytes,
+            network_key_path(model, network),
+            message(
+                "limit.mtu",
+                network=network,
+                node=node.name,
+                packet_bytes=packet.bytes,
+                mtu_bytes=node.takes_bytes,
+            ),
+            _suggest_mtu(packet) if packet.oversize else None,
+            is_hard=True,
+            near_fraction=1,
         )
 
 
-@rule
-def fragments(model: Model) -> Iterator[Limit]:
-    """Packets of a tunnel that are not cut by the sender's kernel."""
-    for sent in cut_by_kernels(model):
-        yield Limit(
+@limit_rule
+def check_fragmentation(model: Model) -> Iterator[Limit]:
+    """Find networks whose full-size packets the sender's kernel has to fragment."""
+    for packet in cut_by_kernels(model):
+        network, node = packet.plan.name, packet.node
+        yield make_limit(
             "fragments",
-            f"{sent.plan.name} on {sent.node.name}",
-            sent.bytes,
-            sent.node.nic.mtu,
-            cause(model, sent.plan.name),
-            False,
-            "full packets are cut into fragments (bytes)",
-            mtu_help(sent),
-            near=1,
+            f"{network} on {node.name}",
+            packet.bytes,
+            node.nic.mtu,
+            network_key_path(model, network),
+            message(
+                "limit.fragments",
+                network=network,
+                node=node.name,
+                packet_bytes=packet.bytes,
+                mtu_bytes=node.nic.mtu,
+            ),
+            _suggest_mtu(packet),
+            near_fraction=1,
         )
 
 
-@rule
-def one_for_itself(model: Model) -> Iterator[Limit]:
-    """A parent in mode passthru takes one endpoint."""
-    for name, nodes in _endpoints(model).items():
-        if nodes and passthru(model.addresses[name].spec):
-            node, used = nodes.most_common(1)[0]
-            yield Limit(
+def _suggest_mtu(packet: Sent) -> Message:
+    has_bug = told_in_vain(packet.plan, packet.node) is not None
+    return message(
+        "limit.fix_mtu",
+        network=packet.plan.name,
+        mtu_bytes=fitting_mtu(packet),
+        buggy_kernel=str(packet.node.profile.kernel["version"]) if has_bug else None,
+    )
+
+
+@limit_rule
+def check_passthru_endpoints(model: Model) -> Iterator[Limit]:
+    """Check that a macvlan network in passthru mode has only one endpoint per node."""
+    for name, by_node in _count_endpoints(model).items():
+        if passthru(model.addresses[name].spec):
+            node, used = by_node.most_common(1)[0]
+            yield make_limit(
                 "passthru",
                 f"{name} on {node}",
                 used,
                 1,
-                cause(model, name),
-                True,
-                "endpoints of one parent",
-                near=1,
+                network_key_path(model, name),
+                message("limit.passthru", network=name, node=node, used=used),
+                message("limit.fix_passthru"),
+                is_hard=True,
+                near_fraction=1,
             )

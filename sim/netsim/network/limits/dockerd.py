@@ -1,41 +1,40 @@
-"""dockerd beside threads that compute for good: it needs little processor time, and much is missed where it does not get that in time."""
+"""The risk that CPU-bound tasks starve dockerd, so that a node misses its heartbeats."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
 
-from netsim.network.limits.base import Limit, rule
+from netsim.core.messages import message
+from netsim.network.limits.base import Limit, busiest_node_per_group, limit_rule, make_limit
 from netsim.network.model.entities import Model
 
 
-@rule
-def heartbeats(model: Model) -> Iterator[Limit]:
-    """The fullest node of each group whose cores such threads fill. Public reports blame full processors for missed heartbeats
-    (moby#43508, #48145), and a node that misses three loses all its containers. A real dockerd kept its heartbeats beside 60 threads
-    (docs/validation.md), so the simulation does, too: a risk, not something that is foreseen."""
-    wanted: dict[str, float] = defaultdict(float)
+@limit_rule
+def check_heartbeat_starvation(model: Model) -> Iterator[Limit]:
+    """Find the node of each group whose CPUs are most overloaded by background threads.
+
+    Public reports blame saturated CPUs for missed heartbeats (moby#43508, moby#48145), and a node
+    that misses three loses all its tasks. A real dockerd kept sending heartbeats next to 60 busy
+    threads (docs/validation.md), and the simulated one does too. So this is only a risk.
+    """
+    if model.scenario.cluster_store is not None:
+        return
+    busy_cpus: dict[str, float] = defaultdict(float)
     for task in model.tasks.values():
         if task.spec.work.background_threads and task.spec.image.job_duration is None:
-            limit = task.spec.resources.limits.cpus
-            wanted[task.node.name] += min(
-                task.spec.work.background_threads, task.node.cores, limit or task.node.cores
+            cpu_limit = task.spec.resources.limits.cpus or task.node.cores
+            busy_cpus[task.node.name] += min(
+                task.spec.work.background_threads, task.node.cores, cpu_limit
             )
-    told = set()
-    for name, cores in sorted(wanted.items(), key=lambda item: -item[1]):
-        node = model.nodes[name]
-        if cores < node.cores or node.group in told or model.scenario.cluster_store is not None:
-            continue
-        told.add(node.group)
-        where = "started again" if len(model.nodes) == 1 else "replaced"
-        yield Limit(
-            "heartbeats",
-            name,
-            round(cores, 1),
-            None,
-            ("nodes", node.group, "cores"),
-            False,
-            f"cores are wanted by threads that compute, of {node.cores}: operators report such nodes that missed three heartbeats and had all "
-            f"containers {where}. A dockerd that was measured sent them in time, as here; what delays them is memory or disks that are short as well",
-            "leave dockerd a core by limits of cpus, or a longer dispatcher_heartbeat",
-        )
+    for node, cpus in busiest_node_per_group(model, busy_cpus):
+        if cpus >= node.cores:
+            yield make_limit(
+                "heartbeats",
+                node.name,
+                round(cpus, 1),
+                None,
+                ("nodes", node.group, "cores"),
+                message("limit.heartbeats", node=node.name, busy_cpus=cpus, cpus=node.cores),
+                message("limit.fix_heartbeats"),
+            )

@@ -1,21 +1,23 @@
-"""Connections that a program takes at the same time, by its own settings: the next one gets an error, as from PostgreSQL."""
+"""Connection limits of server programs, such as PostgreSQL's max_connections."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.network.limits.base import Limit, rule
+from netsim.core.messages import message
+from netsim.network.limits.base import Limit, endpoint_key_path, limit_rule, make_limit
 from netsim.network.model.entities import Model
-from netsim.scenario.call_graph import party_of, spec_of, written_calls
+from netsim.scenario.call_graph import party_of, written_calls
 from netsim.scenario.schema.services import Container, Service
 from netsim.scenario.software_presets import by_image, program
 
-#: What a caller's task keeps if nobody says it: the default of HikariCP and of node-postgres; SQLAlchemy keeps 5, and 10 more when it is busy.
-USUAL_POOL = 10
+#: Pool size assumed for a call that does not set one. This is the default of HikariCP and
+#: node-postgres. SQLAlchemy keeps 5 connections and opens 10 more under load.
+ASSUMED_POOL_SIZE = 10
 
 
-def connection_limit(spec: Service | Container) -> int | None:
-    """What is written, or what the program is known to take."""
+def _max_connections(spec: Service | Container) -> int | None:
+    """Return the configured limit, or else the program's default, or None if neither is known."""
     if spec.work.connections is not None:
         return spec.work.connections
     name = spec.software or by_image(spec.image.name)
@@ -23,57 +25,55 @@ def connection_limit(spec: Service | Container) -> int | None:
     return None if fact is None else int(fact["value"])
 
 
-@rule
-def program_connections(model: Model) -> Iterator[Limit]:
-    """What all calling tasks keep open together, for each task that is called. Where a pool is not written, the simulation has no such limit."""
+@limit_rule
+def check_max_connections(model: Model) -> Iterator[Limit]:
+    """Compare the pooled connections of all callers with the number that one task accepts."""
     scenario = model.scenario
-    callers = scenario.parties
-    for party in callers:
-        spec, tasks = spec_of(scenario, party), len(model.party_tasks(party))
-        most = None if spec is None else connection_limit(spec)
-        if most is None or not tasks:
+    for server, spec in scenario.parties.items():
+        maximum, tasks = _max_connections(spec), len(model.party_tasks(server))
+        if maximum is None or not tasks:
             continue
-        kept, asking, written = 0, 0, True
-        for name, caller in callers.items():
+        connections, calling_tasks, is_assumed = 0, 0, False
+        for name, caller in scenario.parties.items():
             calls = [
-                call for _, call in written_calls(caller) if party_of(scenario, call.to) == party
-            ]
-            pools = [
-                call.connection.pool for call in calls if "connection" in call.model_fields_set
+                call for _, call in written_calls(caller) if party_of(scenario, call.to) == server
             ]
             if calls:
+                pools = [
+                    call.connection.pool for call in calls if "connection" in call.model_fields_set
+                ]
                 count = len(model.party_tasks(name))
-                written &= len(pools) == len(calls)
-                asking += count
-                kept += count * (max(pools) if pools else USUAL_POOL)
-        if not asking:
-            continue
-        used = round(kept / tasks)
-        guess = (
-            ""
-            if written
-            else f"; taken as {USUAL_POOL} for each of {asking} calling tasks, as nobody says it"
-        )
-        help = "a pooler before it, smaller pools, or more connections" if used > most else None
-        if not written:
-            help = f"calls: [{{to: {party}, connection: {{pool: N}}}}] says what is kept; beyond {most * tasks // asking} for each the next one is refused"
-        room = "services" if party in scenario.services else "containers"
-        yield Limit(
-            "connections",
-            f"a task of {party}",
-            used,
-            most,
-            (room, party),
-            False,
-            f"connections that its callers keep open{guess}",
-            help,
-        )
+                is_assumed |= len(pools) < len(calls)
+                calling_tasks += count
+                connections += count * max(pools, default=ASSUMED_POOL_SIZE)
+        if calling_tasks:
+            used = round(connections / tasks)
+            yield make_limit(
+                "connections",
+                server,
+                used,
+                maximum,
+                endpoint_key_path(model, server),
+                message(
+                    "limit.max_connections",
+                    server=server,
+                    used=used,
+                    max=maximum,
+                    calling_tasks=calling_tasks,
+                    assumed_pool=ASSUMED_POOL_SIZE if is_assumed else None,
+                ),
+                message(
+                    "limit.fix_unknown_pool",
+                    server=server,
+                    max_pool=maximum * tasks // calling_tasks,
+                )
+                if is_assumed
+                else message("limit.fix_max_connections"),
+            )
 
 
-def binding(model: Model) -> Iterator[Limit]:
-    """Those that the simulation has, too."""
-    scenario = model.scenario
-    for limit in program_connections(model):
-        spec = spec_of(scenario, str(limit.path[1]))
-        if spec is not None and spec.work.connections is not None:
+def enforced_connection_limits(model: Model) -> Iterator[Limit]:
+    """Yield the connection limits that the simulation enforces: those in `work.connections`."""
+    for limit in check_max_connections(model):
+        if model.scenario.parties[limit.where].work.connections is not None:
             yield limit

@@ -1,164 +1,132 @@
-"""Cards that a cloud holds back: packets per second and baseline bandwidth against what the load asks for in the mean."""
+"""Limits that cloud providers put on a NIC: packets per second and baseline bandwidth."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
+from netsim.core.messages import message
 from netsim.network.drivers.registry import BUILT_IN
-from netsim.network.limits.base import Limit, rule
-from netsim.network.limits.connections import OUTSIDE, entries, meshed, rate_per_s
-from netsim.network.model.entities import Model, Task
+from netsim.network.limits.base import Limit, limit_rule, make_limit
+from netsim.network.limits.connections import (
+    active_entry_nodes,
+    peak_request_rate,
+    routing_mesh_service,
+)
+from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.builder import ETHERNET_BYTES, TCP_BYTES
 from netsim.scenario.call_graph import Course, party_of
 
-MBIT = 1e6
-#: Around the TCP payload of a packet of an overlay on the wire, and the payload of a full one at an MTU of 1500;
-#: acknowledgements and what is lost come on top, so the load's need is at least this.
-AROUND_BYTES = ETHERNET_BYTES + TCP_BYTES + BUILT_IN["overlay"].stage_bytes["vxlan.encap"]
-PAYLOAD_BYTES = 1500 + ETHERNET_BYTES - AROUND_BYTES
+BPS_PER_MBPS = 1e6
+#: Header and payload sizes of a full overlay packet at an MTU of 1500. ACKs and retransmissions
+#: are not counted, so the estimated traffic is a lower bound.
+OVERLAY_HEADER_BYTES = ETHERNET_BYTES + TCP_BYTES + BUILT_IN["overlay"].stage_bytes["vxlan.encap"]
+OVERLAY_PAYLOAD_BYTES = 1500 + ETHERNET_BYTES - OVERLAY_HEADER_BYTES
+
+#: The fraction of an endpoint's traffic that each node handles, by node name.
+NodeFractions = dict[str, float]
 
 
 @dataclass(slots=True)
-class Amount:
-    """What passes a card in one direction: bytes on the wire and packets (1/s)."""
+class NicTraffic:
+    """The mean traffic on the wire through one NIC in one direction."""
 
-    bytes: float = 0.0
-    packets: float = 0.0
+    bytes_per_s: float = 0.0
+    packets_per_s: float = 0.0
 
-    def add(self, rate: float, size: int) -> None:
-        """Messages of that size, so many a second."""
-        packets = max(1, -(-size // PAYLOAD_BYTES))
-        self.bytes += rate * (size + packets * AROUND_BYTES)
-        self.packets += rate * packets
-
-
-@dataclass(slots=True)
-class Need:
-    """What goes out of a node's card and comes in."""
-
-    out: Amount = field(default_factory=Amount)
-    into: Amount = field(default_factory=Amount)
+    def add_messages(self, messages_per_s: float, message_bytes: int) -> None:
+        """Add a stream of messages, split into overlay packets."""
+        packets = max(1, -(-message_bytes // OVERLAY_PAYLOAD_BYTES))
+        self.bytes_per_s += messages_per_s * (message_bytes + packets * OVERLAY_HEADER_BYTES)
+        self.packets_per_s += messages_per_s * packets
 
 
-@dataclass(slots=True)
-class Needs:
-    """Of all nodes, by message after message."""
-
-    model: Model
-    nodes: dict[str, Need] = field(default_factory=dict)
-
-    def of(self, node: str) -> Need:
-        """One node's."""
-        return self.nodes.setdefault(node, Need())
-
-    def move(
-        self, source: dict[str, float], target: dict[str, float], rate: float, size: int
-    ) -> None:
-        """Messages between nodes; a share of the sources and targets each. What stays on a node meets no card."""
-        for name, share in source.items():
-            if name != OUTSIDE:
-                self.of(name).out.add(rate * share * (1 - target.get(name, 0.0)), size)
-        for name, share in target.items():
-            if name != OUTSIDE:
-                self.of(name).into.add(rate * share * (1 - source.get(name, 0.0)), size)
-
-    def ask(
-        self,
-        source: dict[str, float],
-        target: dict[str, float],
-        rate: float,
-        sizes: tuple[int, int],
-    ) -> None:
-        """Requests one way and answers back."""
-        self.move(source, target, rate, sizes[0])
-        self.move(target, source, rate, sizes[1])
-
-
-def needs(model: Model) -> dict[str, Need]:
-    """What each node's card has to carry of all requests and calls, in the mean."""
-    needed, scenario = Needs(model), model.scenario
-    through = {node: 1 / len(entries(model)) for node in entries(model)}
+def _request_streams(
+    model: Model,
+) -> Iterator[tuple[NodeFractions, NodeFractions, float, tuple[int, int]]]:
+    """Yield the clients, servers, req/s and (request, response) bytes of each workload and call."""
+    scenario, entry_nodes = model.scenario, active_entry_nodes(model)
+    ingress = {node: 1 / len(entry_nodes) for node in entry_nodes}
     for load in scenario.load.values():
-        rate = rate_per_s(load)
+        rate = peak_request_rate(load)
         if load.bulk is not None or not rate:
             continue
-        sizes, target = load.sizes, _where(model, party_of(scenario, load.to, load.from_))
-        if meshed(model, load.from_, load.to):
-            needed.ask({OUTSIDE: 1.0}, through, rate, sizes)
-            needed.ask(through, target, rate, sizes)
-        else:
-            needed.ask(_where(model, load.from_), target, rate, sizes)
+        clients = _node_fractions(model, load.from_)
+        if routing_mesh_service(model, load.from_, load.to):
+            yield clients, ingress, rate, load.sizes
+            clients = ingress
+        servers = _node_fractions(model, party_of(scenario, load.to, load.from_))
+        yield clients, servers, rate, load.sizes
         for made in Course(scenario, load.to, load.from_, load.route).made():
-            there, sizes = (
-                _where(model, party_of(scenario, made.call.to)),
+            yield (
+                _node_fractions(model, made.party),
+                _node_fractions(model, party_of(scenario, made.call.to)),
+                rate * made.times,
                 (made.call.request_size, made.call.response_size),
             )
-            needed.ask(_where(model, made.party), there, rate * made.times, sizes)
-    return needed.nodes
 
 
-def _where(model: Model, party: str) -> dict[str, float]:
-    """The share of a party's tasks on each node; the outside stands for itself."""
-    tasks: list[Task] = model.party_tasks(party)
-    if party in model.nodes or not tasks:
-        return {party: 1.0} if party in (OUTSIDE, *model.nodes) else {}
-    shares: dict[str, float] = {}
+def _estimate_traffic(model: Model) -> dict[tuple[str, str], NicTraffic]:
+    """Return the traffic by node name and direction ("tx" or "rx")."""
+    traffic: dict[tuple[str, str], NicTraffic] = defaultdict(NicTraffic)
+    for clients, servers, rate, (request_bytes, response_bytes) in _request_streams(model):
+        for nodes, peers, tx_bytes, rx_bytes in (
+            (clients, servers, request_bytes, response_bytes),
+            (servers, clients, response_bytes, request_bytes),
+        ):
+            for node, fraction in nodes.items():
+                # Traffic to a peer on the same node does not pass the NIC.
+                remote_rate = rate * fraction * (1 - peers.get(node, 0.0))
+                traffic[node, "tx"].add_messages(remote_rate, tx_bytes)
+                traffic[node, "rx"].add_messages(remote_rate, rx_bytes)
+    return traffic
+
+
+def _node_fractions(model: Model, endpoint: str) -> NodeFractions:
+    if endpoint == OUTSIDE or endpoint in model.nodes:
+        return {endpoint: 1.0}
+    tasks = model.party_tasks(endpoint)
+    fractions: NodeFractions = defaultdict(float)
     for task in tasks:
-        shares[task.node.name] = shares.get(task.node.name, 0.0) + 1 / len(tasks)
-    return shares
+        fractions[task.node.name] += 1 / len(tasks)
+    return fractions
 
 
-@rule
-def capped_cards(model: Model) -> Iterator[Limit]:
-    """The node of each group that needs most of its card's packets per second, and of its baseline, in either direction."""
-    if all(
-        group.nic.burst is None and group.nic.pps is None for group in model.scenario.nodes.values()
-    ):
+@limit_rule
+def check_nic_caps(model: Model) -> Iterator[Limit]:
+    """Compare each node group's busiest NIC direction with its packet cap and baseline (Mbit/s)."""
+    nics = {name: group.nic for name, group in model.scenario.nodes.items()}
+    if all(nic.burst is None and nic.pps is None for nic in nics.values()):
         return
-    needed = needs(model)
-    for group, spec in model.scenario.nodes.items():
-        mine = [
-            (needed[node.name], node.name)
-            for node in model.nodes.values()
-            if node.group == group and node.name in needed
+    traffic_by_nic = _estimate_traffic(model)
+    for group, nic in nics.items():
+        members = [
+            (traffic, node)
+            for (node, _), traffic in traffic_by_nic.items()
+            if node != OUTSIDE and model.nodes[node].group == group
         ]
-        if not mine:
-            continue
-        if spec.nic.pps is not None:
-            used, name = max(
-                (max(need.out.packets, need.into.packets), name) for need, name in mine
-            )
-            help = (
-                "a larger instance, more nodes, or larger messages" if used > spec.nic.pps else None
-            )
-            yield Limit(
+        if members and nic.pps is not None:
+            used, node = max((traffic.packets_per_s, node) for traffic, node in members)
+            yield make_limit(
                 "card.packets",
-                name,
+                node,
                 round(used),
-                round(spec.nic.pps),
+                round(nic.pps),
                 ("nodes", group, "nic", "pps"),
-                False,
-                "packets a second, at least, in the busier direction",
-                help,
+                message("limit.nic_packets", node=node, used=round(used), max=nic.pps),
+                message("limit.fix_nic_packets"),
             )
-        if spec.nic.burst is not None:
-            used, name = max(
-                (max(need.out.bytes, need.into.bytes) * 8 / MBIT, name) for need, name in mine
-            )
-            most = spec.nic.burst.baseline / MBIT
-            help = (
-                "a larger instance or more nodes: above the baseline the burst credit shrinks"
-                if used > most
-                else None
-            )
-            yield Limit(
+        if members and nic.burst is not None:
+            used_bps, node = max((traffic.bytes_per_s * 8, node) for traffic, node in members)
+            yield make_limit(
                 "card.baseline",
-                name,
-                round(used, 1),
-                round(most, 1),
+                node,
+                round(used_bps / BPS_PER_MBPS, 1),
+                round(nic.burst.baseline / BPS_PER_MBPS, 1),
                 ("nodes", group, "nic"),
-                False,
-                "Mbit/s, at least, in the busier direction",
-                help,
+                message(
+                    "limit.nic_baseline", node=node, used_bps=used_bps, max_bps=nic.burst.baseline
+                ),
+                message("limit.fix_nic_baseline"),
             )

@@ -1,140 +1,164 @@
-"""What the death of a single node leaves without a place: tasks for which no other node has room or meets the constraints, and tasks
-for which there is no address, since those of a lost node keep theirs."""
+"""Tasks that could not be replaced if a single node failed, for lack of a node or an address."""
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
-from ipaddress import IPv4Network
+from typing import NamedTuple
 
-from netsim.network.limits.base import Limit, cause, rule
+from netsim.core.messages import message
+from netsim.network.drivers.ipam import room
+from netsim.network.limits.addresses import is_rescheduled, suggest_subnet
+from netsim.network.limits.base import Limit, limit_rule, make_limit, network_key_path
 from netsim.network.model.entities import Model, Node, Task, endpoints
 from netsim.network.model.ranking import Ranking
 
-#: Of nodes that differ, those with most tasks are looked at, at most so many.
-MAX_NODES = 50
+#: To bound the run time, only this many classes of equivalent nodes are checked.
+MAX_NODE_CLASSES = 50
 
 
-def stranding(model: Model) -> set[str]:
-    """Nodes with all tasks of a service, none of which would find another node."""
+class StrandedTasks(NamedTuple):
+    """The tasks of one service on a failed node that no other node can take."""
+
+    service: str
+    stranded_count: int
+    count_on_node: int
+    scheduler_error: str
+
+
+def find_irreplaceable_nodes(model: Model) -> set[str]:
+    """Find nodes that run all tasks of a service while no other node could take any of them.
+
+    Args:
+        model: The model to check.
+
+    Returns:
+        Node names. Only the first of several equivalent nodes is included.
+    """
     return {
-        alike[0].name
-        for alike, services in _without_a_place(model)
-        if any(left == len(model.services[name]) for name, (left, _, _) in services.items())
+        nodes[0].name
+        for nodes, tasks in _find_stranded_tasks(model)
+        if tasks.stranded_count == len(model.services[tasks.service])
     }
 
 
-def _without_a_place(model: Model) -> Iterator[tuple[list[Node], dict[str, tuple[int, int, str]]]]:
-    """Nodes with the same fate, and `_left_over` of each of them."""
-    placed = {
-        name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()
-    }
-    for alike in _alike(model)[:MAX_NODES]:
-        yield alike, _left_over(model, placed, alike[0])
-
-
-@rule
-def places(model: Model) -> Iterator[Limit]:
-    """Tasks that would stay pending, told once for nodes with the same fate."""
-    told: dict[tuple[str, int, str], list[str]] = {}
-    for alike, services in _without_a_place(model):
-        for service, (left, all_of_it, why) in services.items():
-            tasks = f"{left} of the {all_of_it} tasks" if all_of_it > 1 else "the task"
-            text = f"{tasks} of {service} on it would find no other node: {why}"
-            told.setdefault((service, left, text), []).extend(node.name for node in alike)
-    for (service, left, text), names in told.items():
-        where = names[0] if len(names) == 1 else f"{names[0]} (and {len(names) - 1} like it)"
-        yield Limit(
+@limit_rule
+def check_rescheduling(model: Model) -> Iterator[Limit]:
+    """Report tasks that would stay pending after a node failure, once per distinct outcome."""
+    nodes_by_outcome: dict[StrandedTasks, list[str]] = defaultdict(list)
+    for nodes, tasks in _find_stranded_tasks(model):
+        nodes_by_outcome[tasks] += [node.name for node in nodes]
+    for tasks, names in nodes_by_outcome.items():
+        yield make_limit(
             "single-point.place",
-            where,
-            left,
+            names[0] if len(names) == 1 else f"{names[0]} (+{len(names) - 1})",
+            tasks.stranded_count,
             None,
-            ("services", service),
-            False,
-            text,
-            "a node more that has room and meets the constraints",
+            ("services", tasks.service),
+            message(
+                "limit.stranded_tasks",
+                nodes=names,
+                service=tasks.service,
+                stranded=tasks.stranded_count,
+                on_node=tasks.count_on_node,
+                scheduler_error=tasks.scheduler_error,
+            ),
+            message("limit.fix_stranded_tasks", service=tasks.service),
         )
 
 
-@rule
-def addresses(model: Model) -> Iterator[Limit]:
-    """The node whose tasks need most new addresses, for each network that would not have them."""
-    if any(fault.down_target for fault in model.scenario.faults):
-        return  # counted for these nodes
-    moving = endpoints(_moving(model))
+@limit_rule
+def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
+    """Find networks that have too few free addresses to replace the tasks of one node."""
+    if any(fault.kind.away for fault in model.scenario.faults):
+        return  # `check_addresses_after_faults` covers the nodes that the faults name.
+    counts = endpoints(_rescheduled_tasks(model))
     for plan in model.addresses.values():
-        here = moving.get(plan.name)
-        if here is None or not plan.subnet or plan.driver.scope != "swarm":
+        if plan.name not in counts or not plan.subnet or plan.driver.scope != "swarm":
             continue
-        (node, more), room = here.most_common(1)[0], IPv4Network(plan.subnet).num_addresses - 2
-        used = plan.wanted.get("", 0) + more
-        if plan.wanted.get("", 0) <= room < used:
-            prefix = 32 - (used + 1).bit_length()
-            yield Limit(
+        node, extra = counts[plan.name].most_common(1)[0]
+        used, maximum = plan.wanted.get("", 0) + extra, room(plan.subnet)
+        if used - extra <= maximum < used:
+            yield make_limit(
                 "single-point.addresses",
                 f"{plan.name} without {node}",
                 used,
-                room,
-                cause(model, plan.name),
-                False,
-                f"{more} more if {node} dies: its tasks are replaced and keep theirs",
-                f"a /{prefix} is large enough",
+                maximum,
+                network_key_path(model, plan.name),
+                message(
+                    "limit.addresses_node_down",
+                    network=plan.name,
+                    used=used,
+                    max=maximum,
+                    nodes=[node],
+                    extra_tasks=extra,
+                ),
+                suggest_subnet(model, plan, used),
             )
 
 
-def _moving(model: Model) -> Iterator[Task]:
-    """Tasks that the managers replace somewhere else when their node dies and they can still decide."""
+def _rescheduled_tasks(model: Model) -> Iterator[Task]:
+    """Yield the tasks that are replaced if their node fails, given that this needs a quorum."""
     managers = sum(node.role == "manager" for node in model.nodes.values())
-    for name, tasks in model.services.items():
-        spec = model.scenario.services[name]
-        if not spec.is_global and not spec.is_job:
+    for tasks in model.services.values():
+        if tasks and is_rescheduled(tasks[0]):
             yield from (task for task in tasks if managers > 2 or task.node.role != "manager")
 
 
-def _alike(model: Model) -> list[list[Node]]:
-    """Nodes that differ in their names alone, those with most tasks first."""
-    tasks: dict[str, Counter[str]] = {}
-    for (name, party), count in Counter(
-        (task.node.name, task.party) for task in _moving(model)
-    ).items():
-        tasks.setdefault(name, Counter())[party] = count
-    named = " ".join(
-        rule
+def _group_equivalent_nodes(model: Model) -> list[list[Node]]:
+    """Group nodes that differ only in name. The groups with the most tasks per node come first."""
+    tasks: dict[str, Counter[str]] = defaultdict(Counter)
+    for task in _rescheduled_tasks(model):
+        tasks[task.node.name][task.party] += 1
+    pinned_hostnames = {
+        token
         for service in model.scenario.services.values()
-        for rule in service.placement.constraints
-        if rule.startswith("node.hostname")
-    ).split()
-    groups: dict[object, list[Node]] = {}
-    for name, here in tasks.items():
+        for constraint in service.placement.constraints
+        if constraint.startswith("node.hostname")
+        for token in constraint.split()
+    }
+    groups: dict[object, list[Node]] = defaultdict(list)
+    for name, counts in tasks.items():
         node = model.nodes[name]
-        own = name if (node.hostname or name) in named else ""
-        key = (node.group, *sorted(node.labels.items()), own, *sorted(here.items()))
-        groups.setdefault(key, []).append(node)
-    return sorted(groups.values(), key=lambda alike: -sum(tasks[alike[0].name].values()))
+        identity = name if (node.hostname or name) in pinned_hostnames else ""
+        key = (node.group, *sorted(node.labels.items()), identity, *sorted(counts.items()))
+        groups[key].append(node)
+    return sorted(groups.values(), key=lambda nodes: -tasks[nodes[0].name].total())
 
 
-def _left_over(
-    model: Model, placed: Mapping[str, Counter[str]], lost: Node
-) -> dict[str, tuple[int, int, str]]:
-    """By service: how many of its tasks on the node find no other, how many there are, and what the scheduler says.
-    ``placed``: of each service, how many tasks each node has."""
-    rest = Ranking(node for node in model.nodes.values() if node is not lost)
-    here: dict[str, Counter[str]] = {name: Counter() for name in model.services}
-    gone: Counter[str] = Counter()
-    for name, counts in placed.items():
+def _find_stranded_tasks(model: Model) -> Iterator[tuple[list[Node], StrandedTasks]]:
+    """Yield groups of equivalent nodes with the tasks that the failure of one would strand."""
+    placement = {
+        name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()
+    }
+    for nodes in _group_equivalent_nodes(model)[:MAX_NODE_CLASSES]:
+        yield from ((nodes, tasks) for tasks in _reschedule(model, placement, nodes[0]))
+
+
+def _reschedule(
+    model: Model, placement: Mapping[str, Counter[str]], failed: Node
+) -> Iterator[StrandedTasks]:
+    """Move a failed node's tasks to the other nodes and yield those that do not fit.
+
+    Args:
+        model: The model to check.
+        placement: The number of tasks by service and node.
+        failed: The node that fails.
+    """
+    ranking = Ranking(node for node in model.nodes.values() if node is not failed)
+    running: dict[str, Counter[str]] = defaultdict(Counter)
+    displaced: dict[str, int] = {}
+    for name, counts in placement.items():
         service = model.scenario.services[name]
         for node, count in counts.items():
-            if node != lost.name:
-                rest.take(model.nodes[node], service, here[name], count)
+            if node != failed.name:
+                ranking.take(model.nodes[node], service, running[name], count)
             elif not service.is_global and not service.is_job:
-                gone[name] = count
-    unplaced = {}
-    for name, count in gone.items():
+                displaced[name] = count
+    for name, count in displaced.items():
         service = model.scenario.services[name]
-        left = count - len(rest.spread(service, here[name], count))
-        if left:
-            why = rest.explained(
-                service, here[name], model.nodes.values(), lambda node: node is not lost
+        if stranded := count - len(ranking.spread(service, running[name], count)):
+            error = ranking.explained(
+                service, running[name], model.nodes.values(), lambda node: node is not failed
             )
-            unplaced[name] = left, count, why
-    return unplaced
+            yield StrandedTasks(name, stranded, count, error)

@@ -1,54 +1,78 @@
-"""Open files of processes in containers: each connection is one, and the engine's release says how many they may have."""
+"""The open file limit of containers. Every connection needs one file descriptor."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
+from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.base import NEAR, Limit, rule
-from netsim.network.limits.connections import openings
+from netsim.network.limits.base import (
+    NEAR_LIMIT_FRACTION,
+    Limit,
+    endpoint_key_path,
+    limit_rule,
+    make_limit,
+)
+from netsim.network.limits.connections import connection_demands
 from netsim.network.model.entities import Model
 from netsim.scenario.call_graph import party_of, spec_of
 from netsim.scenario.engine_versions import fact
 from netsim.scenario.images import raised_open_files
 
 
-def held(model: Model) -> dict[str, float]:
-    """How many connections are open at once at a task of each service and at each container, its own and those of its clients."""
-    files: dict[str, float] = {}
-    for one in openings(model):
-        party = party_of(model.scenario, one.to, one.source)
-        spec, tasks = spec_of(model.scenario, party), len(model.party_tasks(party))
+def open_connections_per_task(model: Model) -> dict[str, float]:
+    """Estimate the inbound and outbound connections that one task has open at the same time.
+
+    Args:
+        model: The model to check.
+
+    Returns:
+        The mean number of connections per task, by service or container name.
+    """
+    counts: dict[str, float] = defaultdict(float)
+    for demand in connection_demands(model):
+        server = party_of(model.scenario, demand.destination, demand.source)
+        spec, tasks = spec_of(model.scenario, server), len(model.party_tasks(server))
         if spec is not None and tasks:
-            lasts_s = (spec.work.cpu.mean + spec.work.io_wait.mean) / PS_PER_S
-            files[party] = files.get(party, 0.0) + (one.kept + one.per_s * lasts_s) / tasks
-        if one.source in model.scenario.services or one.source in model.scenario.containers:
-            files[one.source] = files.get(one.source, 0.0) + one.kept / max(1, one.clients)
-    return files
+            request_s = (spec.work.cpu.mean + spec.work.io_wait.mean) / PS_PER_S
+            counts[server] += (demand.keep_alive_count + demand.new_per_s * request_s) / tasks
+        if spec_of(model.scenario, demand.source) is not None:
+            counts[demand.source] += demand.keep_alive_count / demand.client_count
+    return counts
 
 
-def most(model: Model, party: str, releases: Iterable[str]) -> int:
-    """How many files a process of a party may open on all of these releases of Docker Engine, with what its program does about it."""
-    spec = spec_of(model.scenario, party)
+def open_file_limit(model: Model, endpoint: str, engine_versions: Iterable[str]) -> int:
+    """Return the number of files that a process of a service or container can open.
+
+    Args:
+        model: The model to check.
+        endpoint: The name of the service or container.
+        engine_versions: The Docker Engine versions that it runs on.
+
+    Returns:
+        The lowest soft limit of these versions, or the higher limit that the program is known to
+        set for itself. 0 if neither is known.
+    """
+    spec = spec_of(model.scenario, endpoint)
     raised = (raised_open_files(spec.image.name) if spec is not None else None) or 0
-    return max(raised, min((int(fact("open_files", release)) for release in releases), default=0))
+    defaults = (int(fact("open_files", version)) for version in engine_versions)
+    return max(raised, min(defaults, default=0))
 
 
-@rule
-def open_files(model: Model) -> Iterator[Limit]:
-    """A process may raise its limit, as many programs do; so it is a risk, told only where it is near."""
-    for party, used in held(model).items():
-        groups = {task.node.group for task in model.party_tasks(party)}
-        room_for = most(model, party, set(map(model.scenario.release, groups)))
-        if used > NEAR * room_for > 0:
-            room = "services" if party in model.scenario.services else "containers"
-            yield Limit(
+@limit_rule
+def check_open_files(model: Model) -> Iterator[Limit]:
+    """Report tasks near their open file limit. It is soft, because many programs raise it."""
+    for endpoint, used in open_connections_per_task(model).items():
+        groups = {task.node.group for task in model.party_tasks(endpoint)}
+        maximum = open_file_limit(model, endpoint, set(map(model.scenario.release, groups)))
+        if used > NEAR_LIMIT_FRACTION * maximum > 0:
+            yield make_limit(
                 "open-files",
-                f"a task of {party}",
+                endpoint,
                 round(used),
-                room_for,
-                (room, party),
-                False,
-                "connections, each an open file: the soft limit of processes in containers",
-                "ulimits: {nofile: 65536}, or a server that raises its limit itself (nginx: worker_rlimit_nofile)",
+                maximum,
+                endpoint_key_path(model, endpoint),
+                message("limit.open_files", name=endpoint, used=round(used), max=maximum),
+                message("limit.fix_open_files"),
             )

@@ -1,82 +1,108 @@
-"""Published ports: who wants the same one on a node, and which the swarm needs itself."""
+"""Limits of published ports: conflicts, ports that the swarm uses, and the dynamic range."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
 
+from netsim.core.messages import message
 from netsim.network.build import FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT
-from netsim.network.limits.base import Limit, rule
+from netsim.network.limits.base import Limit, endpoint_key_path, limit_rule, make_limit
 from netsim.network.model.entities import Model, PublishedPort
 from netsim.scenario.problems import PathTuple
 
-MAX_PORT = 65_535
-#: What the engine listens on besides VXLAN's port: the managers' API, gossip.
-OWN = {(2377, "tcp"): "the managers' API", (7946, "tcp"): "gossip", (7946, "udp"): "gossip"}
+MAX_PORT_NUMBER = 65_535
+#: What dockerd listens for in swarm mode, by port and protocol. The VXLAN port is configurable.
+SWARM_PORTS = {(2377, "tcp"): "control", (7946, "tcp"): "gossip", (7946, "udp"): "gossip"}
 
 
-@rule
-def published(model: Model) -> Iterator[Limit]:
-    """A port of a node has one owner."""
+@limit_rule
+def check_port_conflicts(model: Model) -> Iterator[Limit]:
+    """Find ports that are published twice on a node, and count the ports of the fullest node."""
     owners: dict[tuple[str, int, str], PublishedPort] = {}
-    on_node: Counter[str] = Counter()
     for port in model.ports:
         tasks = model.party_tasks(port.party)
-        nodes = list(model.nodes) if port.mode == "ingress" else [task.node.name for task in tasks]
-        for node in nodes:
-            other = owners.setdefault((node, port.published, port.protocol), port)
-            on_node[node] += other is port
-            if other is not port:
-                where = f"{node}:{port.published}/{port.protocol}"
-                detail = f"owners: {other.party} and {port.party}"
-                path = _path(model, port)
-                yield Limit(
-                    "published-port", where, 2, 1, path, True, detail, "publish another port"
+        for node in model.nodes if port.mode == "ingress" else [task.node.name for task in tasks]:
+            owner = owners.setdefault((node, port.published, port.protocol), port)
+            if owner is not port:
+                yield make_limit(
+                    "published-port",
+                    f"{node}:{port.published}/{port.protocol}",
+                    2,
+                    1,
+                    _port_key_path(model, port),
+                    message(
+                        "limit.port_conflict",
+                        node=node,
+                        port=port.published,
+                        protocol=port.protocol,
+                        publishers=[owner.party, port.party],
+                    ),
+                    message("limit.fix_port"),
+                    is_hard=True,
                 )
-    if on_node:
-        node, used = on_node.most_common(1)[0]
-        yield Limit(
+    for node, used in Counter(node for node, _, _ in owners).most_common(1):
+        yield make_limit(
             "published-ports",
             node,
             used,
-            MAX_PORT,
-            _path(model, model.ports[0]),
-            True,
-            "published ports",
+            MAX_PORT_NUMBER,
+            _port_key_path(model, model.ports[0]),
+            message("limit.published_ports", node=node, used=used, max=MAX_PORT_NUMBER),
+            is_hard=True,
         )
 
 
-@rule
-def reserved(model: Model) -> Iterator[Limit]:
-    """The swarm's own ports are taken on every node."""
-    vxlan = (model.scenario.swarm.data_path_port, "udp")
-    own = {**OWN, vxlan: "VXLAN"} if model.scenario.services else {}
+@limit_rule
+def check_reserved_ports(model: Model) -> Iterator[Limit]:
+    """Find published ports that the swarm itself listens on."""
+    vxlan_port = (model.scenario.swarm.data_path_port, "udp")
+    reserved = SWARM_PORTS | {vxlan_port: "VXLAN"} if model.scenario.services else {}
     for port in model.ports:
-        what = own.get((port.published, port.protocol))
-        if what is not None:
-            where = f"{port.published}/{port.protocol}"
-            yield Limit(
-                "reserved-port", where, 2, 1, _path(model, port), True, f"{what} and {port.party}"
+        if traffic := reserved.get((port.published, port.protocol)):
+            yield make_limit(
+                "reserved-port",
+                f"{port.published}/{port.protocol}",
+                2,
+                1,
+                _port_key_path(model, port),
+                message(
+                    "limit.reserved_port",
+                    publisher=port.party,
+                    port=port.published,
+                    protocol=port.protocol,
+                    traffic=traffic,
+                ),
+                message("limit.fix_port"),
+                is_hard=True,
             )
 
 
-@rule
-def dynamic(model: Model) -> Iterator[Limit]:
-    """Ports that the swarm chooses itself."""
-    room = LAST_DYNAMIC_PORT - FIRST_DYNAMIC_PORT + 1
-    used = [
-        p
-        for p in model.ports
-        if p.party in model.services and FIRST_DYNAMIC_PORT <= p.published <= LAST_DYNAMIC_PORT
+@limit_rule
+def check_dynamic_ports(model: Model) -> Iterator[Limit]:
+    """Count the published ports in the range from which the swarm assigns ports."""
+    dynamic = range(FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT + 1)
+    ports = [
+        port for port in model.ports if port.party in model.services and port.published in dynamic
     ]
-    if used:
-        yield Limit("dynamic-ports", "the swarm", len(used), room, _path(model, used[-1]))
+    if ports:
+        yield make_limit(
+            "dynamic-ports",
+            "swarm",
+            len(ports),
+            len(dynamic),
+            _port_key_path(model, ports[-1]),
+            message("limit.dynamic_ports", used=len(ports), max=len(dynamic)),
+            is_hard=True,
+        )
 
 
-def _path(model: Model, port: PublishedPort) -> PathTuple:
-    room = "services" if port.party in model.scenario.services else "containers"
+def _port_key_path(model: Model, port: PublishedPort) -> PathTuple:
+    """Return the scenario key of a port, or of the port list if the swarm chose its number."""
     spec = model.scenario.services.get(port.party) or model.scenario.containers[port.party]
-    for i, own in enumerate(spec.ports):
-        if own.published == port.published and own.protocol == port.protocol:
-            return (room, port.party, "ports", i)
-    return (room, port.party, "ports")
+    indexes = [
+        index
+        for index, declared in enumerate(spec.ports)
+        if (declared.published, declared.protocol) == (port.published, port.protocol)
+    ]
+    return (*endpoint_key_path(model, port.party), "ports", *indexes[:1])

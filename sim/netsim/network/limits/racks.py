@@ -1,98 +1,107 @@
-"""Racks and sites: what their uplinks carry, and what goes when one of them fails."""
+"""Limits of failure domains: oversubscribed uplinks, and managers or replicas that share a rack."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
 
-from netsim.network.limits.base import Limit, rule
+from netsim.core.messages import message
+from netsim.network.limits.base import Limit, limit_rule, make_limit
+from netsim.network.limits.hypervisors import BPS_PER_GBPS
 from netsim.network.model.entities import Model, Node
 from netsim.network.model.fabric import rack_of, racks, site_of
 
-GBIT = 1e9
 
-
-@rule
-def oversubscription(model: Model) -> Iterator[Limit]:
-    """What the cards of a rack can send against what its uplinks carry (Gbit/s). More is usual, and a risk where all
-    send at once to other racks."""
-    leaves = model.fabric.leaf_spine
+@limit_rule
+def check_oversubscription(model: Model) -> Iterator[Limit]:
+    """Compare the total NIC rate of each rack with the rate of its uplinks, in Gbit/s."""
+    leaf_spine = model.fabric.leaf_spine
     for rack, nodes in racks(model).items():
-        assert leaves is not None
-        cards, uplinks = (
-            sum(node.nic.rate for node in nodes) / GBIT,
-            leaves.spines * leaves.uplink / GBIT,
-        )
-        detail = (
-            f"Gbit/s of {len(nodes)} cards on {leaves.spines} uplinks: {cards / uplinks:.3g} to 1"
-        )
-        help = (
-            "more spines, faster uplinks, or fewer nodes in the rack" if cards > uplinks else None
-        )
-        yield Limit(
+        assert leaf_spine is not None
+        nic_bps = sum(node.nic.rate for node in nodes)
+        uplink_bps = leaf_spine.spines * leaf_spine.uplink
+        yield make_limit(
             "oversubscription",
             f"rack {rack}",
-            round(cards, 3),
-            round(uplinks, 3),
+            round(nic_bps / BPS_PER_GBPS, 3),
+            round(uplink_bps / BPS_PER_GBPS, 3),
             ("fabric", "leaf_spine"),
-            False,
-            detail,
-            help,
-            near=1.0,
+            message(
+                "limit.oversubscription",
+                rack=rack,
+                nodes=len(nodes),
+                used_bps=nic_bps,
+                max_bps=uplink_bps,
+            ),
+            message("limit.fix_oversubscription"),
+            near_fraction=1,
         )
 
 
-@rule
-def quorum_at_one_place(model: Model) -> Iterator[Limit]:
-    """Managers in one rack or on one site: with more than the quorum can spare, its failure stops the swarm's control."""
+@limit_rule
+def check_managers_per_domain(model: Model) -> Iterator[Limit]:
+    """Compare the managers per hypervisor, rack and site with the number the quorum can lose."""
     managers = [node for node in model.nodes.values() if node.role == "manager"]
-    spare = (len(managers) - 1) // 2
-    if spare == 0:
-        return  # any one manager is one too many: told of the swarm
-    for kind, place_of in _kinds(model):
-        for place, count in Counter(place_of(model, node) for node in managers).items():
-            detail = f"{count} of {len(managers)} managers, of which {spare} can be lost"
-            yield Limit(
-                f"single-point.{kind}-quorum",
-                f"{kind} {place}",
-                count,
-                spare,
-                ("nodes",),
-                False,
-                detail,
-                f"spread the managers over more {kind}s" if count > spare else None,
-                near=1.0,
-            )
+    tolerated = (len(managers) - 1) // 2
+    if tolerated == 0:
+        return  # `check_manager_quorum` reports this once for the swarm.
+    domains = [("hypervisor", node.machine) for node in managers if node.shared] + [
+        (kind, domain_of(model, node))
+        for kind, domain_of in _fabric_domains(model)
+        for node in managers
+    ]
+    for (kind, domain), count in Counter(domains).items():
+        yield make_limit(
+            f"single-point.{kind}-quorum",
+            domain if kind == "hypervisor" else f"{kind} {domain}",
+            count,
+            tolerated,
+            ("hypervisors", domain, "nodes") if kind == "hypervisor" else ("nodes",),
+            message(
+                "limit.colocated_managers",
+                kind=kind,
+                domain=domain,
+                count=count,
+                managers=len(managers),
+                tolerated=tolerated,
+            ),
+            message("limit.fix_colocated_managers", kind=kind),
+            near_fraction=1,
+        )
 
 
-@rule
-def replicas_at_one_place(model: Model) -> Iterator[Limit]:
-    """Services whose replicas all stand in one rack or on one site, and go with it."""
-    for kind, place_of in _kinds(model):
-        if len({place_of(model, node) for node in model.nodes.values()}) < 2:
+@limit_rule
+def check_replicas_per_domain(model: Model) -> Iterator[Limit]:
+    """Check that each service has at least one replica outside its most used rack and site."""
+    for kind, domain_of in _fabric_domains(model):
+        if len({domain_of(model, node) for node in model.nodes.values()}) < 2:
             continue
         for service, tasks in model.services.items():
-            counts = Counter(place_of(model, task.node) for task in tasks)
-            place, most = counts.most_common(1)[0] if counts else ("", 0)
             if len(tasks) > 1:
-                help = f"spread {service} over {kind}s: a preference, or a constraint that more of them meet"
-                yield Limit(
+                counts = Counter(domain_of(model, task.node) for task in tasks)
+                domain, count = counts.most_common(1)[0]
+                yield make_limit(
                     f"single-point.{kind}-replicas",
-                    f"{service} in {kind} {place}",
-                    most,
+                    f"{service} in {kind} {domain}",
+                    count,
                     len(tasks) - 1,
                     ("services", service),
-                    False,
-                    f"{most} of {len(tasks)} replicas in one {kind}",
-                    help if most == len(tasks) else None,
-                    near=1.0,
+                    message(
+                        "limit.colocated_replicas",
+                        service=service,
+                        kind=kind,
+                        domain=domain,
+                        count=count,
+                        replicas=len(tasks),
+                    ),
+                    message("limit.fix_colocated_replicas", service=service, kind=kind),
+                    near_fraction=1,
                 )
 
 
-def _kinds(model: Model) -> list[tuple[str, Callable[[Model, Node], str]]]:
-    kinds: list[tuple[str, Callable[[Model, Node], str]]] = []
+def _fabric_domains(model: Model) -> Iterator[tuple[str, Callable[[Model, Node], str]]]:
+    """Yield each kind of failure domain in the fabric, with a function that locates a node."""
     if model.fabric.leaf_spine is not None:
-        kinds.append(("rack", rack_of))
+        yield "rack", rack_of
     if model.fabric.wan is not None:
-        kinds.append(("site", site_of))
-    return kinds
+        yield "site", site_of

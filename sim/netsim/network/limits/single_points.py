@@ -1,133 +1,99 @@
-"""Single points of failure: what takes something with it when it goes."""
+"""Single points of failure: managers, the key-value store, services, entry nodes and switches."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.network.limits.base import Limit, rule
+from netsim.core.messages import message
+from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
 
 
-@rule
-def quorum(model: Model) -> Iterator[Limit]:
-    """More than half of the managers have to be there, so one or two can lose none."""
+@limit_rule
+def check_manager_quorum(model: Model) -> Iterator[Limit]:
+    """Report a swarm with one or two managers, which loses its quorum if any of them fails."""
     managers = [node for node in model.nodes.values() if node.role == "manager"]
-    if not managers:
-        return
-    spare = (len(managers) - 1) // 2
-    if spare == 0:
-        detail = (
-            "without it nothing is scheduled or repaired"
-            if len(managers) == 1
-            else "both are needed"
-        )
-        path = ("nodes", managers[0].group)
-        yield Limit(
+    if len(managers) in (1, 2):
+        yield make_limit(
             "single-point.managers",
-            "the swarm",
+            "swarm",
             len(managers),
             None,
-            path,
-            False,
-            detail,
-            "have 3 or 5 managers",
+            ("nodes", managers[0].group),
+            message("limit.manager_quorum", managers=len(managers)),
+            message("limit.fix_manager_quorum"),
         )
 
 
-@rule
-def store_quorum(model: Model) -> Iterator[Limit]:
-    """A key-value store commits with more than half of its nodes."""
-    nodes = model.scenario.store_nodes()
-    if nodes and (len(nodes) - 1) // 2 == 0:
-        yield Limit(
+@limit_rule
+def check_cluster_store(model: Model) -> Iterator[Limit]:
+    """Report a key-value store without redundancy, and store failures that are not simulated."""
+    store, node_count = model.scenario.cluster_store, len(model.scenario.store_nodes())
+    if node_count in (1, 2):
+        yield make_limit(
             "single-point.store",
-            "the store",
-            len(nodes),
+            "cluster_store",
+            node_count,
             None,
             ("cluster_store", "nodes"),
-            False,
-            "without it nothing can join or leave an overlay",
-            "have 3 or 5 nodes of it",
+            message("limit.store_quorum", nodes=node_count),
+            message("limit.fix_store_quorum"),
+        )
+    if store is not None:
+        yield make_limit(
+            "not-modelled.store",
+            store.kind,
+            0,
+            None,
+            ("cluster_store", "kind"),
+            message("limit.store_not_modeled", kind=store.kind),
+            message("limit.fix_zookeeper") if store.kind == "zookeeper" else None,
         )
 
 
-@rule
-def store_not_modelled(model: Model) -> Iterator[Limit]:
-    """What real engines did beside a store, and the simulation does not."""
-    spec = model.scenario.cluster_store
-    if spec is None:
-        return
-    told = [
-        "an empty store after its return, engines that start in the same second and never meet, a blocked port 7946",
-        "names and addresses that containers leave which are removed without the store, and a dockerd that starts then and is silent for a minute",
-    ]
-    if spec.kind == "etcd":
-        told = [
-            "without a majority docker run takes 46 s on any network",
-            "etcd needs --enable-v2",
-            *told,
-        ]
-    if spec.kind == "zookeeper":
-        told = [
-            "engines from 17.05 to 20.10 are not fit to run containers on overlays with it",
-            *told,
-        ]
-    yield Limit(
-        "not-modelled.store",
-        spec.kind,
-        0,
-        None,
-        ("cluster_store", "kind"),
-        False,
-        f"not simulated: {'; '.join(told)}",
-        "use etcd or Consul" if spec.kind == "zookeeper" else None,
-    )
-
-
-@rule
-def lone_services(model: Model) -> Iterator[Limit]:
-    """A service with one task, or with all tasks on one node."""
+@limit_rule
+def check_single_node_services(model: Model) -> Iterator[Limit]:
+    """Report services whose tasks all run on one node of a multi-node swarm."""
     for name, tasks in model.services.items():
-        nodes = {task.node.name for task in tasks}
-        if tasks and len(nodes) == 1 and len(model.nodes) > 1:
-            detail = (
-                "one task" if len(tasks) == 1 else f"all {len(tasks)} tasks on {next(iter(nodes))}"
-            )
-            yield Limit(
-                "single-point.service", name, len(nodes), None, ("services", name), False, detail
+        if len({task.node.name for task in tasks}) == 1 and len(model.nodes) > 1:
+            yield make_limit(
+                "single-point.service",
+                name,
+                1,
+                None,
+                ("services", name),
+                message(
+                    "limit.single_node_service",
+                    service=name,
+                    replicas=len(tasks),
+                    node=tasks[0].node.name,
+                ),
             )
 
 
-@rule
-def one_entry(model: Model) -> Iterator[Limit]:
-    """Traffic from outside by way of one node."""
-    entries = model.entry_nodes()
-    if len(entries) == 1 and len(model.nodes) > 1 and model.ports:
-        yield Limit(
+@limit_rule
+def check_single_entry_node(model: Model) -> Iterator[Limit]:
+    """Report a multi-node swarm that receives all external traffic through one node."""
+    entry_nodes = model.entry_nodes()
+    if len(entry_nodes) == 1 and len(model.nodes) > 1 and model.ports:
+        yield make_limit(
             "single-point.entry",
-            entries[0],
+            entry_nodes[0],
             1,
             None,
             ("outside", "load_balancer", "nodes"),
-            False,
-            "all traffic from outside enters here",
+            message("limit.single_entry_node", node=entry_nodes[0]),
         )
 
 
-@rule
-def one_switch(model: Model) -> Iterator[Limit]:
-    """One switch joins all nodes."""
-    leaves = model.fabric.leaf_spine
-    if leaves is not None and leaves.spines == 1:
-        yield Limit(
-            "single-point.switch",
-            "spine",
-            1,
-            None,
-            ("fabric", "leaf_spine", "spines"),
-            False,
-            "joins all racks",
-        )
-    if len(model.nodes) > 1 and leaves is None and model.fabric.wan is None:
-        detail = f"joins all {len(model.nodes)} nodes"
-        yield Limit("single-point.switch", "switch", 1, None, ("fabric",), False, detail)
+@limit_rule
+def check_single_switch(model: Model) -> Iterator[Limit]:
+    """Report a fabric in which one switch connects all nodes, or one spine connects all racks."""
+    leaf_spine = model.fabric.leaf_spine
+    if leaf_spine is not None and leaf_spine.spines == 1:
+        key_path = ("fabric", "leaf_spine", "spines")
+        detail = message("limit.single_spine")
+        yield make_limit("single-point.switch", "spine", 1, None, key_path, detail)
+    if len(model.nodes) > 1 and leaf_spine is None and model.fabric.wan is None:
+        detail = message("limit.single_switch", nodes=len(model.nodes))
+        yield make_limit("single-point.switch", "switch", 1, None, ("fabric",), detail)

@@ -8,7 +8,7 @@ from typing import Any
 
 from netsim.analysis.compare.diff import Comparison, Difference, input_rows, row_text, verdict_text
 from netsim.core.old_formatting import quantity, with_interval
-from netsim.network.model.station_labels import station_text
+from netsim.network.model.resource_labels import resource_label
 from netsim.report.html.chart import Chart
 from netsim.report.html.data import parts
 from netsim.report.html.drawing import Drawing
@@ -16,6 +16,7 @@ from netsim.report.html.latencies import spread
 from netsim.report.html.pages import embedded, rendered
 from netsim.report.html.palette import WHISKER, series_colour
 from netsim.report.html.style import bars_px, label_bars, shortened, styled
+from netsim.report.messages import render
 from netsim.results.result import Result
 
 MAX_BARS, MAX_WORKLOADS = 25, 6
@@ -91,7 +92,7 @@ def both(comparison: Comparison) -> Iterator[tuple[str, ...]]:
 
 def _busiest(result: Result) -> str:
     station = result.data["bottleneck"]["station"]
-    return "none" if station is None else station_text(result, station)
+    return "none" if station is None else render(resource_label(station))
 
 
 def _failed(side: Mapping[str, Any]) -> str:

@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from netsim.core.old_formatting import quantity, with_interval
-from netsim.network.model.station_labels import station_text
+from netsim.network.model.resource_labels import resource_label
+from netsim.report.messages import render
 from netsim.results.result import Result
 from netsim.results.scenario_summary import size_text
 
@@ -24,7 +25,7 @@ def place_table(result: Result) -> list[list[str]]:
             with_interval(row["cpu"], "share"),
             "none"
             if row["link"] is None
-            else f"{with_interval(row['link'], 'share')}, {station_text(result, row['link']['station'])}",
+            else f"{with_interval(row['link'], 'share')}, {render(resource_label(row['link']['station']))}",
         ]
         for row in places
     ]
@@ -38,7 +39,7 @@ def credit_table(result: Result) -> list[list[str]]:
         return []
     rows = [
         [
-            station_text(result, row["station"]),
+            render(resource_label(row["station"])),
             quantity(row["baseline_bps"], "bit/s"),
             size_text(row["credit_bytes"]),
             size_text(row["left_bytes"]["value"] or 0),

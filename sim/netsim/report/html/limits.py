@@ -154,7 +154,7 @@ def _risk(limit: Mapping[str, Any]) -> Risk:
         limit["where"],
         limit_text(limit),
         happens,
-        limit.get("help") or "",
+        limit.get("fix") or "",
     )
 
 

@@ -6,12 +6,13 @@ from html import escape
 from typing import TYPE_CHECKING, Any
 
 from netsim.core.old_formatting import quantity
-from netsim.network.model.station_labels import named_place
+from netsim.network.model.resource_labels import resource_label
 from netsim.report.html.chart import Cell, Chart
 from netsim.report.html.drawing import Drawing
 from netsim.report.html.pages import embedded, rendered
 from netsim.report.html.palette import WHISKER, series_colour
 from netsim.report.html.style import styled
+from netsim.report.messages import render
 from netsim.report.text import plan as words
 
 if TYPE_CHECKING:
@@ -75,7 +76,7 @@ def numbers(plan: Plan) -> list[dict[str, Any]]:
     if limited is not None and plan.status != "holds" and limited["station"]:
         add(
             "What limits it",
-            named_place(limited["station"]),
+            render(resource_label(limited["station"])),
             "",
             f"{quantity(limited['utilisation'], 'share')} busy just beyond the edge",
         )
@@ -222,5 +223,7 @@ def _row(plan: Plan, point: Point) -> list[Cell]:
         o.replications,
         _SIDES[o.side][0],
         worst,
-        named_place(o.bottleneck["station"]) if o.bottleneck and o.bottleneck["station"] else "-",
+        render(resource_label(o.bottleneck["station"]))
+        if o.bottleneck and o.bottleneck["station"]
+        else "-",
     ]

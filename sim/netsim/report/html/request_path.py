@@ -6,9 +6,10 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from netsim.core.old_formatting import duration
-from netsim.network.model.station_labels import station_text
+from netsim.network.model.resource_labels import resource_label
 from netsim.report.html.chart import Chart
 from netsim.report.html.glossary import stage_text
+from netsim.report.messages import render
 from netsim.results.result import Result
 
 NS_PER_S = 1e9
@@ -40,7 +41,7 @@ def steps(path: Mapping[str, Any]) -> list[Step]:
 
 def step_text(result: Result, step: Step) -> str:
     """Where a step is, in words."""
-    return station_text(result, step.where) if "/" in step.where else step.where
+    return render(resource_label(step.where)) if "/" in step.where else step.where
 
 
 def ways(result: Result) -> list[Mapping[str, Any]]:
@@ -53,7 +54,7 @@ def way_chart(result: Result, path: Mapping[str, Any]) -> Chart:
     rows = [
         (
             way,
-            node if station == "-" else station_text(result, station),
+            node if station == "-" else render(resource_label(station)),
             ns / 1000,
             stage,
             stage_text(stage),

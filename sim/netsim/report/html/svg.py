@@ -6,10 +6,11 @@ import math
 from typing import Any
 
 from netsim.core.old_formatting import duration, quantity
-from netsim.network.model.station_labels import station_text
+from netsim.network.model.resource_labels import resource_label
 from netsim.report.html.data import Part, parts
 from netsim.report.html.glossary import stage_text
 from netsim.report.html.palette import PLAIN, stage_colours
+from netsim.report.messages import render
 from netsim.results.result import Result
 
 WIDTH = 880
@@ -91,7 +92,7 @@ def _picture(result: Result, workload: str, numbers: dict[str, Any]) -> dict[str
     ]
     bottleneck = result.data["bottleneck"]
     busiest = (
-        f"; busiest: {station_text(result, bottleneck['station'])}, {quantity(bottleneck['utilisation']['value'], 'share')}"
+        f"; busiest: {render(resource_label(bottleneck['station']))}, {quantity(bottleneck['utilisation']['value'], 'share')}"
         if bottleneck["station"]
         else ""
     )

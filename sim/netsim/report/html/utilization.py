@@ -6,8 +6,9 @@ from collections import defaultdict
 from typing import NamedTuple
 
 from netsim.core.old_formatting import quantity, with_interval
-from netsim.network.model.station_labels import place_text, station_text
+from netsim.network.model.resource_labels import resource_label
 from netsim.report.html.chart import Chart
+from netsim.report.messages import render
 from netsim.results.result import Result
 
 RESOURCES = (("cpu", "cores"), ("nic_tx", "sending"), ("nic_rx", "receiving"))
@@ -54,7 +55,7 @@ def places(result: Result, most: int = MAX_PLACES) -> list[Place]:
     ):
         if kind != "cpu" and use is not None:
             alike[
-                kind, place_text(kind, name, node) if kind == "workers" else groups.get(node, node)
+                kind, render(resource_label(name)) if kind == "workers" else groups.get(node, node)
             ].append(row)
     busiest = [_busiest_of(result, rows) for rows in alike.values()]
     busiest.sort(key=lambda place: (-place.utilisation, place.words))
@@ -69,7 +70,7 @@ def _busiest_of(result: Result, rows: list[int]) -> Place:
     low, high = (use["value"] if use[end] is None else use[end] for end in ("low", "high"))
     drops = sum(map(columns["drops"].__getitem__, rows))
     wait = with_interval(station["wait_s"]["mean"], "s")
-    return Place(station_text(result, name), len(rows), use["value"], low, high, wait, drops)
+    return Place(render(resource_label(name)), len(rows), use["value"], low, high, wait, drops)
 
 
 def busiest_node(result: Result) -> str:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.core.old_formatting import quantity
-from netsim.network.model.station_labels import named_place
+from netsim.network.model.resource_labels import resource_label
+from netsim.report.messages import render
 
 #: What is less in use has hardly to do with what ended the search (1).
 BUSY = 0.7
@@ -81,7 +82,7 @@ def limited_text(plan: Plan) -> str:
         return ""
     text = f"Limited by: {told['text']}, which is {quantity(told['value'], told['unit'])}{where}"
     if limited["station"] and limited["utilisation"] >= BUSY:  # others say nothing of what ended it
-        text += f"; busiest there: {named_place(limited['station'])}, {quantity(limited['utilisation'], 'share')} in use"
+        text += f"; busiest there: {render(resource_label(limited['station']))}, {quantity(limited['utilisation'], 'share')} in use"
     if limited["errors"]:
         text += f"; errors: {', '.join(f'{cause} {n:,}' for cause, n in sorted(limited['errors'].items()))}"
     return text

@@ -101,7 +101,7 @@ def unseen_risks(result: Result) -> list[str]:
     told = []
     for limit in result.data.get("limits", ()):
         if limit["id"] in UNSEEN and limit["status"] == "risk":
-            help = f" (what helps: {limit['help']})" if limit["help"] else ""
+            help = f" (what helps: {limit['fix']})" if limit["fix"] else ""
             told.append(f"{limit['where']}: {limit_text(limit)}{help}")
     return told
 

@@ -20,7 +20,6 @@ import numpy as np
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.network.model.station_labels import named_place
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
@@ -181,7 +180,7 @@ class Passes:
         wait_s = wait / PS_PER_S
         if wait >= swarm_table().probe_timeout_ps:
             yield (
-                f"heartbeats and gossip wait behind data, at {named_place(where)} for up to {f'{wait_s:.2g}' if wait_s < 100 else f'{wait_s:,.0f}'} s: "
+                f"heartbeats and gossip wait behind data, at {where} for up to {f'{wait_s:.2g}' if wait_s < 100 else f'{wait_s:,.0f}'} s: "
                 "gossip gives up a probe after "
                 f"{swarm_table().probe_timeout_ps / PS_PER_S:g} s and a heartbeat after "
                 f"{swarm_table().rpc_timeout_ps / PS_PER_S:g} s, so deaths are seen later and the living may be held for dead"

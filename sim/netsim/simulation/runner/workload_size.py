@@ -12,7 +12,7 @@ import numpy as np
 
 from netsim.core.data_files import table
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.connections import used_up
+from netsim.network.limits.connections import find_exhausted_table
 from netsim.network.linux.sysctl import timeouts_ps
 from netsim.network.linux.tcp import tcp_table
 from netsim.network.model.fabric import aimed_at
@@ -76,7 +76,7 @@ def demand(model: Model) -> Demand:
     counts["cold_visit"] = missed * counts["visit"]
     if any(service.autoscale is not None for service in scenario.services.values()):
         counts["repeated_visit"] = counts["visit"]  # each decision is a pass
-    if (full := used_up(model)) is not None and full.id == "snat-ports":
+    if (full := find_exhausted_table(model)) is not None and full.id == "snat-ports":
         counts["port_search"] = counts["request"]
     return counts
 

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.network.limits import audit
+from netsim.network.limits import check_limits
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.controlplane.outcomes import outcomes
@@ -305,6 +305,6 @@ def test_what_is_not_simulated_beside_a_store_is_said(tmp_path: Path) -> None:
         text = TEXT.format(kind=kind, rest="", hosts=2, duration="9s")
         found = {
             limit.id: limit.detail
-            for limit in audit(build_model(scenario_from(text, tmp_path), audit=True))
+            for limit in check_limits(build_model(scenario_from(text, tmp_path), audit=True))
         }
         assert words in found["not-modelled.store"]

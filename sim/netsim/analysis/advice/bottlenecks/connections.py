@@ -11,7 +11,7 @@ from netsim.analysis.advice.bottlenecks.base import Change, Suspect, suspects
 from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE, TARGET
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_duration
-from netsim.network.limits.connections import client_ports, tracked, translated
+from netsim.network.limits.connections import check_client_ports, check_conntrack, check_snat_ports
 from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.scenario.call_graph import made_per_request, party_of, written_calls
 from netsim.scenario.problems import PathTuple
@@ -25,9 +25,9 @@ MAX_POOL = 1_000_000
 #: Connections that are kept instead of new ones.
 KEPT = 200
 RULES = (
-    (translated, "ports", "the source ports from {}"),
-    (client_ports, "ports", "the ports of clients from {}"),
-    (tracked, "conntrack", "the conntrack table of {}"),
+    (check_snat_ports, "ports", "the source ports from {}"),
+    (check_client_ports, "ports", "the ports of clients from {}"),
+    (check_conntrack, "conntrack", "the conntrack table of {}"),
 )
 
 
@@ -133,16 +133,16 @@ def ports_and_tables(trial: Trial) -> Iterator[Suspect]:
     run does not fill them."""
     for rule, code, what in RULES:
         for limit in rule(trial.model):
-            if not limit.most:
+            if not limit.max:
                 continue
-            *_, whose = values_along(trial.scenario, limit.path)
+            *_, whose = values_along(trial.scenario, limit.key_path)
             now: Connection = whose.connection
             kept = dataclasses.replace(now, kind="pool", pool=max(now.pool, KEPT), requests=None)
-            path: PathTuple = (*limit.path, "connection")
-            who = str(limit.path[1])
+            path: PathTuple = (*limit.key_path, "connection")
+            who = str(limit.key_path[1])
             text = f"{kept.pool} connections that {who} keeps instead of new ones"
             change = Change.to(path, kept, text, _words(kept))
-            share = limit.used / limit.most
+            share = limit.used / limit.max
             yield Suspect(
                 code,
                 who,

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 from netsim.analysis.advice.bottlenecks.base import Change, Suspect, a_node, suspects
 from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE, TARGET
 from netsim.network.model.entities import Node, Task
-from netsim.network.model.station_labels import place_text
 from netsim.results.metrics.burst_credit import compute_burst_credit
 from netsim.scenario.problems import PathTuple
 
@@ -44,7 +43,7 @@ def _link(trial: Trial, group: str, share: float, name: str, node: Node) -> Susp
     relief: dict[PathTuple, Any] = {path: node.nic.rate * FAR_MORE}
     if node.nic.pps is not None:
         relief["nodes", group, "nic", "pps"] = None
-    text = place_text(trial.numbers.stations[name].kind, name, node.name)
+    text = name
     return Suspect("link", group, text, share, relief, (change,), plural=False)
 
 
@@ -73,7 +72,7 @@ def fabric(trial: Trial) -> Iterator[Suspect]:
     changes = tuple(
         _rate(path, 2 * rate, f"{{}} there (now {rate / GBIT:g})") for path, rate in paths
     )
-    text = place_text(worst.kind, worst.name, worst.node)
+    text = worst.name
     yield Suspect(
         "link",
         "fabric",

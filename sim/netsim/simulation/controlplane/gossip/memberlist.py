@@ -13,6 +13,7 @@ import simpy
 
 from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry
+from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import SwarmTable
 from netsim.simulation.controlplane.gossip import probes, push_pull, suspicion, views
 from netsim.simulation.controlplane.gossip.broadcasts import (
@@ -25,7 +26,6 @@ from netsim.simulation.controlplane.gossip.broadcasts import (
     with_room,
 )
 from netsim.simulation.controlplane.gossip.draws import arrives
-from netsim.simulation.controlplane.gossip.traffic import push_pull_ps
 from netsim.simulation.controlplane.gossip.views import (
     ALIVE,
     BURIED,
@@ -142,7 +142,7 @@ def _rules(table: SwarmTable, count: int) -> tuple[views.Rules, Ints, Ints, Ints
     named = {name: getattr(table, name) for name in views.Rules.FIELDS if hasattr(table, name)}
     rules = views.Rules.one(
         **named,
-        push_ps=push_pull_ps(table.push_pull_ps, count),
+        push_ps=push_pull_interval_ps(table.push_pull_ps, count),
         round_length=probes.round_length(count),
     )
     transmissions = np.array(

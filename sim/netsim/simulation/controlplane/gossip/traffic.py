@@ -7,8 +7,6 @@ cards and ports (`What.BACKGROUND`), not messages: of a busy swarm it would be m
 
 from __future__ import annotations
 
-import math
-from collections import Counter
 from collections.abc import Generator, Iterable, Iterator
 from typing import TYPE_CHECKING
 
@@ -17,6 +15,7 @@ import numpy as np
 from netsim.core.arrays import Floats
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
+from netsim.network.model.gossip_load import NetworkDbSizes, steady_gossip_bps
 from netsim.network.model.swarm_constants import SwarmTable
 from netsim.simulation.controlplane.gossip.broadcasts import BITS
 from netsim.simulation.controlplane.link_feedback import ControlLinks
@@ -26,58 +25,6 @@ if TYPE_CHECKING:
     import simpy
 
     from netsim.simulation.controlplane.swarm import Swarm
-
-
-class Tables:
-    """NetworkDB's rows: of each network that spans nodes, how many bits all its rows are as they are sent, and which nodes are
-    on it. An endpoint has a row with its names and one with the way to it, a node's balancer the second alone."""
-
-    def __init__(self, model: Model, table: SwarmTable) -> None:
-        self.bits: dict[str, float] = {}
-        self.nodes: dict[str, set[int]] = {}
-        if model.scenario.cluster_store is not None:  # Serf has no tables
-            return
-        for name, plan in model.addresses.items():
-            if plan.driver.scope != "swarm":
-                continue
-            mesh = name == model.mesh
-            on = model.endpoints.get(name, Counter())
-            members = {model.nodes[node].index for node in (model.nodes if mesh else on)}
-            rows = 2 * on.total() + (len(members) if plan.balancers or mesh else 0)
-            self.nodes[name] = members
-            self.bits[name] = BITS * table.stream_compression * rows * table.table_message_bytes
-
-
-def push_pull_ps(interval_ps: int, members: int) -> int:
-    """The time between two full exchanges of a node; longer above 32 members (memberlist util.go pushPullScale)."""
-    return interval_ps * (math.ceil(math.log2(members) - 5) + 1 if members > 32 else 1)
-
-
-def steady_bps(model: Model, table: SwarmTable) -> Floats:
-    """What each node sends while nobody is in trouble (bit/s), and in the mean receives: a ping and an answer to one in each
-    interval of probes, exchanges of all members and bulk syncs of each of its networks, of which each node begins
-    one and answers one in their intervals. Queues of what spreads are empty then and send nothing."""
-    count = len(model.nodes)
-    if count < 2:
-        return np.zeros(count)
-    tables = Tables(model, table)
-    probes = BITS * (table.ping_bytes + table.ack_bytes) * PS_PER_S / table.probe_ps
-    bps = np.full(count, float(probes))
-    entries = np.zeros(count)
-    synced = np.zeros(count)
-    for name, members in tables.nodes.items():
-        here = sorted(members)
-        entries[here] += 1
-        if len(here) > 1:
-            synced[here] += tables.bits[name]
-    state = count * table.member_state_bytes + float(entries.sum()) * table.network_entry_bytes
-    exchange = BITS * (table.stream_bytes + table.stream_compression * state)
-    bps += 2 * exchange * PS_PER_S / push_pull_ps(table.push_pull_ps, count)
-    both = (
-        2 * BITS * table.stream_bytes
-    )  # what is asked for and what is answered are connections of their own
-    bps += np.where(synced > 0, 2 * (synced + both), 0.0) * PS_PER_S / table.bulk_sync_ps
-    return bps
 
 
 def row_rates(lines: ControlLinks, sends: Floats, receives: Floats) -> Floats:
@@ -104,7 +51,7 @@ def taken(
 
 def at_rest(model: Model, lines: ControlLinks, table: SwarmTable, at_ps: int) -> Iterator[Change]:
     """What gossip takes of all links of a swarm in which nothing happens."""
-    steady, names = steady_bps(model, table), list(model.nodes)
+    steady, names = steady_gossip_bps(model, table), list(model.nodes)
     for row, rate in enumerate(np.rint(row_rates(lines, steady, steady)).astype(np.int64).tolist()):
         if rate:
             yield from taken(lines, names, row, rate, at_ps)
@@ -120,8 +67,8 @@ class Traffic:
         self.env = swarm.env
         self.table = table = swarm.table
         self.lines = swarm.underlay.lines
-        self.tables = Tables(swarm.model, table)
-        steady = steady_bps(swarm.model, table)
+        self.tables = NetworkDbSizes(swarm.model, table)
+        steady = steady_gossip_bps(swarm.model, table)
         self.steady = row_rates(self.lines, steady, steady)
         self._owed = np.zeros((2, self.lines.count))  # bits
         self.sends, self.receives = self._owed

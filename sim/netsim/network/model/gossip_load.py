@@ -1,0 +1,88 @@
+"""The bandwidth that gossip (memberlist and NetworkDB) uses while the swarm is stable."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+
+import numpy as np
+import numpy.typing as npt
+
+from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import Model
+from netsim.network.model.swarm_constants import SwarmTable
+
+BITS_PER_BYTE = 8
+
+
+class NetworkDbSizes:
+    """The size and membership of the NetworkDB tables of each swarm-scoped network.
+
+    An endpoint has two entries: one for service discovery and one for its overlay peer. A node's
+    load balancer has only the second. With a cluster store, Serf is used and there are no tables.
+
+    Attributes:
+        bits: The compressed size of all entries on the wire, by network.
+        nodes: The indexes of the participating nodes, by network.
+    """
+
+    def __init__(self, model: Model, table: SwarmTable) -> None:
+        """Count the entries for the initial placement of the tasks."""
+        self.bits: dict[str, float] = {}
+        self.nodes: dict[str, set[int]] = {}
+        if model.scenario.cluster_store is not None:
+            return
+        for name, plan in model.addresses.items():
+            if plan.driver.scope != "swarm":
+                continue
+            is_ingress = name == model.mesh
+            counts = model.endpoints.get(name, Counter())
+            members = {model.nodes[node].index for node in (model.nodes if is_ingress else counts)}
+            entries = 2 * counts.total() + (len(members) if plan.balancers or is_ingress else 0)
+            self.nodes[name] = members
+            self.bits[name] = (
+                BITS_PER_BYTE * table.stream_compression * entries * table.table_message_bytes
+            )
+
+
+def push_pull_interval_ps(base_interval_ps: int, member_count: int) -> int:
+    """Return the time between a node's full state exchanges, which grows above 32 members.
+
+    This is pushPullScale in memberlist's util.go.
+    """
+    scale = math.ceil(math.log2(member_count) - 5) + 1 if member_count > 32 else 1
+    return base_interval_ps * scale
+
+
+def steady_gossip_bps(model: Model, table: SwarmTable) -> npt.NDArray[np.float64]:
+    """Compute the gossip traffic of each node while nothing changes.
+
+    In each interval, a node starts one probe, one push-pull exchange and one bulk sync per network,
+    and on average answers one of each. The broadcast queues are empty.
+
+    Args:
+        model: The swarm.
+        table: The protocol's intervals and message sizes.
+
+    Returns:
+        The bit/s that each node sends, and on average receives, by node index.
+    """
+    count = len(model.nodes)
+    if count < 2:
+        return np.zeros(count)
+    sizes = NetworkDbSizes(model, table)
+    probe_bps = BITS_PER_BYTE * (table.ping_bytes + table.ack_bytes) * PS_PER_S / table.probe_ps
+    bps = np.full(count, float(probe_bps))
+    synced_bits = np.zeros(count)
+    for name, members in sizes.nodes.items():
+        if len(members) > 1:
+            synced_bits[sorted(members)] += sizes.bits[name]
+    memberships = float(sum(map(len, sizes.nodes.values())))
+    state_bytes = count * table.member_state_bytes + memberships * table.network_entry_bytes
+    exchange_bits = BITS_PER_BYTE * (table.stream_bytes + table.stream_compression * state_bytes)
+    bps += 2 * exchange_bits * PS_PER_S / push_pull_interval_ps(table.push_pull_ps, count)
+    # The request and the response of a bulk sync each use their own TCP connection.
+    overhead_bits = 2 * BITS_PER_BYTE * table.stream_bytes
+    sync_bits = np.where(synced_bits > 0, 2 * (synced_bits + overhead_bits), 0.0)
+    bps += sync_bits * PS_PER_S / table.bulk_sync_ps
+    return bps

@@ -1,0 +1,40 @@
+"""Readable labels for resource names, such as "CPU on worker-1" for `worker-1/cpu`."""
+
+from __future__ import annotations
+
+import re
+
+from netsim.core.messages import Message, message
+from netsim.network.model.fabric import BACKPLANE, DOWN, UP, WAN
+
+_SWITCH_LINK_PATTERN = re.compile(rf"switch/(?P<domain>.+)\.(?P<direction>{UP}|{DOWN}|{WAN})\d*")
+
+
+def resource_label(name: str) -> Message:
+    """Describe a resource as a noun phrase without an article.
+
+    Args:
+        name: The name of a resource in a result, such as `worker-1/eth0.tx`.
+
+    Returns:
+        The label. The tasks of a service share one label, and so do the receive queues of a node.
+        A name of unknown form is its own label.
+    """
+    owner, _, device = name.partition("/")
+    if name == BACKPLANE:
+        return message("resource.backplane")
+    if link := _SWITCH_LINK_PATTERN.fullmatch(name):
+        return message("resource.switch_link", domain=link["domain"], direction=link["direction"])
+    if owner == "switch":
+        return message("resource.switch_port", node=device.partition("/")[0])
+    if cpu := re.fullmatch(r"cpu(\d*)", device):
+        return message("resource.cpu", node=owner, core=cpu[1])
+    if device == "workers":
+        return message("resource.workers", service=re.sub(r"\.\d+$", "", owner))
+    if device == "pool":
+        return message("resource.connection_pool", client=owner)
+    if re.search(r"\.tx\d*$", device):
+        return message("resource.nic_tx", node=owner)
+    if re.search(r"(\.rx|^backlog)\d*$", device):
+        return message("resource.nic_rx", node=owner)
+    return message("resource.other", name=name)

@@ -1,0 +1,289 @@
+# Limits found without simulating (netsim.network.limits). A detail is one or two complete sentences
+# that name the place and the numbers, so it can stand alone. Entries named fix_* say what to change.
+
+title: >-
+  {{ {
+    "addresses": "IP addresses",
+    "addresses.update": "IP addresses during updates",
+    "addresses.scale": "IP addresses after scaling",
+    "addresses.lost": "IP addresses after faults",
+    "arp": "ARP broadcast backlog",
+    "balance.first-tasks": "Uneven load balancing",
+    "bridge-ports": "Bridge ports",
+    "card.baseline": "NIC baseline (Mbit/s)",
+    "card.packets": "NIC packets per second",
+    "client-ports": "Ephemeral ports",
+    "connections": "Server connections",
+    "conntrack": "Conntrack entries",
+    "dns-lookups": "Concurrent DNS lookups",
+    "dynamic-ports": "Auto-assigned ports",
+    "encrypted-gso": "Encrypted overlay kernel bug",
+    "fdb": "VXLAN forwarding entries",
+    "fragments": "IP fragmentation (bytes)",
+    "heartbeats": "Heartbeats under CPU load",
+    "hypervisor.card": "Hypervisor NIC (Gbit/s)",
+    "hypervisor.cores": "Hypervisor CPUs",
+    "invalid-packets": "Late packets through NAT",
+    "ipvs-idle": "Keep-alive idle time (s)",
+    "masqueraded-ports": "Outbound NAT ports",
+    "memory.limit": "Task memory (MiB)",
+    "memory.node": "Node memory (MiB)",
+    "memory.unknown": "Reserved memory (MiB)",
+    "mtu": "Packet size (bytes)",
+    "neighbours": "Neighbor table entries",
+    "not-modelled.store": "Key-value store failures",
+    "open-files": "Open files",
+    "oversubscription": "Rack uplinks (Gbit/s)",
+    "passthru": "Macvlan passthru containers",
+    "published-port": "Port conflict",
+    "published-ports": "Published ports",
+    "reserved-port": "Port reserved by Docker",
+    "single-point.addresses": "IP addresses after node failure",
+    "single-point.entry": "Single entry node",
+    "single-point.hypervisor-quorum": "Managers per hypervisor",
+    "single-point.hypervisor-replicas": "Replicas per hypervisor",
+    "single-point.managers": "Manager quorum",
+    "single-point.place": "Tasks with no fallback node",
+    "single-point.rack-quorum": "Managers per rack",
+    "single-point.rack-replicas": "Replicas per rack",
+    "single-point.service": "Service on a single node",
+    "single-point.site-quorum": "Managers per site",
+    "single-point.site-replicas": "Replicas per site",
+    "single-point.store": "Key-value store quorum",
+    "single-point.switch": "Single switch",
+    "snat-ports": "Routing mesh SNAT ports",
+    "udp-before-service": "Stale UDP conntrack entries",
+  }.get(id, id) }}
+
+# IP addresses
+addresses: >-
+  Network {{ network }}{% if node %} on {{ node }}{% endif %} needs
+  {{ used | plural("IP address", "IP addresses") }} and has {{ max | number }}
+  (1 gateway{% if vips %}, {{ vips | plural("VIP") }}{% endif %}{% if load_balancers %},
+  {{ load_balancers | plural("load balancer") }}{% endif %},
+  {{ (used - 1 - vips - load_balancers) | plural("container") }}).
+  {%- if used > max %} A task cannot start without an address.{% endif %}
+addresses_update: >-
+  During start-first updates of {{ services | listed(limit=4) }}, network {{ network }} needs
+  {{ used | number }} IP addresses and has {{ max | number }}.
+  {%- if used > max %} An update stalls until an address is free.{% endif %}
+addresses_scale: >-
+  After scaling up {{ services | listed(limit=4) }} by {{ extra_tasks | plural("task") }}, network
+  {{ network }} needs up to {{ used | number }} IP addresses and has {{ max | number }}.
+  {%- if used > max %} A task cannot start without an address.{% endif %}
+addresses_node_down: >-
+  If {{ nodes | listed(limit=4) }} {{ "fails" if nodes | length == 1 else "fail" }}, network
+  {{ network }} needs {{ used | number }} IP addresses and has {{ max | number }}. Tasks on a failed
+  node keep their addresses, so their replacements need {{ extra_tasks | number }} more.
+fix_subnet: Give network {{ network }} a /{{ prefix_length }} subnet or larger.
+fix_address_pool: Set swarm.default_addr_pool_mask_length to {{ prefix_length }}.
+
+# Connections
+conntrack: >-
+  {{ node }} needs {{ used | plural("conntrack entry", "conntrack entries") }}
+  ({{ memory_bytes | bytes }}) and has room for {{ max | number }}. A closed connection keeps its
+  entry for {{ hold_s | duration }}.
+  {%- if used > max %} New connections are dropped when the table is full.{% endif %}
+fix_conntrack: Raise nf_conntrack_max, add entry nodes or use keep-alive connections.
+snat_ports: >-
+  {{ node }} needs {{ used | plural("SNAT port") }} for each task of {{ service }} and has
+  {{ max | number }}. A closed connection keeps its port for {{ hold_s | duration }}.
+  {%- if used > max %} New connections fail when no port is free.{% endif %}
+fix_snat_ports: Add entry nodes or replicas, or use keep-alive connections.
+client_ports: >-
+  Each {{ "external client" if source == "outside" else "task of " ~ source }} needs
+  {{ used | plural("ephemeral port") }} for {{ destination }} and has {{ max | number }}.
+  {% if hold_s is none %}Every pooled connection holds a port.
+  {%- else %}A closed connection keeps its port for {{ hold_s | duration }} (TIME_WAIT).{% endif %}
+fix_pool_ports: Use a smaller connection pool, or widen net.ipv4.ip_local_port_range.
+fix_time_wait_ports: Use keep-alive connections, or spread the load over more clients.
+masquerade_ports: >-
+  The containers on {{ node }} need {{ used | plural("NAT port") }} for {{ destination }}. They share
+  the node's IP address, which has {{ max | number }}.
+fix_masquerade_ports: Use smaller connection pools, or spread the containers over more nodes.
+ipvs_idle: >-
+  Keep-alive connections of {{ workload }} are idle for about {{ idle_s | duration }} between
+  requests. IPVS forgets an idle connection after {{ timeout_s | duration }} and resets it on its
+  next request.
+fix_ipvs_idle: >-
+  Close idle connections sooner (idle: 10min), enable TCP keepalive, or bypass IPVS with
+  endpoint_mode: dnsrr or host-mode ports.
+round_robin_coverage: >-
+  Only {{ reached | number }} of the {{ tasks | number }} tasks of {{ service }}
+  {{ "receives" if reached == 1 else "receive" }} traffic from {{ workload }}. It has
+  {{ connections | plural("keep-alive connection") }} for {{ entry_nodes }} entry nodes, and round
+  robin starts at the same task on every node.
+fix_round_robin_coverage: >-
+  Use more connections, reconnect regularly (requests: 100), or use fewer entry nodes.
+max_connections: >-
+  Callers keep {{ used | plural("connection") }} open to each task of {{ server }}, which accepts
+  {{ max | number }}.
+  {%- if assumed_pool %} This assumes a pool of {{ assumed_pool }} in each calling task
+  ({{ calling_tasks | plural("task") }}).{% endif %}
+fix_max_connections: >-
+  Use smaller pools, add a connection pooler, or raise the server's connection limit.
+fix_unknown_pool: >-
+  Set the real pool size with calls: [{to: {{ server }}, connection: {pool: N}}]. Pools of up to
+  {{ max_pool | number }} fit.
+open_files: >-
+  Each task of {{ name }} has {{ used | plural("open connection") }}, and its soft limit on open
+  files is {{ max | number }}. At the limit, it cannot accept or open connections.
+fix_open_files: >-
+  Set ulimits: {nofile: 65536}, or raise the limit in the server (nginx: worker_rlimit_nofile).
+
+# Network devices
+bridge_ports: >-
+  The bridge of network {{ network }} on {{ node }} needs {{ used | plural("port") }}. A Linux bridge
+  has at most {{ max | number }}.
+fix_bridge_ports: Spread the tasks over more nodes.
+encrypted_gso: >-
+  Linux {{ kernel }} on {{ nodes | listed(limit=3) }} drops large (GSO) packets on the encrypted
+  network {{ network }}, which cuts TCP throughput to about 1%. The simulation does not include this.
+fix_encrypted_gso: Upgrade to Linux 4.14 or later, or turn off encryption for this network.
+arp: >-
+  The bridge of network {{ network }} on {{ node }} copies each ARP request to {{ used | number }}
+  ports, and the CPU backlog holds {{ max | number }} packets.
+  {%- if used > max %} ARP requests never reach the {{ (used - max) | plural("oldest container") }}.
+  {%- endif %}
+fix_arp: Raise net.core.netdev_max_backlog, or split the network into smaller ones.
+neighbors: >-
+  {{ node }} needs {{ used | plural("neighbor entry", "neighbor entries") }} for network
+  {{ network }} and has room for {{ max | number }}.
+fdb: >-
+  {{ node }} needs {{ used | plural("VXLAN forwarding entry", "VXLAN forwarding entries") }}. Users
+  have reported stale entries at about {{ max | number }}.
+fix_overlay_size: Attach fewer tasks to the overlay networks.
+mtu: >-
+  Network {{ network }} sends packets of up to {{ packet_bytes }} bytes between nodes, and the MTU at
+  {{ node }} is {{ mtu_bytes }}.
+  {%- if packet_bytes > mtu_bytes %} Full-size packets are dropped, so connections hang.{% endif %}
+fragments: >-
+  Network {{ network }} sends packets of up to {{ packet_bytes }} bytes, so {{ node }} fragments them
+  to fit its MTU of {{ mtu_bytes }}. This costs CPU time, and one lost fragment loses the packet.
+fix_mtu: >-
+  Set networks.{{ network }}.mtu to {{ mtu_bytes }}.
+  {%- if buggy_kernel %} Path MTU discovery does not work on Linux {{ buggy_kernel }}, which sends
+  its ICMP errors with a bad checksum. Linux 6.5 has a fix.{% endif %}
+passthru: >-
+  Network {{ network }} has {{ used | plural("container") }} on {{ node }}. Macvlan passthru mode
+  allows one per node.
+fix_passthru: Run one container per node, or use macvlan bridge mode.
+
+# External traffic
+dns_lookups: >-
+  Each task of {{ source }} has {{ used | plural("external DNS lookup") }} in progress
+  ({{ rtt_s | duration }} each), and Docker forwards {{ max | number }} at a time.
+  {%- if used > max %} The others wait for up to 4 s and are then refused.{% endif %}
+fix_dns_lookups: Use keep-alive connections, cache DNS in the container, or add replicas.
+udp_before_service: >-
+  {{ workload }} sends UDP before {{ service }} has a task. This creates conntrack entries without
+  NAT, so these sockets never reach the service while they keep sending.
+fix_udp_before_service: >-
+  Once the service is running, run `conntrack -D -p udp --orig-port-dst {{ port }}` on the entry
+  nodes, or make the senders open new sockets.
+late_packets: >-
+  Large downloads of {{ workload }} can be reset. On {{ node }} (Linux {{ kernel }}), conntrack marks
+  late packets as INVALID and skips NAT, so the node answers them with a TCP reset.
+late_packets_accepted: >-
+  Linux {{ kernel }} on {{ node }} accepts late packets. Kernels before 6.1 reset the connection.
+fix_late_packets: >-
+  Upgrade to Linux 6.1 or later, set net.netfilter.nf_conntrack_tcp_be_liberal=1, or drop INVALID
+  packets in the firewall. To simulate the problem, set outside.late to 0.01%.
+
+# CPUs, memory and NICs
+heartbeats: >-
+  Background threads on {{ node }} need {{ busy_cpus | number }} of its {{ cpus | plural("CPU") }}.
+  Operators report that such nodes miss heartbeats and have all their tasks replaced. The simulation
+  does not show this: in our measurements, CPU load alone did not delay heartbeats.
+fix_heartbeats: Set CPU limits that leave one CPU for dockerd, or raise swarm.dispatcher_heartbeat.
+task_memory: >-
+  Each task of {{ name }} uses {{ used_bytes | bytes }} when idle, and its memory limit is
+  {{ max_bytes | bytes }}.
+  {%- if used_bytes > max_bytes %} It is OOM-killed at startup (exit code 137).{% endif %}
+fix_task_memory: Raise resources.limits.memory.
+node_memory: >-
+  The tasks on {{ node }} use {{ used_bytes | bytes }} when idle, and the node has
+  {{ max_bytes | bytes }}.
+  {%- if used_bytes > max_bytes %} The largest process is OOM-killed (exit code 137).{% endif %}
+fix_node_memory: Add memory or nodes.
+unknown_memory: >-
+  Tasks reserve {{ reserved_bytes | bytes }} on {{ node }}, but its memory size is not set. The
+  simulation assumes that they fit. On a real node, some may stay pending.
+fix_unknown_memory: Set nodes.{{ group }}.memory.
+nic_packets: >-
+  {{ node }} needs at least {{ used | number }} packets/s in one direction, and its NIC allows
+  {{ max | number }}.{% if used > max %} The excess packets are dropped.{% endif %}
+fix_nic_packets: Use a larger instance type, add nodes, or send fewer and larger messages.
+nic_baseline: >-
+  {{ node }} needs at least {{ used_bps | bit_rate }} in one direction, and its baseline bandwidth is
+  {{ max_bps | bit_rate }}.
+  {%- if used_bps > max_bps %} The NIC is throttled once its burst credit runs out.{% endif %}
+fix_nic_baseline: Use a larger instance type or add nodes.
+hypervisor_cpus: >-
+  Hypervisor {{ hypervisor }} has {{ max | plural("CPU") }} for {{ guests | plural("node") }} with
+  {{ used | plural("vCPU") }} in total.
+  {%- if used > max %} Nodes that are busy at the same time slow each other down.{% endif %}
+  {%- if oversized %} {{ oversized[0] }} alone has more vCPUs than the hypervisor has CPUs.{% endif %}
+fix_hypervisor_cpus: Add CPUs to the hypervisor, or run fewer nodes on it.
+hypervisor_nic: >-
+  Hypervisor {{ hypervisor }} has a {{ max_bps | bit_rate }} NIC for {{ guests | plural("node") }}
+  that can send {{ used_bps | bit_rate }} in total ({{ (used_bps / max_bps) | number }}:1).
+fix_hypervisor_nic: Use a faster NIC, or run fewer nodes on the hypervisor.
+oversubscription: >-
+  Rack {{ rack }} has {{ max_bps | bit_rate }} of uplinks for {{ nodes | plural("node") }} that can
+  send {{ used_bps | bit_rate }} in total ({{ (used_bps / max_bps) | number }}:1).
+fix_oversubscription: Add spines, use faster uplinks, or put fewer nodes in the rack.
+
+# Published ports
+port_conflict: "{{ publishers | listed }} both publish port {{ port }}/{{ protocol }} on {{ node }}."
+reserved_port: >-
+  {{ publisher }} publishes port {{ port }}/{{ protocol }}, which the swarm uses for {{ traffic }}
+  traffic.
+fix_port: Publish a different port.
+published_ports: "{{ node }} publishes {{ used | number }} of {{ max | number }} possible ports."
+dynamic_ports: >-
+  Services use {{ used | number }} of the {{ max | number }} ports that the swarm can assign
+  automatically.
+
+# Single points of failure
+manager_quorum: >-
+  The swarm has {{ managers | plural("manager") }}. If {{ "it" if managers == 1 else "either" }}
+  fails, no tasks can be scheduled or replaced.
+fix_manager_quorum: Run 3 or 5 managers.
+colocated_managers: >-
+  {{ kind | capitalize }} {{ domain }} has {{ count }} of the {{ managers }} managers, and the quorum
+  can lose {{ tolerated }}.
+  {%- if count > tolerated %} If it fails, no tasks can be scheduled or replaced.{% endif %}
+fix_colocated_managers: Spread the managers over more {{ kind }}s.
+colocated_replicas: >-
+  {{ kind | capitalize }} {{ domain }} has {{ count | number }} of the {{ replicas | number }}
+  replicas of {{ service }}.{% if count == replicas %} If it fails, the service is down.{% endif %}
+fix_colocated_replicas: >-
+  Spread {{ service }} over {{ kind }}s with a placement preference on a node label that names the
+  {{ kind }}.
+stranded_tasks: >-
+  If {{ nodes | listed("or", 3) }} fails,
+  {% if on_node == 1 %}its task{% else %}{{ stranded }} of its {{ on_node }} tasks{% endif %} of
+  {{ service }} cannot be rescheduled: {{ scheduler_error }}.
+fix_stranded_tasks: >-
+  Add a node that has enough resources for {{ service }} and meets its placement constraints.
+single_node_service: >-
+  {% if replicas == 1 %}{{ service }} has a single replica.
+  {%- else %}All {{ replicas | number }} replicas of {{ service }} run on one node.{% endif %} If
+  {{ node }} fails, the service is down until it is rescheduled.
+single_entry_node: >-
+  All external traffic enters through {{ node }}. If it fails, clients cannot reach any service.
+single_switch: One switch connects all {{ nodes | number }} nodes and is a single point of failure.
+single_spine: One spine switch connects all racks and is a single point of failure.
+store_quorum: >-
+  The key-value store has {{ nodes | plural("node") }}. If {{ "it" if nodes == 1 else "either" }}
+  fails, no container can join or leave an overlay network.
+fix_store_quorum: Run the store on 3 or 5 nodes.
+store_not_modeled: >-
+  {% if kind == "zookeeper" %}Docker Engine 17.05 to 20.10 cannot reliably run containers on overlay
+  networks with ZooKeeper. {% elif kind == "etcd" %}etcd needs --enable-v2, and while it has no
+  quorum, docker run takes 46 s on any network (not simulated). {% endif %}These real failures are not
+  simulated: a store that restarts empty, daemons that start in the same second and never discover
+  each other, a blocked port 7946, names and addresses that leak while the store is down, and a
+  dockerd that hangs for a minute if it starts during that time.
+fix_zookeeper: Use etcd or Consul.

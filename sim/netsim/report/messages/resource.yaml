@@ -1,0 +1,13 @@
+# Labels of resources (netsim.network.model.resource_labels): noun phrases without an article.
+cpu: CPU{% if core %} core {{ core }}{% endif %} on {{ node }}
+workers: worker pool of {{ service }}
+connection_pool: connection pool of {{ client }}
+nic_tx: NIC of {{ node }} (outbound)
+nic_rx: NIC receive queues of {{ node }}
+switch_port: switch port to {{ node }}
+switch_link: >-
+  {% if direction == "wan" %}WAN link of site {{ domain }}
+  {%- elif direction == "up" %}uplink from rack {{ domain }} to the spine
+  {%- else %}downlink from the spine to rack {{ domain }}{% endif %}
+backplane: switch backplane
+other: "{{ name }}"

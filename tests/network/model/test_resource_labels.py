@@ -1,0 +1,33 @@
+"""Tests of the labels for resource names."""
+
+import pytest
+
+from netsim.network.model.resource_labels import resource_label
+
+
+@pytest.mark.parametrize(
+    ("name", "code", "params"),
+    [
+        ("worker-1/cpu", "cpu", {"node": "worker-1", "core": ""}),
+        ("worker-1/cpu3", "cpu", {"node": "worker-1", "core": "3"}),
+        ("worker-1/eth0.tx", "nic_tx", {"node": "worker-1"}),
+        ("worker-1/bond0.tx2", "nic_tx", {"node": "worker-1"}),
+        ("worker-1/eth0.rx7", "nic_rx", {"node": "worker-1"}),
+        ("worker-1/backlog0", "nic_rx", {"node": "worker-1"}),
+        ("switch/worker-1", "switch_port", {"node": "worker-1"}),
+        ("switch/worker-1/2", "switch_port", {"node": "worker-1"}),
+        ("switch/rack-a.up2", "switch_link", {"domain": "rack-a", "direction": "up"}),
+        ("switch/rack-a.down1", "switch_link", {"domain": "rack-a", "direction": "down"}),
+        ("switch/berlin.wan", "switch_link", {"domain": "berlin", "direction": "wan"}),
+        ("switch/fabric", "backplane", {}),
+        ("traefik.2/workers", "workers", {"service": "traefik"}),
+        ("shop.web.12/workers", "workers", {"service": "shop.web"}),
+        ("prober/workers", "workers", {"service": "prober"}),
+        ("shoppers/pool", "connection_pool", {"client": "shoppers"}),
+        ("jobs", "other", {"name": "jobs"}),
+    ],
+)
+def test_label_identifies_kind_and_owner_from_name(name: str, code: str, params: dict) -> None:
+    label = resource_label(name)
+
+    assert (label.code, label.params) == (f"resource.{code}", params)
