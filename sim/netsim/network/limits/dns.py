@@ -76,7 +76,7 @@ def check_late_packets(model: Model) -> Iterator[Limit]:
     """Find large downloads through NAT, which older kernels reset if a packet arrives late."""
     for name, load in model.scenario.load.items():
         tasks = model.party_tasks(load.from_) if load.to == OUTSIDE else []
-        is_large = max(load.response, load.bulk or 0) >= LARGE_RESPONSE_BYTES
+        is_large = max(load.response_size, load.bulk or 0) >= LARGE_RESPONSE_BYTES
         if tasks and is_large and is_masqueraded(model, tasks[0].name, OUTSIDE):
             node = tasks[0].node
             kernel = node.profile.kernel["version"]

@@ -16,7 +16,7 @@ from netsim.report.html.latencies import spread
 from netsim.report.html.pages import embedded, rendered
 from netsim.report.html.palette import WHISKER, series_colour
 from netsim.report.html.style import bars_px, label_bars, shortened, styled
-from netsim.report.messages import render
+from netsim.report.messages import render as render_message
 from netsim.results.result import Result
 
 MAX_BARS, MAX_WORKLOADS = 25, 6
@@ -92,7 +92,7 @@ def both(comparison: Comparison) -> Iterator[tuple[str, ...]]:
 
 def _busiest(result: Result) -> str:
     station = result.data["bottleneck"]["station"]
-    return "none" if station is None else render(resource_label(station))
+    return "none" if station is None else render_message(resource_label(station))
 
 
 def _failed(side: Mapping[str, Any]) -> str:

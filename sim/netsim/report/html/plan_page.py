@@ -12,7 +12,7 @@ from netsim.report.html.drawing import Drawing
 from netsim.report.html.pages import embedded, rendered
 from netsim.report.html.palette import WHISKER, series_colour
 from netsim.report.html.style import styled
-from netsim.report.messages import render
+from netsim.report.messages import render as render_message
 from netsim.report.text import plan as words
 
 if TYPE_CHECKING:
@@ -76,7 +76,7 @@ def numbers(plan: Plan) -> list[dict[str, Any]]:
     if limited is not None and plan.status != "holds" and limited["station"]:
         add(
             "What limits it",
-            render(resource_label(limited["station"])),
+            render_message(resource_label(limited["station"])),
             "",
             f"{quantity(limited['utilisation'], 'share')} busy just beyond the edge",
         )
@@ -223,7 +223,7 @@ def _row(plan: Plan, point: Point) -> list[Cell]:
         o.replications,
         _SIDES[o.side][0],
         worst,
-        render(resource_label(o.bottleneck["station"]))
+        render_message(resource_label(o.bottleneck["station"]))
         if o.bottleneck and o.bottleneck["station"]
         else "-",
     ]

@@ -188,7 +188,7 @@ late_packets_accepted: >-
   Linux {{ kernel }} on {{ node }} accepts late packets. Kernels before 6.1 reset the connection.
 fix_late_packets: >-
   Upgrade to Linux 6.1 or later, set net.netfilter.nf_conntrack_tcp_be_liberal=1, or drop INVALID
-  packets in the firewall. To simulate the problem, set outside.late to 0.01%.
+  packets in the firewall. To simulate the problem, set outside.reorder to 0.01%.
 
 # CPUs, memory and NICs
 heartbeats: >-
