@@ -9,8 +9,8 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.limits import Limit, check_limits, limit_rule
-from netsim.network.limits.base import RULES, to_dict
+from netsim.network.limits import Limit, check_limits
+from netsim.network.limits.base import LIMIT_RULES, limit_rule
 from netsim.network.model.entities import Model
 from netsim.network.model.problems import ModelError
 
@@ -279,7 +279,7 @@ containers:
     assert own.status == "exceeded"
     assert "gossip" in own.detail
     assert find(found, "dynamic-ports", "the swarm").used == 1
-    assert to_dict(own, found)["line"] == 6
+    assert own.model_dump()["line"] == 6
 
 
 def test_passthru_takes_one() -> None:
@@ -326,7 +326,7 @@ def test_a_new_limit_is_one_function() -> None:
     try:
         assert check_limits(model("nodes: {m: {role: manager}}\n"))[0].id == "mine"
     finally:
-        RULES.remove(mine)
+        LIMIT_RULES.remove(mine)
 
 
 def counting(tasks: int) -> float:
