@@ -46,7 +46,7 @@ def test_addresses_of_an_overlay() -> None:
     # rr and probe on nodes that have one) + 9 tasks + 1 container
     found = find(model(SHOP % 1), "addresses", "shop")
     assert (found.used, found.most, found.status) == (1 + 2 + 8 + 9 + 1, 30, "ok")
-    assert to_dict(found, model(SHOP % 1))["line"] == 6
+    assert Limit.model_dump(found, model(SHOP % 1))["line"] == 6
     assert find(model(SHOP % 1), "addresses", "ingress").used == 1 + 1 + 8 + 6
 
 
@@ -63,7 +63,7 @@ def test_addresses_when_scaled() -> None:
     grown = "operations:\n- {at: 1s, scale: {web: 10, db: 1}}\n- {at: 2s, update: {rr: {replicas: 6}}}\n"
     found = find(model(SHOP % 1 + grown), "addresses.scale", "shop")
     assert (found.used, found.status) == (21 + 4 + 5, "near")
-    assert to_dict(found, model(SHOP % 1 + grown))["line"] == 14
+    assert Limit.model_dump(found, model(SHOP % 1 + grown))["line"] == 14
     assert find(model(SHOP % 1 + grown), "addresses.scale", "ingress").used == 16 + 4
 
 
