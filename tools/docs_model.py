@@ -6,7 +6,7 @@ from netsim.core.data_files import table
 from netsim.network.drivers.base import Driver, Stages
 from netsim.network.drivers.registry import BUILT_IN, OWN_NETWORKS, driver_of
 from netsim.network.linux.host_profile import SHIPPED, STAGES, StageCost, load_profile
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 INTRO = """# What is modelled
 
@@ -221,11 +221,11 @@ def _constants(title: str, file: str) -> list[str]:
     return lines
 
 
-def _made(title: str, driver: str, **words: object) -> tuple[str, str, Network]:
-    return title, "", Network.model_validate({"driver": driver, **words})
+def _made(title: str, driver: str, **words: object) -> tuple[str, str, NetworkSpec]:
+    return title, "", NetworkSpec.model_validate({"driver": driver, **words})
 
 
-def _docker(title: str, name: str) -> tuple[str, str, Network]:
+def _docker(title: str, name: str) -> tuple[str, str, NetworkSpec]:
     return title, name, OWN_NETWORKS[name]
 
 
@@ -297,7 +297,7 @@ def _networks() -> list[str]:
     return lines + accepts
 
 
-def _route(driver: Driver, network: Network) -> str:
+def _route(driver: Driver, network: NetworkSpec) -> str:
     if driver.gives_gateway(network):
         return "its own"
     return "by docker_gwbridge" if driver.wants_gateway(network) else "none"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from netsim.core.units import RATE_UNITS, SIZE_UNITS, format_duration
+from netsim.core.units import BIT_RATE_UNITS, SIZE_UNITS, format_exact_duration
 from netsim.scenario.schema.root import Scenario
 
 INTRO = """# Scenario reference
@@ -131,13 +131,15 @@ def _default(schema: dict[str, Any]) -> str:
     if value is None or value in ([], {}, "") or "$ref" in schema:
         return "-"
     if isinstance(value, dict):
-        return "-" if value.get("kind") != "constant" else f"`{format_duration(value['mean'])}`"
+        return (
+            "-" if value.get("kind") != "constant" else f"`{format_exact_duration(value['mean'])}`"
+        )
     if isinstance(value, bool):
         return f"`{str(value).lower()}`"
     if isinstance(value, int) and kind.startswith("duration"):
-        return f"`{format_duration(value)}`"
+        return f"`{format_exact_duration(value)}`"
     if isinstance(value, int) and kind.startswith("bit rate"):
-        return f"`{_largest(value, RATE_UNITS)}`"
+        return f"`{_largest(value, BIT_RATE_UNITS)}`"
     if isinstance(value, int) and "size" in kind:
         binary = {unit: size for unit, size in SIZE_UNITS.items() if "i" in unit or unit == "B"}
         return f"`{_largest(value, binary)}`"

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from netsim.scenario.schema.software import programs
+from netsim.scenario.schema.software import list_presets
 from netsim.scenario.software_presets import habit as habit_of
-from netsim.scenario.software_presets import program
+from netsim.scenario.software_presets import load_preset
 
 HEAD = """# Habits of well-known software
 
@@ -22,8 +22,8 @@ is taken on where a call meets some: with `tasks.NAME` or `endpoint_mode: dnsrr`
 def page() -> str:
     """``docs/software.md``."""
     lines = [HEAD, "| program | word | value | how it is known |", "|---|---|---|---|"]
-    for name in programs():
-        known = program(name)
+    for name in list_presets():
+        known = load_preset(name)
         first = f"**{name}**: {known['what']}" + (
             f" ({known['measured']})" if "measured" in known else ""
         )

@@ -21,7 +21,7 @@ from netsim.analysis.run import run
 from netsim.analysis.verify import way_s
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
-from netsim.scenario.load_factor import with_load
+from netsim.scenario.load_factor import scale_load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
 
@@ -87,7 +87,7 @@ def tell(name: str) -> None:
         rows.append((factor, "clients", [fmean(one[key] for one in same) for key in TOLD]))
     for factor, who, seen in rows:
         scenario = tried[length_ms, share]
-        model, _ = answers(with_load(scenario, factor, ["users"]) if factor > 1 else scenario)
+        model, _ = answers(scale_load(scenario, factor, ["users"]) if factor > 1 else scenario)
         cells = (f"{1000 * a:.1f}, {1000 * b:.1f}" for a, b in zip(model, seen, strict=True))
         print(
             f"| {name}, {share:.0%} of a core in turns of {length_ms} ms | {factor:g} | {who} | {' | '.join(cells)} |",

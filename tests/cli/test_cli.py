@@ -310,7 +310,9 @@ def test_starter_satisfies_the_json_schema() -> None:
 
     from netsim.scenario import json_schema
 
-    jsonschema.validate(yaml.safe_load(starter()), json_schema.build(), jsonschema.Draft7Validator)
+    jsonschema.validate(
+        yaml.safe_load(starter()), json_schema.build_schema(), jsonschema.Draft7Validator
+    )
 
 
 def test_overrides_keep_what_stands_after_the_first_equals_sign() -> None:

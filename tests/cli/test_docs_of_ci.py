@@ -49,7 +49,7 @@ def test_every_example_of_an_expectation_parses() -> None:
 
 
 def test_the_grammar_names_every_number() -> None:
-    from netsim.scenario import expectations
+    from netsim.scenario import thresholds as expectations
 
     (grammar,) = blocks("expectations.md", "ebnf")
     words = set(re.findall(r'"\.?([a-z_0-9]+)\.?"', grammar)) | {"latency", "outage"}

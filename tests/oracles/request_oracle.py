@@ -23,9 +23,9 @@ from netsim.network.model.entities import OUTSIDE, Model, Node, Task
 from netsim.network.path.dns import asking, lookup_cost
 from netsim.network.path.routes import Reach, link_specs, reach, reply_path, request_path
 from netsim.network.path.stage import Context, Path
-from netsim.scenario.schema.load import Load
+from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import Call, Distribution
+from netsim.scenario.schema.work import CallSpec, Distribution
 from tests.oracles.request_stations import Clock, Core, Link, Pool, S, Steps, Thread
 
 SYN, REQUEST, ANSWER = "SYN", "request", "answer"
@@ -62,7 +62,7 @@ class Client:
     beforehand."""
 
     name: str
-    spec: Load | Call
+    spec: WorkloadSpec | CallSpec
     pool: Pool
     thread: Thread
     work: int | None = None
@@ -430,7 +430,7 @@ def thrice(way: Way) -> Way:
     return replace(way, visits=tuple(visits))
 
 
-def connections(spec: Load | Call, clients: int = 1) -> Pool:
+def connections(spec: WorkloadSpec | CallSpec, clients: int = 1) -> Pool:
     """Those of one of so many clients that share a load; new ones are never short."""
     kept = spec.connection.kind == "pool"
     return Pool(Connection, spec.connection.pool // clients if kept else MANY, True)

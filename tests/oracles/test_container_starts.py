@@ -12,7 +12,7 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.swarm_constants import swarm_table
-from netsim.scenario.engine_versions import fact
+from netsim.scenario.engine_versions import get_engine_value
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import ROOT
@@ -70,6 +70,6 @@ def test_requests_wait_for_containers_that_start_beside_them(count: int) -> None
 def test_the_processor_time_of_a_start_is_the_one_measured_here() -> None:
     """That of the table was fitted to tasks that were killed on another machine."""
     rows = json.loads((ROOT / "tests/data/lab/starts.json").read_text(encoding="utf-8"))["rows"]
-    assert fact("start_work_s", "20.10") == pytest.approx(
+    assert get_engine_value("start_work_s", "20.10") == pytest.approx(
         np.mean([row["start_core_s"] for row in rows]), rel=0.15
     )

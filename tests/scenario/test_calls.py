@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.scenario.call_graph import asked_of, party_of
+from netsim.scenario.call_graph import count_requests_by_endpoint, resolve_endpoint
 
 TEXT = """
 netsim: 1
@@ -39,12 +39,12 @@ load:
     ],
 )
 def test_party(target: str, party: str) -> None:
-    assert party_of(loads(TEXT), target) == party
+    assert resolve_endpoint(loads(TEXT), target) == party
 
 
 def test_asked() -> None:
     scenario = loads(TEXT)
-    assert asked_of(scenario, "web:80") == {"web": 1, "api": 2, "db": 1 + 2 * 3}
-    assert list(asked_of(scenario, "web:80")) == ["web", "api", "db"]
-    assert asked_of(scenario, "tasks.db") == {"db": 1}
-    assert asked_of(scenario, "outside") == {}
+    assert count_requests_by_endpoint(scenario, "web:80") == {"web": 1, "api": 2, "db": 1 + 2 * 3}
+    assert list(count_requests_by_endpoint(scenario, "web:80")) == ["web", "api", "db"]
+    assert count_requests_by_endpoint(scenario, "tasks.db") == {"db": 1}
+    assert count_requests_by_endpoint(scenario, "outside") == {}

@@ -6,16 +6,16 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.scenario import ScenarioError
-from netsim.scenario.instance_types import catalogue, page
+from netsim.scenario.instance_types import load_machine_catalog, page
 from tests.helpers import ROOT
 
 TEXT = "netsim: 1\nnodes: {m: {role: manager, %s}}\n"
 
 
-@pytest.mark.parametrize("name", catalogue())
+@pytest.mark.parametrize("name", load_machine_catalog())
 def test_every_machine_can_be_named(name: str) -> None:
     group = loads(TEXT % f"machine: {name}").nodes["m"]
-    facts = catalogue()[name]
+    facts = load_machine_catalog()[name]
     assert group.cores == facts["cores"].value
     assert (group.nic.burst is not None) == ("baseline" in facts)
     assert (group.price is not None) == ("price" in facts)

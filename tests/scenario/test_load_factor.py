@@ -6,7 +6,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.scenario import Scenario, ScenarioError
-from netsim.scenario.load_factor import with_load
+from netsim.scenario.load_factor import scale_load
 
 TEXT = """
 netsim: 1
@@ -29,7 +29,7 @@ def scenario() -> Scenario:
 
 
 def test_every_kind_of_load_grows_in_its_own_way(scenario: Scenario) -> None:
-    more = with_load(scenario, 2.5).load
+    more = scale_load(scenario, 2.5).load
     assert more["steady"].rate is not None
     assert more["steady"].rate.points == ((0, 250.0),)
     ramp, before = more["ramp"].rate, scenario.load["ramp"].rate
@@ -42,21 +42,21 @@ def test_every_kind_of_load_grows_in_its_own_way(scenario: Scenario) -> None:
 
 
 def test_less_load_leaves_a_user_and_a_flow(scenario: Scenario) -> None:
-    less = with_load(scenario, 0.01).load
+    less = scale_load(scenario, 0.01).load
     assert (less["people"].users, less["backup"].flows, less["backup"].bulk) == (1, 1, 100_000)
 
 
 def test_all_else_stays(scenario: Scenario) -> None:
-    more = with_load(scenario, 3)
+    more = scale_load(scenario, 3)
     assert {**dict(more), "load": None} == {**dict(scenario), "load": None}
     assert more.load["people"].connection == scenario.load["people"].connection
     assert more.line_of(("load", "ramp")) == scenario.line_of(("load", "ramp")) != (0, 0)
     scenario.tolerate()
-    assert with_load(scenario, 3).tolerant
+    assert scale_load(scenario, 3).tolerant
 
 
 def test_only_some(scenario: Scenario) -> None:
-    more = with_load(scenario, 3, {"people"}).load
+    more = scale_load(scenario, 3, {"people"}).load
     assert more["people"].users == 15
     assert {n: x for n, x in more.items() if n != "people"} == {
         n: x for n, x in scenario.load.items() if n != "people"
@@ -65,7 +65,7 @@ def test_only_some(scenario: Scenario) -> None:
 
 def test_more_than_the_language_allows_is_told_at_its_line(scenario: Scenario) -> None:
     with pytest.raises(ScenarioError) as error:
-        with_load(scenario, 1e6)
+        scale_load(scenario, 1e6)
     assert [(p.path, p.line) for p in error.value.problems] == [
         ("load.people.users", 11),
         ("load.backup.flows", 12),
@@ -76,4 +76,4 @@ def test_more_than_the_language_allows_is_told_at_its_line(scenario: Scenario) -
 @pytest.mark.parametrize("factor", [0, -1, float("nan"), float("inf")])
 def test_a_factor_is_above_zero(scenario: Scenario, factor: float) -> None:
     with pytest.raises(ValueError, match="above zero"):
-        with_load(scenario, factor)
+        scale_load(scenario, factor)

@@ -10,8 +10,8 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.scenario import Scenario, ScenarioError
-from netsim.scenario.expectations import parse_expectation
 from netsim.scenario.renamed_keys import RENAMED, current_path
+from netsim.scenario.thresholds import parse_threshold
 
 OLD_TEXT = (Path(__file__).parent / "old_spellings.yaml").read_text(encoding="utf-8")
 PAIRS = {pair for names in RENAMED.values() for pair in names.items()}
@@ -28,7 +28,7 @@ def new_text() -> str:
 
 def meaning_of(scenario: Scenario) -> list[object]:
     """Return the values of a scenario, with thresholds parsed and without their text."""
-    parsed = [parse_expectation(text, scenario.load, []) for text in scenario.thresholds]
+    parsed = [parse_threshold(text, scenario.load, []) for text in scenario.thresholds]
     values = [value for key, value in scenario if key != "thresholds"]
     return [*values, *(replace(threshold, text="") for threshold in parsed)]
 

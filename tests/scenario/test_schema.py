@@ -19,15 +19,15 @@ SCENARIOS = sorted((ROOT / "scenarios").glob("*.yaml"))
 
 @pytest.fixture(scope="module")
 def validator() -> jsonschema.Draft7Validator:
-    return jsonschema.Draft7Validator(json_schema.build())
+    return jsonschema.Draft7Validator(json_schema.build_schema())
 
 
 def test_shipped_file_is_current() -> None:
-    assert json_schema.shipped() == json_schema.text()
+    assert json_schema.read_shipped_schema() == json_schema.format_schema()
 
 
 def test_is_a_valid_draft_07_schema() -> None:
-    jsonschema.Draft7Validator.check_schema(json_schema.build())
+    jsonschema.Draft7Validator.check_schema(json_schema.build_schema())
 
 
 @pytest.mark.parametrize("path", SCENARIOS, ids=lambda p: p.stem)
@@ -70,7 +70,7 @@ def test_every_word_is_described() -> None:
             for item in schema:
                 walk(item, at)
 
-    walk(json_schema.build()["definitions"], "")
+    walk(json_schema.build_schema()["definitions"], "")
 
 
 BASE = "netsim: 1\nnodes: {m: {role: manager}}\n"

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.schema.load import Arrivals
+from netsim.scenario.schema.load import ArrivalRate
 from tests.helpers import S, scenario_from
 
 TEXT = """
@@ -20,25 +20,25 @@ load: {users: {from: outside, to: "web:80", arrivals: %s}}
 DAY = "time,rate\n2026-12-20T00:00:00,10\n2026-12-20T12:00:00,1200/m\n2026-12-21T00:00:00,5\n"
 
 
-def arrivals(words: str, table: str, folder: Path) -> Arrivals | None:
+def arrivals(words: str, table: str, folder: Path) -> ArrivalRate | None:
     (folder / "day.csv").write_text(table)
     return scenario_from(TEXT % words, folder).load["users"].rate
 
 
 def test_the_points_of_a_table(tmp_path: Path) -> None:
     points = ((0, 10.0), (43_200 * S, 20.0), (86_400 * S, 5.0))
-    assert arrivals("day.csv", DAY, tmp_path) == Arrivals("poisson", points)
-    assert arrivals("{constant: day.csv}", "3,10\n43203,20\n\n24h3s,5\n", tmp_path) == Arrivals(
+    assert arrivals("day.csv", DAY, tmp_path) == ArrivalRate("poisson", points)
+    assert arrivals("{constant: day.csv}", "3,10\n43203,20\n\n24h3s,5\n", tmp_path) == ArrivalRate(
         "constant", points
     )
-    assert arrivals("day.csv", "06:30,10\n18:30:00,20\n30:30,5\n", tmp_path) == Arrivals(
+    assert arrivals("day.csv", "06:30,10\n18:30:00,20\n30:30,5\n", tmp_path) == ArrivalRate(
         "poisson", points
     )
 
 
 def test_a_day_in_a_minute(tmp_path: Path) -> None:
     found = arrivals("{poisson: {series: day.csv, speed: 1440}}", DAY, tmp_path)
-    assert found == Arrivals("poisson", ((0, 10.0), (30 * S, 20.0), (60 * S, 5.0)))
+    assert found == ArrivalRate("poisson", ((0, 10.0), (30 * S, 20.0), (60 * S, 5.0)))
 
 
 @pytest.mark.parametrize(

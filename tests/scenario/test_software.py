@@ -7,8 +7,8 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.scenario import Scenario
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.schema.software import programs
-from netsim.scenario.software_presets import by_image
+from netsim.scenario.schema.software import list_presets
+from netsim.scenario.software_presets import find_preset_for_image
 from tests.helpers import ROOT, S
 from tools.docs_software import page
 
@@ -58,7 +58,7 @@ def test_by_name_and_by_image() -> None:
     ],
 )
 def test_images_as_they_are_called(image: str, program: str | None) -> None:
-    assert by_image(image) == program
+    assert find_preset_for_image(image) == program
 
 
 def test_what_is_said_counts() -> None:
@@ -97,7 +97,7 @@ def test_lists_of_addresses_are_for_names_that_have_several() -> None:
 
 
 def test_the_page_is_that_of_the_data() -> None:
-    assert len(programs()) >= 20
+    assert len(list_presets()) >= 20
     assert (ROOT / "docs" / "software.md").read_text(encoding="utf-8") == page()
 
 

@@ -27,7 +27,7 @@ def read(text: str, slowly: bool) -> tuple[str, list[Problem]]:
     try:
         if slowly:
             return repr(yaml_marks.parse_slowly(text, "f", problems, (0, 0))), problems
-        return repr(yaml_marks.parse(text, "f", problems)), problems
+        return repr(yaml_marks.parse_yaml(text, "f", problems)), problems
     except ScenarioError as error:
         return repr(error.problems), problems
 

@@ -6,7 +6,7 @@ import pytest
 
 import netsim
 from netsim.network.build import build_model
-from netsim.scenario.call_graph import asked_of
+from netsim.scenario.call_graph import count_requests_by_endpoint
 from netsim.simulation.dataplane.engine import simulate
 from tests.helpers import ROOT
 
@@ -24,7 +24,7 @@ WANTED = {
 
 def test_rates_and_use_are_those_of_arithmetic() -> None:
     scenario = netsim.load(ROOT / "scenarios" / "web-shop.yaml", {"duration": "60s"})
-    assert asked_of(scenario, "proxy:80") == pytest.approx(WANTED)
+    assert count_requests_by_endpoint(scenario, "proxy:80") == pytest.approx(WANTED)
     record = simulate(scenario, build_model(scenario), 1, 0)
     sent = int(record.workloads["users"].fates.sum())
     routes = {

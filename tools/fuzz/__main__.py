@@ -13,7 +13,7 @@ from typing import Annotated, Any
 import typer
 
 from netsim.results.io import write_texts
-from netsim.scenario.yaml_tree import parse
+from netsim.scenario.yaml_tree import parse_yaml
 from netsim.simulation.runner.precompile import warm_up
 from netsim.testing.minimal_scenario import SMALLEST
 from tools.fuzz.judging import KINDS, Verdict, judge
@@ -51,7 +51,7 @@ def main(
     """Look for inputs that netsim answers with a traceback, a hang or an impossible number. Exit code 1 if there are some."""
     kinds: dict[str, list[tuple[Path, Any]]] = {}
     for file in files:
-        tree = parse(file.read_text("utf-8"), str(file), []).plain()
+        tree = parse_yaml(file.read_text("utf-8"), str(file), []).plain()
         kinds.setdefault(kind_of(tree), []).append((file, tree))
     warm_up(everything=True)
     KINDS["scenario"](

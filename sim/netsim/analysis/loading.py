@@ -15,8 +15,8 @@ from netsim.scenario.loader import IncludedStack, parse_scenario
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.validation.file_kind import refuse_another_kind
-from netsim.scenario.yaml_tree import Node, read_text
+from netsim.scenario.validation.file_kind import reject_foreign_file
+from netsim.scenario.yaml_tree import YamlNode, read_text
 
 _SERVICES_KEY = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
 _VERSION_KEY = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
@@ -57,7 +57,7 @@ def load(
 
             text, name = guessed(file), f"scenario generated from {file}"
         else:
-            refuse_another_kind(text, file)
+            reject_foreign_file(text, file)
     return loads(text, name, overrides, source=file)
 
 
@@ -88,7 +88,7 @@ def loads(
 
 
 def _include_stack(
-    tree: Node, text: str, source: str, problems: list[Problem]
+    tree: YamlNode, text: str, source: str, problems: list[Problem]
 ) -> IncludedStack | None:
     """Merge stack files into the tree. Return None if there are neither these nor assumptions."""
     if tree.child("stack") is None and "# guess " not in text:

@@ -17,9 +17,9 @@ from netsim.importers.live.usage import use_of, use_of_services
 from netsim.importers.stack.guess_comments import with_guesses
 from netsim.results.io import REPORT_FILE, write_texts
 from netsim.results.result import Result
-from netsim.scenario.call_graph import asked_of
-from netsim.scenario.load_factor import with_load
-from netsim.scenario.problems import ScenarioError, show_path
+from netsim.scenario.call_graph import count_requests_by_endpoint
+from netsim.scenario.load_factor import scale_load
+from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 
 VERIFICATION = "verification.json"
@@ -133,7 +133,7 @@ def verify(
     looked for. ``simulate`` is asked once, and again for guesses that may explain an error. Raises `ScenarioError`."""
     factor = _load_factor(scenario, recording)
     if factor is not None:
-        scenario = with_load(scenario, factor)
+        scenario = scale_load(scenario, factor)
     result = simulate(scenario)
     rows = _rows(scenario, result, recording)
     known = [
@@ -166,7 +166,7 @@ def _rows(scenario: Scenario, result: Result, recording: Recording) -> list[Row]
         served = (
             result.data["workloads"].get(name, {}).get("throughput_per_s", {}).get("value") or 0.0
         )
-        for party, times in asked_of(scenario, load.to, load.from_).items():
+        for party, times in count_requests_by_endpoint(scenario, load.to, load.from_).items():
             rates[party] = rates.get(party, 0.0) + served * times
     return [
         *_services(scenario, rates, recording),
@@ -270,7 +270,7 @@ def _by_its_cost(scenario: Scenario, row: Row) -> Row:
     mean = scenario.services[row.what].work.cpu.mean * row.measured / row.model / PS_PER_S
     return replace(
         row,
-        guess=f"{show_path(own[0].path)} is guessed as {own[0].value}; {mean * 1000:.3g}ms would fit",
+        guess=f"{format_key_path(own[0].path)} is guessed as {own[0].value}; {mean * 1000:.3g}ms would fit",
     )
 
 
@@ -297,7 +297,7 @@ def _by_trials(
             except ScenarioError:
                 continue
             for row in tried:
-                text = f"{show_path(guess.path)} is guessed as {guess.value}; with {end} this is off by {row.error:+.0%}"
+                text = f"{format_key_path(guess.path)} is guessed as {guess.value}; with {end} this is off by {row.error:+.0%}"
                 if row.what not in best or abs(row.error) < best[row.what][0]:
                     best[row.what] = abs(row.error), text
     explained = []

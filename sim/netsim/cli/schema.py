@@ -34,6 +34,6 @@ def command(
 
         typer.echo(text(), nl=False)
         return
-    from netsim.scenario.json_schema import shipped
+    from netsim.scenario.json_schema import read_shipped_schema
 
-    typer.echo(shipped(), nl=False)
+    typer.echo(read_shipped_schema(), nl=False)

@@ -62,11 +62,11 @@ def command(
     from netsim.analysis.run import run
     from netsim.analysis.verify import verify
     from netsim.core.process_pool import usable_cores
-    from netsim.core.units import UnitError, parse_share
+    from netsim.core.units import UnitError, parse_fraction
     from netsim.importers.live.recording import read_recording
 
     try:
-        most = parse_share(within)
+        most = parse_fraction(within)
     except UnitError as error:
         raise UsageError(f"expected {error.expected}, got --within {within}") from None
     if out is not None:

@@ -29,7 +29,13 @@ DURATION_UNITS: dict[str, int] = {
     "h": 3_600 * PS_PER_S,
     "d": 86_400 * PS_PER_S,
 }
-RATE_UNITS: dict[str, int] = {"bit": 1, "kbit": 10**3, "Mbit": 10**6, "Gbit": 10**9, "Tbit": 10**12}
+BIT_RATE_UNITS: dict[str, int] = {
+    "bit": 1,
+    "kbit": 10**3,
+    "Mbit": 10**6,
+    "Gbit": 10**9,
+    "Tbit": 10**12,
+}
 SIZE_UNITS: dict[str, int] = {
     "B": 1,
     "kB": 10**3,
@@ -89,10 +95,10 @@ def parse_duration(value: object, *, positive: bool = False) -> int:
     return ps
 
 
-def parse_rate(value: object) -> int:
+def parse_bit_rate(value: object) -> int:
     """bit/s from ``10Gbit`` (decimal prefixes, as link speeds are)."""
     text = _text(value, RATE_EXPECTED, "Mbit")
-    bps = _exact(text.removesuffix("/s"), RATE_UNITS, RATE_EXPECTED, "Mbit")
+    bps = _exact(text.removesuffix("/s"), BIT_RATE_UNITS, RATE_EXPECTED, "Mbit")
     if bps == 0:
         raise UnitError("OUT_OF_RANGE", "a rate above zero")
     if bps > MAX_RATE_BPS:
@@ -148,7 +154,7 @@ def parse_price(value: object) -> float:
     return float(match[1])
 
 
-def parse_share(value: object) -> float:
+def parse_fraction(value: object) -> float:
     """A share between 0 and 1 from ``0.001`` or ``0.1%``."""
     if isinstance(value, str):
         match = _PERCENT.fullmatch(value)
@@ -166,7 +172,7 @@ def parse_precision(value: object) -> float:
     """A share between 0 and 1, both left out, from ``0.05`` or ``5%``."""
     expected = "a precision between 0 and 100 %, like 5%"
     try:
-        share = parse_share(value)
+        share = parse_fraction(value)
     except UnitError as error:
         raise UnitError(error.code, expected, error.help) from None
     if not 0 < share < 1:
@@ -193,7 +199,7 @@ def parse_number(
     return float(value)
 
 
-def parse_whole(value: object, *, low: int, high: int) -> int:
+def parse_integer(value: object, *, low: int, high: int) -> int:
     """A whole number without a unit, inside its limits."""
     expected = f"a whole number from {low} to {high}"
     if isinstance(value, float) and not math.isfinite(value):
@@ -213,7 +219,7 @@ def format_memory(size_bytes: float) -> str:
     return f"{size_bytes:g}B"
 
 
-def format_duration(ps: int) -> str:
+def format_exact_duration(ps: int) -> str:
     """The shortest exact notation of a duration: ``1500ms`` for 1.5 s, ``90s``, ``2m``."""
     for unit in ("d", "h", "m", "s", "ms", "us", "ns"):
         if ps and ps % DURATION_UNITS[unit] == 0:

@@ -17,9 +17,9 @@ from netsim.network.model.placement import Placer
 from netsim.network.model.problems import ModelError, Problems
 from netsim.network.path.reachability_checks import check_ways
 from netsim.network.path.udp_checks import check_datagrams
-from netsim.scenario.schema.attachments import gateway_priority
+from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import Service
+from netsim.scenario.schema.services import ServiceSpec
 
 __all__ = ["ModelError", "build_model", "with_later"]
 
@@ -37,7 +37,7 @@ class Later(NamedTuple):
     name: str
     slot: int
     node: str
-    spec: Service
+    spec: ServiceSpec
     addresses: dict[str, str]
 
 
@@ -122,7 +122,7 @@ def with_later(model: Model, later: Sequence[Later]) -> Model:
     return replace(model, services=services, tasks=tasks)
 
 
-def joined(model: Model, service: str, spec: Service) -> tuple[tuple[str, ...], str | None]:
+def joined(model: Model, service: str, spec: ServiceSpec) -> tuple[tuple[str, ...], str | None]:
     """All networks on which a task of a service in this form has an address: its own, the mesh's if it publishes there, and
     that of its default route, which is named once more."""
     meshed = any(port.mode == "ingress" and port.party == service for port in model.ports)
@@ -149,7 +149,7 @@ def _gateway(networks: tuple[str, ...], scenario: Scenario) -> str | None:
     if not networks:
         return DEFAULT_BRIDGE
     known = {**OWN_NETWORKS, **scenario.networks}
-    return gateway_network((name, known[name], gateway_priority(name)) for name in networks)
+    return gateway_network((name, known[name], get_gateway_priority(name)) for name in networks)
 
 
 def _ports(scenario: Scenario, problems: Problems) -> tuple[PublishedPort, ...]:

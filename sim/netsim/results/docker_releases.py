@@ -11,7 +11,12 @@ from netsim.core.units import UnitError
 from netsim.network.limits.base import NEAR_LIMIT_FRACTION
 from netsim.network.limits.open_files import open_connections_per_task, open_file_limit
 from netsim.network.model.entities import Model
-from netsim.scenario.engine_versions import facts, parse_release, recorded, releases
+from netsim.scenario.engine_versions import (
+    list_releases,
+    load_engine_behaviors,
+    load_measured_releases,
+    parse_release,
+)
 from netsim.scenario.schema.root import Scenario
 
 #: So many differences are told.
@@ -89,7 +94,7 @@ MATTERS: dict[str, Callable[[Scenario, Model], bool]] = {
     "nodes that join": _overlaid,
     "tools that ask dockerd": _asks_dockerd,
     "connections": lambda _, model: any(
-        used > NEAR_LIMIT_FRACTION * open_file_limit(model, party, recorded())
+        used > NEAR_LIMIT_FRACTION * open_file_limit(model, party, load_measured_releases())
         for party, used in open_connections_per_task(model).items()
     ),
     "names without an answer": lambda scenario, _: any(
@@ -108,7 +113,9 @@ def docker(scenario: Scenario, model: Model) -> dict[str, Any]:
     return {
         "releases": {group: scenario.release(group) for group in scenario.nodes},
         "matters": [
-            name for name, fact in facts().items() if MATTERS[fact.matters](scenario, model)
+            name
+            for name, fact in load_engine_behaviors().items()
+            if MATTERS[fact.matters](scenario, model)
         ],
     }
 
@@ -130,10 +137,10 @@ def release_assumptions(scenario: Scenario) -> Iterator[str]:
     strange = [
         name
         for name in dict.fromkeys(releases.values())
-        if name not in {*recorded(), *recorded().values()}
+        if name not in {*load_measured_releases(), *load_measured_releases().values()}
     ]
     if strange:
-        known = ", ".join(name for name in recorded() if name != "next")
+        known = ", ".join(name for name in load_measured_releases() if name != "next")
         yield (
             f"Nobody has measured Docker Engine {' or '.join(strange)} for netsim: its differences are those that its source tells, and times are "
             f"those of the nearest release that was measured before ({known})."
@@ -147,7 +154,7 @@ def upgrade_lines(a: Mapping[str, Any], b: Mapping[str, Any]) -> list[str]:
         return []
     before = releases_text(sides[0]["releases"])
     lines = []
-    for name, fact in facts().items():
+    for name, fact in load_engine_behaviors().items():
         one, other = (_how(name, side["releases"]) for side in sides)
         if one != other and any(name in side["matters"] for side in sides):
             lines.append(f"{fact.what} {other} ({before}: {one})")
@@ -160,13 +167,17 @@ def mended_later(setup: Mapping[str, Any]) -> Iterator[str]:
     if not docker or not _readable(docker):
         return
     used = dict.fromkeys(docker["releases"].values())
-    for fact in (facts()[name] for name in docker["matters"] if name in facts()):
+    for fact in (
+        load_engine_behaviors()[name]
+        for name in docker["matters"]
+        if name in load_engine_behaviors()
+    ):
         for release in [one for one in used if fact.at(one).value is fact.hurts][:1]:
             later = fact.after(release)
             if later:
                 since = (
                     "the coming release"
-                    if later.since == releases()[-1]
+                    if later.since == list_releases()[-1]
                     else f"Docker {later.since}"
                 )
                 yield f"with Docker {release} {fact.what} {fact.at(release).text}; from {since} on they {later.text}"
@@ -184,7 +195,7 @@ def _how(name: str, releases: Mapping[str, str]) -> str:
     """How something is on all groups of nodes."""
     texts: dict[str, list[str]] = {}
     for group, release in releases.items():
-        texts.setdefault(facts()[name].at(release).text, []).append(group)
+        texts.setdefault(load_engine_behaviors()[name].at(release).text, []).append(group)
     if len(texts) == 1:
         return next(iter(texts))
     return "; ".join(f"{text} ({', '.join(groups)})" for text, groups in texts.items())

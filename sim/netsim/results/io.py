@@ -21,7 +21,7 @@ from netsim.report.ci.junit import junit_xml
 from netsim.results.metrics.resource_columns import COLUMNS, NUMBERS, ResourceColumns
 from netsim.results.metrics.timeseries import SeriesRow
 from netsim.results.result import SCHEMA_VERSION, SERIES_COLUMNS, Result
-from netsim.scenario.sanitize import legible_lines
+from netsim.scenario.sanitize import sanitize_strings
 
 #: What may begin with a sign in a table and is no formula: -5ms, +3 %.
 _QUANTITY = re.compile(r"[+-]?[0-9.]+ ?[A-Za-z%/]*")
@@ -148,7 +148,7 @@ def load_result(path: str | os.PathLike[str]) -> Result:
     stations of ``result.json``.
     """
     file = Path(path) / RESULT_FILE if Path(path).is_dir() else Path(path)
-    data = legible_lines(_read_json(file))  # before any word of it is shown
+    data = sanitize_strings(_read_json(file))  # before any word of it is shown
     if not isinstance(data, dict) or any(key not in data for key in _REQUIRED):
         raise ResultError(f"{file}: expected a result of netsim run, got other JSON")
     if data.get("schema") != SCHEMA_VERSION:
@@ -223,7 +223,7 @@ def _read_series(file: Path) -> list[SeriesRow]:
         return [
             SeriesRow(
                 t_s=float(row["t_s"]),
-                workload=legible_lines(row["workload"]),
+                workload=sanitize_strings(row["workload"]),
                 started_per_s=float(row["started_per_s"]),
                 completed_per_s=float(row["completed_per_s"]),
                 failed_per_s=float(row["failed_per_s"]),
@@ -240,7 +240,7 @@ def _read_stations(file: Path) -> ResourceColumns:
     with file.open(encoding="utf-8", newline="") as stream:
         rows = {row["station"]: row for row in csv.DictReader(stream, restval="")}.values()
     readers = (
-        dict.fromkeys(COLUMNS, legible_lines) | dict.fromkeys(NUMBERS, _number) | {"drops": int}
+        dict.fromkeys(COLUMNS, sanitize_strings) | dict.fromkeys(NUMBERS, _number) | {"drops": int}
     )
     return ResourceColumns(
         {name: [read(row[name]) for row in rows] for name, read in readers.items()}

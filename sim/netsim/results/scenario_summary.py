@@ -6,17 +6,22 @@ from collections import Counter
 from collections.abc import Iterator
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_duration
+from netsim.core.units import format_exact_duration
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import racks, site_of
 from netsim.results.docker_releases import docker, release_assumptions
-from netsim.scenario.call_graph import as_asked, deepest, served, written_calls
-from netsim.scenario.engine_versions import fact
-from netsim.scenario.instance_types import catalogue
-from netsim.scenario.schema.ingress import Entry
-from netsim.scenario.schema.load import Arrivals, Load
+from netsim.scenario.call_graph import (
+    compute_call_depth_limit,
+    format_target,
+    iter_calls,
+    list_route_handlers,
+)
+from netsim.scenario.engine_versions import get_engine_value
+from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.schema.ingress import LoadBalancerSpec
+from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import Call, Connection, Distribution
+from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, Distribution
 from netsim.scenario.software_presets import sentences
 
 _RATES = ((10**12, "Tbit/s"), (10**9, "Gbit/s"), (10**6, "Mbit/s"), (10**3, "kbit/s"))
@@ -47,16 +52,18 @@ def _entry(scenario: Scenario, model: Model) -> str:
         return (
             f"Traffic from outside comes to one virtual address, which keepalived gives to the first living one of "
             f"{', '.join(model.entry_nodes())} (VRRP version {entry.vrrp.version}, an advertisement every "
-            f"{format_duration(entry.vrrp.advert_int)}); when a node of a higher priority returns, it {back}."
+            f"{format_exact_duration(entry.vrrp.advert_int)}); when a node of a higher priority returns, it {back}."
         )
     who = (
         f"all {len(model.nodes)} nodes" if entry.nodes == "all" else ", ".join(model.entry_nodes())
     )
-    default = " (the default: the scenario says nothing else)" if entry == Entry() else ""
+    default = (
+        " (the default: the scenario says nothing else)" if entry == LoadBalancerSpec() else ""
+    )
     check = "no health check"
     if entry.healthcheck is not None:
         check = (
-            f"a health check every {format_duration(entry.healthcheck.interval)} that gives a node up after "
+            f"a health check every {format_exact_duration(entry.healthcheck.interval)} that gives a node up after "
             f"{entry.healthcheck.failures} failures"
         )
     return (
@@ -69,14 +76,14 @@ def assumptions(scenario: Scenario, model: Model) -> list[str]:
     """What the numbers rest on, one sentence each."""
     lines = [
         _entry(scenario, model),
-        f"Clients outside: {scenario.outside.clients}, {format_duration(scenario.outside.rtt)} of round trip "
+        f"Clients outside: {scenario.outside.clients}, {format_exact_duration(scenario.outside.rtt)} of round trip "
         "to the edge of the swarm; their own machines and lines are never busy.",
         _fabric(scenario, model),
         *release_assumptions(scenario),
     ]
     lines += _machines(scenario)
     lines += sentences(scenario.habits)
-    deep = deepest(scenario)
+    deep = compute_call_depth_limit(scenario)
     if deep:
         lines.append(
             "Calls that nobody waits for go round in a circle that never ends: here they end as soon as they are "
@@ -90,7 +97,7 @@ def assumptions(scenario: Scenario, model: Model) -> list[str]:
         )
     lines += _profiles(scenario, model)
     lines.append(
-        f"The first {format_duration(scenario.warmup_ps)} of every replication are warm-up and not counted."
+        f"The first {format_exact_duration(scenario.warmup_ps)} of every replication are warm-up and not counted."
     )
     lines.append(
         "Latency is from the start of the first attempt to the last byte, of completed requests only."
@@ -155,7 +162,7 @@ def _control_traffic(scenario: Scenario, model: Model, engine: str) -> Iterator[
         nodes = {node.group: node for node in model.nodes.values()}
         takes = " or ".join(
             dict.fromkeys(
-                f"{fact('start_work_s', scenario.release(group)) / node.profile.speed:.3g}"
+                f"{get_engine_value('start_work_s', scenario.release(group)) / node.profile.speed:.3g}"
                 for group, node in nodes.items()
             )
         )
@@ -190,7 +197,7 @@ def _gossip(model: Model) -> Iterator[str]:
 
 def _machines(scenario: Scenario) -> Iterator[str]:
     """What is taken from the catalogue, and what of it nobody published; what holds cards back."""
-    known = catalogue()
+    known = load_machine_catalog()
     for group, spec in scenario.nodes.items():
         if spec.machine is not None:
             doubtful = sorted(
@@ -235,7 +242,7 @@ def fabric_text(model: Model) -> str:
     if wan is not None:
         sites = {site_of(model, node) for node in model.nodes.values()}
         parts.append(
-            f"{len(sites)} sites with {rate_text(wan.rate)} and {format_duration(wan.latency)} to the others"
+            f"{len(sites)} sites with {rate_text(wan.rate)} and {format_exact_duration(wan.latency)} to the others"
         )
     return "; ".join(parts) or "One switch"
 
@@ -244,12 +251,12 @@ def _fabric(scenario: Scenario, model: Model) -> str:
     fabric = scenario.fabric
     if fabric.leaf_spine is not None or fabric.wan is not None:
         return (
-            f"Nodes are connected by {fabric_text(model)}; {format_duration(fabric.latency)} through each switch, "
+            f"Nodes are connected by {fabric_text(model)}; {format_exact_duration(fabric.latency)} through each switch, "
             f"{size_text(fabric.buffer)} of buffer per port to a node with tail drop. A connection keeps to one spine, by its hash."
         )
     capacity = "that never blocks" if fabric.rate is None else f"of {rate_text(fabric.rate)}"
     return (
-        f"Nodes are connected by one switch {capacity}, {format_duration(fabric.latency)} through it, "
+        f"Nodes are connected by one switch {capacity}, {format_exact_duration(fabric.latency)} through it, "
         f"{size_text(fabric.buffer)} of buffer per port with tail drop."
     )
 
@@ -304,18 +311,18 @@ def _network(scenario: Scenario, model: Model, name: str) -> dict[str, object]:
 
 def _service(scenario: Scenario, model: Model, name: str) -> dict[str, object]:
     spec = scenario.services[name]
-    works = served(spec)
+    works = list_route_handlers(spec)
     return {
         "name": name,
         "tasks": len(model.services.get(name, [])),
         "workers": spec.work.workers,
         "cpu": "; ".join(f"{one.route} {distribution_text(one.cpu)}".strip() for one in works),
         "wait": "; ".join(f"{one.route} {distribution_text(one.wait)}".strip() for one in works),
-        "calls": list(dict.fromkeys(call_text(call) for _, call in written_calls(spec))),
+        "calls": list(dict.fromkeys(call_text(call) for _, call in iter_calls(spec))),
     }
 
 
-def call_text(call: Call) -> str:
+def call_text(call: CallSpec) -> str:
     """``2 x db for 10% of the requests``."""
     target = f"queue {call.publish}" if call.publish is not None else f"{call.to}{call.route or ''}"
     text = f"{call.count} x {target}" if call.count > 1 else target
@@ -324,16 +331,16 @@ def call_text(call: Call) -> str:
     return text if call.wait else f"{text} without waiting"
 
 
-def load_text(load: Load) -> str:
+def load_text(load: WorkloadSpec) -> str:
     """A workload in one sentence."""
     if load.bulk is not None:
         flows = "1 flow" if load.flows == 1 else f"{load.flows} flows"
-        what = f"{size_text(load.bulk)} in {flows}, from {format_duration(load.start)} on"
-        return f"{load.from_} to {as_asked(load.to)}: {what}"
+        what = f"{size_text(load.bulk)} in {flows}, from {format_exact_duration(load.start)} on"
+        return f"{load.from_} to {format_target(load.to)}: {what}"
     if load.datagram is not None and load.rate is not None:
         sockets = "1 socket" if load.flows == 1 else f"{load.flows} sockets"
         what = f"datagrams of {size_text(load.datagram)} from {sockets}"
-        return f"{load.from_} to {as_asked(load.to)}: {what}; {arrivals_text(load.rate)}"
+        return f"{load.from_} to {format_target(load.to)}: {what}; {arrivals_text(load.rate)}"
     who = "nothing"
     if load.rate is not None:
         who = arrivals_text(load.rate)
@@ -341,22 +348,26 @@ def load_text(load: Load) -> str:
         who = f"{load.users} users thinking {distribution_text(load.think_time)}"
     sizes = f"{size_text(load.request_size)} out, {size_text(load.response_size)} back"
     timeout = (
-        f", timeout {format_duration(load.timeout)}" if load.timeout is not None else ", no timeout"
+        f", timeout {format_exact_duration(load.timeout)}"
+        if load.timeout is not None
+        else ", no timeout"
     )
     tries = f", up to {load.retries.max} retries" if load.retries.max else ", no retries"
-    return f"{load.from_} to {as_asked(load.to)}: {who}; {sizes}; {connection_text(load.connection)}{timeout}{tries}"
+    return f"{load.from_} to {format_target(load.to)}: {who}; {sizes}; {connection_text(load.connection)}{timeout}{tries}"
 
 
-def arrivals_text(arrivals: Arrivals) -> str:
+def arrivals_text(arrivals: ArrivalRate) -> str:
     """``poisson arrivals, 240/s``, or the points of the line."""
     if len(arrivals.points) == 1:
         rates = f"{arrivals.points[0][1]:g}/s"
     else:
-        rates = " to ".join(f"{rate:g}/s at {format_duration(at)}" for at, rate in arrivals.points)
+        rates = " to ".join(
+            f"{rate:g}/s at {format_exact_duration(at)}" for at, rate in arrivals.points
+        )
     return f"{arrivals.kind} arrivals, {rates}"
 
 
-def connection_text(connection: Connection) -> str:
+def connection_text(connection: ConnectionPolicy) -> str:
     """How connections are used."""
     tls = " with TLS" if connection.tls else ""
     tls += f" under {connection.congestion}" if connection.congestion != "cubic" else ""
@@ -368,12 +379,10 @@ def connection_text(connection: Connection) -> str:
 def distribution_text(distribution: Distribution) -> str:
     """``lognormal, mean 4ms``."""
     if distribution.kind == "constant":
-        return format_duration(distribution.mean)
+        return format_exact_duration(distribution.mean)
     if distribution.kind == "uniform":
-        return (
-            f"uniform, {format_duration(distribution.low)} to {format_duration(distribution.high)}"
-        )
-    return f"{distribution.kind}, mean {format_duration(distribution.mean)}"
+        return f"uniform, {format_exact_duration(distribution.low)} to {format_exact_duration(distribution.high)}"
+    return f"{distribution.kind}, mean {format_exact_duration(distribution.mean)}"
 
 
 def rate_text(bps: float) -> str:

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, TypeVar
 
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.attachments import aliases_of
-from netsim.scenario.schema.load import Load
-from netsim.scenario.schema.work import LOCALHOST, TASKS, Call, Route
+from netsim.scenario.schema.attachments import get_aliases
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.work import LOCALHOST, TASKS_PREFIX, CallSpec, RouteSpec
 
 if TYPE_CHECKING:
     from netsim.scenario.schema.root import Scenario
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 Finding = tuple[PathTuple, str, str, str, str]
 #: (network, party) of an alias.
 Known = tuple[str, str]
-Asks = TypeVar("Asks", Load, Call)
+Asks = TypeVar("Asks", WorkloadSpec, CallSpec)
 #: Networks on which engines keep no aliases.
 WITHOUT = ("bridge", "host", "none")
 
@@ -82,7 +82,7 @@ class _Aliases:
                     self.networks[name] |= set(networks)
 
     def _add(self, path: PathTuple, network: str, party: str) -> None:
-        for k, alias in enumerate(aliases_of(network)):
+        for k, alias in enumerate(get_aliases(network)):
             one = str(network), party
             self._said.append(((*path, k), alias, one))
             if one not in self.known.setdefault(alias, []):
@@ -136,8 +136,8 @@ class _Aliases:
                     yield path, "UNSUPPORTED", "what can be simulated", what, help
 
     def calls(
-        self, path: PathTuple, source: str, calls: tuple[Call, ...], problems: list[Finding]
-    ) -> tuple[Call, ...]:
+        self, path: PathTuple, source: str, calls: tuple[CallSpec, ...], problems: list[Finding]
+    ) -> tuple[CallSpec, ...]:
         """Calls by own names."""
         return tuple(
             self.asked((*path, "calls", i, "to"), source, call, problems)
@@ -145,8 +145,8 @@ class _Aliases:
         )
 
     def routes(
-        self, source: str, routes: dict[str, Route], problems: list[Finding]
-    ) -> dict[str, Route]:
+        self, source: str, routes: dict[str, RouteSpec], problems: list[Finding]
+    ) -> dict[str, RouteSpec]:
         """Routes whose calls are by own names."""
         return {
             name: route
@@ -164,7 +164,7 @@ class _Aliases:
     def asked(self, path: PathTuple, source: str, ask: Asks, problems: list[Finding]) -> Asks:
         """A call or load by its target's own name."""
         name, colon, port = ask.to.partition(":")
-        short = name.removeprefix(TASKS) if name not in self.known else name
+        short = name.removeprefix(TASKS_PREFIX) if name not in self.known else name
         party = source.rpartition(".")[0] if source not in self.networks else source
         if short in self.own or short not in self.known or party not in self.networks:
             return ask
@@ -172,7 +172,7 @@ class _Aliases:
         if target is None:
             return ask
         return ask.model_copy(
-            update={"to": f"{TASKS if short != name else ''}{target}{colon}{port}"}
+            update={"to": f"{TASKS_PREFIX if short != name else ''}{target}{colon}{port}"}
         )
 
     def _means(

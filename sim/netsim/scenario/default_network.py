@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.scenario.call_graph import party_of, written_calls
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.call_graph import iter_calls, resolve_endpoint
+from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
 
 DEFAULT = "default"
@@ -26,7 +26,7 @@ def on_default_network(scenario: Scenario) -> Scenario:
         name: one.model_copy(update={"networks": (DEFAULT,)}) if name in apart else one
         for name, one in scenario.services.items()
     }
-    networks = {**scenario.networks, DEFAULT: scenario.networks.get(DEFAULT, Network())}
+    networks = {**scenario.networks, DEFAULT: scenario.networks.get(DEFAULT, NetworkSpec())}
     return scenario.model_copy(update={"services": services, "networks": networks})
 
 
@@ -39,7 +39,9 @@ def _pairs(scenario: Scenario) -> Iterator[tuple[str, str]]:
 
 def _talks(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for name, service in scenario.services.items():
-        yield from ((name, party_of(scenario, call.to)) for _, call in written_calls(service))
+        yield from ((name, resolve_endpoint(scenario, call.to)) for _, call in iter_calls(service))
         if service.consume in scenario.queues:
             yield name, scenario.queues[service.consume].at
-    yield from ((load.from_, party_of(scenario, load.to)) for load in scenario.load.values())
+    yield from (
+        (load.from_, resolve_endpoint(scenario, load.to)) for load in scenario.load.values()
+    )

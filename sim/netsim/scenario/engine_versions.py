@@ -15,7 +15,7 @@ NEWEST = 10**6
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class EngineBehaviorStep:
     """How something is from a release on: its value, and in words; ``how`` that is known (measured, read), and from where."""
 
     since: str
@@ -26,39 +26,39 @@ class Step:
     confidence: str
 
 
-class Fact(NamedTuple):
+class EngineBehavior(NamedTuple):
     """Something that is not the same in all releases. ``matters``: to whom; ``hurts``: the value that costs requests, if one does."""
 
     name: str
     what: str
     matters: str
-    steps: tuple[Step, ...]
+    steps: tuple[EngineBehaviorStep, ...]
     hurts: Any = None
 
-    def at(self, release: str) -> Step:
+    def at(self, release: str) -> EngineBehaviorStep:
         """How it is in a release."""
         return next(step for step in reversed(self.steps) if _order(step.since) <= _order(release))
 
-    def after(self, release: str) -> Step | None:
+    def after(self, release: str) -> EngineBehaviorStep | None:
         """How it is next, in a later release; None if it stays so."""
         return next((step for step in self.steps if _order(step.since) > _order(release)), None)
 
 
 @cache
-def releases() -> tuple[str, ...]:
+def list_releases() -> tuple[str, ...]:
     """Those that are known, in order; the last one is in no release yet."""
     return tuple(str(name) for name in table("engines.yaml")["releases"])
 
 
 @cache
-def facts() -> dict[str, Fact]:
+def load_engine_behaviors() -> dict[str, EngineBehavior]:
     """What differs, by name; the first change the most."""
     return {
-        name: Fact(
+        name: EngineBehavior(
             name,
             row["what"],
             row["matters"],
-            tuple(Step(**step) for step in row["steps"]),
+            tuple(EngineBehaviorStep(**step) for step in row["steps"]),
             row.get("hurts"),
         )
         for name, row in table("engines.yaml")["facts"].items()
@@ -66,38 +66,42 @@ def facts() -> dict[str, Fact]:
 
 
 @cache
-def recorded() -> dict[str, str]:
+def load_measured_releases() -> dict[str, str]:
     """Releases that were run, with what exactly was."""
     return {str(name): str(what) for name, what in table("engines.yaml")["run"].items()}
 
 
-def newest() -> str:
+def get_default_release() -> str:
     """The newest release that was run: the default."""
-    return [name for name in recorded() if name != releases()[-1]][-1]
+    return [name for name in load_measured_releases() if name != list_releases()[-1]][-1]
 
 
-def fact(name: str, release: str) -> Any:
+def get_engine_value(name: str, release: str) -> Any:
     """The value of something in a release."""
-    return facts()[name].at(release).value
+    return load_engine_behaviors()[name].at(release).value
 
 
-def as_written(value: Any) -> Any:
+def restore_release(value: Any) -> Any:
     """A release without quotes is a number in YAML, which drops the last zero of 20.10."""
     return {"20.1": "20.10"}.get(str(value), str(value)) if isinstance(value, float) else value
 
 
-def written_at(path: str, value: Any) -> Any:
+def restore_release_at(path: str, value: Any) -> Any:
     """The same for the value, or the values, that are put at a path of a scenario, like ``swarm.engine``."""
     if path.rpartition(".")[2] != "engine":
         return value
-    return [as_written(one) for one in value] if isinstance(value, list) else as_written(value)
+    return (
+        [restore_release(one) for one in value]
+        if isinstance(value, list)
+        else restore_release(value)
+    )
 
 
 def parse_release(value: Any) -> str:
     """A release as a scenario writes it, like ``"29.7"`` or ``29.1.4``. Raises ``UnitError``."""
-    known = releases()
+    known = list_releases()
     expected = f"a release of Docker Engine from {known[0]} to {known[-2]}, or {known[-1]}"
-    value = str(value) if type(value) is int else as_written(value)
+    value = str(value) if type(value) is int else restore_release(value)
     if not isinstance(value, str):
         raise UnitError("WRONG_TYPE", expected)
     series, patch = ".".join(value.split(".")[:2]), value.split(".")[2:]
@@ -116,12 +120,12 @@ def _nearest(value: str) -> str | None:
     if not all(part.isascii() and part.isdigit() for part in parts):
         return None
     wanted = (*map(int, parts), NEWEST)
-    before = [name for name in releases()[:-1] if tuple(map(int, name.split("."))) <= wanted]
-    return f"the nearest that is known is {(before or releases())[-1 if before else 0]}"
+    before = [name for name in list_releases()[:-1] if tuple(map(int, name.split("."))) <= wanted]
+    return f"the nearest that is known is {(before or list_releases())[-1 if before else 0]}"
 
 
 def _order(release: str) -> tuple[int, ...]:
-    if release == releases()[-1]:
+    if release == list_releases()[-1]:
         return (NEWEST,)
     parts = tuple(int(part) for part in release.split("."))
     return parts if len(parts) == 3 else (*parts, NEWEST)

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from netsim.scenario.schema.fault_spec import FAULT_KINDS
 from netsim.scenario.validation.events import NODE_VERBS
-from netsim.scenario.yaml_tree import Node
+from netsim.scenario.yaml_tree import YamlNode
 
 #: Where nodes are named; None stands for every key or item.
 _PLACES: tuple[tuple[str | None, ...], ...] = (
@@ -22,7 +22,7 @@ _PLACES: tuple[tuple[str | None, ...], ...] = (
 )
 
 
-def by_node_names(tree: Node) -> None:
+def by_node_names(tree: YamlNode) -> None:
     """Puts own names for hostnames into the tree; what is an own name or a group already stays."""
     real, own = {}, set()
     for group in _values(tree, ("nodes", None)):
@@ -38,7 +38,7 @@ def by_node_names(tree: Node) -> None:
                 node.value = known[node.value]
 
 
-def _values(node: Node, place: tuple[str | None, ...]) -> Iterator[tuple[str, Node]]:
+def _values(node: YamlNode, place: tuple[str | None, ...]) -> Iterator[tuple[str, YamlNode]]:
     """The values at a place, each with its last key."""
     key, *rest = place
     inner = node.value

@@ -28,7 +28,7 @@ published by any of these clouds: set `nic.pps` from a measurement of your own. 
 """
 
 
-class Fact(NamedTuple):
+class MachineProperty(NamedTuple):
     """A value as a scenario writes it, where it is from, and how much it can be trusted."""
 
     value: Any
@@ -37,21 +37,23 @@ class Fact(NamedTuple):
 
 
 @cache
-def catalogue() -> dict[str, dict[str, Fact]]:
+def load_machine_catalog() -> dict[str, dict[str, MachineProperty]]:
     """Facts by machine: ``cores``, ``rate``, and where they are known ``processor``, ``memory``, ``baseline``, ``credit``,
     ``offloads`` and ``price``."""
     data = table("machines.yaml")
     sources = data["sources"]
     return {
         name: {
-            word: Fact(value, sources[key], confidence)
+            word: MachineProperty(value, sources[key], confidence)
             for word, (value, key, confidence) in facts.items()
         }
         for name, facts in data["machines"].items()
     }
 
 
-def filled(words: Mapping[Any, Any], facts: Mapping[str, Fact]) -> dict[Any, Any]:
+def apply_machine_defaults(
+    words: Mapping[Any, Any], facts: Mapping[str, MachineProperty]
+) -> dict[Any, Any]:
     """The words of a group of nodes with those of its machine below them."""
     values = {
         word: facts[word].value
@@ -73,7 +75,7 @@ def page() -> str:
         "| machine | cores | processor | memory | line rate | baseline | credit | price | offloads |",
         "|---|---|---|---|---|---|---|---|---|",
     ]
-    for name, facts in catalogue().items():
+    for name, facts in load_machine_catalog().items():
         cells = [
             _cell(facts.get(word))
             for word in (
@@ -88,7 +90,9 @@ def page() -> str:
             )
         ]
         lines.append(f"| `{name}` | {' | '.join(cells)} |")
-    told = dict.fromkeys(fact.source for facts in catalogue().values() for fact in facts.values())
+    told = dict.fromkeys(
+        fact.source for facts in load_machine_catalog().values() for fact in facts.values()
+    )
     return (
         INTRO
         + "\n".join(lines)
@@ -98,7 +102,7 @@ def page() -> str:
     )
 
 
-def _cell(fact: Fact | None) -> str:
+def _cell(fact: MachineProperty | None) -> str:
     if fact is None:
         return "-"
     if isinstance(fact.value, list):

@@ -11,7 +11,7 @@ from netsim.scenario.schema.root import Scenario
 DRAFT = "http://json-schema.org/draft-07/schema#"
 
 
-def build() -> dict[str, Any]:
+def build_schema() -> dict[str, Any]:
     """The schema, made from the models."""
     schema = _draft07(Scenario.model_json_schema(by_alias=True))
     return {
@@ -21,12 +21,12 @@ def build() -> dict[str, Any]:
     }
 
 
-def text() -> str:
+def format_schema() -> str:
     """The schema as text, as it is shipped."""
-    return json.dumps(build(), indent=1, ensure_ascii=False) + "\n"
+    return json.dumps(build_schema(), indent=1, ensure_ascii=False) + "\n"
 
 
-def shipped() -> str:
+def read_shipped_schema() -> str:
     """The schema in the package, without building it."""
     return (files("netsim") / "data" / "scenario.schema.json").read_text(encoding="utf-8")
 
@@ -47,4 +47,4 @@ def _draft07(value: Any) -> Any:
 
 
 if __name__ == "__main__":
-    print(text(), end="")
+    print(format_schema(), end="")

@@ -14,13 +14,13 @@ from netsim.scenario.problems import (
     Problem,
     ScenarioError,
     describe_mismatch,
-    nearest,
-    show,
-    show_path,
+    find_closest_name,
+    format_key_path,
+    format_yaml_value,
 )
 from netsim.scenario.renamed_keys import KeyRenamer, current_name
 from netsim.scenario.schema.introspection import keys_at
-from netsim.scenario.yaml_tree import Entry, Node, parse
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode, parse_yaml
 
 _PART = re.compile(r"\[[^\]]*\]?|[^.\[]+")
 _NULL = ("null", "~")
@@ -28,12 +28,12 @@ _NULL = ("null", "~")
 MAX_PATHS = 20_000
 
 
-def wrong_paths(error: ScenarioError) -> list[Problem]:
+def filter_path_problems(error: ScenarioError) -> list[Problem]:
     """Those problems that are options with a path that the scenario has not."""
     return [p for p in error.problems if not p.line and p.file.startswith(("--set ", "--add "))]
 
 
-def apply(tree: Node, asked: Overrides, renamer: KeyRenamer) -> None:
+def apply_overrides(tree: YamlNode, asked: Overrides, renamer: KeyRenamer) -> None:
     """Put all values into the tree, what is added first; the place of a value is its option, not the file."""
     for path, text in asked.add.items():
         _Change(tree, f"--add {path}", path, str(text), True, renamer.problems, renamer).make()
@@ -45,7 +45,7 @@ def apply(tree: Node, asked: Overrides, renamer: KeyRenamer) -> None:
 class _Change:
     """One value on its way to its place."""
 
-    tree: Node
+    tree: YamlNode
     file: str
     path: str
     text: str
@@ -76,15 +76,15 @@ class _Change:
         else:
             _put(node, way[-1], value)
 
-    def _value(self) -> Node | None:
+    def _value(self) -> YamlNode | None:
         text = self.text.strip()
         if text in _NULL:
-            return Node(self.file, 1, 1, None)
+            return YamlNode(self.file, 1, 1, None)
         if not text:
             self._refuse("a value", "nothing", "null takes a value away")
             return None
         try:
-            return parse(self.text, self.file, self.problems)
+            return parse_yaml(self.text, self.file, self.problems)
         except ScenarioError as error:
             self.problems += error.problems
             return None
@@ -99,7 +99,7 @@ class _Change:
     def _way(self, parts: list[str]) -> PathTuple | None:
         """The keys and indices that the path stands for; None if there is no such place, which is told."""
         way: PathTuple = ()
-        node: Node | None = self.tree
+        node: YamlNode | None = self.tree
         step: tuple[str | int, list[str]] | None
         while parts:
             if node is not None and isinstance(node.value, list):
@@ -113,7 +113,7 @@ class _Change:
             elif node is None or node.value is None or isinstance(node.value, dict):
                 step = self._key(node, way, parts)
             else:
-                self._refuse(f"a mapping before {parts[0]}", show(node.plain()))
+                self._refuse(f"a mapping before {parts[0]}", format_yaml_value(node.plain()))
                 return None
             if step is None:
                 return None
@@ -122,7 +122,7 @@ class _Change:
         return way
 
     def _key(
-        self, node: Node | None, way: PathTuple, parts: list[str]
+        self, node: YamlNode | None, way: PathTuple, parts: list[str]
     ) -> tuple[str | int, list[str]] | None:
         """The key that the parts begin with, and the parts after it. Keys may have dots, like net.core.somaxconn."""
         there = node.value if node is not None and isinstance(node.value, dict) else {}
@@ -141,11 +141,15 @@ class _Change:
         close = _nearest(self.tree, self.path, way, parts)
         help = f"did you mean {close}?" if close else None
         if known is not None:
-            self._refuse("a known key", show(parts[0]), help, "UNKNOWN_KEY")
+            self._refuse("a known key", format_yaml_value(parts[0]), help, "UNKNOWN_KEY")
             return None
         made = f"--add {self.path} makes a new one"
         what = "an entry of" if parts[0].startswith("[") else "a name in"
-        self._refuse(f"{what} {show_path(way)}", show(parts[0]), f"{help} {made}" if help else made)
+        self._refuse(
+            f"{what} {format_key_path(way)}",
+            format_yaml_value(parts[0]),
+            f"{help} {made}" if help else made,
+        )
         return None
 
 
@@ -156,18 +160,18 @@ def _index(part: str, count: int) -> int | None:
     return int(number) if fits and int(number[:9]) < count else None
 
 
-def _at(tree: Node, way: PathTuple) -> Node | None:
-    node: Node | None = tree
+def _at(tree: YamlNode, way: PathTuple) -> YamlNode | None:
+    node: YamlNode | None = tree
     for part in way:
         node = node.child(part) if node is not None else None
     return node
 
 
-def _own(node: Node, part: str | int, file: str, empty: Any) -> Node:
+def _own(node: YamlNode, part: str | int, file: str, empty: Any) -> YamlNode:
     """The value at a key, made if it is missing; a copy, since an alias in the file may stand for the same one."""
     below = node.child(part)
     if below is None or below.value is None:
-        copy = Node(file, 1, 1, empty)
+        copy = YamlNode(file, 1, 1, empty)
     else:
         value = below.value
         copy = replace(below, value=value.copy() if isinstance(value, (dict, list)) else value)
@@ -175,47 +179,47 @@ def _own(node: Node, part: str | int, file: str, empty: Any) -> Node:
     return copy
 
 
-def _put(node: Node, part: str | int, value: Node) -> None:
+def _put(node: YamlNode, part: str | int, value: YamlNode) -> None:
     if isinstance(node.value, dict):
         there = node.value.get(str(part))
-        node.value[str(part)] = replace(there, value=value) if there else Entry(1, 1, value)
+        node.value[str(part)] = replace(there, value=value) if there else YamlEntry(1, 1, value)
     elif isinstance(node.value, list) and isinstance(part, int):
         node.value[part : part + 1] = [value]
 
 
-def _leave_out(node: Node, part: str | int) -> None:
+def _leave_out(node: YamlNode, part: str | int) -> None:
     if isinstance(node.value, dict):
         node.value.pop(str(part), None)
     elif isinstance(node.value, list) and isinstance(part, int):
         del node.value[part : part + 1]
 
 
-def _nearest(tree: Node, path: str, way: PathTuple, parts: list[str]) -> str | None:
+def _nearest(tree: YamlNode, path: str, way: PathTuple, parts: list[str]) -> str | None:
     """The path that was most likely meant: with the wrong part mended, else any that is like it."""
-    every = [show_path(one) for one in islice(_paths(tree, ()), MAX_PATHS)]
+    every = [format_key_path(one) for one in islice(_paths(tree, ()), MAX_PATHS)]
     inside = next((one for one in every if one.endswith(f".{path}")), None)
     if inside is not None:
         return inside
     here = _at(tree, way)
     there = here.value if here is not None and isinstance(here.value, dict) else {}
-    mended = nearest(parts[0], [*there, *(keys_at(way) or ())])
+    mended = find_closest_name(parts[0], [*there, *(keys_at(way) or ())])
     if mended is not None:
-        start = show_path((*way, mended))
+        start = format_key_path((*way, mended))
         whole = start + "".join(part if part.startswith("[") else f".{part}" for part in parts[1:])
         return (
             whole
             if whole in every
-            else nearest(whole, [one for one in every if one.startswith(start)])
+            else find_closest_name(whole, [one for one in every if one.startswith(start)])
         )
-    return nearest(
+    return find_closest_name(
         path, [one for one in every if one.rpartition(".")[2] == path.rpartition(".")[2]]
     )
 
 
-def _paths(node: Node | None, way: PathTuple) -> Iterator[PathTuple]:
+def _paths(node: YamlNode | None, way: PathTuple) -> Iterator[PathTuple]:
     """All places in the tree, and the keys that its mappings may have."""
     value = None if node is None else node.value
-    below: dict[str | int, Node | None] = {}
+    below: dict[str | int, YamlNode | None] = {}
     if isinstance(value, list):
         below = dict(enumerate(value))
     elif isinstance(value, dict) or value is None:

@@ -9,11 +9,11 @@ from dataclasses import replace
 
 from netsim.core.units import MAX_PER_S, MAX_SIZE_BYTES
 from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch
-from netsim.scenario.schema.load import MAX_FLOWS, MAX_USERS, Load
+from netsim.scenario.schema.load import MAX_FLOWS, MAX_USERS, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 
 
-def with_load(scenario: Scenario, factor: float, only: Collection[str] | None = None) -> Scenario:
+def scale_load(scenario: Scenario, factor: float, only: Collection[str] | None = None) -> Scenario:
     """The scenario with ``factor`` times the load of all workloads, or of those in ``only``.
 
     Rates of arrivals are multiplied and a line of rates keeps its shape; users are multiplied and rounded, at least
@@ -39,7 +39,7 @@ def with_load(scenario: Scenario, factor: float, only: Collection[str] | None = 
     return scaled
 
 
-def _times(load: Load, factor: float) -> Load:
+def _times(load: WorkloadSpec, factor: float) -> WorkloadSpec:
     if load.rate is not None:
         points = tuple((at, rate * factor) for at, rate in load.rate.points)
         return load.model_copy(update={"rate": replace(load.rate, points=points)})
@@ -51,7 +51,7 @@ def _times(load: Load, factor: float) -> Load:
     return load
 
 
-def _too_much(scenario: Scenario, name: str, load: Load, factor: float) -> list[Problem]:
+def _too_much(scenario: Scenario, name: str, load: WorkloadSpec, factor: float) -> list[Problem]:
     rate = 0.0 if load.rate is None else max(rate for _, rate in load.rate.points)
     problems = []
     for key, most, amount, unit in (

@@ -15,8 +15,14 @@ from datetime import datetime
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_per_second
-from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch, show, show_path
-from netsim.scenario.yaml_tree import Entry, Node, read_text
+from netsim.scenario.problems import (
+    Problem,
+    ScenarioError,
+    describe_mismatch,
+    format_key_path,
+    format_yaml_value,
+)
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
 #: More lines than any sensible table has: a day of seconds.
 MAX_LINES = 100_000
@@ -24,7 +30,7 @@ _WORDS = ("series", "speed")
 _OF_DAY = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d(?:\.\d+)?))?")
 
 
-def with_series(tree: Node, problems: list[Problem]) -> str:
+def with_series(tree: YamlNode, problems: list[Problem]) -> str:
     """Puts the points of tables into the tree in the place of their names; the texts of the tables."""
     texts = []
     loads = tree.child("load")
@@ -33,17 +39,17 @@ def with_series(tree: Node, problems: list[Problem]) -> str:
         if arrivals is None:
             continue
         if _names_table(arrivals):
-            table = Node(arrivals.file, arrivals.line, arrivals.col, arrivals.value)
-            arrivals.value = {"poisson": Entry(arrivals.line, arrivals.col, table)}
+            table = YamlNode(arrivals.file, arrivals.line, arrivals.col, arrivals.value)
+            arrivals.value = {"poisson": YamlEntry(arrivals.line, arrivals.col, table)}
         for way in (("poisson",), ("constant",), ("lognormal", "rate")):
-            node: Node | None = arrivals
+            node: YamlNode | None = arrivals
             for part in way:
                 node = node.child(part) if node is not None else None
             if node is not None and _names_table(node):
                 try:
                     texts.append(_put(node))
                 except UnitError as error:
-                    path = show_path(("load", name, "rate", *way))
+                    path = format_key_path(("load", name, "rate", *way))
                     problems.append(
                         Problem(
                             node.file,
@@ -59,26 +65,30 @@ def with_series(tree: Node, problems: list[Problem]) -> str:
     return "".join(texts)
 
 
-def _names_table(node: Node) -> bool:
+def _names_table(node: YamlNode) -> bool:
     return node.child("series") is not None or (
         isinstance(node.value, str) and node.value.lower().endswith(".csv")
     )
 
 
-def _put(node: Node) -> str:
+def _put(node: YamlNode) -> str:
     """The points of a table in the place of its name; its text."""
     named, speed = node.plain(), 1.0
     if isinstance(named, dict):
         unknown = next((key for key in named if key not in _WORDS), None)
         if unknown is not None:
-            raise UnitError("UNKNOWN_KEY", "series and speed", found=show(unknown))
+            raise UnitError("UNKNOWN_KEY", "series and speed", found=format_yaml_value(unknown))
         speed, named = named.get("speed", 1), named["series"]
         if isinstance(speed, bool) or not isinstance(speed, (int, float)) or not 0 < speed <= 1e6:
             raise UnitError(
-                "BAD_VALUE", "a speed above 0, like 60 for an hour in a minute", found=show(speed)
+                "BAD_VALUE",
+                "a speed above 0, like 60 for an hour in a minute",
+                found=format_yaml_value(speed),
             )
     if not isinstance(named, str):
-        raise UnitError("WRONG_TYPE", "the name of a table, like day.csv", found=show(named))
+        raise UnitError(
+            "WRONG_TYPE", "the name of a table, like day.csv", found=format_yaml_value(named)
+        )
     file = os.path.join(os.path.dirname(node.file), named)
     try:
         text = read_text(file)
@@ -89,11 +99,11 @@ def _put(node: Node) -> str:
         ) from None
     points = [[f"{round(at / speed)}ps", f"{rate}/s"] for at, rate in _rows(text, named)]
     node.value = [
-        Node(
+        YamlNode(
             node.file,
             node.line,
             node.col,
-            [Node(node.file, node.line, node.col, cell) for cell in point],
+            [YamlNode(node.file, node.line, node.col, cell) for cell in point],
         )
         for point in points
     ]

@@ -12,13 +12,12 @@ from pydantic import ValidationError
 
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.aliases import by_own_names
-from netsim.scenario.call_graph import by_publishers
+from netsim.scenario.call_graph import resolve_node_ports
 from netsim.scenario.default_network import on_default_network
-from netsim.scenario.engine_versions import as_written
-from netsim.scenario.expectations import parse_expectation
+from netsim.scenario.engine_versions import restore_release
 from netsim.scenario.hostnames import by_node_names
-from netsim.scenario.key_paths import apply
-from netsim.scenario.load_factor import with_load
+from netsim.scenario.key_paths import apply_overrides
+from netsim.scenario.load_factor import scale_load
 from netsim.scenario.load_series import with_series
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import (
@@ -26,20 +25,21 @@ from netsim.scenario.problems import (
     Problem,
     ScenarioError,
     describe_mismatch,
-    show,
-    show_path,
+    format_key_path,
+    format_yaml_value,
     suggest,
 )
 from netsim.scenario.queues import at_brokers
 from netsim.scenario.renamed_keys import KeyRenamer
 from netsim.scenario.schema.introspection import described, keys_of, model_at
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.software_presets import with_habits
+from netsim.scenario.software_presets import apply_presets
+from netsim.scenario.thresholds import parse_threshold
 from netsim.scenario.validation.collector import DriverChecks
 from netsim.scenario.validation.compose_hints import instead
 from netsim.scenario.validation.partial import NAMES, mended
 from netsim.scenario.validation.validate import check
-from netsim.scenario.yaml_tree import Node, decode, parse
+from netsim.scenario.yaml_tree import YamlNode, decode_text, parse_yaml
 
 MAX_PROBLEMS = 100
 #: Keys that say which files are read: what is set there counts before they are.
@@ -61,12 +61,12 @@ class IncludedStack(Protocol):
     def guesses(self) -> tuple[Any, ...]:
         """The values in the scenario that are marked as assumptions."""
 
-    def changed(self, tree: Node) -> IncludedStack:
+    def changed(self, tree: YamlNode) -> IncludedStack:
         """Return a copy without the assumptions that overrides in the tree have replaced."""
 
 
 #: Merges stack files into a tree, given the tree, the scenario's text, its path and the problems.
-StackIncluder = Callable[[Node, str, str, list[Problem]], IncludedStack | None]
+StackIncluder = Callable[[YamlNode, str, str, list[Problem]], IncludedStack | None]
 
 
 def parse_scenario(
@@ -95,17 +95,17 @@ def parse_scenario(
         ScenarioError: The scenario is invalid. The exception lists every problem.
     """
     problems: list[Problem] = []
-    text = decode(text.encode("utf-8", "surrogatepass"), file)
-    tree = parse(text, file, problems)
+    text = decode_text(text.encode("utf-8", "surrogatepass"), file)
+    tree = parse_yaml(text, file, problems)
     renamer = KeyRenamer(problems)
     renamer.translate(tree)
     asked = Overrides.of(overrides).in_yaml(problems)
     files, others = asked.first(FILES)
-    apply(tree, files, renamer)
+    apply_overrides(tree, files, renamer)
     joined = include(tree, text, source or file, problems) if include else None
     if joined is not None:
         text += joined.text
-    apply(tree, others, renamer)
+    apply_overrides(tree, others, renamer)
     if joined is not None:
         joined = joined.changed(tree)
     text += with_series(tree, problems)
@@ -122,10 +122,10 @@ def parse_scenario(
     if problems:
         raise ScenarioError(_in_order(problems, file))
     assert known is not None
-    known, known._habits = with_habits(by_publishers(known))
+    known, known._habits = apply_presets(resolve_node_ports(known))
     _name_releases(known, tree)
     for number, threshold in enumerate(known.thresholds):
-        parsed = parse_expectation(threshold, known.load, known.node_names())
+        parsed = parse_threshold(threshold, known.load, known.node_names())
         for old, new in parsed.renamed:
             position = tree.place(("thresholds", number))
             renamer.warn(old, new, position[0], position[1] if position[0] == file else 0)
@@ -138,15 +138,21 @@ def parse_scenario(
     known._sha256 = hashlib.sha256(
         (text + asked.lines()).encode("utf-8", "surrogatepass")
     ).hexdigest()
-    return known if asked.load == 1 else with_load(known, asked.load)
+    return known if asked.load == 1 else scale_load(known, asked.load)
 
 
-def _validate(tree: Node, problems: list[Problem]) -> Scenario | None:
+def _validate(tree: YamlNode, problems: list[Problem]) -> Scenario | None:
     _name_kernels(tree)
     plain = tree.plain()
     if not isinstance(plain, dict):
         problems.append(
-            _problem(tree, (), "WRONG_TYPE", "a mapping with netsim: 1 and nodes", show(plain))
+            _problem(
+                tree,
+                (),
+                "WRONG_TYPE",
+                "a mapping with netsim: 1 and nodes",
+                format_yaml_value(plain),
+            )
         )
         return None
     try:
@@ -161,7 +167,7 @@ def _validate(tree: Node, problems: list[Problem]) -> Scenario | None:
     return scenario
 
 
-def _name_kernels(tree: Node) -> None:
+def _name_kernels(tree: YamlNode) -> None:
     """To YAML 5.10 and 5.1 are one number, and not one kernel."""
     nodes = tree.child("nodes")
     for group in nodes.value if nodes is not None and isinstance(nodes.value, dict) else ():
@@ -170,7 +176,7 @@ def _name_kernels(tree: Node) -> None:
             kernel.value = kernel.text
 
 
-def _name_releases(scenario: Scenario, tree: Node) -> None:
+def _name_releases(scenario: Scenario, tree: YamlNode) -> None:
     """What is shown of the tree later says 20.10 and not 20.1."""
     places: list[PathTuple] = [
         ("swarm", "engine"),
@@ -178,25 +184,25 @@ def _name_releases(scenario: Scenario, tree: Node) -> None:
     ]
     for node in (_at(tree, path) for path in places):
         if node is not None:
-            node.value = as_written(node.value)
+            node.value = restore_release(node.value)
 
 
-def _way(tree: Node, error: Mapping[str, Any]) -> PathTuple:
+def _way(tree: YamlNode, error: Mapping[str, Any]) -> PathTuple:
     """Where one of pydantic's errors is."""
     path = tuple(part for part in error["loc"] if tree_has(tree, error["loc"], part))
     return path + tuple(error["ctx"]["at"]) if error["type"] == "netsim" else path
 
 
-def _translate(tree: Node, error: dict[str, Any]) -> Problem:
+def _translate(tree: YamlNode, error: dict[str, Any]) -> Problem:
     """One of pydantic's errors as a problem with a place."""
     path = _way(tree, error)
-    kind, found = error["type"], show(error.get("input"))
+    kind, found = error["type"], format_yaml_value(error.get("input"))
     if kind == "netsim":
         context = error["ctx"]
         node = _at(tree, path)
         of_key = "[key]" in error["loc"]
         value = node.plain() if node is not None and not of_key else error.get("input")
-        shown = context["found"] or show(value)
+        shown = context["found"] or format_yaml_value(value)
         return _problem(
             tree, path, context["code"], context["expected"], shown, context["help"], of_key
         )
@@ -206,7 +212,9 @@ def _translate(tree: Node, error: dict[str, Any]) -> Problem:
         help = (instead(model.__name__, path[-1]) if model else None) or suggest(
             path[-1], words, "keys"
         )
-        return _problem(tree, path, "UNKNOWN_KEY", "a known key", show(path[-1]), help, of_key=True)
+        return _problem(
+            tree, path, "UNKNOWN_KEY", "a known key", format_yaml_value(path[-1]), help, of_key=True
+        )
     if kind == "missing":
         missing = str(error["loc"][-1])
         help = described((*path, missing))
@@ -222,9 +230,9 @@ def _translate(tree: Node, error: dict[str, Any]) -> Problem:
     return _problem(tree, path, "WRONG_TYPE", expected, found, of_key="[key]" in error["loc"])
 
 
-def tree_has(tree: Node, loc: Sequence[str | int], part: str | int) -> bool:
+def tree_has(tree: YamlNode, loc: Sequence[str | int], part: str | int) -> bool:
     """Pydantic names branches of unions and keys in ``loc``; only what the user wrote is a way."""
-    node: Node | None = tree
+    node: YamlNode | None = tree
     for step in loc:
         below = node.child(step) if node is not None else None
         if step is part:
@@ -234,15 +242,15 @@ def tree_has(tree: Node, loc: Sequence[str | int], part: str | int) -> bool:
     return False
 
 
-def _at(tree: Node, path: PathTuple) -> Node | None:
-    node: Node | None = tree
+def _at(tree: YamlNode, path: PathTuple) -> YamlNode | None:
+    node: YamlNode | None = tree
     for part in path:
         node = node.child(part) if node is not None else None
     return node
 
 
 def _problem(
-    tree: Node,
+    tree: YamlNode,
     path: PathTuple,
     code: str,
     expected: str,
@@ -251,7 +259,9 @@ def _problem(
     of_key: bool = False,
 ) -> Problem:
     file, line, col = tree.place(path, of_key=of_key)
-    return Problem(file, line, col, code, show_path(path), describe_mismatch(expected, found), help)
+    return Problem(
+        file, line, col, code, format_key_path(path), describe_mismatch(expected, found), help
+    )
 
 
 def _in_order(problems: list[Problem], file: str) -> list[Problem]:

@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from netsim.scenario.engine_versions import written_at
+from netsim.scenario.engine_versions import restore_release_at
 from netsim.scenario.problems import Problem, describe_mismatch
 
 
@@ -53,7 +53,7 @@ class Overrides:
     def words(self) -> list[str]:
         """Each value as ``PATH=VALUE``, and the factor as ``3x the load``."""
         said = [
-            f"{path}={as_text(value)}"
+            f"{path}={to_yaml_text(value)}"
             for values in (self.add, self.set)
             for path, value in values.items()
         ]
@@ -69,7 +69,7 @@ class Overrides:
         return "".join(said)
 
 
-def as_text(value: object) -> str:
+def to_yaml_text(value: object) -> str:
     """A value as YAML on one line: a text is YAML already, anything else is written as JSON (numpy's numbers too).
 
     Raises ``TypeError`` for what neither can say.
@@ -89,7 +89,7 @@ def _texts(values: Mapping[str, object], option: str, problems: list[Problem]) -
     texts = {}
     for path, value in values.items():
         try:
-            texts[path] = as_text(written_at(path, value))
+            texts[path] = to_yaml_text(restore_release_at(path, value))
         except (TypeError, ValueError) as error:
             expected = "a text, a number, true or false, a list or a mapping"
             problems.append(

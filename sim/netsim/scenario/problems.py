@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from netsim.core.errors import NetsimError
-from netsim.scenario.sanitize import legible_lines
+from netsim.scenario.sanitize import sanitize_strings
 
 MAX_SHOWN_CHARS = 60
 MAX_LISTED_NAMES = 12
@@ -47,8 +47,8 @@ class Problem:
         """Format as `file:line:col: CODE path: message`, followed by a help line if any."""
         position = f"{self.file}:{self.line}:{self.col}" if self.line else self.file
         path = f" {self.path}" if self.path else ""
-        first_line: str = legible_lines(f"{position}: {self.code}{path}: {self.message}")
-        return f"{first_line}\n  help: {legible_lines(self.help)}" if self.help else first_line
+        first_line: str = sanitize_strings(f"{position}: {self.code}{path}: {self.message}")
+        return f"{first_line}\n  help: {sanitize_strings(self.help)}" if self.help else first_line
 
 
 class ScenarioError(NetsimError, ValueError):
@@ -71,7 +71,7 @@ def describe_mismatch(expected: str, found: str) -> str:
     return f"expected {expected}, got {found}"
 
 
-def show(value: object) -> str:
+def format_yaml_value(value: object) -> str:
     """Format a YAML value for an error message, shortened and on one line."""
     if value is None:
         return "nothing"
@@ -92,18 +92,18 @@ def show(value: object) -> str:
     return f'"{short}"' if isinstance(value, str) and short != short.strip() else short
 
 
-def show_path(path: Iterable[str | int]) -> str:
+def format_key_path(path: Iterable[str | int]) -> str:
     """Format a key path as users write it, such as `services.web.ports[0].target`."""
     text = ""
     for part in path:
         if isinstance(part, int):
             text += f"[{part}]"
         else:
-            text += ("." if text else "") + show(part)
+            text += ("." if text else "") + format_yaml_value(part)
     return text
 
 
-def nearest(name: object, valid_names: Iterable[str]) -> str | None:
+def find_closest_name(name: object, valid_names: Iterable[str]) -> str | None:
     """Return the valid name that is most similar to a misspelled one, or None if none is close."""
     valid = list(valid_names)
     if not isinstance(name, str) or len(name) > 200:
@@ -127,6 +127,6 @@ def suggest(name: object, valid_names: Iterable[str], what: str = "names") -> st
         The closest match if there is one, else all valid names if they are few, else None.
     """
     valid = list(valid_names)
-    if (close := nearest(name, valid)) is not None:
+    if (close := find_closest_name(name, valid)) is not None:
         return f"did you mean {close}?"
     return f"valid {what}: {', '.join(valid)}" if 0 < len(valid) <= MAX_LISTED_NAMES else None

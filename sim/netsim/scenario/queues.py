@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING, TypeVar
 
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import Container, Service
-from netsim.scenario.schema.work import Call
+from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
+from netsim.scenario.schema.work import CallSpec
 
 if TYPE_CHECKING:
     from netsim.scenario.validation.collector import ProblemCollector
 
-Spec = TypeVar("Spec", Service, Container)
+Spec = TypeVar("Spec", ServiceSpec, ContainerSpec)
 
 
 def at_brokers(scenario: Scenario) -> Scenario:
@@ -20,7 +20,7 @@ def at_brokers(scenario: Scenario) -> Scenario:
     if not scenario.queues:
         return scenario
 
-    def asked(calls: tuple[Call, ...]) -> tuple[Call, ...]:
+    def asked(calls: tuple[CallSpec, ...]) -> tuple[CallSpec, ...]:
         known = scenario.queues
         return tuple(
             call.model_copy(update={"to": known[call.publish].at})
@@ -31,7 +31,7 @@ def at_brokers(scenario: Scenario) -> Scenario:
 
     def of(spec: Spec) -> Spec:
         more: dict[str, object] = {"calls": asked(spec.calls)}
-        if isinstance(spec, Service):
+        if isinstance(spec, ServiceSpec):
             more["routes"] = {
                 name: route
                 if route.calls is None

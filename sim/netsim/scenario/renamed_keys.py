@@ -10,8 +10,8 @@ import re
 from dataclasses import dataclass, field
 
 from netsim.core.messages import Message, message
-from netsim.scenario.problems import PathTuple, Problem, show_path
-from netsim.scenario.yaml_tree import Entry, Node
+from netsim.scenario.problems import PathTuple, Problem, format_key_path
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 # Regular expressions for the key paths of mappings that occur in several places.
 _NAME = r"\.[^.]+"
@@ -65,7 +65,7 @@ def current_name(parent: PathTuple, name: str) -> str:
     """
     if name in _OLD_NAMES:
         for pattern, names in RENAMED.items():
-            if name in names and re.fullmatch(pattern, show_path(parent)):
+            if name in names and re.fullmatch(pattern, format_key_path(parent)):
                 return names[name]
     return name
 
@@ -75,7 +75,7 @@ def current_path(path: str) -> str:
     parts: PathTuple = ()
     for key, index in re.findall(r"([^.\[]+)|\[(\d{1,9})\]", path):
         parts += (int(index) if index else current_name(parts, key),)
-    return show_path(parts)
+    return format_key_path(parts)
 
 
 @dataclass(slots=True)
@@ -96,7 +96,7 @@ class KeyRenamer:
             warning = message("scenario.renamed", file=file, line=line, old=old, new=new)
             self.warnings.setdefault((old, new), warning)
 
-    def translate(self, node: Node, path: PathTuple = (), *, is_override: bool = False) -> None:
+    def translate(self, node: YamlNode, path: PathTuple = (), *, is_override: bool = False) -> None:
         """Translate the subtree at `path` in place. Keys keep their order and their positions."""
         if isinstance(node.value, str):
             new_value = current_name(path, node.value) if path[-1:] == ("retry_on",) else node.value
@@ -106,13 +106,13 @@ class KeyRenamer:
             for index, item in enumerate(node.value):
                 self.translate(item, (*path, index), is_override=is_override)
         elif isinstance(node.value, dict):
-            entries: dict[str, Entry] = {}
+            entries: dict[str, YamlEntry] = {}
             for key, entry in node.value.items():
                 new_key = current_name(path, key)
                 if new_key != key and new_key in node.value:
                     position = node.file, entry.line, entry.col
                     text = f'"{key}" is the old name of "{new_key}", and both are given'
-                    where, help = show_path((*path, key)), f'remove "{key}"'
+                    where, help = format_key_path((*path, key)), f'remove "{key}"'
                     self.problems.append(Problem(*position, "DUPLICATE_KEY", where, text, help))
                     continue
                 self.warn(key, new_key, node.file, 0 if is_override else entry.line)

@@ -12,7 +12,7 @@ from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 
 
-def replaced(scenario: Scenario, values: Mapping[PathTuple, Any]) -> Scenario:
+def replace_values(scenario: Scenario, values: Mapping[PathTuple, Any]) -> Scenario:
     """The scenario with these values (as the scenario holds them: ps, bytes, bit/s) at these paths.
 
     Nothing is checked: what cannot be is told where a model is built of it. Raises ``KeyError`` for a path that there is not.
@@ -22,7 +22,7 @@ def replaced(scenario: Scenario, values: Mapping[PathTuple, Any]) -> Scenario:
     return scenario
 
 
-def values_along(scenario: Scenario, path: PathTuple) -> Iterator[Any]:
+def iter_values_along(scenario: Scenario, path: PathTuple) -> Iterator[Any]:
     """What the scenario holds at each step of a path. Raises ``KeyError`` for one that there is not."""
     value: Any = scenario
     for part in path:

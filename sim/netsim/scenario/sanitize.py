@@ -15,17 +15,17 @@ _ORDERS |= {
 _ONE_LINE = _ORDERS | {ord("\t"): " ", ord("\n"): " "}
 
 
-def legible(text: str) -> str:
+def escape_control_characters(text: str) -> str:
     """The text, of as many lines as it has."""
     return text if text.isprintable() else text.translate(_ORDERS)
 
 
-def legible_lines(value: Any) -> Any:
+def sanitize_strings(value: Any) -> Any:
     """The same of every text in plain data, keys too, each on one line: nobody writes lines of a report that are not netsim's."""
     if isinstance(value, str):
         return value if value.isprintable() else value.translate(_ONE_LINE)
     if isinstance(value, dict):
-        return {legible_lines(key): legible_lines(inner) for key, inner in value.items()}
+        return {sanitize_strings(key): sanitize_strings(inner) for key, inner in value.items()}
     if isinstance(value, list):
-        return [legible_lines(inner) for inner in value]
+        return [sanitize_strings(inner) for inner in value]
     return value

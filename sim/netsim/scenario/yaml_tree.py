@@ -20,10 +20,10 @@ from netsim.scenario.problems import (
     Problem,
     ScenarioError,
     describe_mismatch,
-    show,
-    show_path,
+    format_key_path,
+    format_yaml_value,
 )
-from netsim.scenario.sanitize import legible
+from netsim.scenario.sanitize import escape_control_characters
 
 MAX_BYTES = 4 * 2**20
 MAX_VALUES = 50_000
@@ -45,7 +45,7 @@ _EXPECTED_FOUND = re.compile(r"expected (.+?),? but (?:found|got) (.+)", re.DOTA
 Scalar = str | int | float | bool | None
 
 
-class Dialect(NamedTuple):
+class YamlDialect(NamedTuple):
     """How a kind of file reads its plain values, and whether what comes after its first document counts."""
 
     scalar: Callable[[yaml.ScalarEvent], Scalar]
@@ -53,16 +53,16 @@ class Dialect(NamedTuple):
 
 
 @dataclass(slots=True)
-class Entry:
+class YamlEntry:
     """One key of a mapping: the place of the key and its value."""
 
     line: int
     col: int
-    value: Node
+    value: YamlNode
 
 
 @dataclass(slots=True)
-class Node:
+class YamlNode:
     """One value and where it starts (counted from 1). ``size`` counts the values in it, aliases expanded.
 
     ``quote``: how many characters stand before a text on its line; None if it begins on another one. ``text``: of a single value, as
@@ -72,7 +72,7 @@ class Node:
     file: str
     line: int
     col: int
-    value: Scalar | list[Node] | dict[str, Entry]
+    value: Scalar | list[YamlNode] | dict[str, YamlEntry]
     size: int = 1
     quote: int | None = 0
     text: str = ""
@@ -85,7 +85,7 @@ class Node:
             return [item.plain() for item in self.value]
         return self.value
 
-    def child(self, part: str | int) -> Node | None:
+    def child(self, part: str | int) -> YamlNode | None:
         """The value at one key or index."""
         if isinstance(self.value, dict) and isinstance(part, str) and part in self.value:
             return self.value[part].value
@@ -116,7 +116,7 @@ class Node:
         return at
 
 
-def _is_filled_scalar(node: Node) -> bool:
+def _is_filled_scalar(node: YamlNode) -> bool:
     return not isinstance(node.value, (dict, list)) and node.value is not None
 
 
@@ -124,11 +124,11 @@ def _is_filled_scalar(node: Node) -> bool:
 class _Open:
     """A mapping or list whose end has not come yet."""
 
-    node: Node
+    node: YamlNode
     anchor: str | None
     key: tuple[str, int, int] | None = None
     wants_key: bool = True
-    merges: list[Node] = field(default_factory=list)
+    merges: list[YamlNode] = field(default_factory=list)
 
 
 def read_text(path: str) -> str:
@@ -145,10 +145,10 @@ def read_text(path: str) -> str:
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         _refuse(path, "UNREADABLE", "a file that can be read", reason[:1].lower() + reason[1:])
-    return decode(raw, path)
+    return decode_text(raw, path)
 
 
-def decode(raw: bytes, file: str) -> str:
+def decode_text(raw: bytes, file: str) -> str:
     """UTF-8 text without control characters, and not too much of it."""
     if len(raw) > MAX_BYTES:
         _refuse(file, "TOO_LARGE", f"a file of at most {MAX_BYTES // 2**20} MiB", "a larger one")
@@ -167,14 +167,14 @@ def decode(raw: bytes, file: str) -> str:
     return text
 
 
-def parse(
+def parse_yaml(
     text: str,
     file: str,
     problems: list[Problem],
     *,
     at: tuple[int, int] = (0, 0),
-    dialect: Dialect | None = None,
-) -> Node:
+    dialect: YamlDialect | None = None,
+) -> YamlNode:
     """The tree of a YAML text.
 
     What leaves a usable tree (duplicate keys, tags) is added to ``problems``; what does not is raised
@@ -200,8 +200,8 @@ def parse_slowly(
     file: str,
     problems: list[Problem],
     at: tuple[int, int],
-    dialect: Dialect | None = None,
-) -> Node:
+    dialect: YamlDialect | None = None,
+) -> YamlNode:
     """The same by PyYAML's own scanner."""
     loader = yaml.SafeLoader("")
     try:
@@ -242,18 +242,18 @@ class _Builder:
     """Builds the tree from events, without recursion."""
 
     def __init__(
-        self, file: str, problems: list[Problem], at: tuple[int, int], dialect: Dialect
+        self, file: str, problems: list[Problem], at: tuple[int, int], dialect: YamlDialect
     ) -> None:
         self.file = file
         self.dialect = dialect
         self.problems = problems
         self.at = at
-        self.anchors: dict[str, Node] = {}
+        self.anchors: dict[str, YamlNode] = {}
         self.open: list[_Open] = []
-        self.root: Node | None = None
+        self.root: YamlNode | None = None
         self.values = 0
 
-    def build(self, events: Iterator[yaml.Event]) -> Node:
+    def build(self, events: Iterator[yaml.Event]) -> YamlNode:
         for event in events:
             assert event.start_mark is not None
             line = event.start_mark.line + 1 + self.at[0]
@@ -268,10 +268,13 @@ class _Builder:
             elif isinstance(event, yaml.ScalarEvent):
                 self._check_tag(event.tag, line, col)
                 value = self.dialect.scalar(event)
-                node = Node(
-                    self.file, line, col, legible(value) if isinstance(value, str) else value
+                node = YamlNode(
+                    self.file,
+                    line,
+                    col,
+                    escape_control_characters(value) if isinstance(value, str) else value,
                 )
-                node.text = legible(event.value)
+                node.text = escape_control_characters(event.value)
                 node.quote = {"'": 1, '"': 1, "|": None, ">": None}.get(event.style or "", 0)
                 if isinstance(node.value, str) and any(
                     "\ud800" <= c <= "\udfff" for c in node.value
@@ -287,10 +290,10 @@ class _Builder:
                 if len(self.open) >= MAX_DEPTH:
                     found = "deeper nesting"
                     _refuse(self.file, "TOO_DEEP", f"at most {MAX_DEPTH} levels", found, line, col)
-                children: list[Node] | dict[str, Entry] = (
+                children: list[YamlNode] | dict[str, YamlEntry] = (
                     {} if isinstance(event, yaml.MappingStartEvent) else []
                 )
-                self.open.append(_Open(Node(self.file, line, col, children), event.anchor))
+                self.open.append(_Open(YamlNode(self.file, line, col, children), event.anchor))
             elif isinstance(event, (yaml.MappingEndEvent, yaml.SequenceEndEvent)):
                 closed = self.open.pop()
                 self._merge(closed)
@@ -301,7 +304,7 @@ class _Builder:
             _refuse(self.file, "EMPTY", "a scenario", "an empty file")
         return self.root
 
-    def _add(self, node: Node, line: int, col: int, raw: str | None = None) -> None:
+    def _add(self, node: YamlNode, line: int, col: int, raw: str | None = None) -> None:
         """Puts a finished value where it belongs: into the innermost open mapping or list."""
         self.values += 1
         if self.values > MAX_VALUES:
@@ -320,13 +323,19 @@ class _Builder:
                 self._put(parent, parent.key, node)
             parent.wants_key = not parent.wants_key
 
-    def _key(self, node: Node, line: int, col: int, raw: str | None) -> tuple[str, int, int] | None:
+    def _key(
+        self, node: YamlNode, line: int, col: int, raw: str | None
+    ) -> tuple[str, int, int] | None:
         if isinstance(node.value, (dict, list)) or node.value is None:
-            self._problem("BAD_KEY", "a name as key", show(node.plain()), line, col)
+            self._problem("BAD_KEY", "a name as key", format_yaml_value(node.plain()), line, col)
             return None
-        return (node.value if isinstance(node.value, str) else raw or show(node.value)), line, col
+        return (
+            (node.value if isinstance(node.value, str) else raw or format_yaml_value(node.value)),
+            line,
+            col,
+        )
 
-    def _put(self, parent: _Open, key: tuple[str, int, int], node: Node) -> None:
+    def _put(self, parent: _Open, key: tuple[str, int, int], node: YamlNode) -> None:
         assert isinstance(parent.node.value, dict)
         name, line, col = key
         if name == "<<":
@@ -336,17 +345,17 @@ class _Builder:
             self._problem(
                 "DUPLICATE_KEY",
                 "every key once",
-                f"{show(name)} again",
+                f"{format_yaml_value(name)} again",
                 line,
                 col,
                 help=f"first given in line {first}",
                 path=self._path(name),
             )
         else:
-            parent.node.value[name] = Entry(line, col, node)
+            parent.node.value[name] = YamlEntry(line, col, node)
             self._grow(parent.node, node.size, line, col)
 
-    def _collect_merge(self, parent: _Open, node: Node, line: int, col: int) -> None:
+    def _collect_merge(self, parent: _Open, node: YamlNode, line: int, col: int) -> None:
         sources = node.value if isinstance(node.value, list) else [node]
         for source in sources:
             if isinstance(source.value, dict):
@@ -355,7 +364,7 @@ class _Builder:
                 self._problem(
                     "WRONG_TYPE",
                     "a mapping to merge",
-                    show(source.plain()),
+                    format_yaml_value(source.plain()),
                     line,
                     col,
                     path=self._path("<<"),
@@ -370,7 +379,7 @@ class _Builder:
                     closed.node.value[name] = entry
                     self._grow(closed.node, entry.value.size, closed.node.line, closed.node.col)
 
-    def _grow(self, node: Node, by: int, line: int, col: int) -> None:
+    def _grow(self, node: YamlNode, by: int, line: int, col: int) -> None:
         node.size += by
         if node.size > MAX_VALUES:
             _refuse(
@@ -382,7 +391,7 @@ class _Builder:
                 col,
             )
 
-    def _aliased(self, anchor: str | None, line: int, col: int) -> Node:
+    def _aliased(self, anchor: str | None, line: int, col: int) -> YamlNode:
         node = self.anchors.get(anchor or "")
         if node is None:
             if any(o.anchor == anchor for o in self.open):
@@ -395,13 +404,18 @@ class _Builder:
                     col,
                 )
             _refuse(
-                self.file, "UNKNOWN_ALIAS", "an anchor given before", f"*{show(anchor)}", line, col
+                self.file,
+                "UNKNOWN_ALIAS",
+                "an anchor given before",
+                f"*{format_yaml_value(anchor)}",
+                line,
+                col,
             )
         return node
 
     def _check_tag(self, tag: str | None, line: int, col: int) -> None:
         if tag is not None and tag not in _PLAIN_TAGS:
-            shown = show(tag.replace("tag:yaml.org,2002:", "!!"))
+            shown = format_yaml_value(tag.replace("tag:yaml.org,2002:", "!!"))
             self._problem("TAG", "plain YAML without tags", shown, line, col)
 
     def _path(self, name: str) -> str:
@@ -411,7 +425,7 @@ class _Builder:
                 parts.append(len(outer.node.value))
             elif outer.key is not None:
                 parts.append(outer.key[0])
-        return show_path([*parts, name])
+        return format_key_path([*parts, name])
 
     def _problem(
         self,
@@ -448,7 +462,7 @@ def _scalar(event: yaml.ScalarEvent) -> Scalar:
     return text
 
 
-SCENARIO = Dialect(_scalar)
+SCENARIO = YamlDialect(_scalar)
 
 
 def _syntax(error: yaml.MarkedYAMLError) -> tuple[str, str, str]:
@@ -459,8 +473,8 @@ def _syntax(error: yaml.MarkedYAMLError) -> tuple[str, str, str]:
     match = _EXPECTED_FOUND.fullmatch(problem)
     where = f" ({error.context})" if error.context else ""
     if match is not None:
-        return "SYNTAX", f"{match[1]}{where}", show(match[2])
-    return "SYNTAX", f"valid YAML{where}", show(problem)
+        return "SYNTAX", f"{match[1]}{where}", format_yaml_value(match[2])
+    return "SYNTAX", f"valid YAML{where}", format_yaml_value(problem)
 
 
 def _line_col(text: str, index: int) -> tuple[int, int]:

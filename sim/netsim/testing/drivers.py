@@ -24,7 +24,7 @@ from netsim.network.linux.host_profile import BESIDE, STAGES
 from netsim.network.model.entities import Model
 from netsim.network.path.routes import ReachError, reach, reply_path, request_path
 from netsim.network.path.stage import Path
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 __all__ = ["DriverContract", "installed"]
 
@@ -71,14 +71,14 @@ class DriverContract:
     #: Whether containers may attach to the driver's networks, so that a scenario with some can be made.
     attachable: ClassVar[bool] = True
 
-    def specs(self) -> list[Network]:
+    def specs(self) -> list[NetworkSpec]:
         """The networks to try."""
         return [self._spec(words) for words in self.networks]
 
-    def _spec(self, words: Mapping[str, Any]) -> Network:
-        return Network.model_validate({"driver": self.driver.name, **words})
+    def _spec(self, words: Mapping[str, Any]) -> NetworkSpec:
+        return NetworkSpec.model_validate({"driver": self.driver.name, **words})
 
-    def ways(self, network: Network) -> Iterator[tuple[str, Stages]]:
+    def ways(self, network: NetworkSpec) -> Iterator[tuple[str, Stages]]:
         """Every list of stages that the driver may be asked for, with the question."""
         d = self.driver
         for new in (True, False):
@@ -93,7 +93,7 @@ class DriverContract:
         assert self.driver.name
         assert self.driver.name == self.driver.name.strip()
         assert self.driver.scope in ("swarm", "node")
-        assert self.driver.words <= set(Network.model_fields), "words are those of a network"
+        assert self.driver.words <= set(NetworkSpec.model_fields), "words are those of a network"
         own = registry.BUILT_IN.get(self.driver.name)
         assert own is None or isinstance(self.driver, type(own)), (
             "a built-in driver cannot be replaced"
@@ -112,7 +112,7 @@ class DriverContract:
             refusals = list(self.driver.refuses(self._spec(words)))
             assert refusals, words
             for refusal in refusals:
-                assert refusal.key and refusal.key[0] in Network.model_fields, words
+                assert refusal.key and refusal.key[0] in NetworkSpec.model_fields, words
                 assert refusal.code.isupper() and refusal.expected, words
 
     def test_it_says_what_fits_together(self) -> None:
@@ -261,7 +261,7 @@ class DriverContract:
             else:
                 _refused(model, "one", "outside", "no way to outside")
 
-    def _models(self) -> Iterator[tuple[Model, Network]]:
+    def _models(self) -> Iterator[tuple[Model, NetworkSpec]]:
         """A scenario for each network to try: two containers on one node, one on another."""
         with installed(self.driver) if self.driver.name not in registry.drivers() else _as_it_is():
             for words, network in zip(self.networks, self.specs(), strict=True):

@@ -13,7 +13,7 @@ from netsim.analysis.advice.trial import Trial
 from netsim.analysis.loading import load
 from netsim.network.build import build_model
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.replace import replaced
+from netsim.scenario.replace import replace_values
 from netsim.simulation.runner.run import simulator
 
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
@@ -48,7 +48,9 @@ def test_changes_against_suspects(name: str) -> None:
     assert changes
     for change in changes:
         by_hand = load(file, change.words)
-        assert by_hand.model_dump() == replaced(scenario, change.values).model_dump(), change.text
+        assert by_hand.model_dump() == replace_values(scenario, change.values).model_dump(), (
+            change.text
+        )
 
 
 #: Each is read once for all causes.
@@ -70,8 +72,8 @@ def test_remedies_against_faults(code: str) -> None:
                     by_hand = load(file, change.words)
                 except ScenarioError:  # refused with all its reasons, as a trial of it is
                     continue
-                assert by_hand.model_dump() == replaced(scenario, change.values).model_dump(), (
-                    change.text
-                )
+                assert (
+                    by_hand.model_dump() == replace_values(scenario, change.values).model_dump()
+                ), change.text
                 tried += 1
     assert tried

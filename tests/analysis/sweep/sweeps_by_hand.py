@@ -7,7 +7,7 @@ from netsim.analysis.advice.sustainability import Outcome
 from netsim.analysis.plan.search import Plan
 from netsim.analysis.plan.search import Point as Looked
 from netsim.analysis.sweep.table import Point, Sweep
-from netsim.scenario.expectations import parse_expectation
+from netsim.scenario.thresholds import parse_threshold
 
 NODES, LOADS = ("2", "3", "4"), ("100/s", "200/s", "300/s")
 
@@ -77,7 +77,7 @@ def plan() -> Plan:
         "shop",
         "0" * 64,
         {"max_load": "users", "min_nodes": None, "n_plus": 0},
-        Kept((parse_expectation(text, ["users"], []),), 0),
+        Kept((parse_threshold(text, ["users"], []),), 0),
         "found",
         "/s",
         208.0,

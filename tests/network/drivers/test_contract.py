@@ -12,7 +12,7 @@ from netsim.network.drivers.bridge import Bridge
 from netsim.network.drivers.macvlan import Macvlan
 from netsim.network.drivers.overlay import Overlay
 from netsim.network.drivers.registry import BUILT_IN, OWN_NETWORKS, driver_of, every_driver
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 from netsim.testing import DriverContract
 
 
@@ -113,29 +113,29 @@ class Careless(Driver):
     stage_bytes = {"vxlan.encap": 50}
     calls = 0
 
-    def gives_gateway(self, network: Network) -> bool:
+    def gives_gateway(self, network: NetworkSpec) -> bool:
         return True
 
-    def wants_gateway(self, network: Network) -> bool:
+    def wants_gateway(self, network: NetworkSpec) -> bool:
         return True
 
-    def underlay_mtu(self, network: Network, nic_mtu: int) -> int:
+    def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return nic_mtu + 9
 
-    def barrier(self, network: Network, same_node: bool) -> str | None:
+    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         return None if same_node else "No."
 
-    def leave(self, network: Network) -> Stages:
+    def leave(self, network: NetworkSpec) -> Stages:
         self.calls += 1
         return ("vxlan.encap", *("veth",) * self.calls, "teleport")
 
-    def egress(self, network: Network, new: bool) -> Stages:
+    def egress(self, network: NetworkSpec, new: bool) -> Stages:
         return ("conntrack.new", "ipvs.new") if new else ("conntrack.new",)
 
-    def egress_reply(self, network: Network) -> Stages:
+    def egress_reply(self, network: NetworkSpec) -> Stages:
         return ("conntrack.new",)
 
-    def balance(self, network: Network, new: bool) -> Stages:
+    def balance(self, network: NetworkSpec, new: bool) -> Stages:
         return ("ipvs.new",)
 
 
@@ -166,13 +166,13 @@ class Forgetful(Overlay):
 
     name = "forgetful"
 
-    def mtu(self, network: Network, nic_mtu: int) -> int:
+    def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return 1400
 
-    def underlay_mtu(self, network: Network, nic_mtu: int) -> int:
+    def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return 1450
 
-    def undo(self, network: Network) -> Stages:
+    def undo(self, network: NetworkSpec) -> Stages:
         return ("conntrack.hit", "ipvs.hit")
 
 
@@ -182,16 +182,16 @@ class Selfish(Bridge):
     name = "selfish"
     scope = "swarm"
 
-    def barrier(self, network: Network, same_node: bool) -> str | None:
+    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         return None
 
-    def leave(self, network: Network) -> Stages:
+    def leave(self, network: NetworkSpec) -> Stages:
         return ("veth", "bridge", "nic.xmit")
 
-    def enter(self, network: Network) -> Stages:
+    def enter(self, network: NetworkSpec) -> Stages:
         return ("nic.rx", "bridge", "veth")
 
-    def publish_reply(self, network: Network) -> Stages:
+    def publish_reply(self, network: NetworkSpec) -> Stages:
         return ()
 
 
@@ -200,17 +200,17 @@ class Vague(Macvlan):
 
     name = "vague"
 
-    def refuses(self, network: Network) -> Iterator[Refusal]:
+    def refuses(self, network: NetworkSpec) -> Iterator[Refusal]:
         if network.parent is None:
             yield Refusal((), "no", "", None)
 
-    def inner(self, network: Network) -> Stages:
+    def inner(self, network: NetworkSpec) -> Stages:
         return ("macvlan",)
 
-    def leave(self, network: Network) -> Stages:
+    def leave(self, network: NetworkSpec) -> Stages:
         return ("macvlan",)
 
-    def enter(self, network: Network) -> Stages:
+    def enter(self, network: NetworkSpec) -> Stages:
         return ("macvlan",)
 
 

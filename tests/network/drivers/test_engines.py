@@ -8,7 +8,7 @@ from netsim.network.drivers.base import Stages
 from netsim.network.drivers.overlay import Overlay
 from netsim.network.path.routes import reach, request_path
 from netsim.network.path.stage import Context
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 from netsim.simulation.dataplane.engine import simulate
 from netsim.testing import installed
 
@@ -18,10 +18,10 @@ class Sleeve(Overlay):
 
     name = "sleeve"
 
-    def leave(self, network: Network) -> Stages:
+    def leave(self, network: NetworkSpec) -> Stages:
         return ("veth", "bridge", "core.wake", "proxy", "vxlan.encap")
 
-    def enter(self, network: Network) -> Stages:
+    def enter(self, network: NetworkSpec) -> Stages:
         return ("vxlan.decap", "core.wake", "proxy", "bridge", "veth")
 
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 import pytest
 
 from netsim.network.drivers.gateway import gateway_network, name_order
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
-BRIDGE, OVERLAY = Network(driver="bridge"), Network(driver="overlay", attachable=True)
+BRIDGE, OVERLAY = NetworkSpec(driver="bridge"), NetworkSpec(driver="overlay", attachable=True)
 SEEN = [
     # On these networks: where the name is found, and by which network the outside is reached.
     ("zz", "zz", "zz"),
@@ -25,7 +25,7 @@ SEEN = [
 ]
 
 
-def described(names: str) -> list[tuple[str, Network, int]]:
+def described(names: str) -> list[tuple[str, NetworkSpec, int]]:
     return [(name, OVERLAY if name.startswith("o") else BRIDGE, 0) for name in names.split()]
 
 
@@ -41,7 +41,7 @@ def test_priority_comes_before_the_name_and_internal_networks_last() -> None:
     found = [
         ("aa", BRIDGE, 0),
         ("bb", BRIDGE, 1),
-        ("cc", Network(driver="bridge", internal=True), 0),
+        ("cc", NetworkSpec(driver="bridge", internal=True), 0),
     ]
     assert name_order(found, True) == ["bb", "aa", "cc"]
 

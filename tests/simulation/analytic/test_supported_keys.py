@@ -6,7 +6,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.scenario.schema.load import Load
+from netsim.scenario.schema.load import WorkloadSpec
 from netsim.simulation.analytic.supported_keys import (
     SUPPORTED_FIELDS,
     _list_fields,
@@ -50,7 +50,9 @@ def test_unsupported_key_is_named(text: str, key: str) -> None:
 
 
 def test_key_that_is_missing_from_allow_list_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(SUPPORTED_FIELDS, Load, SUPPORTED_FIELDS[Load].replace("flows", ""))
+    monkeypatch.setitem(
+        SUPPORTED_FIELDS, WorkloadSpec, SUPPORTED_FIELDS[WorkloadSpec].replace("flows", "")
+    )
     assert find_unsupported_key(loads(BULK_ONLY)) == "load.copy.flows"
 
 

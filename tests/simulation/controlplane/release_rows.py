@@ -14,7 +14,7 @@ from functools import cache, partial
 
 import numpy as np
 
-from netsim.scenario.engine_versions import fact
+from netsim.scenario.engine_versions import get_engine_value
 from netsim.simulation.dataplane.commands import NEVER_PS, What
 from tests.simulation.controlplane.swarms import ONE_MACHINE, Lab, samples, swarm, text
 from tests.simulation.controlplane.test_truth import DATA
@@ -95,7 +95,7 @@ def stops(engine: str, count: int) -> tuple[list[float], list[float]]:
 def start_work() -> tuple[float, float]:
     """Processor time of a start as twenty were made at once, in that of the shipped table, and how much of a core answered who watched them."""
     rows = [row for engine in MEASURED for row in trials("scale", engine)]
-    starts = [20 * float(fact("start_work_s", row["engine"])) for row in rows]
+    starts = [20 * float(get_engine_value("start_work_s", row["engine"])) for row in rows]
     found, *_ = np.linalg.lstsq(
         np.array([starts, [row["replaced_s"] for row in rows]]).T,
         np.array([row["core_s"] for row in rows]),
@@ -149,7 +149,8 @@ def running(period_s: int, engine: str) -> list[float]:
     alike = [
         other
         for other in MEASURED
-        if fact("start_interval", other) == fact("start_interval", engine) or not period_s
+        if get_engine_value("start_interval", other) == get_engine_value("start_interval", engine)
+        or not period_s
     ]
     rows = [row for other in alike for row in trials("health", other)]
     return [
@@ -204,7 +205,9 @@ ROWS = {
         numbers("start", "core_s"),
         lambda engine: (
             float(np.median(real("start", "20.10", "core_s")))
-            * float(fact("start_work_s", engine) / fact("start_work_s", "20.10"))
+            * float(
+                get_engine_value("start_work_s", engine) / get_engine_value("start_work_s", "20.10")
+            )
         ),
     ),
     "scale": Row(

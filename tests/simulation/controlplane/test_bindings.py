@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from netsim.network.model.swarm_constants import swarm_table
-from netsim.scenario.engine_versions import fact
+from netsim.scenario.engine_versions import get_engine_value
 from tests.simulation.controlplane.swarms import samples, swarm
 
 S = 10**12
@@ -51,13 +51,13 @@ def crowded(engine: str, mode: str = "vip") -> str:
 @pytest.mark.parametrize("engine", ["20.10", "28.5"])
 def test_the_values_are_those_of_real_engines(engine: str) -> None:
     first, second = (core_s(engine, "attach", services=0, task=task) for task in (1, 2))
-    assert fact("network_work_s", engine) == pytest.approx(first - second, rel=0.1)
+    assert get_engine_value("network_work_s", engine) == pytest.approx(first - second, rel=0.1)
     many = core_s(engine, "attach", services=300, task=1) - core_s(
         engine, "attach", services=300, task=2
     )
     endpoint = (many - first + second) / 300
     assert 0 < endpoint < 0.002
-    assert fact("service_work_s", engine) == pytest.approx(
+    assert get_engine_value("service_work_s", engine) == pytest.approx(
         core_s(engine, "mark") + endpoint, rel=0.05
     )
 
@@ -74,7 +74,7 @@ def test_a_network_adds_as_much_to_a_start() -> None:
             )
             for there in (True, False)
         }
-        shares.append((1 - used[False] / used[True]) * fact("start_work_s", engine))
+        shares.append((1 - used[False] / used[True]) * get_engine_value("start_work_s", engine))
     assert swarm_table().attach_work_ps / S == pytest.approx(np.mean(shares), rel=0.2)
 
 
@@ -82,7 +82,7 @@ def test_a_node_that_is_new_on_a_network_learns_its_services_one_after_the_other
     """On 20.10 seconds go by until a new task can call all of them; since 24.0 it is a tenth."""
     whole = {}
     for engine in ("20.10", "29.7"):
-        least = SERVICES * fact("service_work_s", engine)
+        least = SERVICES * get_engine_value("service_work_s", engine)
         took = [
             b - a
             for a, b in zip(

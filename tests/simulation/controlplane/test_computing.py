@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.scenario.schema.services import Service
+from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.agents.cpu_bound_tasks import Computing
 from netsim.simulation.controlplane.environment import Environment
 from tests.helpers import S
@@ -15,19 +15,19 @@ from tests.simulation.controlplane.swarms import swarm, text
 HEAD = "netsim: 1\nduration: 1s\nnodes: {m: {role: manager}}\nservices: {a: "
 
 
-def service(busy: int, cpus: float | None = None) -> Service:
+def service(busy: int, cpus: float | None = None) -> ServiceSpec:
     limit = "" if cpus is None else f", resources: {{limits: {{cpus: {cpus}}}}}"
     return loads(f"{HEAD}{{work: {{background_threads: {busy}}}{limit}}}}}\n").services["a"]
 
 
 def ends(
-    cores: float, jobs: list[tuple[float, int, Service, float | None]], nodes: dict[int, int]
+    cores: float, jobs: list[tuple[float, int, ServiceSpec, float | None]], nodes: dict[int, int]
 ) -> list[float]:
     """When (s) jobs end that begin at a time (s) on a node; each thread needs so much (s, None: for ever)."""
     env, found = Environment(), [float("inf")] * len(jobs)
     machine = Computing(env, cores, nodes)
 
-    def one(k: int, at: float, node: int, spec: Service, run: float | None):  # type: ignore[no-untyped-def]
+    def one(k: int, at: float, node: int, spec: ServiceSpec, run: float | None):  # type: ignore[no-untyped-def]
         yield env.timeout(round(at * S))
 
         def done() -> None:

@@ -12,7 +12,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.scenario.schema.ingress import Check
+from netsim.scenario.schema.ingress import LoadBalancerHealthcheck
 from netsim.simulation.controlplane.faults.lb_health_checks import verdicts
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.coupling.host_ports import Place, _rows
@@ -231,7 +231,9 @@ def test_the_entrys_checks_of_a_port() -> None:
         away=[(30 * S, 31 * S), (40 * S, 10**9 * S)],
         listed=True,
     )
-    check = Check.model_validate({"interval": "2s", "failures": 3, "timeout": "1s"})
+    check = LoadBalancerHealthcheck.model_validate(
+        {"interval": "2s", "failures": 3, "timeout": "1s"}
+    )
     told = list(verdicts(place, check, S // 1000, 0, 60 * S))
     # Refusals come back after a round trip (checks at 10, 12, 14 s), silence after the time-out (40, 42, 44 s).
     assert told == [(14 * S + S // 1000, False), (20 * S + S // 1000, True), (45 * S, False)]

@@ -10,7 +10,13 @@ import json
 import numpy as np
 import pytest
 
-from netsim.scenario.engine_versions import fact, facts, newest, recorded, releases
+from netsim.scenario.engine_versions import (
+    get_default_release,
+    get_engine_value,
+    list_releases,
+    load_engine_behaviors,
+    load_measured_releases,
+)
 from netsim.simulation.dataplane.commands import What
 from tests.simulation.controlplane.release_rows import (
     CUT,
@@ -56,7 +62,9 @@ def test_a_start_took_as_much_processor_time_on_that_machine_as_is_simulated() -
     assert start_work()[0] == pytest.approx(START_WORK, abs=0.1)
     rows = [json.loads(line) for line in (DATA.parent / "lab" / "busy-starts.jsonl").open()][1:]
     each = [row["core_s"] / 20 for row in rows if row["on"] == "overlay"]
-    assert np.median(each) / fact("start_work_s", "20.10") == pytest.approx(START_WORK, rel=0.1)
+    assert np.median(each) / get_engine_value("start_work_s", "20.10") == pytest.approx(
+        START_WORK, rel=0.1
+    )
 
 
 def nodes_without_names(engine: str, number: int) -> int:
@@ -141,13 +149,13 @@ def test_a_cut_node_and_a_lost_leader_take_as_long_on_all(engine: str) -> None:
 
 
 def test_releases_are_told_apart() -> None:
-    assert newest() == "29.7"
-    assert set(recorded()) <= set(releases())
-    for one in facts().values():
-        assert one.steps[0].since == releases()[0]
+    assert get_default_release() == "29.7"
+    assert set(load_measured_releases()) <= set(list_releases())
+    for one in load_engine_behaviors().values():
+        assert one.steps[0].since == list_releases()[0]
         assert all(step.how in ("measured", "read") and step.source for step in one.steps)
     cuts = {
-        name: fact("cuts_at_stop", name)
+        name: get_engine_value("cuts_at_stop", name)
         for name in ("28.5", "29.0", "29.1.4", "29.1", "25.0.14", "25.0", "next")
     }
     assert cuts == {
@@ -159,7 +167,7 @@ def test_releases_are_told_apart() -> None:
         "25.0": False,
         "next": False,
     }
-    assert [fact("oldest_api", name) for name in ("20.10", "28.5", "29.2", "29.7")] == [
+    assert [get_engine_value("oldest_api", name) for name in ("20.10", "28.5", "29.2", "29.7")] == [
         "1.12",
         "1.24",
         "1.44",

@@ -17,7 +17,7 @@ from scipy.stats import binom
 from netsim.core.data_files import table, values
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
-from netsim.scenario.schema.ingress import PRIORITY, TrackScript, Vrrp
+from netsim.scenario.schema.ingress import PRIORITY, TrackScript, VrrpSpec
 from netsim.simulation.controlplane.faults.vrrp import State, master_down_ps, skew_ps
 from netsim.simulation.controlplane.faults.vrrp import Vrrp as Instances
 from netsim.simulation.coupling.fixed_point import simulate
@@ -71,7 +71,7 @@ def fits(real: np.ndarray, simulated: np.ndarray) -> None:
 
 def test_the_intervals_are_those_of_the_rfcs() -> None:
     """RFC 5798, 6.1; RFC 3768, 6.1, whose skew is in seconds whatever the interval."""
-    two, three = Vrrp(advert_int="2s"), Vrrp(version=3, advert_int="200ms")  # type: ignore[arg-type]
+    two, three = VrrpSpec(advert_int="2s"), VrrpSpec(version=3, advert_int="200ms")  # type: ignore[arg-type]
     assert skew_ps(two, 100) == (256 - 100) * S // 256
     assert skew_ps(three, 100) == (256 - 100) * S // 5 // 256
     assert master_down_ps(two, 254) == 6 * S + 2 * S // 256
@@ -80,7 +80,7 @@ def test_the_intervals_are_those_of_the_rfcs() -> None:
 
 
 def test_defaults_are_the_tables() -> None:
-    found, words = values(table("keepalived.yaml")), Vrrp()
+    found, words = values(table("keepalived.yaml")), VrrpSpec()
     script = TrackScript(script="dockerd")
     assert found["priority"] == PRIORITY == words.priority("anybody")
     assert found["advert_int_ps"] == words.advert_int
@@ -113,7 +113,10 @@ def test_a_failed_script_against_a_real_one(name: str) -> None:
     fits(measured(name, "script", "takeover_s"), np.array(samples(scenario, "takeover_s", COUNT)))
     real = measured(name, "script", "takeover_s") - measured(name, "script", "zero_s")
     skew = (
-        skew_ps(Vrrp(version=2) if name == "v2" else Vrrp(version=3, advert_int="200ms"), 100) / S
+        skew_ps(
+            VrrpSpec(version=2) if name == "v2" else VrrpSpec(version=3, advert_int="200ms"), 100
+        )
+        / S
     )  # type: ignore[arg-type]
     assert (np.abs(real - skew) < 0.05).all()
 

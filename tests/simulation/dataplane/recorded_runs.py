@@ -24,7 +24,7 @@ from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.scenario import Scenario
-from netsim.scenario.load_factor import with_load
+from netsim.scenario.load_factor import scale_load
 from netsim.simulation.coupling.fixed_point import simulate as with_swarm
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, LinkState, Message, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
@@ -278,7 +278,7 @@ def shortened(path: Path) -> tuple[Scenario, Model]:
     """Where something happens, all of it under little load; else the beginning."""
     scenario = load(path)
     if scenario.changes:
-        scenario = with_load(scenario, 0.05)
+        scenario = scale_load(scenario, 0.05)
     else:
         length = scenario.duration // 20 if path.stem == "idle-900s" else S // 10
         scenario = scenario.model_copy(update={"duration": length, "warmup": length // 5})

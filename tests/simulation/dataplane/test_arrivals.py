@@ -6,7 +6,7 @@ import math
 
 import pytest
 
-from netsim.scenario.schema.load import Arrivals
+from netsim.scenario.schema.load import ArrivalRate
 from netsim.simulation.dataplane.arrival_process import arrival_times
 from netsim.simulation.dataplane.random_streams import gaps
 
@@ -22,7 +22,7 @@ def times(
     rep: int = 0,
 ) -> list[int]:
     return list(
-        arrival_times(gaps(Arrivals(kind, points, cv), 1, rep, "users"), points, start, end)
+        arrival_times(gaps(ArrivalRate(kind, points, cv), 1, rep, "users"), points, start, end)
     )
 
 

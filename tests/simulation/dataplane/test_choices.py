@@ -9,7 +9,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.call_graph import Course, asked_of
+from netsim.scenario.call_graph import RequestFanOut, count_requests_by_endpoint
 from netsim.scenario.problems import ScenarioError
 from tests.helpers import run, scenario_from
 
@@ -95,7 +95,9 @@ load: {users: {from: outside, to: "a:80", rate: 200/s}}
 
 def test_circles_that_end(tmp_path: Path) -> None:
     scenario = scenario_from(HEAD + CIRCLE % ("50%", ""), tmp_path)
-    assert asked_of(scenario, "a:80") == pytest.approx({"a": 2, "b": 1})  # 1 + 1/2 + 1/4 ...
+    assert count_requests_by_endpoint(scenario, "a:80") == pytest.approx(
+        {"a": 2, "b": 1}
+    )  # 1 + 1/2 + 1/4 ...
     record = run(scenario)
     assert served(record, "a") == pytest.approx(2 * 200 * 21, rel=0.05)
     assert served(record, "b") == pytest.approx(200 * 21, rel=0.06)
@@ -106,7 +108,7 @@ def test_circles_that_do_not() -> None:
         loads(HEAD + CIRCLE % ("100%", ""))
     with pytest.raises(ScenarioError, match="becomes less with each round"):
         loads(HEAD + CIRCLE % ("50%", ", count: 3"))
-    assert Course(loads(HEAD + CIRCLE % ("100%", ", wait: false")), "a").endless
+    assert RequestFanOut(loads(HEAD + CIRCLE % ("100%", ", wait: false")), "a").endless
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from netsim.analysis.advice.capacity import MAX_FACTOR, Capacity, Trials
 from netsim.core.old_formatting import roughly
 from netsim.core.stats.intervals import rounded
 from netsim.importers.stack.guess_comments import with_guesses
-from netsim.scenario.problems import PathTuple, ScenarioError, show_path
+from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
 
 if TYPE_CHECKING:
     from netsim.importers.stack.guess_comments import Guessed
@@ -43,7 +43,7 @@ class Deciding(NamedTuple):
         """As in ``result.json``."""
         one = self.guess
         return {
-            "path": show_path(one.path),
+            "path": format_key_path(one.path),
             "value": one.value,
             "low": one.low,
             "high": one.high,

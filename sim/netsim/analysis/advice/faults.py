@@ -17,7 +17,7 @@ from netsim.results.event_labels import event_text
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.workloads import compute_workload_metrics
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.replace import replaced
+from netsim.scenario.replace import replace_values
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.bottlenecks.base import Change
@@ -163,7 +163,7 @@ class Faulty:
         return f"with {change.text} {_words(now)}; without {_briefly(was)}", advice
 
     def _changed(self, change: Change) -> Faulty | None:
-        return self._as(replaced(self.scenario, change.values))
+        return self._as(replace_values(self.scenario, change.values))
 
     def _as(self, scenario: Scenario) -> Faulty | None:
         """The first replication of another scenario; None if that cannot be set up, or was interrupted."""

@@ -14,8 +14,8 @@ from netsim.network.limits.node_loss import find_irreplaceable_nodes
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.recovery import count_requests_and_responses, is_underserved
 from netsim.results.records.resource_table import ResourceTable
-from netsim.scenario.replace import replaced
-from netsim.scenario.schema.fault_spec import Fault
+from netsim.scenario.replace import replace_values
+from netsim.scenario.schema.fault_spec import FaultSpec
 
 if TYPE_CHECKING:
     from netsim.network.model.entities import Model
@@ -48,7 +48,7 @@ def lose_a_node(
     node = _worst(scenario, model, usual)
     if node is None:
         return None
-    dies = Fault.model_validate({"at": f"{DIES_S}s", "crash": node})
+    dies = FaultSpec.model_validate({"at": f"{DIES_S}s", "crash": node})
     spans = {"duration": total_ps, "warmup": min(scenario.warmup_ps, DIES_S * PS_PER_S)}
     lossy = steady(scenario).model_copy(update={**spans, "thresholds": (), "faults": (dies,)})
     row = _row(replay(lossy))
@@ -59,7 +59,7 @@ def lose_a_node(
         sum(int(one.fates.sum()) for one in usual.workloads.values()) / usual.duration_ps * total_ps
     )
     for change in call_time_outs(scenario) if row["lost"] > MANY * asked else ():
-        better = _row(replay(replaced(lossy, change.values)))
+        better = _row(replay(replace_values(lossy, change.values)))
         if better is not None and better["lost"] < row["lost"] / 2:
             remedy = {"set": dict(change.words), "lost": better["lost"], "text": change.text}
             text += f"; {requests(better['lost'])} lost with {change.text}"

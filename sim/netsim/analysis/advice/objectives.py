@@ -15,8 +15,8 @@ from netsim.results.thresholds.verdict import (
     meets_limit,
     parse,
 )
-from netsim.scenario.expectations import LATENCIES, WORKLOAD_METRICS, Expectation
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import LATENCIES, WORKLOAD_METRICS, Threshold
 
 #: Kept as well, unless something is said of errors: latency is that of completed requests only.
 IMPLIED_ERRORS = "1%"
@@ -31,7 +31,7 @@ FAR = 3.0
 class Kept(NamedTuple):
     """Expectations that have to hold; the last ``implied`` of them were not asked for."""
 
-    expectations: tuple[Expectation, ...]
+    expectations: tuple[Threshold, ...]
     implied: int
 
     @property
@@ -95,7 +95,7 @@ def without(scenario: Scenario, gone: Sequence[str]) -> Scenario:
     return scenario.model_copy(update={"load": load, "thresholds": expect})
 
 
-def _broken_by_load(one: Expectation) -> bool:
+def _broken_by_load(one: Threshold) -> bool:
     return (
         not one.relative
         and one.kind not in ("failover", "baseline")

@@ -11,7 +11,7 @@ from netsim.analysis.advice.objectives import Kept
 from netsim.analysis.advice.root_cause import find_cause
 from netsim.core.old_formatting import quantity, times
 from netsim.core.stats.intervals import rounded
-from netsim.scenario.replace import replaced
+from netsim.scenario.replace import replace_values
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.bottlenecks import Change
@@ -108,7 +108,7 @@ def try_changes(
     for change in changes:
         if len(helpful) == most or felt.bench.spent:
             break
-        variant = replaced(scenario, change.values)
+        variant = replace_values(scenario, change.values)
         after = find_capacity(felt.bench, kept, variant, replications, full=before.full)
         if after is None:
             continue  # it does not fit, like one task more than a constraint allows
@@ -126,14 +126,14 @@ def _topped_up(
     for _ in range(MAX_ON_TOP):
         if tried.after.least >= 1 or felt.bench.spent:
             break
-        variant = replaced(scenario, tried.change.values)
+        variant = replace_values(scenario, tried.change.values)
         cause = find_cause(
             replace(felt, span=tried.after.span), variant, tried.after, SUSPECTS_ON_TOP
         )
         if cause is None or not cause.suspect.changes:
             break
         both = tried.change.plus(cause.suspect.changes[0])
-        more = replaced(scenario, both.values)
+        more = replace_values(scenario, both.values)
         after = find_capacity(felt.bench, kept, more, replications, full=tried.after.full)
         if after is None or after.least < WORTH * tried.after.least:
             break

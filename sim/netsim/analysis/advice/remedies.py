@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Any
 from netsim.analysis.advice.bottlenecks.base import Change, a_node, odd
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_memory, parse_duration
-from netsim.scenario.call_graph import party_of, written_calls
-from netsim.scenario.problems import PathTuple, show_path
-from netsim.scenario.schema.work import Retries
+from netsim.scenario.call_graph import iter_calls, resolve_endpoint
+from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.schema.work import RetrySpec
 
 if TYPE_CHECKING:
     from netsim.scenario.schema.root import Scenario
@@ -147,7 +147,7 @@ def retries(scenario: Scenario, where: str) -> Iterator[Change]:
     ]
     if asking:
         yield Change(
-            {("load", name, "retries"): Retries(max=RETRIES) for name in asking},
+            {("load", name, "retries"): RetrySpec(max=RETRIES) for name in asking},
             {f"load.{name}.retries": str(RETRIES) for name in asking},
             f"{RETRIES} retries for {listed(asking)} (if a request may run twice)",
         )
@@ -156,9 +156,9 @@ def retries(scenario: Scenario, where: str) -> Iterator[Change]:
 def lists_of_tasks(scenario: Scenario) -> dict[str, tuple[str, int]]:
     """Services whose tasks a caller knows by a list of its own, as Traefik does: who calls, and how long a list lasts (ps)."""
     return {
-        party_of(scenario, call.to): (name, call.discovery)
+        resolve_endpoint(scenario, call.to): (name, call.discovery)
         for name, service in scenario.services.items()
-        for _, call in written_calls(service)
+        for _, call in iter_calls(service)
         if call.discovery
     }
 
@@ -174,7 +174,7 @@ def newer_lists(scenario: Scenario, where: str) -> Iterator[Change]:
     grace: PathTuple = ("services", where, "stop_grace_period")
     stop: PathTuple = ("services", where, "image", "shutdown_time")
     values: dict[PathTuple, Any] = {stop: None, grace: seconds * PS_PER_S}
-    words = {show_path(stop): "null", show_path(grace): f"{seconds}s"}
+    words = {format_key_path(stop): "null", format_key_path(grace): f"{seconds}s"}
     for i, operation in enumerate(scenario.operations):
         image, path = (
             (operation.update or {}).get(where, {}).get("image"),
@@ -182,19 +182,19 @@ def newer_lists(scenario: Scenario, where: str) -> Iterator[Change]:
         )
         if isinstance(image, dict) and "shutdown_time" in image:
             values[path] = {word: value for word, value in image.items() if word != "shutdown_time"}
-            words[show_path((*path, "shutdown_time"))] = "null"
+            words[format_key_path((*path, "shutdown_time"))] = "null"
     if scenario.operations:
         yield Change(values, words, f"{where} serving on for {seconds} s after SIGTERM")
     calls: dict[PathTuple, str] = {
         ("services", name, *way): call.to
-        for way, call in written_calls(scenario.services[name])
+        for way, call in iter_calls(scenario.services[name])
         if call.discovery and call.discovery > PS_PER_S
     }
     if calls:
-        own = {show_path((*path, "to")): to for path, to in calls.items()}
+        own = {format_key_path((*path, "to")): to for path, to in calls.items()}
         yield Change(
             {(*path, "discovery"): PS_PER_S for path in calls},
-            own | {show_path((*path, "discovery")): "1s" for path in calls},
+            own | {format_key_path((*path, "discovery")): "1s" for path in calls},
             f"a new list for {name} each second (Traefik: providers.swarm.refreshSeconds=1)",
         )
 
@@ -205,14 +205,14 @@ def call_time_outs(scenario: Scenario, where: str = "") -> Iterator[Change]:
     calls: list[PathTuple] = [
         ("services", name, *way, "timeout")
         for name, service in scenario.services.items()
-        for way, call in written_calls(service)
+        for way, call in iter_calls(service)
         if call.timeout is None
     ]
     if calls:
         wait, names = f"{CALL_TIME_OUT_S} s", listed(str(path[1]) for path in calls)
         yield Change(
             dict.fromkeys(calls, CALL_TIME_OUT_S * PS_PER_S),
-            {show_path(path): f"{CALL_TIME_OUT_S}s" for path in calls},
+            {format_key_path(path): f"{CALL_TIME_OUT_S}s" for path in calls},
             f"a time-out of {wait} for the calls of {names} (they wait for a dead task for ever)",
         )
 

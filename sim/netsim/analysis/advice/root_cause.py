@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from netsim.analysis.advice.capacity import Capacity, Trials
 from netsim.analysis.advice.sustainability import HARDWARE
 from netsim.core.old_formatting import quantity
-from netsim.scenario.replace import replaced
+from netsim.scenario.replace import replace_values
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.bottlenecks import Suspect
@@ -102,7 +102,7 @@ def relieve(
     """The suspect that changes most of what goes wrong at ``at`` times the load."""
     tried = []
     for suspect in [] if before.trial is None else _likely(before.trial, most):
-        after = felt.outcome(replaced(scenario, suspect.relief), at)
+        after = felt.outcome(replace_values(scenario, suspect.relief), at)
         tried.append((after, suspect))
         if after.side == "good" and (after.distance or 0.0) <= -CLEARLY:
             break

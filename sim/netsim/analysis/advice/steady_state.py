@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.latency import compute_mean_latency_ps
-from netsim.scenario.load_factor import with_load
+from netsim.scenario.load_factor import scale_load
 
 if TYPE_CHECKING:
     from netsim.results.records.run_record import RunRecord
@@ -101,7 +101,7 @@ class Span:
         """The scenario at ``factor`` times its load, as long as it takes; at its own load as long as it says, so that a change which
         is tried gives the very numbers of a run with it."""
         asking = [name for name, load in scenario.load.items() if load.bulk is None]
-        return scenario if factor == 1 else self.cut(with_load(scenario, factor, asking), factor)
+        return scenario if factor == 1 else self.cut(scale_load(scenario, factor, asking), factor)
 
     def cut(self, scenario: Scenario, factor: float) -> Scenario:
         """The scenario as long as it takes with ``factor`` times the present load, which it has already."""

@@ -15,7 +15,7 @@ from netsim.results.build import expectation_row
 from netsim.results.thresholds.baseline import Against
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.verdict import meets_limit, parse
-from netsim.scenario.call_graph import Course, consumers_of, served
+from netsim.scenario.call_graph import RequestFanOut, list_consumers, list_route_handlers
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.trial import Trial
@@ -160,7 +160,7 @@ def _messages_behind(trial: Trial, name: str) -> tuple[str, float] | None:
             scenario.load[load],
             trial.numbers.workloads[load].offered_per_s.value or 0.0,
         )
-        for made in Course(scenario, spec.to, spec.from_, spec.route).made():
+        for made in RequestFanOut(scenario, spec.to, spec.from_, spec.route).made():
             if (
                 made.times
                 and made.call.publish is not None
@@ -168,7 +168,9 @@ def _messages_behind(trial: Trial, name: str) -> tuple[str, float] | None:
             ):
                 comes[made.call.publish] = comes.get(made.call.publish, 0.0) + offered * made.times
     for queue, per_s in comes.items():
-        done_per_s = sum(_max_per_s(trial, consumer) for consumer in consumers_of(scenario, queue))
+        done_per_s = sum(
+            _max_per_s(trial, consumer) for consumer in list_consumers(scenario, queue)
+        )
         more = 1 - done_per_s / per_s if per_s else 0.0
         if more > 0:
             text = f"{queue} grows: of 100 messages that come, {100 * more:.2g} are added to those that wait"
@@ -179,7 +181,7 @@ def _messages_behind(trial: Trial, name: str) -> tuple[str, float] | None:
 def _max_per_s(trial: Trial, service: str) -> float:
     """What all workers of a service can do: by their work as it is written, or, where they wait for others, as it was."""
     spec, tasks = trial.scenario.services[service], trial.model.party_tasks(service)
-    works = served(spec)
+    works = list_route_handlers(spec)
     held_s = sum(one.share * (one.cpu.mean + one.wait.mean) for one in works) / PS_PER_S
     if any(call.wait for one in works for call in one.calls):
         stations = [

@@ -9,7 +9,7 @@ from typing import Any
 import yaml
 
 from netsim.results.result import Result
-from netsim.scenario.problems import PathTuple, show_path
+from netsim.scenario.problems import PathTuple, format_key_path
 
 #: What says nothing of how a run goes.
 SILENT = ("name", "description")
@@ -31,7 +31,9 @@ def changed_inputs(a: Result, b: Result) -> list[InputChange]:
     sides = [_said(result) for result in (a, b)]
     changes = sorted(_changes(sides[0], sides[1], ()), key=lambda one: _rank(one[0]))
     changes += _changes(_run(a), _run(b), ())
-    return [InputChange(show_path(path), _text(one), _text(other)) for path, one, other in changes]
+    return [
+        InputChange(format_key_path(path), _text(one), _text(other)) for path, one, other in changes
+    ]
 
 
 def _rank(path: PathTuple) -> int:

@@ -18,7 +18,7 @@ from netsim.analysis.advice.trial_runner import FIRST, Bench, schedule
 from netsim.analysis.loading import load as load_scenario
 from netsim.analysis.plan.variants import Gone, losses, present_load, without
 from netsim.core.errors import EngineError
-from netsim.scenario.load_factor import with_load
+from netsim.scenario.load_factor import scale_load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -324,7 +324,7 @@ class _Planner:
         span = None if whole else Span.of(calm, MIN_REQUESTS)
 
         def change(x: float) -> Scenario:
-            more = with_load(calm, x / present, {name})
+            more = scale_load(calm, x / present, {name})
             return more if span is None else span.cut(more, x / present)
 
         edge = self.search(answer, space, present, change)

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from netsim.analysis.sweep.quantity import join, split
-from netsim.scenario.overrides import as_text
+from netsim.scenario.overrides import to_yaml_text
 
 DESIGNS = ("grid", "lhs", "sobol")
 #: More points than this are a mistake.
@@ -79,23 +79,25 @@ class AxisError(ValueError):
 
 def axis(value: object) -> Axis:
     """A list of values, or ``{from: LOW, to: HIGH, steps: N, log: true}``. Raises `AxisError`."""
-    from netsim.scenario.problems import show, suggest
+    from netsim.scenario.problems import format_yaml_value, suggest
 
     if isinstance(value, list):
         if not value:
             raise AxisError("a list of values", "an empty list")
-        return Listed(tuple(dict.fromkeys(as_text(item) for item in value)))
+        return Listed(tuple(dict.fromkeys(to_yaml_text(item) for item in value)))
     if not isinstance(value, dict):
-        raise AxisError("a list of values, or {from: LOW, to: HIGH}", show(value))
+        raise AxisError("a list of values, or {from: LOW, to: HIGH}", format_yaml_value(value))
     known = ("from", "to", "steps", "log")
     for key in value:
         if key not in known:
-            raise AxisError("from, to, steps or log", show(key), suggest(key, known, "keys"))
+            raise AxisError(
+                "from, to, steps or log", format_yaml_value(key), suggest(key, known, "keys")
+            )
     ends = []
     for key in ("from", "to"):
         end = split(value.get(key))
         if end is None:
-            raise AxisError(f"a number with its unit for {key}", show(value.get(key)))
+            raise AxisError(f"a number with its unit for {key}", format_yaml_value(value.get(key)))
         ends.append(end)
     (low, unit), (high, other) = ends
     if unit != other:
@@ -104,12 +106,15 @@ def axis(value: object) -> Axis:
         )
     steps, log = value.get("steps", 5), value.get("log", False)
     if isinstance(steps, bool) or not isinstance(steps, int) or not 1 <= steps <= MAX_POINTS:
-        raise AxisError(f"a whole number from 1 to {MAX_POINTS} for steps", show(steps))
+        raise AxisError(
+            f"a whole number from 1 to {MAX_POINTS} for steps", format_yaml_value(steps)
+        )
     if not isinstance(log, bool):
-        raise AxisError("true or false for log", show(log))
+        raise AxisError("true or false for log", format_yaml_value(log))
     if low > high or (log and low <= 0):
         raise AxisError(
-            "from below to" if low > high else "from above 0 with log", show(value["from"])
+            "from below to" if low > high else "from above 0 with log",
+            format_yaml_value(value["from"]),
         )
     whole = not unit and all(isinstance(value[key], int) for key in ("from", "to"))
     return Ranged(low, high, unit, steps, whole, log)

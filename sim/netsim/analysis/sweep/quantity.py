@@ -26,20 +26,20 @@ def size(value: object) -> float | None:
         return parts[0]
     from netsim.core.units import (
         UnitError,
+        parse_bit_rate,
         parse_duration,
+        parse_fraction,
         parse_per_second,
         parse_price,
-        parse_rate,
-        parse_share,
         parse_size,
     )
 
     for parser, scale in (
         (parse_duration, 1e12),
-        (parse_rate, 1),
+        (parse_bit_rate, 1),
         (parse_size, 1),
         (parse_per_second, 1),
-        (parse_share, 1),
+        (parse_fraction, 1),
         (parse_price, 1),
     ):
         try:

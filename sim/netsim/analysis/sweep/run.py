@@ -13,7 +13,7 @@ from netsim.analysis.sweep.executors import Job, dask, local, run_all
 from netsim.analysis.sweep.spec import SweepSpec, read
 from netsim.analysis.sweep.table import Point, Sweep
 from netsim.analysis.sweep.worker import OK
-from netsim.scenario.key_paths import wrong_paths
+from netsim.scenario.key_paths import filter_path_problems
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.runner.run import resolve_engine, stop_flag
@@ -89,7 +89,7 @@ def _refuse_wrong_paths(spec: SweepSpec, asked: Overrides) -> None:
     try:
         load(spec.scenario, asked)
     except ScenarioError as error:
-        wrong = wrong_paths(error)
+        wrong = filter_path_problems(error)
         if wrong:
             raise ScenarioError(wrong) from None
 

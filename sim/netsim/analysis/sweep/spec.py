@@ -9,18 +9,18 @@ from typing import Any
 
 from netsim.analysis.sweep.axes import DESIGNS, MAX_POINTS, Axis, AxisError, Listed, axis, points
 from netsim.analysis.sweep.constraints import Constraint, ConstraintError
-from netsim.scenario.engine_versions import written_at
-from netsim.scenario.key_paths import wrong_paths
+from netsim.scenario.engine_versions import restore_release_at
+from netsim.scenario.key_paths import filter_path_problems
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
     ScenarioError,
     describe_mismatch,
-    show,
-    show_path,
+    format_key_path,
+    format_yaml_value,
     suggest,
 )
-from netsim.scenario.yaml_tree import Node, decode, parse, read_text
+from netsim.scenario.yaml_tree import YamlNode, decode_text, parse_yaml, read_text
 
 KEYS = ("scenario", "vary", "design", "points", "seed", "where", "replications")
 
@@ -51,7 +51,7 @@ class SweepSpec:
 class _Reader:
     """Collects problems with their places while it reads."""
 
-    def __init__(self, tree: Node, file: str, problems: list[Problem]) -> None:
+    def __init__(self, tree: YamlNode, file: str, problems: list[Problem]) -> None:
         self.tree, self.file, self.problems = tree, file, problems
 
     def problem(
@@ -71,7 +71,7 @@ class _Reader:
                 line,
                 col + column,
                 code,
-                show_path(path),
+                format_key_path(path),
                 describe_mismatch(expected, found),
                 help,
             )
@@ -79,7 +79,12 @@ class _Reader:
 
     def whole(self, path: PathTuple, value: object, low: int, high: int) -> int:
         if isinstance(value, bool) or not isinstance(value, int) or not low <= value <= high:
-            self.problem(path, "OUT_OF_RANGE", f"a whole number from {low} to {high}", show(value))
+            self.problem(
+                path,
+                "OUT_OF_RANGE",
+                f"a whole number from {low} to {high}",
+                format_yaml_value(value),
+            )
             return low
         return value
 
@@ -88,12 +93,12 @@ class _Reader:
             expected = (
                 "paths of the scenario with their values, like services.web.replicas: [10, 20]"
             )
-            self.problem(("sweep", "vary"), "WRONG_TYPE", expected, show(written))
+            self.problem(("sweep", "vary"), "WRONG_TYPE", expected, format_yaml_value(written))
             return {}
         axes: dict[str, Axis] = {}
         for path, value in written.items():
             try:
-                axes[path] = axis(written_at(path, value))
+                axes[path] = axis(restore_release_at(path, value))
             except AxisError as error:
                 self.problem(
                     ("sweep", "vary", path), "BAD_VALUE", error.expected, error.found, error.help
@@ -104,7 +109,10 @@ class _Reader:
         texts = [written] if isinstance(written, str) else written
         if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
             self.problem(
-                ("sweep", "where"), "WRONG_TYPE", "constraints, a list of texts", show(written)
+                ("sweep", "where"),
+                "WRONG_TYPE",
+                "constraints, a list of texts",
+                format_yaml_value(written),
             )
             return []
         made = []
@@ -125,8 +133,8 @@ def read(path: str | os.PathLike[str]) -> SweepSpec:
     """A sweep file. Raises `ScenarioError` with all problems, those of the scenario that it names too."""
     file = os.fspath(path)
     problems: list[Problem] = []
-    text = decode(read_text(file).encode("utf-8", "surrogatepass"), file)
-    tree = parse(text, file, problems)
+    text = decode_text(read_text(file).encode("utf-8", "surrogatepass"), file)
+    tree = parse_yaml(text, file, problems)
     reader = _Reader(tree, file, problems)
     spec = _spec(reader, tree.plain(), Path(file).parent)
     if problems:
@@ -142,23 +150,32 @@ def _spec(reader: _Reader, plain: object, folder: Path) -> SweepSpec | None:
     if not isinstance(plain, dict) or not isinstance(plain.get("sweep"), dict):
         said = plain.get("sweep") if isinstance(plain, dict) else plain
         what = "sweep: {scenario: FILE, vary: {...}}"
-        reader.problem(("sweep",), "MISSING", what, show(said))
+        reader.problem(("sweep",), "MISSING", what, format_yaml_value(said))
         return None
     for key in plain:
         if key != "sweep":
-            reader.problem((key,), "UNKNOWN_KEY", "only the key sweep", show(key), of_key=True)
+            reader.problem(
+                (key,), "UNKNOWN_KEY", "only the key sweep", format_yaml_value(key), of_key=True
+            )
     words: dict[str, Any] = plain["sweep"]
     for key in words:
         if key not in KEYS:
             help = suggest(key, KEYS, "keys")
             reader.problem(
-                ("sweep", key), "UNKNOWN_KEY", "a known key", show(key), help, of_key=True
+                ("sweep", key),
+                "UNKNOWN_KEY",
+                "a known key",
+                format_yaml_value(key),
+                help,
+                of_key=True,
             )
     scenario = _scenario(reader, words.get("scenario"), folder)
     axes = reader.axes(words.get("vary"))
     design = words.get("design", "grid")
     if design not in DESIGNS:
-        reader.problem(("sweep", "design"), "BAD_VALUE", "grid, lhs or sobol", show(design))
+        reader.problem(
+            ("sweep", "design"), "BAD_VALUE", "grid, lhs or sobol", format_yaml_value(design)
+        )
         design = "grid"
     count = _count(reader, words, str(design), axes)
     seed = reader.whole(("sweep", "seed"), words.get("seed", 1), 0, 2**31 - 1)
@@ -173,7 +190,9 @@ def _spec(reader: _Reader, plain: object, folder: Path) -> SweepSpec | None:
 
 def _scenario(reader: _Reader, written: object, folder: Path) -> Path | None:
     if not isinstance(written, str):
-        reader.problem(("sweep", "scenario"), "MISSING", "the file of a scenario", show(written))
+        reader.problem(
+            ("sweep", "scenario"), "MISSING", "the file of a scenario", format_yaml_value(written)
+        )
         return None
     return folder / written
 
@@ -185,7 +204,7 @@ def _count(reader: _Reader, words: dict[str, Any], design: str, axes: dict[str, 
                 ("sweep", "points"),
                 "BAD_VALUE",
                 "points only with lhs or sobol",
-                show(words["points"]),
+                format_yaml_value(words["points"]),
                 "a grid has all combinations of its values",
                 of_key=True,
             )
@@ -225,9 +244,9 @@ def _unknown_paths(reader: _Reader, scenario: Path, axes: dict[str, Axis]) -> li
         )
     except ScenarioError as error:
         problems = []
-        for problem in wrong_paths(error):
+        for problem in filter_path_problems(error):
             file, line, col = reader.tree.place(("sweep", "vary", problem.path), of_key=True)
-            place = show_path(("sweep", "vary", problem.path))
+            place = format_key_path(("sweep", "vary", problem.path))
             help = (
                 (problem.help or "").partition("--add ")[0].strip()
             )  # a sweep varies what is there

@@ -11,7 +11,7 @@ from netsim.analysis.advice.backlog import growing
 from netsim.analysis.advice.sustainability import GROWS
 from netsim.core.stats.intervals import ENDINGS
 from netsim.results.result import Result, flatten_metrics
-from netsim.scenario.schema.load import Load
+from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 
 OK, LIMIT, FAILED = "ok", "limit", "error"
@@ -73,7 +73,7 @@ def _carried(scenario: Scenario, result: Result) -> dict[str, str]:
     return {CARRIED: "pass"}
 
 
-def _falls_behind(load: Load, name: str, result: Result) -> bool:
+def _falls_behind(load: WorkloadSpec, name: str, result: Result) -> bool:
     """Whether more and more requests wait; users who wait for their answers, and loads that change, cannot tell."""
     rows = [row for row in result.series_rows if row.workload == name]
     if load.rate is None or len(load.rate.points) > 1 or len(rows) < 2:

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_duration, parse_per_second
+from netsim.core.units import format_exact_duration, parse_per_second
 from netsim.importers.live.api_models import Container, Swarm
 from netsim.importers.live.usage import Use
 from netsim.importers.logs.traffic import Traffic
@@ -167,4 +167,4 @@ def rate_during(swarm: Swarm, traffic: Traffic | None) -> float | None:
 
 def duration(seconds: float) -> str:
     """In three digits, and not below a nanosecond."""
-    return format_duration(max(1000, int(float(f"{seconds * PS_PER_S:.3g}"))))
+    return format_exact_duration(max(1000, int(float(f"{seconds * PS_PER_S:.3g}"))))

@@ -7,8 +7,8 @@ import re
 
 from netsim.core.units import UnitError, format_memory
 from netsim.importers.live.api_models import Node, Swarm
-from netsim.scenario.engine_versions import releases
-from netsim.scenario.schema.nodes import linux_version
+from netsim.scenario.engine_versions import list_releases
+from netsim.scenario.schema.nodes import parse_kernel_version
 
 
 def machines_of(swarm: Swarm) -> tuple[dict[str, dict[str, object]], list[str]]:
@@ -62,7 +62,7 @@ def release(version: str) -> str:
 def kernel_of(node: Node) -> str:
     """``5.10.0-28-amd64``: 5.10; empty if it is not known."""
     try:
-        return linux_version(node.kernel)
+        return parse_kernel_version(node.kernel)
     except UnitError:
         return ""
 
@@ -75,7 +75,7 @@ def engine_of(swarm: Swarm) -> str:
 
 def is_known(engine: str) -> bool:
     """Whether a scenario can name this release."""
-    return engine in releases()
+    return engine in list_releases()
 
 
 def _letters(number: int) -> str:

@@ -15,7 +15,7 @@ from typing import Any
 from netsim.importers.live.api_models import Swarm
 from netsim.importers.live.errors import LiveError
 from netsim.importers.logs.traffic import Traffic
-from netsim.scenario.sanitize import legible_lines
+from netsim.scenario.sanitize import sanitize_strings
 
 #: Version of the files.
 VERSION = 1
@@ -57,7 +57,7 @@ def read_recording(path: str | os.PathLike[str]) -> Recording:
 
 
 def _read(path: Path) -> dict[str, Any]:
-    data = legible_lines(json.loads(path.read_text(encoding="utf-8")))
+    data = sanitize_strings(json.loads(path.read_text(encoding="utf-8")))
     if data.pop("netsim-recording") != VERSION:
         raise ValueError("another version")
     return dict(data)

@@ -22,7 +22,7 @@ from netsim.importers.logs.columns import Columns, Reader
 from netsim.importers.logs.fast_reader import split
 from netsim.importers.logs.formats import Format, LogError, programs, read_format, usual_formats
 from netsim.importers.logs.json_logs import fields_of
-from netsim.scenario.sanitize import legible_lines
+from netsim.scenario.sanitize import sanitize_strings
 
 #: What is read at once (bytes), and what a format is recognised by.
 BLOCK, FIRST = 16 << 20, 256 << 10
@@ -82,7 +82,7 @@ def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
     joined = Columns(
         *(np.concatenate([getattr(one, name) for one in parts]) for name in Columns.__slots__)
     )
-    return Log(forms, joined, legible_lines(list(names)), lines, lines - matched)
+    return Log(forms, joined, sanitize_strings(list(names)), lines, lines - matched)
 
 
 def _parts(blocks: Iterable[bytes], form: Format, cores: int) -> Iterator[_Part]:

@@ -13,13 +13,13 @@ from netsim.importers.stack.guess_comments import Guessed, said
 from netsim.importers.stack.interpolation import several
 from netsim.importers.stack.normalize import items
 from netsim.importers.stack.notes import Note
-from netsim.scenario.yaml_tree import Node
+from netsim.scenario.yaml_tree import YamlNode
 
 ASSUMED = "ASSUMED"
 
 
 def assumed(
-    tree: Node, guesses: Sequence[Guessed], files: Sequence[str], source: str
+    tree: YamlNode, guesses: Sequence[Guessed], files: Sequence[str], source: str
 ) -> Iterator[Note]:
     """One note for all guesses about machines, load and processor time; none where all of them are replaced.
 

@@ -24,7 +24,7 @@ from netsim.importers.stack.roles import (
 )
 from netsim.importers.stack.service import StackService
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.yaml_tree import Node, read_text
+from netsim.scenario.yaml_tree import YamlNode, read_text
 
 WRITTEN, JUDGED, GUESSED = "written", "judged", "guess"
 #: Settings files are looked through up to this size.
@@ -68,7 +68,7 @@ class Graph:
         self,
         source: str,
         to: str,
-        node: Node | tuple[str, int],
+        node: YamlNode | tuple[str, int],
         why: str,
         sure: str,
         port: int | None = None,
@@ -176,7 +176,7 @@ def _stored(service: StackService) -> set[str]:
     return (stores | everything) - asked
 
 
-def _texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, Node]]:
+def _texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, YamlNode]]:
     """Every text in which an address may stand, with the name of its variable or option."""
     for key, node in service.pairs("environment").items():
         if isinstance(node.value, str):
@@ -199,10 +199,10 @@ def _texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, Node
         for number, line in enumerate(text[:MAX_TEXT].splitlines(), 1):
             if not line.lstrip().startswith(("#", "//", ";")):
                 key, _, value = line.partition("=")
-                yield (key.strip() if value else ""), line, Node(path, number, 1, line)
+                yield (key.strip() if value else ""), line, YamlNode(path, number, 1, line)
 
 
-def _settings(stack: Stack, service: StackService) -> Iterator[tuple[str, Node]]:
+def _settings(stack: Stack, service: StackService) -> Iterator[tuple[str, YamlNode]]:
     """Settings files beside the stack that the service sees: as configs, or as folders and files of the node."""
     for node in listed(service.at("configs")):
         source = node.child("source")

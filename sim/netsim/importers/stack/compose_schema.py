@@ -12,7 +12,7 @@ from netsim.importers.stack.interpolation import facts
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import is_duration
 from netsim.scenario.problems import PathTuple, suggest
-from netsim.scenario.yaml_tree import Node
+from netsim.scenario.yaml_tree import YamlNode
 
 _KIND = re.compile(r"(?:(list|names) of )?(.+?)(?: @(3\.\d+))?")
 _TYPES = {
@@ -43,7 +43,7 @@ class Wrong:
 
     path: PathTuple
     text: str
-    at: Node | tuple[str, int]
+    at: YamlNode | tuple[str, int]
     typed: bool = False
     help: str = ""
 
@@ -69,7 +69,7 @@ def number_of(version: str) -> tuple[int, ...]:
     return tuple(int(part) for part in version.split("."))
 
 
-def wrong_words(tree: Node, version: str) -> list[Wrong]:
+def wrong_words(tree: YamlNode, version: str) -> list[Wrong]:
     """All that the client could refuse; first what it tells: the place with most dots, of those a wrong type."""
     notes = list(_Check(number_of(version)).value(tree, "file", ()))
     return sorted(notes, key=lambda one: (-one.message.partition(" ")[0].count("."), not one.typed))
@@ -80,7 +80,7 @@ class _Check:
     version: tuple[int, ...]
 
     def value(
-        self, node: Node, text: str, path: PathTuple, key: tuple[str, int] | None = None
+        self, node: YamlNode, text: str, path: PathTuple, key: tuple[str, int] | None = None
     ) -> Iterator[Wrong]:
         """What is wrong with a value that may be any of these kinds. ``key``: the place of its key."""
         place = key or (node.file, node.line)
@@ -91,7 +91,7 @@ class _Check:
                 return
         yield Wrong(path, f"must be a {_called(allowed[0])}", place, True, _help(node, allowed[0]))
 
-    def _fits(self, node: Node, kind: Kind) -> bool:
+    def _fits(self, node: YamlNode, kind: Kind) -> bool:
         """Whether it is of the right type, whatever is inside."""
         if kind.many:
             return isinstance(node.value, list if kind.many == "list" else dict)
@@ -117,7 +117,7 @@ class _Check:
         return any(_is(node, one) for one in kind.name.replace(",", " or").split(" or "))
 
     def _inside(
-        self, node: Node, kind: Kind, path: PathTuple, place: tuple[str, int]
+        self, node: YamlNode, kind: Kind, path: PathTuple, place: tuple[str, int]
     ) -> Iterator[Wrong]:
         value = node.value
         if (
@@ -171,7 +171,7 @@ class _Check:
                 yield from self._words(node, kind.name, words, path)
 
     def _words(
-        self, node: Node, kind: str, words: dict[str, str], path: PathTuple
+        self, node: YamlNode, kind: str, words: dict[str, str], path: PathTuple
     ) -> Iterator[Wrong]:
         assert isinstance(node.value, dict)
         for word in facts()["needed"].get(kind, ()):
@@ -188,7 +188,7 @@ class _Check:
                 yield Wrong(path, f"Additional property {name} is not allowed", at, help=help)
 
 
-def _repeated(values: list[Node], path: PathTuple, place: tuple[str, int]) -> Iterator[Wrong]:
+def _repeated(values: list[YamlNode], path: PathTuple, place: tuple[str, int]) -> Iterator[Wrong]:
     first: dict[str, int] = {}
     for k, one in enumerate(values):
         before = first.setdefault(repr(one.plain()), k)
@@ -205,7 +205,7 @@ def _since(text: str) -> str:
     return ".".join(str(part) for part in kinds(text)[-1].since)
 
 
-def _is(node: Node, name: str) -> bool:
+def _is(node: YamlNode, name: str) -> bool:
     """JSON knows no difference between 3 and 3.0."""
     value = node.value
     if isinstance(value, bool) or name == "boolean":
@@ -225,7 +225,7 @@ def _called(kind: Kind) -> str:
     return {"duration": "string", "order": "string", "port": "number"}.get(kind.name, kind.name)
 
 
-def _help(node: Node, kind: Kind) -> str:
+def _help(node: YamlNode, kind: Kind) -> str:
     called = _called(kind)
     if called == "string" and isinstance(node.value, (int, float)):
         return "put it in quotes"

@@ -9,7 +9,7 @@ import os
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from netsim.core.units import format_duration, parse_duration
+from netsim.core.units import format_exact_duration, parse_duration
 from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.entry_points import CallTree, Entrance, call_tree
 from netsim.importers.stack.loader import Stack
@@ -267,4 +267,4 @@ def between(guess: Guess) -> tuple[str, str] | None:
 
 def dearer(guess: Guess, factor: float) -> str:
     """A duration that is so many times as long."""
-    return format_duration(round(parse_duration(guess.value) * factor))
+    return format_exact_duration(round(parse_duration(guess.value) * factor))

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.yaml_tree import Node
+from netsim.scenario.yaml_tree import YamlNode
 
 if TYPE_CHECKING:
     from netsim.scenario.schema.root import Scenario
@@ -25,7 +25,7 @@ class Guessed(NamedTuple):
     why: str
 
 
-def guesses_in(text: str, tree: Node) -> tuple[Guessed, ...]:
+def guesses_in(text: str, tree: YamlNode) -> tuple[Guessed, ...]:
     """Those of a scenario's text. Who replaces a value need not change its comment: it is no guess any more."""
     places: dict[int, list[tuple[PathTuple, str]]] = {}
     for path, node in _leaves(tree, ()):
@@ -43,15 +43,15 @@ def guesses_in(text: str, tree: Node) -> tuple[Guessed, ...]:
     return tuple(guesses)
 
 
-def said(tree: Node, path: PathTuple) -> str | None:
+def said(tree: YamlNode, path: PathTuple) -> str | None:
     """What stands at a place of a scenario; None if nothing does."""
-    node: Node | None = tree
+    node: YamlNode | None = tree
     for part in path:
         node = None if node is None else node.child(part)
     return None if node is None else str(node.value)
 
 
-def _leaves(node: Node, path: PathTuple) -> Iterator[tuple[PathTuple, Node]]:
+def _leaves(node: YamlNode, path: PathTuple) -> Iterator[tuple[PathTuple, YamlNode]]:
     if isinstance(node.value, dict):
         for key, entry in node.value.items():
             yield from _leaves(entry.value, (*path, key))
@@ -65,7 +65,7 @@ def _leaves(node: Node, path: PathTuple) -> Iterator[tuple[PathTuple, Node]]:
 def with_guesses(scenario: Scenario, values: Mapping[Guessed, str]) -> Scenario | None:
     """The scenario with guesses replaced; None where one of them is no value that can be varied."""
     from netsim.core.units import UnitError, parse_duration
-    from netsim.scenario.replace import replaced
+    from netsim.scenario.replace import replace_values
 
     by_path: dict[PathTuple, Any] = {}
     for guess, text in values.items():
@@ -76,6 +76,6 @@ def with_guesses(scenario: Scenario, values: Mapping[Guessed, str]) -> Scenario 
         except UnitError:
             return None
     try:
-        return replaced(scenario, by_path)
+        return replace_values(scenario, by_path)
     except (KeyError, AttributeError, TypeError):
         return None

@@ -15,8 +15,14 @@ from netsim.importers.stack.loader import Stack, read_texts
 from netsim.importers.stack.normalize import items, listed
 from netsim.importers.stack.notes import Note, Notes
 from netsim.importers.stack.translate import Translation
-from netsim.scenario.problems import Problem, ScenarioError, nearest, show, show_path
-from netsim.scenario.yaml_tree import Entry, Node, read_text
+from netsim.scenario.problems import (
+    Problem,
+    ScenarioError,
+    find_closest_name,
+    format_key_path,
+    format_yaml_value,
+)
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
 if TYPE_CHECKING:
     from netsim.scenario.schema.root import Scenario
@@ -38,7 +44,7 @@ class Joined:
     files: tuple[str, ...] = ()
     source: str = ""
 
-    def changed(self, tree: Node) -> Joined:
+    def changed(self, tree: YamlNode) -> Joined:
         """The same after the scenario was changed: what somebody has set is no guess any more, and what is still assumed is told."""
         guesses = tuple(one for one in self.guesses if said(tree, one.path) == one.value)
         told = tuple(assumed(tree, guesses, self.files, self.source)) if self.files else ()
@@ -50,7 +56,7 @@ class Joined:
         return replace(self, notes=notes + told, guesses=guesses)
 
 
-def join(tree: Node, written: str, source: str, problems: list[Problem]) -> Joined:
+def join(tree: YamlNode, written: str, source: str, problems: list[Problem]) -> Joined:
     """Add to a scenario's tree what its stack files say. ``written``: the scenario's text; what is no stack file is a problem."""
     guesses = guesses_in(written, tree)
     folder = os.path.dirname(source)
@@ -71,7 +77,7 @@ def join(tree: Node, written: str, source: str, problems: list[Problem]) -> Join
     _add(tree, "services", services, notes)
     _add(tree, "networks", networks, notes)
     for name, entry in items(tree.child("services")).items():
-        close = None if name in services else nearest(name, services)
+        close = None if name in services else find_closest_name(name, services)
         if close:
             text = f"{name} is in the scenario alone: the stack has no such service"
             notes.add(NOT_IN_STACK, (entry.value.file, entry.line), text, f"did you mean {close}?")
@@ -105,25 +111,25 @@ def read_beside(files: list[str], env_files: list[str]) -> Stack:
     return read_texts([(path, read_text(path)) for path in files], variables(env_files))
 
 
-def _names(tree: Node, word: str) -> list[str]:
+def _names(tree: YamlNode, word: str) -> list[str]:
     node = tree.child(word)
     nodes = [] if node is None else listed(node) or [node]
     return [one.value for one in nodes if isinstance(one.value, str) and one.value]
 
 
-def _add(tree: Node, section: str, entries: dict[str, Entry], notes: Notes) -> None:
+def _add(tree: YamlNode, section: str, entries: dict[str, YamlEntry], notes: Notes) -> None:
     assert isinstance(tree.value, dict)
     own = tree.value.get(section)
     if own is None or own.value.value is None:
-        tree.value[section] = Entry(1, 1, Node(tree.file, 1, 1, entries))
+        tree.value[section] = YamlEntry(1, 1, YamlNode(tree.file, 1, 1, entries))
     elif isinstance(own.value.value, dict):
         merged = _merged(entries, own.value.value, (section,), notes)
         tree.value[section] = replace(own, value=replace(own.value, value=merged))
 
 
 def _merged(
-    base: dict[str, Entry], own: dict[str, Entry], path: tuple[str, ...], notes: Notes
-) -> dict[str, Entry]:
+    base: dict[str, YamlEntry], own: dict[str, YamlEntry], path: tuple[str, ...], notes: Notes
+) -> dict[str, YamlEntry]:
     """The stack's words under the scenario's."""
     entries = dict(base)
     for name, entry in own.items():
@@ -138,7 +144,7 @@ def _merged(
         else:
             entries[name] = entry
             if first.value.plain() != entry.value.plain():
-                text = f"{show_path(here)}: {show(entry.value.plain())} here counts, not {show(first.value.plain())}"
+                text = f"{format_key_path(here)}: {format_yaml_value(entry.value.plain())} here counts, not {format_yaml_value(first.value.plain())}"
                 place = f" of {os.path.basename(first.value.file)}, line {first.value.line}"
                 notes.add(OVERRIDDEN, (entry.value.file, entry.line), text + place)
     return entries

@@ -15,7 +15,7 @@ from typing import Any
 from netsim.core.data_files import table
 from netsim.importers.stack.notes import Notes
 from netsim.scenario.problems import PathTuple, ScenarioError
-from netsim.scenario.yaml_tree import Entry, Node, Scalar, read_text
+from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
 _NAME = r"[_a-zA-Z][_a-zA-Z0-9]*(?::?[-?][^}]*)?"
 _VARIABLE = re.compile(rf"\$(?:(\$)|({_NAME})|\{{({_NAME})\}}|())")
@@ -35,15 +35,15 @@ class Variables:
 
     values: Mapping[str, str]
     notes: Notes
-    unset: dict[str, Node] = field(default_factory=dict)
+    unset: dict[str, YamlNode] = field(default_factory=dict)
     unset_at: dict[str, list[PathTuple]] = field(default_factory=dict)
     required: list[str] = field(default_factory=list)
 
-    def replaced(self, node: Node, path: PathTuple = ()) -> Node:
+    def replaced(self, node: YamlNode, path: PathTuple = ()) -> YamlNode:
         """The tree with all variables replaced; what a variable stood in is read as what belongs there."""
         if isinstance(node.value, dict):
             below = {
-                key: Entry(one.line, one.col, self.replaced(one.value, (*path, key)))
+                key: YamlEntry(one.line, one.col, self.replaced(one.value, (*path, key)))
                 for key, one in node.value.items()
             }
             return replace(node, value=below)
@@ -71,7 +71,7 @@ class Variables:
                 "UNSET", self.unset[others[0]], text, "export what is missing, or give defaults"
             )
 
-    def _text(self, node: Node, path: PathTuple) -> str:
+    def _text(self, node: YamlNode, path: PathTuple) -> str:
         """One text. Of several wrong variables the client tells the last, and none if a good one follows."""
         wrong: list[str] = []
 
@@ -97,7 +97,7 @@ class Variables:
             )
         return text
 
-    def _value(self, said: str, node: Node) -> tuple[str, str]:
+    def _value(self, said: str, node: YamlNode) -> tuple[str, str]:
         """The value of what stands behind the $, and what is wrong if it has to have one."""
         for sign in (":-", "-", ":?", "?"):
             name, sign_there, rest = said.partition(sign)
@@ -115,7 +115,7 @@ class Variables:
             self.unset.setdefault(said, node)
         return self.values.get(said, ""), ""
 
-    def _cast(self, text: str, node: Node, path: PathTuple) -> Scalar:
+    def _cast(self, text: str, node: YamlNode, path: PathTuple) -> Scalar:
         kind = _kind_at(tuple(str(part) for part in path))
         if kind is None:
             return text

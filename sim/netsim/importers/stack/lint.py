@@ -19,7 +19,7 @@ from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.notes import REFUSED, Note
 from netsim.importers.stack.roles import STORES, WATCHERS, keeps_data, product_of, role_of
 from netsim.importers.stack.service import Mount, StackService
-from netsim.scenario.schema.services import read_constraint
+from netsim.scenario.schema.services import parse_constraint
 
 #: Where data goes that somebody will miss.
 _DATA = re.compile(r"/var/lib/|/data\b|/db\b|/bitnami|/storage|/var/opt")
@@ -99,7 +99,7 @@ def constraints(service: StackService) -> list[tuple[str, str, str, int]]:
     rules = []
     for node in service.texts("deploy", "placement", "constraints"):
         try:
-            key, operator, value = read_constraint(node.value).split(" ", 2)
+            key, operator, value = parse_constraint(node.value).split(" ", 2)
         except UnitError:
             continue
         rules.append((key, operator, value, node.line))

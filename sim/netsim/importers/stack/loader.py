@@ -19,7 +19,7 @@ from netsim.importers.stack.notes import Note, Notes
 from netsim.importers.stack.scalars import DIALECT, as_text
 from netsim.importers.stack.service import StackService
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError, describe_mismatch
-from netsim.scenario.yaml_tree import Entry, Node, decode, parse, read_text
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode, decode_text, parse_yaml, read_text
 
 SECTIONS = ("networks", "volumes", "configs", "secrets")
 
@@ -31,9 +31,9 @@ class Stack:
 
     files: tuple[str, ...]
     services: dict[str, StackService]
-    sections: dict[str, dict[str, Entry]]
+    sections: dict[str, dict[str, YamlEntry]]
     notes: tuple[Note, ...]
-    unset: Mapping[str, Node] = field(default_factory=dict)
+    unset: Mapping[str, YamlNode] = field(default_factory=dict)
     version: str = ""
     unset_at: Mapping[str, Sequence[PathTuple]] = field(default_factory=dict)
     required: Sequence[str] = ()
@@ -48,7 +48,7 @@ class Stack:
         """What `docker stack` refuses; first what it tells."""
         return tuple(note for note in self.notes if note.code == "REFUSED")
 
-    def network(self, name: str) -> Node | None:
+    def network(self, name: str) -> YamlNode | None:
         """What is said of a network; None if it is not declared."""
         entry = self.sections["networks"].get(name)
         return None if entry is None else entry.value
@@ -65,7 +65,7 @@ class Stack:
         if entry is None:
             return name
         for way in (("name",), ("external", "name")):
-            node: Node | None = entry.value
+            node: YamlNode | None = entry.value
             for part in way:
                 node = None if node is None else node.child(part)
             if node is not None and node.value:
@@ -114,8 +114,8 @@ def read_texts(
     notes = Notes()
     known = Variables(dict(os.environ) if variables is None else variables, notes)
     normal = Normal(os.path.dirname(os.path.abspath(texts[0][0])), known.values, notes)
-    services: dict[str, Entry] = {}
-    sections: dict[str, dict[str, Entry]] = {section: {} for section in SECTIONS}
+    services: dict[str, YamlEntry] = {}
+    sections: dict[str, dict[str, YamlEntry]] = {section: {} for section in SECTIONS}
     version, written = None, ""
     for file, text in texts:
         tree = _tree(file, text, notes)
@@ -153,10 +153,10 @@ def read_texts(
     )
 
 
-def _tree(file: str, text: str, notes: Notes) -> Node:
+def _tree(file: str, text: str, notes: Notes) -> YamlNode:
     problems: list[Problem] = []
-    tree = parse(
-        decode(text.encode("utf-8", "surrogatepass"), file), file, problems, dialect=DIALECT
+    tree = parse_yaml(
+        decode_text(text.encode("utf-8", "surrogatepass"), file), file, problems, dialect=DIALECT
     )
     for problem in problems:
         said = problem.message
@@ -177,14 +177,14 @@ def _tree(file: str, text: str, notes: Notes) -> Node:
     return tree
 
 
-def _version(tree: Node) -> str:
+def _version(tree: YamlNode) -> str:
     """The version of the format; without one, or with 3 alone, the newest."""
     node = tree.child("version")
     said = "" if node is None or node.value is None else str(node.value)
     return facts()["versions"][-1] if said in ("", "3") else said
 
 
-def _forbidden(tree: Node, notes: Notes) -> None:
+def _forbidden(tree: YamlNode, notes: Notes) -> None:
     for name, service in items(tree.child("services")).items():
         for word, help in facts()["forbidden"].items():
             entry = items(service.value).get(word)
@@ -193,7 +193,7 @@ def _forbidden(tree: Node, notes: Notes) -> None:
                 notes.refuse((entry.value.file, entry.line), text, help)
 
 
-def _refused_words(tree: Node, version: str, notes: Notes) -> None:
+def _refused_words(tree: YamlNode, version: str, notes: Notes) -> None:
     if version not in facts()["versions"]:
         node = tree.child("version")
         newest = facts()["versions"][-1]
@@ -208,7 +208,7 @@ def _refused_words(tree: Node, version: str, notes: Notes) -> None:
         notes.refuse(wrong.at, wrong.message, wrong.help)
 
 
-def _left_out(tree: Node, notes: Notes) -> None:
+def _left_out(tree: YamlNode, notes: Notes) -> None:
     """Words that `docker stack` reads and does nothing with."""
     for name, service in items(tree.child("services")).items():
         for word, help in facts()["ignored"].items():
@@ -219,7 +219,7 @@ def _left_out(tree: Node, notes: Notes) -> None:
                     f"{word} of {name} is left out by docker stack",
                     help,
                 )
-        outer = pairs(service.value.child("labels") or Node("", 0, 0, {}))
+        outer = pairs(service.value.child("labels") or YamlNode("", 0, 0, {}))
         traefik = next(
             (entry for key, entry in items(outer).items() if key.startswith("traefik.")), None
         )
@@ -230,7 +230,7 @@ def _left_out(tree: Node, notes: Notes) -> None:
             notes.ignore((traefik.value.file, traefik.line), text, "move them to deploy.labels")
 
 
-def _has_profile(name: str, entry: Entry, notes: Notes) -> bool:
+def _has_profile(name: str, entry: YamlEntry, notes: Notes) -> bool:
     profiles = entry.value.child("profiles")
     if not listed(profiles):
         return False

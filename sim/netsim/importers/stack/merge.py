@@ -10,7 +10,7 @@ import re
 from dataclasses import replace
 
 from netsim.importers.stack.normalize import at, items, listed
-from netsim.scenario.yaml_tree import Entry, Node
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 #: Lists in which a later entry takes the place of the earlier one with the same value of this word.
 _BY = {"ports": "published", "volumes": "target", "configs": "source", "secrets": "source"}
@@ -25,7 +25,7 @@ _TIMES = ("delay", "window", "monitor", "interval", "timeout", "start_period", "
 _ZERO = re.compile(r"(0+(\.0*)?(ns|us|µs|ms|s|m|h)?)+")
 
 
-def merged_services(base: dict[str, Entry], over: dict[str, Entry]) -> dict[str, Entry]:
+def merged_services(base: dict[str, YamlEntry], over: dict[str, YamlEntry]) -> dict[str, YamlEntry]:
     """Services of two files, in one form each."""
     services = dict(base)
     for name, entry in over.items():
@@ -36,11 +36,11 @@ def merged_services(base: dict[str, Entry], over: dict[str, Entry]) -> dict[str,
     return dict(sorted(services.items()))
 
 
-def _service(base: Node, over: Node) -> Node:
+def _service(base: YamlNode, over: YamlNode) -> YamlNode:
     return at(over, _words(base, over))
 
 
-def _words(base: Node, over: Node, name: str = "") -> dict[str, Entry]:
+def _words(base: YamlNode, over: YamlNode, name: str = "") -> dict[str, YamlEntry]:
     words = dict(items(base))
     for key, entry in items(over).items():
         first = words.get(key)
@@ -57,7 +57,7 @@ def _words(base: Node, over: Node, name: str = "") -> dict[str, Entry]:
     return words
 
 
-def _value(key: str, base: Node, over: Node, inside: str) -> Node:
+def _value(key: str, base: YamlNode, over: YamlNode, inside: str) -> YamlNode:
     """What becomes of one word that both files have."""
     if key in _BY and not inside:
         return _joined(base, over, _BY[key])
@@ -76,14 +76,14 @@ def _value(key: str, base: Node, over: Node, inside: str) -> Node:
     return over if over.value and not (key in _TIMES and _ZERO.fullmatch(str(over.value))) else base
 
 
-def _driver(logging: Node) -> object:
+def _driver(logging: YamlNode) -> object:
     driver = logging.child("driver")
     return None if driver is None else driver.value
 
 
-def _joined(base: Node, over: Node, word: str) -> Node:
+def _joined(base: YamlNode, over: YamlNode, word: str) -> YamlNode:
     """Entries by one of their words. Published ports are told apart by the number alone, so 53/udp replaces 53/tcp."""
-    by_key: dict[str, Node] = {}
+    by_key: dict[str, YamlNode] = {}
     for one in (*listed(base), *listed(over)):
         key = one.child(word)
         by_key[str((key.value if key is not None else None) or 0)] = one

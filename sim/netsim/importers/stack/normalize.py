@@ -15,27 +15,28 @@ from netsim.importers.stack.notes import Notes
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import as_text, memory
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.yaml_tree import Entry, Node, Scalar, read_text
+from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
 
-def at(node: Node, value: Scalar | list[Node] | dict[str, Entry]) -> Node:
+def at(node: YamlNode, value: Scalar | list[YamlNode] | dict[str, YamlEntry]) -> YamlNode:
     """Another value at the same place."""
     return replace(node, value=value)
 
 
-def mapping(node: Node, values: Mapping[str, Scalar]) -> Node:
+def mapping(node: YamlNode, values: Mapping[str, Scalar]) -> YamlNode:
     """A mapping whose values all stand at one place."""
     return at(
-        node, {key: Entry(node.line, node.col, at(node, value)) for key, value in values.items()}
+        node,
+        {key: YamlEntry(node.line, node.col, at(node, value)) for key, value in values.items()},
     )
 
 
-def items(node: Node | None) -> dict[str, Entry]:
+def items(node: YamlNode | None) -> dict[str, YamlEntry]:
     """The entries of a mapping; none of anything else."""
     return node.value if node is not None and isinstance(node.value, dict) else {}
 
 
-def listed(node: Node | None) -> list[Node]:
+def listed(node: YamlNode | None) -> list[YamlNode]:
     """The values of a list; none of anything else."""
     return node.value if node is not None and isinstance(node.value, list) else []
 
@@ -48,9 +49,9 @@ class Normal:
     values: Mapping[str, str]
     notes: Notes
 
-    def service(self, node: Node) -> Node:
+    def service(self, node: YamlNode) -> YamlNode:
         """One service."""
-        ways: dict[str, Callable[[Node], Node]] = {
+        ways: dict[str, Callable[[YamlNode], YamlNode]] = {
             "ports": self._ports,
             "labels": _labels,
             "environment": pairs,
@@ -75,7 +76,7 @@ class Normal:
             words["environment"] = environment
         return at(node, words)
 
-    def _ports(self, node: Node) -> Node:
+    def _ports(self, node: YamlNode) -> YamlNode:
         entries = []
         for one in listed(node):
             if isinstance(one.value, dict):
@@ -113,7 +114,7 @@ class Normal:
             ]
         return at(node, entries)
 
-    def _volumes(self, node: Node) -> Node:
+    def _volumes(self, node: YamlNode) -> YamlNode:
         volumes = []
         for one in listed(node):
             if isinstance(one.value, str):
@@ -128,7 +129,7 @@ class Normal:
             volumes.append(one)
         return at(node, volumes)
 
-    def _command(self, node: Node) -> Node:
+    def _command(self, node: YamlNode) -> YamlNode:
         if isinstance(node.value, list):
             return node
         try:
@@ -140,7 +141,7 @@ class Normal:
             words = as_text(node.value).split()
         return at(node, [at(node, word) for word in words])
 
-    def _deploy(self, node: Node) -> Node:
+    def _deploy(self, node: YamlNode) -> YamlNode:
         words = dict(items(node))
         if "labels" in words:
             words["labels"] = replace(words["labels"], value=_labels(words["labels"].value))
@@ -155,7 +156,7 @@ class Normal:
             )
         return at(node, words)
 
-    def _amount(self, node: Node) -> Node:
+    def _amount(self, node: YamlNode) -> YamlNode:
         """Memory in bytes."""
         words = dict(items(node))
         for key, entry in items(node).items():
@@ -171,9 +172,9 @@ class Normal:
                 words[key] = replace(entry, value=at(entry.value, as_text(entry.value.value)))
         return at(node, words)
 
-    def _environment(self, files: Entry | None, given: Entry | None) -> Entry | None:
+    def _environment(self, files: YamlEntry | None, given: YamlEntry | None) -> YamlEntry | None:
         """Variables of the container: those of files first, then its own; without a value, the one of the shell."""
-        entries: dict[str, Entry] = {}
+        entries: dict[str, YamlEntry] = {}
         for one in () if files is None else listed(files.value) or [files.value]:
             entries |= self._of_file(one)
         for name, entry in items(None if given is None else given.value).items():
@@ -184,7 +185,7 @@ class Normal:
         first = given or files
         return None if first is None else replace(first, value=at(first.value, entries))
 
-    def _of_file(self, name: Node) -> dict[str, Entry]:
+    def _of_file(self, name: YamlNode) -> dict[str, YamlEntry]:
         path = os.path.join(self.folder, os.path.expanduser(str(name.value)))
         try:
             text = read_text(path)
@@ -200,14 +201,14 @@ class Normal:
                 continue
             if not equals and variable not in self.values:
                 continue
-            node = Node(path, line, 1, value if equals else self.values[variable])
-            entries[variable] = Entry(line, 1, node)
+            node = YamlNode(path, line, 1, value if equals else self.values[variable])
+            entries[variable] = YamlEntry(line, 1, node)
         return entries
 
 
-def pairs(node: Node) -> Node:
+def pairs(node: YamlNode) -> YamlNode:
     """A mapping of texts from one, or from a list of ``KEY=VALUE``."""
-    entries: dict[str, Entry] = {}
+    entries: dict[str, YamlEntry] = {}
     if isinstance(node.value, dict):
         for key, entry in node.value.items():
             value = entry.value
@@ -220,11 +221,11 @@ def pairs(node: Node) -> Node:
             entries |= items(pairs(one))
             continue
         key, equals, after = as_text(one.value).partition("=")
-        entries[key] = Entry(one.line, one.col, at(one, after if equals else None))
+        entries[key] = YamlEntry(one.line, one.col, at(one, after if equals else None))
     return at(node, entries)
 
 
-def _labels(node: Node) -> Node:
+def _labels(node: YamlNode) -> YamlNode:
     """One without a value has an empty one."""
     entries = pairs(node)
     empty = {
@@ -235,22 +236,24 @@ def _labels(node: Node) -> Node:
     return at(entries, {**items(entries), **empty})
 
 
-def _networks(node: Node) -> Node:
+def _networks(node: YamlNode) -> YamlNode:
     if isinstance(node.value, dict):
         return node
     return at(
-        node, {str(one.value): Entry(one.line, one.col, at(one, None)) for one in listed(node)}
+        node, {str(one.value): YamlEntry(one.line, one.col, at(one, None)) for one in listed(node)}
     )
 
 
-def _names(node: Node) -> Node:
+def _names(node: YamlNode) -> YamlNode:
     """Names of services from a list, or from docker compose's mapping with conditions."""
     if isinstance(node.value, dict):
-        return at(node, [Node(e.value.file, e.line, e.col, name) for name, e in node.value.items()])
+        return at(
+            node, [YamlNode(e.value.file, e.line, e.col, name) for name, e in node.value.items()]
+        )
     return node
 
 
-def _references(node: Node) -> Node:
+def _references(node: YamlNode) -> YamlNode:
     return at(
         node,
         [
@@ -260,11 +263,11 @@ def _references(node: Node) -> Node:
     )
 
 
-def _build(node: Node) -> Node:
+def _build(node: YamlNode) -> YamlNode:
     return node if isinstance(node.value, dict) else mapping(node, {"context": str(node.value)})
 
 
-def _healthcheck(node: Node) -> Node:
+def _healthcheck(node: YamlNode) -> YamlNode:
     test = items(node).get("test")
     if test is None or not isinstance(test.value.value, str):
         return node
@@ -282,7 +285,7 @@ def _parts(text: str) -> list[str]:
     return parts
 
 
-def _volume(node: Node, parts: Sequence[str]) -> Node:
+def _volume(node: YamlNode, parts: Sequence[str]) -> YamlNode:
     """``SOURCE:TARGET:OPTIONS``; a source that is a path is one of the node."""
     if len(parts) == 1:
         return mapping(node, {"type": "volume", "target": parts[0]})

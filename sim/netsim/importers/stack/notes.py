@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-from netsim.scenario.sanitize import legible_lines
-from netsim.scenario.yaml_tree import Node
+from netsim.scenario.sanitize import sanitize_strings
+from netsim.scenario.yaml_tree import YamlNode
 
 #: `docker stack` does not take the file.
 REFUSED = "REFUSED"
@@ -34,7 +34,7 @@ class Note:
     def whole(self) -> str:
         """What it is, and what to do about it, on one line whatever the file says."""
         told = f"{self.text}. {self.help[0].upper()}{self.help[1:]}" if self.help else self.text
-        return str(legible_lines(told))
+        return str(sanitize_strings(told))
 
 
 @dataclass(slots=True)
@@ -43,17 +43,17 @@ class Notes:
 
     found: list[Note] = field(default_factory=list)
 
-    def add(self, code: str, at: Node | tuple[str, int], text: str, help: str = "") -> None:
+    def add(self, code: str, at: YamlNode | tuple[str, int], text: str, help: str = "") -> None:
         """One at a value, or at a line of a file."""
         file, line = at if isinstance(at, tuple) else (at.file, at.line)
         note = Note(code, file, line, text, help)
         if note not in self.found:
             self.found.append(note)
 
-    def refuse(self, at: Node | tuple[str, int], text: str, help: str = "") -> None:
+    def refuse(self, at: YamlNode | tuple[str, int], text: str, help: str = "") -> None:
         """`docker stack` refuses the file for this; reading goes on."""
         self.add(REFUSED, at, text, help)
 
-    def ignore(self, at: Node | tuple[str, int], text: str, help: str = "") -> None:
+    def ignore(self, at: YamlNode | tuple[str, int], text: str, help: str = "") -> None:
         """`docker stack` leaves this out."""
         self.add(IGNORED, at, text, help)

@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta, timezone
 
 import yaml
 
-from netsim.scenario.yaml_tree import Dialect, Scalar
+from netsim.scenario.yaml_tree import Scalar, YamlDialect
 
 _FLOAT = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
 _INTEGER = re.compile(r"[-+]?(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)")
@@ -41,7 +41,7 @@ def scalar(event: yaml.ScalarEvent) -> Scalar:
 
 
 #: How stack files are read; only their first document counts.
-DIALECT = Dialect(scalar, first_document=True)
+DIALECT = YamlDialect(scalar, first_document=True)
 
 
 def _number(text: str) -> Scalar:

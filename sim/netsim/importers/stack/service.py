@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from netsim.importers.stack.normalize import items, listed
-from netsim.scenario.yaml_tree import Entry, Node
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,7 +17,7 @@ class Port:
     published: int | None
     protocol: str
     mode: str
-    node: Node
+    node: YamlNode
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +27,7 @@ class Mount:
     kind: str
     source: str
     target: str
-    node: Node
+    node: YamlNode
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,10 +35,10 @@ class StackService:
     """A service as it is deployed."""
 
     name: str
-    entry: Entry
+    entry: YamlEntry
 
     @property
-    def node(self) -> Node:
+    def node(self) -> YamlNode:
         """Its words, in one form each."""
         return self.entry.value
 
@@ -47,9 +47,9 @@ class StackService:
         """File and line of its name."""
         return self.node.file, self.entry.line
 
-    def at(self, *path: str) -> Node | None:
+    def at(self, *path: str) -> YamlNode | None:
         """The value at some words."""
-        node: Node | None = self.node
+        node: YamlNode | None = self.node
         for part in path:
             node = None if node is None else node.child(part)
         return node
@@ -122,17 +122,17 @@ class StackService:
         return tuple(parsed)
 
     @property
-    def networks(self) -> dict[str, Entry]:
+    def networks(self) -> dict[str, YamlEntry]:
         """Its networks; without any, the stack's own one, called default."""
         return items(self.at("networks")) or {
-            "default": Entry(self.entry.line, self.entry.col, Node(*self.place, 1, None))
+            "default": YamlEntry(self.entry.line, self.entry.col, YamlNode(*self.place, 1, None))
         }
 
-    def texts(self, *path: str) -> list[Node]:
+    def texts(self, *path: str) -> list[YamlNode]:
         """The texts of a list."""
         return [node for node in listed(self.at(*path)) if not isinstance(node.value, (dict, list))]
 
-    def pairs(self, *path: str) -> dict[str, Node]:
+    def pairs(self, *path: str) -> dict[str, YamlNode]:
         """Environment or labels."""
         return {key: entry.value for key, entry in items(self.at(*path)).items()}
 
@@ -157,5 +157,5 @@ class StackService:
         }
 
 
-def _plain(node: Node | None) -> Any:
+def _plain(node: YamlNode | None) -> Any:
     return {} if node is None else node.plain()

@@ -16,9 +16,9 @@ from netsim.importers.stack.normalize import at, items, listed
 from netsim.importers.stack.notes import Notes
 from netsim.importers.stack.scalars import as_text
 from netsim.importers.stack.service import StackService
-from netsim.scenario.schema.services import read_constraint
+from netsim.scenario.schema.services import parse_constraint
 from netsim.scenario.schema.types import NAME
-from netsim.scenario.yaml_tree import Entry, Node, Scalar
+from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
 
 #: Networks that every node has, which a stack names as external ones.
 OF_NODES = ("host", "bridge", "none")
@@ -37,7 +37,7 @@ class Translation:
     names: dict[str, str] = field(default_factory=dict)
     taken: dict[tuple[int, str], str] = field(default_factory=dict)
 
-    def services(self) -> dict[str, Entry]:
+    def services(self) -> dict[str, YamlEntry]:
         """All services, by name."""
         for name in self.stack.services:
             self.names[name] = self._name(name)
@@ -58,12 +58,14 @@ class Translation:
             self.notes.refuse(self.stack.services[name].place, text, f"{other} here")
         return other
 
-    def _service(self, service: StackService) -> Iterator[tuple[str, Entry]]:
+    def _service(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         """Word by word."""
         place = service.entry
 
-        def entry(node: Node, value: Scalar | list[Node] | dict[str, Entry]) -> Entry:
-            return Entry(node.line, node.col, at(node, value))
+        def entry(
+            node: YamlNode, value: Scalar | list[YamlNode] | dict[str, YamlEntry]
+        ) -> YamlEntry:
+            return YamlEntry(node.line, node.col, at(node, value))
 
         if service.image:
             image = service.at("image") or service.node
@@ -100,7 +102,7 @@ class Translation:
             yield "resources", entry(node, resources)
         yield from self._policies(service)
 
-    def _networks(self, service: StackService) -> Iterator[tuple[str, Entry]]:
+    def _networks(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         for name, given in service.networks.items():
             outer = self.stack.outer_name("networks", name)
             if outer in OF_NODES and self.stack.is_external("networks", name):
@@ -119,13 +121,13 @@ class Translation:
                 one for one in listed(given.value.child("aliases")) if isinstance(one.value, str)
             ]
             settings = (
-                {"aliases": Entry(given.line, given.col, at(given.value, list(aliases)))}
+                {"aliases": YamlEntry(given.line, given.col, at(given.value, list(aliases)))}
                 if aliases
                 else None
             )
             yield network_name(name), replace(given, value=at(given.value, settings))
 
-    def _ports(self, service: StackService) -> Iterator[Node]:
+    def _ports(self, service: StackService) -> Iterator[YamlNode]:
         for port in service.ports:
             key = (port.published or 0, port.protocol)
             other = self.taken.setdefault(key, service.name) if port.published else service.name
@@ -142,18 +144,18 @@ class Translation:
             yield at(
                 port.node,
                 {
-                    k: Entry(port.node.line, port.node.col, at(port.node, v))
+                    k: YamlEntry(port.node.line, port.node.col, at(port.node, v))
                     for k, v in words.items()
                     if v
                 },
             )
 
-    def _placement(self, service: StackService) -> Iterator[tuple[str, Entry]]:
+    def _placement(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         path = ("deploy", "placement")
         constraints = []
         for node in service.texts(*path, "constraints"):
             try:
-                if not read_constraint(node.value).startswith("node.id"):
+                if not parse_constraint(node.value).startswith("node.id"):
                     constraints.append(node)
             except UnitError as error:
                 text = f"the engines refuse the constraint {node.value} of {service.name}"
@@ -161,7 +163,7 @@ class Translation:
         if constraints:
             yield (
                 "constraints",
-                Entry(
+                YamlEntry(
                     constraints[0].line, constraints[0].col, at(constraints[0], list(constraints))
                 ),
             )
@@ -173,16 +175,16 @@ class Translation:
         if preferences:
             yield (
                 "preferences",
-                Entry(preferences[0].line, 1, at(preferences[0], list(preferences))),
+                YamlEntry(preferences[0].line, 1, at(preferences[0], list(preferences))),
             )
         most = service.at(*path, "max_replicas_per_node")
         if most is not None and most.value:
-            yield "max_replicas_per_node", Entry(most.line, most.col, most)
+            yield "max_replicas_per_node", YamlEntry(most.line, most.col, most)
 
-    def _resources(self, service: StackService) -> Iterator[tuple[str, Entry]]:
+    def _resources(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         for part in ("limits", "reservations"):
             given = service.at("deploy", "resources", part)
-            words: dict[str, Entry] = {}
+            words: dict[str, YamlEntry] = {}
             for word, entry in items(given).items():
                 text = as_text(entry.value.value)
                 if word == "cpus" and not re.fullmatch(r"[0-9]*\.?[0-9]+", text):
@@ -198,33 +200,33 @@ class Translation:
                     what = f"{service.name} asks for devices: which nodes have them no file says, so it is placed as if all had"
                     self.notes.add("DEVICES", (entry.value.file, entry.line), what)
             if words and given is not None:
-                yield part, Entry(given.line, given.col, at(given, words))
+                yield part, YamlEntry(given.line, given.col, at(given, words))
 
-    def _policies(self, service: StackService) -> Iterator[tuple[str, Entry]]:
+    def _policies(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         """What happens when tasks end, are replaced, or are unwell."""
         policy = service.at("deploy", "restart_policy")
         if policy is not None:
-            yield "restart_policy", Entry(policy.line, policy.col, at(policy, _filled(policy)))
+            yield "restart_policy", YamlEntry(policy.line, policy.col, at(policy, _filled(policy)))
         elif service.text("restart"):
             yield from self._restart(service)
         for word in ("update_config", "rollback_config"):
             node = service.at("deploy", word)
             if node is not None:
                 words = {key: entry for key, entry in _filled(node).items() if key in _UPDATE}
-                yield word, Entry(node.line, node.col, at(node, words))
+                yield word, YamlEntry(node.line, node.col, at(node, words))
         check = service.at("healthcheck")
         if check is not None:
             words = {key: entry for key, entry in _filled(check).items() if key != "test"}
             test = [as_text(node.value) for node in service.texts("healthcheck", "test")]
             if test[:1] == ["NONE"]:
-                words = {"disable": Entry(check.line, check.col, at(check, True))}
+                words = {"disable": YamlEntry(check.line, check.col, at(check, True))}
             if test or words:
-                yield "healthcheck", Entry(check.line, check.col, at(check, words))
+                yield "healthcheck", YamlEntry(check.line, check.col, at(check, words))
         grace = service.at("stop_grace_period")
         if grace is not None and grace.value is not None:
-            yield "stop_grace_period", Entry(grace.line, grace.col, grace)
+            yield "stop_grace_period", YamlEntry(grace.line, grace.col, grace)
 
-    def _restart(self, service: StackService) -> Iterator[tuple[str, Entry]]:
+    def _restart(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         """Compose's own word counts where deploy has no restart_policy, but for ``no``."""
         node = service.at("restart")
         assert node is not None
@@ -233,14 +235,14 @@ class Translation:
             text = f"restart: no at {service.name} is left out: the swarm replaces every task that ends"
             self.notes.ignore(node, text, "write deploy.restart_policy.condition: none")
         elif name == "on-failure":
-            words = {"condition": Entry(node.line, node.col, at(node, "on-failure"))}
+            words = {"condition": YamlEntry(node.line, node.col, at(node, "on-failure"))}
             if most.isdigit():
-                words["max_attempts"] = Entry(node.line, node.col, at(node, int(most)))
-            yield "restart_policy", Entry(node.line, node.col, at(node, words))
+                words["max_attempts"] = YamlEntry(node.line, node.col, at(node, int(most)))
+            yield "restart_policy", YamlEntry(node.line, node.col, at(node, words))
 
-    def networks(self) -> dict[str, Entry]:
+    def networks(self) -> dict[str, YamlEntry]:
         """The networks that services use, by name."""
-        entries: dict[str, Entry] = {}
+        entries: dict[str, YamlEntry] = {}
         for service in self.stack.services.values():
             for name, given in service.networks.items():
                 external = self.stack.is_external("networks", name)
@@ -252,7 +254,7 @@ class Translation:
                     entries[network_name(name)] = replace(entry, value=at(entry.value, words))
         return entries
 
-    def _network(self, name: str, node: Node) -> Iterator[tuple[str, Entry]]:
+    def _network(self, name: str, node: YamlNode) -> Iterator[tuple[str, YamlEntry]]:
         said = {key: entry.value for key, entry in items(node).items()}
         driver = said.get("driver")
         if (
@@ -264,7 +266,7 @@ class Translation:
             self.notes.refuse(driver, text, "write driver: overlay, or leave it out")
         for word in ("internal", "attachable"):
             if word in said and said[word].value is True:
-                yield word, Entry(said[word].line, said[word].col, said[word])
+                yield word, YamlEntry(said[word].line, said[word].col, said[word])
         options = items(said.get("driver_opts"))
         encrypted, mtu = options.get("encrypted"), options.get("com.docker.network.driver.mtu")
         if encrypted is not None and as_text(encrypted.value.value).lower() not in ("false", "0"):
@@ -275,11 +277,11 @@ class Translation:
             subnet = config.child("subnet")
             block = _subnet(as_text(subnet.value)) if subnet is not None else None
             if subnet is not None and block:
-                yield "subnet", Entry(subnet.line, subnet.col, at(subnet, block))
+                yield "subnet", YamlEntry(subnet.line, subnet.col, at(subnet, block))
                 return
 
 
-def _filled(node: Node) -> dict[str, Entry]:
+def _filled(node: YamlNode) -> dict[str, YamlEntry]:
     """Without what says nothing: durations of 0, which stand for the default, and words that are null."""
     return {
         key: entry

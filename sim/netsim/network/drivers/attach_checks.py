@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.attachments import fixed_address, gateway_priority
+from netsim.scenario.schema.attachments import get_gateway_priority, get_static_address
 
 if TYPE_CHECKING:
     from netsim.network.drivers.validation import DriverFacts
@@ -29,9 +29,9 @@ def check_members(facts: DriverFacts) -> None:
                 continue
             joined[name].add(network)
             before = next(n for n in scenario.container_networks(name) if n == network)
-            if (fixed_address(before), gateway_priority(before)) != (
-                fixed_address(network),
-                gateway_priority(network),
+            if (get_static_address(before), get_gateway_priority(before)) != (
+                get_static_address(network),
+                get_gateway_priority(network),
             ):
                 expected = (
                     f"the address and gw_priority that {name} has on {network} at other times"

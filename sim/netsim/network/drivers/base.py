@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple, Protocol, runtime_checkable
 
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 Stages = tuple[str, ...]
 
@@ -32,13 +32,13 @@ class Refusal(NamedTuple):
 MTU_OPTION = "com.docker.network.driver.mtu"
 
 
-def flag(network: Network, key: str, default: bool = False) -> bool:
+def flag(network: NetworkSpec, key: str, default: bool = False) -> bool:
     """An option that is true or false, however it is written; there without a value it is true."""
     value = network.options.get(key, default)
     return str(value).lower() not in ("false", "0", "no")
 
 
-def mtu_option(network: Network) -> int | None:
+def mtu_option(network: NetworkSpec) -> int | None:
     """The option ``com.docker.network.driver.mtu`` (bytes), if it is given and is a number."""
     text = str(network.options.get(MTU_OPTION, ""))
     return int(text) if text.isascii() and text.isdigit() and len(text) < 6 else None
@@ -82,98 +82,98 @@ class Driver(Protocol):
     #: Bytes that its stages add to (or take off) each packet.
     stage_bytes: Mapping[str, int] = {}
 
-    def refuses(self, network: Network) -> Iterator[Refusal]:
+    def refuses(self, network: NetworkSpec) -> Iterator[Refusal]:
         """What it does not accept of a network, besides words, options and modes that it does not have."""
         return iter(())
 
-    def gives_gateway(self, network: Network) -> bool:
+    def gives_gateway(self, network: NetworkSpec) -> bool:
         """Whether an endpoint gets its default route from this network."""
         return False
 
-    def wants_gateway(self, network: Network) -> bool:
+    def wants_gateway(self, network: NetworkSpec) -> bool:
         """Whether an endpoint without a default route is attached to docker_gwbridge because of this network."""
         return False
 
-    def mtu(self, network: Network, nic_mtu: int) -> int:
+    def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         """Largest IP packet of an endpoint (bytes), on a node whose card takes ``nic_mtu``."""
         return network.mtu or mtu_option(network) or DEFAULT_MTU
 
-    def tells(self, network: Network) -> bool:
+    def tells(self, network: NetworkSpec) -> bool:
         """Whether a sender's TCP learns that its own node's card takes less than ``underlay_mtu``."""
         return False
 
-    def told_mtu(self, network: Network, nic_mtu: int) -> int:
+    def told_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         """Where senders are told: the largest IP packet of an endpoint (bytes) on a node whose card takes ``nic_mtu``."""
         return nic_mtu - (self.underlay_mtu(network, nic_mtu) - self.mtu(network, nic_mtu))
 
-    def fragments(self, network: Network) -> bool:
+    def fragments(self, network: NetworkSpec) -> bool:
         """Whether a sender's kernel cuts into fragments what its own node's card does not take."""
         return False
 
-    def underlay_mtu(self, network: Network, nic_mtu: int) -> int:
+    def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         """Largest IP packet (bytes) that it sends on a card that takes ``nic_mtu``; 0 if it sends none."""
         return 0
 
-    def hides_flows(self, network: Network) -> bool:
+    def hides_flows(self, network: NetworkSpec) -> bool:
         """Whether cards and switches see of its packets between two nodes only which nodes these are."""
         return False
 
-    def barrier(self, network: Network, same_node: bool) -> str | None:
+    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         """Why two endpoints cannot reach each other; None if they can."""
         return None if same_node else "is a network of one node"
 
-    def vlan(self, network: Network) -> int | None:
+    def vlan(self, network: NetworkSpec) -> int | None:
         """The VLAN that it stands on, if it stands on one."""
         return None
 
-    def hairpin(self, network: Network) -> bool:
+    def hairpin(self, network: NetworkSpec) -> bool:
         """Whether endpoints on one node reach each other by way of the switch only."""
         return False
 
-    def host_barrier(self, network: Network) -> str | None:
+    def host_barrier(self, network: NetworkSpec) -> str | None:
         """Why an endpoint cannot reach the node that it runs on; None if it can."""
         return None
 
-    def local(self, network: Network) -> Stages:
+    def local(self, network: NetworkSpec) -> Stages:
         """From one endpoint to another on the same node."""
         return ()
 
-    def leave(self, network: Network) -> Stages:
+    def leave(self, network: NetworkSpec) -> Stages:
         """From an endpoint to the node's card, towards an endpoint on another node."""
         return ()
 
-    def enter(self, network: Network) -> Stages:
+    def enter(self, network: NetworkSpec) -> Stages:
         """From the node's card to an endpoint, from an endpoint on another node."""
         return ()
 
-    def balance(self, network: Network, new: bool) -> Stages:
+    def balance(self, network: NetworkSpec, new: bool) -> Stages:
         """From an endpoint to the choice of a back end on its own node."""
         return ()
 
-    def balance_reply(self, network: Network) -> Stages:
+    def balance_reply(self, network: NetworkSpec) -> Stages:
         """From where the back end's answer has arrived to the endpoint that asked."""
         return ()
 
-    def egress(self, network: Network, new: bool) -> Stages:
+    def egress(self, network: NetworkSpec, new: bool) -> Stages:
         """From an endpoint to the card, towards the world outside its networks."""
         return ()
 
-    def egress_reply(self, network: Network) -> Stages:
+    def egress_reply(self, network: NetworkSpec) -> Stages:
         """The answer, from the card to the endpoint."""
         return ()
 
-    def publish(self, network: Network, new: bool) -> Stages:
+    def publish(self, network: NetworkSpec, new: bool) -> Stages:
         """From the card to an endpoint that publishes a port on this node, or is exposed."""
         return ()
 
-    def publish_reply(self, network: Network) -> Stages:
+    def publish_reply(self, network: NetworkSpec) -> Stages:
         """The endpoint's answer on the way to the card."""
         return ()
 
-    def to_host(self, network: Network, new: bool) -> Stages:
+    def to_host(self, network: NetworkSpec, new: bool) -> Stages:
         """From an endpoint to a process on its own node."""
         return ()
 
-    def from_host(self, network: Network, new: bool) -> Stages:
+    def from_host(self, network: NetworkSpec, new: bool) -> Stages:
         """From a process on the node to an endpoint there."""
         return ()

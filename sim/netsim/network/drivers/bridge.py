@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.network.drivers.base import MTU_OPTION, Driver, Refusal, Stages, conntrack, flag
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 #: A bridge numbers its ports with 10 bits and keeps 0 for itself (Linux: net/bridge/br_private.h).
 MAX_PORTS = 1023
@@ -29,7 +29,7 @@ class Bridge(Driver):
         {MTU_OPTION, ICC, MASQUERADE, GATEWAY_MODE, "com.docker.network.bridge.name"}
     )
 
-    def refuses(self, network: Network) -> Iterator[Refusal]:
+    def refuses(self, network: NetworkSpec) -> Iterator[Refusal]:
         mode = gateway_mode(network)
         if mode not in GATEWAY_MODES:
             yield Refusal(
@@ -43,40 +43,40 @@ class Bridge(Driver):
                 mode,
             )
 
-    def gives_gateway(self, network: Network) -> bool:
+    def gives_gateway(self, network: NetworkSpec) -> bool:
         return not network.internal
 
-    def barrier(self, network: Network, same_node: bool) -> str | None:
+    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         if not same_node:
             return "is a bridge of one node"
         open_ = network.icc and flag(network, ICC, True)
         return None if open_ else "has icc: false, which drops what its containers send each other"
 
-    def host_barrier(self, network: Network) -> str | None:
+    def host_barrier(self, network: NetworkSpec) -> str | None:
         return "is isolated from its node" if gateway_mode(network) == "isolated" else None
 
-    def local(self, network: Network) -> Stages:
+    def local(self, network: NetworkSpec) -> Stages:
         return ("veth", "bridge", "veth")
 
-    def egress(self, network: Network, new: bool) -> Stages:
+    def egress(self, network: NetworkSpec, new: bool) -> Stages:
         return ("veth", "bridge", conntrack(new), *self._nat(network, "nat.snat"), "ip.forward")
 
-    def egress_reply(self, network: Network) -> Stages:
+    def egress_reply(self, network: NetworkSpec) -> Stages:
         return ("conntrack.hit", *self._nat(network, "nat.snat"), "ip.forward", "bridge", "veth")
 
-    def publish(self, network: Network, new: bool) -> Stages:
+    def publish(self, network: NetworkSpec, new: bool) -> Stages:
         return (conntrack(new), *self._nat(network, "nat.dnat"), "ip.forward", "bridge", "veth")
 
-    def publish_reply(self, network: Network) -> Stages:
+    def publish_reply(self, network: NetworkSpec) -> Stages:
         return ("veth", "bridge", "conntrack.hit", *self._nat(network, "nat.dnat"), "ip.forward")
 
-    def to_host(self, network: Network, new: bool) -> Stages:
+    def to_host(self, network: NetworkSpec, new: bool) -> Stages:
         return ("veth", "bridge", conntrack(new))
 
-    def from_host(self, network: Network, new: bool) -> Stages:
+    def from_host(self, network: NetworkSpec, new: bool) -> Stages:
         return (conntrack(new), "bridge", "veth")
 
-    def _nat(self, network: Network, stage: str) -> Stages:
+    def _nat(self, network: NetworkSpec, stage: str) -> Stages:
         """The rewriting, unless addresses are routed as they are."""
         if gateway_mode(network) == "routed":
             return ()
@@ -91,6 +91,6 @@ class DefaultBridge(Bridge):
     named = False
 
 
-def gateway_mode(network: Network) -> str:
+def gateway_mode(network: NetworkSpec) -> str:
     """How the bridge passes packets to and from the outside: nat, nat-unprotected, routed or isolated."""
     return str(network.options.get(GATEWAY_MODE, "nat"))

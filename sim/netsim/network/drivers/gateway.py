@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from netsim.network.drivers.registry import GWBRIDGE, driver_of
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 
-def gateway_network(attachments: Iterable[tuple[str, Network, int]]) -> str | None:
+def gateway_network(attachments: Iterable[tuple[str, NetworkSpec, int]]) -> str | None:
     """The network of the default route, from a container's networks (name, description, gateway priority).
 
     The first that gives a gateway, by priority, then by name (``Endpoint.Less`` in daemon/libnetwork/sandbox.go;
@@ -24,12 +24,12 @@ def gateway_network(attachments: Iterable[tuple[str, Network, int]]) -> str | No
     return None
 
 
-def name_order(attachments: Iterable[tuple[str, Network, int]], swarm: bool) -> list[str]:
+def name_order(attachments: Iterable[tuple[str, NetworkSpec, int]], swarm: bool) -> list[str]:
     """The networks of a container (name, description, gateway priority) in the order in which its resolver asks them for
     a name: that of ``Endpoint.Less`` in daemon/libnetwork/sandbox.go (priority, not internal, with a gateway, name).
     ``swarm``: on a node of a swarm those that the swarm extends over the nodes come first (``ResolveName`` there)."""
 
-    def place(item: tuple[str, Network, int]) -> tuple[bool, int, bool, bool, str]:
+    def place(item: tuple[str, NetworkSpec, int]) -> tuple[bool, int, bool, bool, str]:
         name, network, priority = item
         driver = driver_of(name, network)
         local = swarm and driver.scope != "swarm"

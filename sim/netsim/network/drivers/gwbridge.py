@@ -6,11 +6,11 @@ It is a bridge with icc off that the engine makes on every node of a swarm.
 from __future__ import annotations
 
 from netsim.network.drivers.bridge import Bridge
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 SUBNET = "172.18.0.0/16"
 #: As the engine makes it (daemon/libnetwork/default_gateway_linux.go).
-NETWORK = Network(driver="bridge", subnet=SUBNET, icc=False)
+NETWORK = NetworkSpec(driver="bridge", subnet=SUBNET, icc=False)
 
 
 class GatewayBridge(Bridge):

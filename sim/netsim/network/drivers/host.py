@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.network.drivers.base import Driver
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 
 class Host(Driver):
@@ -15,14 +15,14 @@ class Host(Driver):
     named = False
     exposed = True
 
-    def gives_gateway(self, network: Network) -> bool:
+    def gives_gateway(self, network: NetworkSpec) -> bool:
         return True
 
-    def mtu(self, network: Network, nic_mtu: int) -> int:
+    def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return nic_mtu
 
-    def underlay_mtu(self, network: Network, nic_mtu: int) -> int:
+    def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return nic_mtu
 
-    def barrier(self, network: Network, same_node: bool) -> str | None:
+    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         return None

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from netsim.network.drivers.base import Stages, conntrack
 from netsim.network.drivers.overlay import Overlay
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 
 class Ingress(Overlay):
@@ -16,12 +16,12 @@ class Ingress(Overlay):
 
     name = "ingress"
 
-    def door(self, network: Network, new: bool) -> Stages:
+    def door(self, network: NetworkSpec, new: bool) -> Stages:
         """From the entry node's card to IPVS's choice and out of the sandbox again."""
         to_sandbox = (conntrack(new), "nat.dnat", "ip.forward", "bridge", "veth")
         return (*to_sandbox, *self.choose(network, new))
 
-    def door_reply(self, network: Network) -> Stages:
+    def door_reply(self, network: NetworkSpec) -> Stages:
         """From the ingress overlay through the sandbox to the entry node's IP stack, on the way back."""
         return (*self.undo(network), "veth", "bridge", "conntrack.hit", "nat.dnat", "ip.forward")
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from netsim.network.drivers.base import Stages, conntrack
 from netsim.network.drivers.subinterface import OnParent
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 _MODES = ("l2", "l3", "l3s")
 
@@ -20,15 +20,15 @@ class Ipvlan(OnParent):
     name = "ipvlan"
     modes = (*_MODES, *(f"{mode}-{flag}" for mode in _MODES for flag in ("private", "vepa")))
 
-    def barrier(self, network: Network, same_node: bool) -> str | None:
+    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         if same_node and (network.mode or "").endswith("-private"):
             return "is private: its containers on one node never reach each other"
         return super().barrier(network, same_node)
 
-    def hairpin(self, network: Network) -> bool:
+    def hairpin(self, network: NetworkSpec) -> bool:
         return (network.mode or "").endswith("-vepa")
 
-    def inner(self, network: Network) -> Stages:
+    def inner(self, network: NetworkSpec) -> Stages:
         mode = (network.mode or "l2").partition("-")[0]
         if mode == "l2":
             return ("ipvlan",)

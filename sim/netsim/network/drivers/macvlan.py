@@ -7,7 +7,7 @@ of the switch, if it sends frames back where they came from; ``passthru``: one c
 from __future__ import annotations
 
 from netsim.network.drivers.subinterface import OnParent
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 
 class Macvlan(OnParent):
@@ -16,7 +16,7 @@ class Macvlan(OnParent):
     name = "macvlan"
     modes = ("bridge", "private", "vepa", "passthru")
 
-    def barrier(self, network: Network, same_node: bool) -> str | None:
+    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         mode = network.mode or self.modes[0]
         if same_node and mode == "private":
             return "is private: its containers on one node never reach each other"
@@ -24,5 +24,5 @@ class Macvlan(OnParent):
             return "is passthru: one container has the parent to itself"
         return super().barrier(network, same_node)
 
-    def hairpin(self, network: Network) -> bool:
+    def hairpin(self, network: NetworkSpec) -> bool:
         return network.mode == "vepa"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.network.drivers.base import Driver
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 
 class Nothing(Driver):
@@ -13,8 +13,8 @@ class Nothing(Driver):
     addressed = False
     named = False
 
-    def barrier(self, network: Network, same_node: bool) -> str | None:
+    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         return "has only a loopback interface"
 
-    def host_barrier(self, network: Network) -> str | None:
+    def host_barrier(self, network: NetworkSpec) -> str | None:
         return "has only a loopback interface"

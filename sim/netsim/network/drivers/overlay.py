@@ -19,7 +19,7 @@ from netsim.network.drivers.base import (
     flag,
     mtu_option,
 )
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 #: Bytes that VXLAN adds to a packet: inner Ethernet 14, VXLAN 8, UDP 8, IPv4 20. Geneve without options: the same.
 ENCAP_BYTES = 50
@@ -50,7 +50,7 @@ class Overlay(Driver):
         "esp.decrypt": -ESP_BYTES,
     }
 
-    def refuses(self, network: Network) -> Iterator[Refusal]:
+    def refuses(self, network: NetworkSpec) -> Iterator[Refusal]:
         kind = encapsulation(network)
         if kind not in ENCAPSULATIONS:
             yield Refusal(
@@ -75,10 +75,10 @@ class Overlay(Driver):
             expected = "an ingress network whose answers pass the node that was asked, which alone has the port"
             yield Refusal(("options", DSR), "BAD_VALUE", expected, "dsr")
 
-    def wants_gateway(self, network: Network) -> bool:
+    def wants_gateway(self, network: NetworkSpec) -> bool:
         return not network.internal
 
-    def mtu(self, network: Network, nic_mtu: int) -> int:
+    def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         """The network's own if it is given. Otherwise that of the underlay, which is taken as 1500 unless the
         option says something else, less what is put around (``maxMTU`` in drivers/overlay/encryption.go)."""
         if network.mtu is not None:
@@ -89,21 +89,21 @@ class Overlay(Driver):
         inner -= ESP_BYTES
         return inner - inner % ESP_ALIGNMENT
 
-    def tells(self, network: Network) -> bool:
+    def tells(self, network: NetworkSpec) -> bool:
         """``skb_tunnel_check_pmtu`` (Linux from 5.9 on: net/ipv4/ip_tunnel_core.c), seen with VXLAN in docs/validation.md."""
         return True
 
-    def told_mtu(self, network: Network, nic_mtu: int) -> int:
+    def told_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         """Of an encrypted overlay, too, VXLAN knows the card's MTU alone: its packets get the mark that leads them to ESP after
         it has looked for their route (mangle's OUTPUT, ``programMangle`` in drivers/overlay/encryption.go)."""
         return nic_mtu - ENCAP_BYTES
 
-    def fragments(self, network: Network) -> bool:
+    def fragments(self, network: NetworkSpec) -> bool:
         """DF is not set on outer packets (``df unset`` is VXLAN's default), seen in docs/validation.md: older kernels cut what
         they do not tell of, and ESP makes packets larger than what was told."""
         return True
 
-    def underlay_mtu(self, network: Network, nic_mtu: int) -> int:
+    def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         inner = self.mtu(network, nic_mtu)
         if not encrypted(network):
             return inner + ENCAP_BYTES
@@ -111,46 +111,46 @@ class Overlay(Driver):
         padded = -(-(inner + ENCAP_BYTES - 20 + 2) // ESP_ALIGNMENT) * ESP_ALIGNMENT
         return padded + ESP_BYTES - 2 + 20
 
-    def hides_flows(self, network: Network) -> bool:
+    def hides_flows(self, network: NetworkSpec) -> bool:
         """ESP has no ports, so one receive queue, and its core, gets all that a node sends to another."""
         return encrypted(network)
 
-    def barrier(self, network: Network, same_node: bool) -> str | None:
+    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         return None
 
-    def local(self, network: Network) -> Stages:
+    def local(self, network: NetworkSpec) -> Stages:
         # Never encapsulated nor encrypted on the same node.
         return ("veth", "bridge", "veth")
 
-    def leave(self, network: Network) -> Stages:
+    def leave(self, network: NetworkSpec) -> Stages:
         esp = ("gso.segment", "esp.encrypt") if encrypted(network) else ()
         return ("veth", "bridge", f"{encapsulation(network)}.encap", *esp)
 
-    def enter(self, network: Network) -> Stages:
+    def enter(self, network: NetworkSpec) -> Stages:
         esp = ("esp.decrypt",) if encrypted(network) else ()
         return (*esp, f"{encapsulation(network)}.decap", "bridge", "veth")
 
-    def balance(self, network: Network, new: bool) -> Stages:
+    def balance(self, network: NetworkSpec, new: bool) -> Stages:
         return (*self.local(network), *self.choose(network, new))
 
-    def balance_reply(self, network: Network) -> Stages:
+    def balance_reply(self, network: NetworkSpec) -> Stages:
         return () if flag(network, DSR) else (*self.undo(network), *self.local(network))
 
-    def choose(self, network: Network, new: bool) -> Stages:
+    def choose(self, network: NetworkSpec, new: bool) -> Stages:
         """In the sandbox: IPVS picks the task for a new connection, or knows it."""
         ipvs = "ipvs.new" if new else "ipvs.hit"
         return (conntrack(new), ipvs) if flag(network, DSR) else (conntrack(new), ipvs, "nat.snat")
 
-    def undo(self, network: Network) -> Stages:
+    def undo(self, network: NetworkSpec) -> Stages:
         """In the sandbox, on the way back: both rewritings undone."""
         return ("conntrack.hit", "ipvs.hit", "nat.snat")
 
 
-def encrypted(network: Network) -> bool:
+def encrypted(network: NetworkSpec) -> bool:
     """Whether packets between nodes are encrypted, by the word or by Docker's option."""
     return network.encrypted or flag(network, "encrypted")
 
 
-def encapsulation(network: Network) -> str:
+def encapsulation(network: NetworkSpec) -> str:
     """What is put around packets between nodes."""
     return str(network.options.get(ENCAPSULATION, "vxlan"))

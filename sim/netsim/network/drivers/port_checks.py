@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from netsim.network.drivers.gateway import gateway_network
 from netsim.network.drivers.registry import DEFAULT_BRIDGE
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.attachments import gateway_priority
-from netsim.scenario.schema.networks import Port
+from netsim.scenario.schema.attachments import get_gateway_priority
+from netsim.scenario.schema.networks import PortSpec
 
 if TYPE_CHECKING:
     from netsim.network.drivers.validation import DriverFacts
@@ -49,13 +49,15 @@ def check_publishing(facts: DriverFacts) -> None:
 
 
 def _carried(
-    facts: DriverFacts, path: PathTuple, name: str, networks: tuple[str, ...], port: Port
+    facts: DriverFacts, path: PathTuple, name: str, networks: tuple[str, ...], port: PortSpec
 ) -> None:
     """Published on the node: the network of the default route has to carry it (``updateExternalConnectivity`` in
     daemon/libnetwork/sandbox.go); on host, macvlan and ipvlan nothing is rewritten, and Docker drops what is asked for."""
     mine = [(n, facts.networks.get(n)) for n in networks or (DEFAULT_BRIDGE,)]
     known = [
-        (n, spec, gateway_priority(n)) for n, spec in mine if spec is not None and facts.driver(n)
+        (n, spec, get_gateway_priority(n))
+        for n, spec in mine
+        if spec is not None and facts.driver(n)
     ]
     if len(known) < len(mine):
         return  # told where names are checked

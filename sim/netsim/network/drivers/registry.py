@@ -23,7 +23,7 @@ from netsim.network.drivers.ipvlan import Ipvlan
 from netsim.network.drivers.macvlan import Macvlan
 from netsim.network.drivers.none import Nothing
 from netsim.network.drivers.overlay import Overlay
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 GROUP = "netsim.drivers"
 DEFAULT_BRIDGE = "bridge"
@@ -43,12 +43,12 @@ _OWN: dict[str, Driver] = {
 }
 _MESH = Ingress()
 #: How Docker makes them, in the order in which they get their subnets.
-OWN_NETWORKS: dict[str, Network] = {
-    INGRESS: Network(driver="overlay", ingress=True),
-    DEFAULT_BRIDGE: Network(driver="bridge", subnet="172.17.0.0/16"),
+OWN_NETWORKS: dict[str, NetworkSpec] = {
+    INGRESS: NetworkSpec(driver="overlay", ingress=True),
+    DEFAULT_BRIDGE: NetworkSpec(driver="bridge", subnet="172.17.0.0/16"),
     GWBRIDGE: gwbridge.NETWORK,
-    "host": Network(driver="host"),
-    "none": Network(driver="none"),
+    "host": NetworkSpec(driver="host"),
+    "none": NetworkSpec(driver="none"),
 }
 
 
@@ -84,7 +84,7 @@ def drivers() -> dict[str, Driver]:
     return _installed() | EXTRA | BUILT_IN
 
 
-def driver_of(name: str, network: Network) -> Driver:
+def driver_of(name: str, network: NetworkSpec) -> Driver:
     """The driver of a network. Raises ``KeyError`` for a driver that is not there."""
     if name in _OWN:
         return _OWN[name]

@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterator
 
 from netsim.network.drivers.base import MTU_OPTION, Driver, Refusal, Stages, mtu_option
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.networks import NetworkSpec
 
 VLAN_BYTES = 4
 _PARENT = re.compile(r"([A-Za-z][A-Za-z0-9_-]*)(?:\.([1-9][0-9]{0,3}))?")
@@ -28,7 +28,7 @@ class OnParent(Driver):
     options = frozenset({MTU_OPTION})
     words = frozenset({"parent", "mode"})
 
-    def refuses(self, network: Network) -> Iterator[Refusal]:
+    def refuses(self, network: NetworkSpec) -> Iterator[Refusal]:
         parent = network.parent
         if parent is None:
             if not network.internal:
@@ -47,59 +47,59 @@ class OnParent(Driver):
                 ("parent",), "BAD_VALUE", "an interface, like eth0, or eth0.50 for VLAN 50", parent
             )
 
-    def gives_gateway(self, network: Network) -> bool:
+    def gives_gateway(self, network: NetworkSpec) -> bool:
         return not isolated(network)
 
-    def mtu(self, network: Network, nic_mtu: int) -> int:
+    def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return network.mtu or mtu_option(network) or nic_mtu
 
-    def underlay_mtu(self, network: Network, nic_mtu: int) -> int:
+    def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return 0 if isolated(network) else self.mtu(network, nic_mtu)
 
-    def barrier(self, network: Network, same_node: bool) -> str | None:
+    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         if not same_node and isolated(network):
             return "stands on a dummy interface of each node"
         return None
 
-    def host_barrier(self, network: Network) -> str | None:
+    def host_barrier(self, network: NetworkSpec) -> str | None:
         return f"is a {self.name} network, whose containers cannot reach the node that they run on"
 
-    def leave(self, network: Network) -> Stages:
+    def leave(self, network: NetworkSpec) -> Stages:
         return (*self.inner(network), *(("vlan.tag",) if self.vlan(network) else ()))
 
-    def enter(self, network: Network) -> Stages:
+    def enter(self, network: NetworkSpec) -> Stages:
         return (*(("vlan.untag",) if self.vlan(network) else ()), *self.inner(network))
 
-    def vlan(self, network: Network) -> int | None:
+    def vlan(self, network: NetworkSpec) -> int | None:
         match = _PARENT.fullmatch(network.parent or "")
         return int(match[2]) if match and match[2] and not network.internal else None
 
-    def inner(self, network: Network) -> Stages:
+    def inner(self, network: NetworkSpec) -> Stages:
         """Between a container and the parent."""
         return (self.name,)
 
-    def local(self, network: Network) -> Stages:
+    def local(self, network: NetworkSpec) -> Stages:
         return self.inner(network)
 
-    def egress(self, network: Network, new: bool) -> Stages:
+    def egress(self, network: NetworkSpec, new: bool) -> Stages:
         return self.leave(network)
 
-    def egress_reply(self, network: Network) -> Stages:
+    def egress_reply(self, network: NetworkSpec) -> Stages:
         return self.enter(network)
 
-    def publish(self, network: Network, new: bool) -> Stages:
+    def publish(self, network: NetworkSpec, new: bool) -> Stages:
         return self.enter(network)
 
-    def publish_reply(self, network: Network) -> Stages:
+    def publish_reply(self, network: NetworkSpec) -> Stages:
         return self.leave(network)
 
 
-def isolated(network: Network) -> bool:
+def isolated(network: NetworkSpec) -> bool:
     """Whether it stands on a dummy interface: internal, or without a parent."""
     return network.internal or network.parent is None
 
 
-def interface(network: Network) -> str | None:
+def interface(network: NetworkSpec) -> str | None:
     """The node's card below its parent."""
     match = _PARENT.fullmatch(network.parent or "")
     return match[1] if match else None

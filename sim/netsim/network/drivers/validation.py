@@ -24,10 +24,10 @@ from netsim.network.drivers.registry import (
 )
 from netsim.network.drivers.scheduler_checks import check_schedulers
 from netsim.network.drivers.subinterface import interface
-from netsim.scenario.engine_versions import fact
+from netsim.scenario.engine_versions import get_engine_value
 from netsim.scenario.problems import PathTuple, suggest
-from netsim.scenario.schema.attachments import fixed_address
-from netsim.scenario.schema.networks import Network
+from netsim.scenario.schema.attachments import get_static_address
+from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.validation.collector import ProblemCollector
 
 #: Options that are true or false; those that Docker takes as true where they are there without a value.
@@ -84,9 +84,9 @@ class DriverFacts:
     def _least(self, word: str) -> Any:
         """The least that the engines of the nodes allow."""
         scenario = self.finder.scenario
-        return min(fact(word, scenario.release(group)) for group in scenario.nodes)
+        return min(get_engine_value(word, scenario.release(group)) for group in scenario.nodes)
 
-    def _network(self, name: str, network: Network) -> None:
+    def _network(self, name: str, network: NetworkSpec) -> None:
         path: PathTuple = ("networks", name)
         add = self.finder.report_mismatch
         if network.driver not in self.known:
@@ -112,7 +112,7 @@ class DriverFacts:
         driver = driver_of(name, network)
         for word in _WORDS:
             value = getattr(network, word)
-            if value != Network.model_fields[word].default and word not in driver.words:
+            if value != NetworkSpec.model_fields[word].default and word not in driver.words:
                 able = " or ".join(
                     other.name for other in self.known.values() if word in other.words
                 )
@@ -186,7 +186,7 @@ class DriverFacts:
             return f"it is an option of the driver {' or '.join(others)}"
         return suggest(key, sorted(driver.options), "options")
 
-    def _overlaps_own(self, name: str, network: Network, driver: Driver) -> None:
+    def _overlaps_own(self, name: str, network: NetworkSpec, driver: Driver) -> None:
         """Networks of a node share its address space with docker0, and in a swarm with docker_gwbridge."""
         if driver.scope != "node" or network.subnet is None:
             return
@@ -215,7 +215,7 @@ class DriverFacts:
         """A parent is a card of some nodes, carries one kind of interface, and with ipvlan or passthru one network."""
         scenario = self.finder.scenario
         cards = {group.nic.name for group in scenario.nodes.values()}
-        users: dict[str, tuple[str, Network]] = {}
+        users: dict[str, tuple[str, NetworkSpec]] = {}
         for name, network in scenario.networks.items():
             driver = self.driver(name)
             if (
@@ -306,13 +306,13 @@ class DriverFacts:
             mine = (scenario.services if service else scenario.containers)[str(party)].networks
         if not driver.addressed and len(mine) > 1:
             add(path, "NETWORK_ALONE", f"{name} as the only network", f"{len(mine)} networks")
-        if service and fixed_address(name) is not None:
+        if service and get_static_address(name) is not None:
             help = "the swarm gives tasks their addresses"
             add(
                 (*path[:-1], str(name), "ipv4_address"),
                 "STATIC_ADDRESS",
                 "a fixed address of a container, not of a service",
-                fixed_address(name),
+                get_static_address(name),
                 help,
             )
 
@@ -332,7 +332,7 @@ class DriverFacts:
             if party in scenario.containers
         ]
         for where_said, party, name, since in asked:
-            address, network = fixed_address(name), scenario.networks.get(name)
+            address, network = get_static_address(name), scenario.networks.get(name)
             if address is not None:
                 container, path = scenario.containers[party], (*where_said, "ipv4_address")
                 expected = self._wrong_address(name, network, address)
@@ -366,7 +366,7 @@ class DriverFacts:
         )
         return min(ends, default=math.inf)
 
-    def _wrong_address(self, name: str, network: Network | None, address: str) -> str | None:
+    def _wrong_address(self, name: str, network: NetworkSpec | None, address: str) -> str | None:
         if network is None or network.subnet is None:
             return f"a network with a subnet of its own instead of {name}"
         subnet, wanted = IPv4Network(network.subnet), IPv4Address(address)
@@ -378,6 +378,6 @@ class DriverFacts:
         return None
 
 
-def passthru(network: Network) -> bool:
+def passthru(network: NetworkSpec) -> bool:
     """Whether one endpoint has the parent to itself."""
     return network.driver == Macvlan.name and network.mode == "passthru"

@@ -11,7 +11,7 @@ from netsim.network.model.entities import Model, NetworkPlan, Task
 from netsim.network.model.fabric import aimed_at
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.services import Service
+from netsim.scenario.schema.services import ServiceSpec
 
 
 @limit_rule
@@ -176,7 +176,7 @@ def suggest_subnet(model: Model, plan: NetworkPlan, address_count: int) -> Messa
 
 def is_rescheduled(task: Task) -> bool:
     """Return whether the managers replace the task on another node when its node goes down."""
-    return isinstance(task.spec, Service) and not task.spec.is_global and not task.spec.is_job
+    return isinstance(task.spec, ServiceSpec) and not task.spec.is_global and not task.spec.is_job
 
 
 def _find_failed_nodes(model: Model) -> tuple[dict[str, int], bool]:

@@ -9,7 +9,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model, Node, once_per_model
-from netsim.scenario.problems import PathTuple, show_path
+from netsim.scenario.problems import PathTuple, format_key_path
 
 #: Default fraction of the maximum above which a limit has the status "near".
 NEAR_LIMIT_FRACTION = 0.8
@@ -97,7 +97,7 @@ def make_limit(
         status=status,
         detail=detail,
         fix=None if status == "ok" else fix,
-        path=show_path(key_path),
+        path=format_key_path(key_path),
         key_path=key_path,
         allows_start=allows_start,
     )

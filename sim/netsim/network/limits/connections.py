@@ -18,10 +18,10 @@ from netsim.network.limits.base import Limit, endpoint_key_path, limit_rule, mak
 from netsim.network.linux.sysctl import entry_bytes, settings, timeouts_ps
 from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.reachability import ReachError, reach
-from netsim.scenario.call_graph import Course, party_of
+from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.load import Load
-from netsim.scenario.schema.work import AT, Call, Connection
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.work import NODE_SEPARATOR, CallSpec, ConnectionPolicy
 
 #: Ports that the kernel can choose when it translates a source port of 1024 or above
 #: (nf_nat_l4proto_unique_tuple in nf_nat_core.c).
@@ -56,7 +56,7 @@ class ConnectionDemand(NamedTuple):
 def connection_demands(model: Model) -> list[ConnectionDemand]:
     """Estimate the connections of every workload and of the calls that its requests cause."""
     scenario = model.scenario
-    call_rates: dict[tuple[str, PathTuple], tuple[Call, float]] = {}
+    call_rates: dict[tuple[str, PathTuple], tuple[CallSpec, float]] = {}
     demands = []
     for name, load in scenario.load.items():
         if load.bulk is not None:
@@ -70,7 +70,7 @@ def connection_demands(model: Model) -> list[ConnectionDemand]:
         demands.append(
             ConnectionDemand(source, load.to, new_per_s, keep_alive, max(1, clients), key_path)
         )
-        for made in Course(scenario, load.to, source, load.route).made():
+        for made in RequestFanOut(scenario, load.to, source, load.route).made():
             _, previous_rate = call_rates.get((made.party, made.path), (made.call, 0.0))
             call_rates[made.party, made.path] = made.call, previous_rate + rate * made.times
     for (caller, call_path), (call, rate) in call_rates.items():
@@ -83,7 +83,7 @@ def connection_demands(model: Model) -> list[ConnectionDemand]:
     return demands
 
 
-def peak_request_rate(load: Load) -> float:
+def peak_request_rate(load: WorkloadSpec) -> float:
     """Return a workload's highest rate in req/s, or 0 for users without think time."""
     if load.rate is not None:
         return max(rate for _, rate in load.rate.points)
@@ -92,7 +92,7 @@ def peak_request_rate(load: Load) -> float:
 
 
 def _count_connections(
-    connection: Connection, requests_per_s: float, pool_count: int
+    connection: ConnectionPolicy, requests_per_s: float, pool_count: int
 ) -> tuple[float, int]:
     """Return the new connections per second and the number of connections that stay open."""
     new_per_s = requests_per_s / connection.requests if connection.requests is not None else 0.0
@@ -114,8 +114,8 @@ def routing_mesh_service(model: Model, source: str, destination: str) -> str | N
     """Return the service that a connection reaches through the routing mesh, if it uses it."""
     if source != OUTSIDE:
         return None
-    endpoint = party_of(model.scenario, destination)
-    port_text = destination.partition(":")[2].partition(AT)[0]
+    endpoint = resolve_endpoint(model.scenario, destination)
+    port_text = destination.partition(":")[2].partition(NODE_SEPARATOR)[0]
     is_published = any(
         port.mode == "ingress" and port_text in ("", str(port.published))
         for port in model.ports_of(endpoint)
@@ -298,7 +298,7 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
                 idle_s = min(idle_s, connection.idle / PS_PER_S)
             yield make_limit(
                 "ipvs-idle",
-                f"{load.from_} -> {party_of(model.scenario, load.to, load.from_)}",
+                f"{load.from_} -> {resolve_endpoint(model.scenario, load.to, load.from_)}",
                 round(idle_s, 1),
                 timeout_s,
                 ("load", name),
@@ -341,7 +341,7 @@ def check_round_robin_coverage(model: Model) -> Iterator[Limit]:
             )
 
 
-def _uses_ipvs(model: Model, load: Load) -> bool:
+def _uses_ipvs(model: Model, load: WorkloadSpec) -> bool:
     spec = model.scenario.services.get(load.to.partition(":")[0])
     if spec is None:
         return False

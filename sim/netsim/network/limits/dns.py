@@ -16,7 +16,7 @@ from netsim.network.linux.sysctl import refuses_late
 from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.dns import asking, dns_table
 from netsim.network.path.reachability import reach
-from netsim.scenario.call_graph import as_asked
+from netsim.scenario.call_graph import format_target
 
 #: A response of this size has enough packets that some are likely to arrive late.
 LARGE_RESPONSE_BYTES = 1_000_000
@@ -59,7 +59,7 @@ def check_udp_before_service(model: Model) -> Iterator[Limit]:
     for name, load in model.scenario.load.items():
         service = routing_mesh_service(model, load.from_, load.to)
         if load.datagram is not None and service is not None and not model.services[service]:
-            port = as_asked(load.to).partition(":")[2] or model.ports_of(service)[0].published
+            port = format_target(load.to).partition(":")[2] or model.ports_of(service)[0].published
             yield make_limit(
                 "udp-before-service",
                 f"{name} -> {service}",

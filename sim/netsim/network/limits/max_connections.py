@@ -7,21 +7,25 @@ from collections.abc import Iterator
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, endpoint_key_path, limit_rule, make_limit
 from netsim.network.model.entities import Model
-from netsim.scenario.call_graph import party_of, written_calls
-from netsim.scenario.schema.services import Container, Service
-from netsim.scenario.software_presets import by_image, program
+from netsim.scenario.call_graph import iter_calls, resolve_endpoint
+from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
+from netsim.scenario.software_presets import find_preset_for_image, load_preset
 
 #: Pool size assumed for a call that does not set one. This is the default of HikariCP and
 #: node-postgres. SQLAlchemy keeps 5 connections and opens 10 more under load.
 ASSUMED_POOL_SIZE = 10
 
 
-def _max_connections(spec: Service | Container) -> int | None:
+def _max_connections(spec: ServiceSpec | ContainerSpec) -> int | None:
     """Return the configured limit, or else the program's default, or None if neither is known."""
     if spec.work.connections is not None:
         return spec.work.connections
-    name = spec.software or by_image(spec.image.name)
-    fact = program(name).get("work.connections") if name is not None and name != "unknown" else None
+    name = spec.software or find_preset_for_image(spec.image.name)
+    fact = (
+        load_preset(name).get("work.connections")
+        if name is not None and name != "unknown"
+        else None
+    )
     return None if fact is None else int(fact["value"])
 
 
@@ -36,7 +40,9 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
         connections, calling_tasks, is_assumed = 0, 0, False
         for name, caller in scenario.parties.items():
             calls = [
-                call for _, call in written_calls(caller) if party_of(scenario, call.to) == server
+                call
+                for _, call in iter_calls(caller)
+                if resolve_endpoint(scenario, call.to) == server
             ]
             if calls:
                 pools = [

@@ -16,7 +16,7 @@ from netsim.network.limits.connections import (
 )
 from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.builder import ETHERNET_BYTES, TCP_BYTES
-from netsim.scenario.call_graph import Course, party_of
+from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
 
 BPS_PER_MBPS = 1e6
 #: Header and payload sizes of a full overlay packet at an MTU of 1500. ACKs and retransmissions
@@ -56,12 +56,12 @@ def _request_streams(
         if routing_mesh_service(model, load.from_, load.to):
             yield clients, ingress, rate, load.sizes
             clients = ingress
-        servers = _node_fractions(model, party_of(scenario, load.to, load.from_))
+        servers = _node_fractions(model, resolve_endpoint(scenario, load.to, load.from_))
         yield clients, servers, rate, load.sizes
-        for made in Course(scenario, load.to, load.from_, load.route).made():
+        for made in RequestFanOut(scenario, load.to, load.from_, load.route).made():
             yield (
                 _node_fractions(model, made.party),
-                _node_fractions(model, party_of(scenario, made.call.to)),
+                _node_fractions(model, resolve_endpoint(scenario, made.call.to)),
                 rate * made.times,
                 (made.call.request_size, made.call.response_size),
             )

@@ -16,8 +16,8 @@ from netsim.network.limits.base import (
 )
 from netsim.network.limits.connections import connection_demands
 from netsim.network.model.entities import Model
-from netsim.scenario.call_graph import party_of, spec_of
-from netsim.scenario.engine_versions import fact
+from netsim.scenario.call_graph import get_endpoint_spec, resolve_endpoint
+from netsim.scenario.engine_versions import get_engine_value
 from netsim.scenario.images import raised_open_files
 
 
@@ -32,12 +32,12 @@ def open_connections_per_task(model: Model) -> dict[str, float]:
     """
     counts: dict[str, float] = defaultdict(float)
     for demand in connection_demands(model):
-        server = party_of(model.scenario, demand.destination, demand.source)
-        spec, tasks = spec_of(model.scenario, server), len(model.party_tasks(server))
+        server = resolve_endpoint(model.scenario, demand.destination, demand.source)
+        spec, tasks = get_endpoint_spec(model.scenario, server), len(model.party_tasks(server))
         if spec is not None and tasks:
             request_s = (spec.work.cpu.mean + spec.work.io_wait.mean) / PS_PER_S
             counts[server] += (demand.keep_alive_count + demand.new_per_s * request_s) / tasks
-        if spec_of(model.scenario, demand.source) is not None:
+        if get_endpoint_spec(model.scenario, demand.source) is not None:
             counts[demand.source] += demand.keep_alive_count / demand.client_count
     return counts
 
@@ -54,9 +54,9 @@ def open_file_limit(model: Model, endpoint: str, engine_versions: Iterable[str])
         The lowest soft limit of these versions, or the higher limit that the program is known to
         set for itself. 0 if neither is known.
     """
-    spec = spec_of(model.scenario, endpoint)
+    spec = get_endpoint_spec(model.scenario, endpoint)
     raised = (raised_open_files(spec.image.name) if spec is not None else None) or 0
-    defaults = (int(fact("open_files", version)) for version in engine_versions)
+    defaults = (int(get_engine_value("open_files", version)) for version in engine_versions)
     return max(raised, min(defaults, default=0))
 
 

@@ -15,8 +15,14 @@ from importlib import resources
 
 from netsim.core.data_files import table
 from netsim.network.linux.sysctl import RANGES, WRITTEN, Version, in_version, numbers, settings
-from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch, show, suggest
-from netsim.scenario.yaml_tree import Node, parse, read_text
+from netsim.scenario.problems import (
+    Problem,
+    ScenarioError,
+    describe_mismatch,
+    format_yaml_value,
+    suggest,
+)
+from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
 PS_PER = {"ps": 1, "ns": 1000, "us": 10**6, "ms": 10**9, "s": 10**12}
 FS_PER_PS = 1000
@@ -100,7 +106,7 @@ def load_profile(name: str, base_dir: str | os.PathLike[str] = ".") -> HostProfi
                     0,
                     "UNKNOWN_PROFILE",
                     "",
-                    describe_mismatch("stock, tuned, lab or a YAML file", show(name)),
+                    describe_mismatch("stock, tuned, lab or a YAML file", format_yaml_value(name)),
                     help,
                 )
             ]
@@ -124,7 +130,7 @@ def zero_profile() -> HostProfile:
 
 def _read(text: str, file: str) -> HostProfile:
     problems: list[Problem] = []
-    reader = _Reader(file, parse(text, file, problems), problems)
+    reader = _Reader(file, parse_yaml(text, file, problems), problems)
     profile = reader.profile()
     if problems:
         raise ScenarioError(problems)
@@ -134,7 +140,7 @@ def _read(text: str, file: str) -> HostProfile:
 class _Reader:
     """Turns the tree of a profile file into a profile; what is wrong goes to ``problems``."""
 
-    def __init__(self, file: str, tree: Node, problems: list[Problem]) -> None:
+    def __init__(self, file: str, tree: YamlNode, problems: list[Problem]) -> None:
         self.file = file
         self.tree = tree
         self.problems = problems
@@ -156,7 +162,7 @@ class _Reader:
                 col,
                 code,
                 ".".join(path),
-                describe_mismatch(expected, show(found)),
+                describe_mismatch(expected, format_yaml_value(found)),
                 help,
             )
         )
@@ -208,7 +214,9 @@ class _Reader:
         default = os.path.splitext(os.path.basename(self.file))[0]
         name, text = data.get("name", default), data.get("description", "")
         kernel = self.kernel(base.kernel, data.get("kernel", {}))
-        return HostProfile(show(name), " ".join(str(text or "").split()), quantum, stages, kernel)
+        return HostProfile(
+            format_yaml_value(name), " ".join(str(text or "").split()), quantum, stages, kernel
+        )
 
     def kernel(self, base: Mapping[str, float], given: object) -> Mapping[str, float]:
         """Version and settings; those that are not given are the base's."""

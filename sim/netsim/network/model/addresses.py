@@ -14,9 +14,9 @@ from netsim.network.drivers.ipam import Pool, as_number, dotted, room, usable
 from netsim.network.drivers.registry import OWN_NETWORKS
 from netsim.network.model.entities import GWBRIDGE, INGRESS, NetworkPlan, Node, Task
 from netsim.network.model.problems import Problems
-from netsim.scenario.schema.attachments import fixed_address
+from netsim.scenario.schema.attachments import get_static_address
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import Service
+from netsim.scenario.schema.services import ServiceSpec
 
 #: Docker's local pools behind docker0's and docker_gwbridge's: 172.19 to 172.31 as /16, 192.168 as /20.
 LOCAL_POOLS = (
@@ -218,9 +218,10 @@ def attachments(networks: Iterable[str], egress: str | None, mesh: str | None) -
 def _fixed(container: Task, network: str) -> str | None:
     """The address that a container asks for on a network, as tasks of services cannot."""
     return next(
-        filter(None, (fixed_address(name) for name in container.networks if name == network)), None
+        filter(None, (get_static_address(name) for name in container.networks if name == network)),
+        None,
     )
 
 
 def _virtual(task: Task) -> bool:
-    return isinstance(task.spec, Service) and task.spec.endpoint_mode == "vip"
+    return isinstance(task.spec, ServiceSpec) and task.spec.endpoint_mode == "vip"

@@ -12,10 +12,10 @@ from netsim.network.drivers.base import Driver
 from netsim.network.drivers.ipam import Pool
 from netsim.network.drivers.registry import DEFAULT_BRIDGE, GWBRIDGE, INGRESS, driver_of
 from netsim.network.linux.host_profile import HostProfile
-from netsim.scenario.schema.networks import Network
-from netsim.scenario.schema.nodes import Fabric, Nic, Outside
+from netsim.scenario.schema.networks import NetworkSpec
+from netsim.scenario.schema.nodes import FabricSpec, NicSpec, OutsideSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import Container, Service
+from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 
 __all__ = [
     "DEFAULT_BRIDGE",
@@ -38,7 +38,7 @@ def side_by_side(station: str, count: int) -> tuple[str, ...]:
     return (station,) if count == 1 else tuple(f"{station}{k}" for k in range(1, count + 1))
 
 
-def card_station(machine: str, nic: Nic) -> str:
+def card_station(machine: str, nic: NicSpec) -> str:
     """Name of a card's transmit queue."""
     return f"{machine}/{nic.name}.tx"
 
@@ -60,12 +60,12 @@ class Node:
     role: str
     cores: int
     profile: HostProfile
-    nic: Nic
+    nic: NicSpec
     rx_queues: int
     labels: Mapping[str, str]
     machine: str
     machine_cores: int
-    uplink: Nic | None = None
+    uplink: NicSpec | None = None
     smt: float | None = None
     fabric_mtu: int | None = None
     memory: int | None = None
@@ -131,7 +131,7 @@ class Task:
     service: str | None
     slot: int
     node: Node
-    spec: Service | Container
+    spec: ServiceSpec | ContainerSpec
     networks: tuple[str, ...]
     egress: str | None = None
     addresses: dict[str, str] = field(default_factory=dict)
@@ -164,7 +164,7 @@ class NetworkPlan:
     """
 
     name: str
-    spec: Network
+    spec: NetworkSpec
     subnet: str
     gateway: str = ""
     vips: dict[str, str] = field(default_factory=dict)
@@ -199,8 +199,8 @@ class Model:
     """
 
     scenario: Scenario
-    fabric: Fabric
-    outside: Outside
+    fabric: FabricSpec
+    outside: OutsideSpec
     nodes: dict[str, Node]
     tasks: dict[str, Task]
     services: dict[str, list[Task]]

@@ -11,8 +11,8 @@ from netsim.network.linux.sysctl import Version, in_version
 from netsim.network.model.entities import Node
 from netsim.network.model.fabric import check_labels
 from netsim.network.model.problems import Problems
-from netsim.scenario.problems import Problem, ScenarioError, show
-from netsim.scenario.schema.nodes import Nic
+from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
+from netsim.scenario.schema.nodes import NicSpec
 from netsim.scenario.schema.root import Scenario
 
 TUNNEL_TSO = "udp-tunnel-tso"
@@ -65,7 +65,7 @@ def build_nodes(scenario: Scenario, problems: Problems) -> dict[str, Node]:
     return nodes
 
 
-def _virtual(nic: Nic) -> Nic:
+def _virtual(nic: NicSpec) -> NicSpec:
     """The card of a virtual machine. One whose offloads nobody wrote cuts no units under a tunnel's header: virtio_net cannot before
     Linux 6.17 and without its host (VIRTIO_NET_F_HOST_UDP_TUNNEL_GSO), and moby#37214 measured 3.25 of 19.3 Gbit/s over an overlay."""
     if "offloads" in nic.model_fields_set:
@@ -89,7 +89,7 @@ def _profile(name: str, base_dir: str, group: str, problems: Problems) -> HostPr
             else:
                 line, col = problems.scenario.line_of(("nodes", group, "profile"))
                 file, path = problems.scenario.source or "<scenario>", f"nodes.{group}.profile"
-                text = f"cannot load profile {show(name)}: {problem.message}"
+                text = f"cannot load profile {format_yaml_value(name)}: {problem.message}"
                 problems.found.append(
                     Problem(file, line, col, problem.code, path, text, problem.help)
                 )

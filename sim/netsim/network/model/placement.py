@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from netsim.network.model.entities import Node
 from netsim.network.model.problems import Problems
 from netsim.network.model.ranking import Ranking
-from netsim.scenario.schema.services import Service
+from netsim.scenario.schema.services import ServiceSpec
 
 
 class Placer(Ranking):
@@ -18,7 +18,7 @@ class Placer(Ranking):
         super().__init__(nodes)
         self.problems = problems
 
-    def place(self, name: str, service: Service) -> list[Node]:
+    def place(self, name: str, service: ServiceSpec) -> list[Node]:
         """A node for each task of the service, by slot; shorter, and a problem, if some fit nowhere."""
         allowed = self.allowed(service)
         here: Counter[str] = Counter()
@@ -40,7 +40,7 @@ class Placer(Ranking):
         return placed
 
     def _tell(
-        self, name: str, service: Service, slot: int, candidates: list[Node], here: Counter[str]
+        self, name: str, service: ServiceSpec, slot: int, candidates: list[Node], here: Counter[str]
     ) -> None:
         """One problem in the swarm's own words: how many nodes, and why not."""
         told = self.explained(

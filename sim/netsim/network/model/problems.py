@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
-from netsim.scenario.problems import PathTuple, Problem, ScenarioError, describe_mismatch, show_path
+from netsim.scenario.problems import (
+    PathTuple,
+    Problem,
+    ScenarioError,
+    describe_mismatch,
+    format_key_path,
+)
 from netsim.scenario.schema.root import Scenario
 
 
@@ -25,7 +31,13 @@ class Problems:
         file = self.scenario.source or "<scenario>"
         self.found.append(
             Problem(
-                file, line, col, code, show_path(path), describe_mismatch(expected, found), help
+                file,
+                line,
+                col,
+                code,
+                format_key_path(path),
+                describe_mismatch(expected, found),
+                help,
             )
         )
 

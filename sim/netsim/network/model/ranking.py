@@ -16,7 +16,7 @@ from enum import StrEnum
 from typing import NamedTuple, TypeVar
 
 from netsim.network.model.entities import Node
-from netsim.scenario.schema.services import Service
+from netsim.scenario.schema.services import ServiceSpec
 
 # The swarm adds reservations up in whole nano-CPUs.
 NANO = 10**9
@@ -67,23 +67,27 @@ class Ranking:
         self.reserved: Counter[str] = Counter()  # nano-CPUs
         self.reserved_bytes: Counter[str] = Counter()
         self.host_ports: Counter[tuple[str, int, str]] = Counter()
-        self._wants: dict[int, tuple[Service, Wanted]] = {}  # by the identity of a service's words
+        self._wants: dict[
+            int, tuple[ServiceSpec, Wanted]
+        ] = {}  # by the identity of a service's words
 
-    def allowed(self, service: Service) -> list[Node]:
+    def allowed(self, service: ServiceSpec) -> list[Node]:
         """The nodes that meet the constraints of the service."""
         return [node for node in self.nodes if meets(node, service)]
 
-    def fitting(self, nodes: list[Node], service: Service, here: Mapping[str, int]) -> list[Node]:
+    def fitting(
+        self, nodes: list[Node], service: ServiceSpec, here: Mapping[str, int]
+    ) -> list[Node]:
         """Which of some nodes that meet the constraints can take one more task of the service now."""
         if self._fits_anywhere(service):
             return nodes
         return [node for node in nodes if self.refusal(node, service, here) is None]
 
-    def _fits_anywhere(self, service: Service) -> bool:
+    def _fits_anywhere(self, service: ServiceSpec) -> bool:
         """Whether no node that meets the constraints ever refuses a task of the service."""
         return not any(self._wanted(service)) and not service.placement.max_replicas_per_node
 
-    def refusal(self, node: Node, service: Service, here: Mapping[str, int]) -> Refusal | None:
+    def refusal(self, node: Node, service: ServiceSpec, here: Mapping[str, int]) -> Refusal | None:
         """Why a node that meets the constraints cannot take one more task of the service now; None if it can. ``here``: its
         tasks by node."""
         if self.lacks(node, service):
@@ -93,7 +97,7 @@ class Ranking:
         most = service.placement.max_replicas_per_node
         return Refusal.REPLICAS if most and here[node.name] >= most else None
 
-    def _wanted(self, service: Service) -> Wanted:
+    def _wanted(self, service: ServiceSpec) -> Wanted:
         wants = self._wants.get(id(service))
         if wants is None:
             memory = service.resources.reservations.memory or 0
@@ -103,7 +107,7 @@ class Ranking:
             )
         return wants[1]
 
-    def lacks(self, node: Node, service: Service) -> str | None:
+    def lacks(self, node: Node, service: ServiceSpec) -> str | None:
         """Of what a node has less free than a task reserves, ``cpus`` or ``memory``; None if there is enough of both. A service
         that reserves nothing fits everywhere."""
         cpus, memory, _ = self._wanted(service)
@@ -119,7 +123,7 @@ class Ranking:
 
     def explained(
         self,
-        service: Service,
+        service: ServiceSpec,
         here: Mapping[str, int],
         nodes: Iterable[Node] | None = None,
         ready: Callable[[Node], bool] = lambda node: True,
@@ -139,7 +143,7 @@ class Ranking:
         )
         return f"no suitable node ({told})" if told else "no suitable node"
 
-    def spread(self, service: Service, here: Counter[str], count: int) -> list[Node]:
+    def spread(self, service: ServiceSpec, here: Counter[str], count: int) -> list[Node]:
         """Places so many more tasks of a service that is not global, one after the other: their nodes; fewer if some fit nowhere."""
         allowed = self.allowed(service)
         placed: list[Node] = []
@@ -171,7 +175,7 @@ class Ranking:
                 self.take(node, service, here, more[node.name])
         return placed
 
-    def take(self, node: Node, service: Service, here: Counter[str], count: int = 1) -> None:
+    def take(self, node: Node, service: ServiceSpec, here: Counter[str], count: int = 1) -> None:
         """So many more tasks of the service on the node."""
         self.count(node, here, count)
         self.hold(node, service, count)
@@ -181,7 +185,7 @@ class Ranking:
         here[node.name] += count
         self.total[node.name] += count
 
-    def hold(self, node: Node, service: Service, count: int) -> None:
+    def hold(self, node: Node, service: ServiceSpec, count: int) -> None:
         """So many more tasks of the service have their processors, memory and ports there, which they keep until they have ended
         (addTask and removeTask in swarmkit's manager/scheduler/nodeinfo.go); -1: one less."""
         cpus, memory, ports = self._wanted(service)
@@ -194,7 +198,7 @@ class Ranking:
         self,
         fitting: list[Node],
         allowed: list[Node],
-        service: Service,
+        service: ServiceSpec,
         here: Mapping[str, int],
         failures: Mapping[str, int] | None = None,
         pick: Callable[[Sequence[int]], int] = first,
@@ -241,7 +245,7 @@ def matches(node: Node, constraint: str) -> bool:
     return (actual.casefold() == value.casefold()) == (operator == "==")
 
 
-def meets(node: Node, service: Service) -> bool:
+def meets(node: Node, service: ServiceSpec) -> bool:
     """Whether a node meets all constraints of a service."""
     return all(matches(node, constraint) for constraint in service.placement.constraints)
 
@@ -253,12 +257,12 @@ def label(node: Node, key: str) -> str:
     return node.labels.get(key.removeprefix("node.labels."), "")
 
 
-def reservation(service: Service) -> int:
+def reservation(service: ServiceSpec) -> int:
     """Reserved processors of one task (nano-CPUs)."""
     return round((service.resources.reservations.cpus or 0) * NANO)
 
 
-def host_ports(service: Service) -> set[tuple[int, str]]:
+def host_ports(service: ServiceSpec) -> set[tuple[int, str]]:
     """Ports that a task takes on its node."""
     return {
         (port.published, port.protocol)

@@ -7,7 +7,7 @@ from functools import cache
 
 from netsim.core.data_files import table, values
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.engine_versions import fact
+from netsim.scenario.engine_versions import get_engine_value
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,11 +135,11 @@ class Engine:
 def engine(release: str) -> Engine:
     """That of a release."""
     work = [
-        round(fact(f"{name}_work_s", release) * PS_PER_S)
+        round(get_engine_value(f"{name}_work_s", release) * PS_PER_S)
         for name in ("start", "network", "service")
     ]
     rest = ("start_interval", "remembers_failed", "cuts_at_stop")
-    return Engine(*work, *(bool(fact(name, release)) for name in rest))
+    return Engine(*work, *(bool(get_engine_value(name, release)) for name in rest))
 
 
 @cache

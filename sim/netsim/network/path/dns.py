@@ -14,8 +14,8 @@ from typing import NamedTuple
 from netsim.core.data_files import table, values
 from netsim.network.model.entities import OUTSIDE, Model, Task
 from netsim.network.path.reachability import Reach
-from netsim.scenario.engine_versions import fact
-from netsim.scenario.schema.work import AT
+from netsim.scenario.engine_versions import get_engine_value
+from netsim.scenario.schema.work import NODE_SEPARATOR
 
 #: More records than any name has.
 MANY = 1 << 62
@@ -90,7 +90,7 @@ class LookupCost(NamedTuple):
 def asking(model: Model, reached: Reach, src: str, target: str) -> Asking | None:
     """How ``src`` looks up ``target``; None if it needs no name: it asks an address or knows it from a file."""
     name = target.partition(":")[0]
-    if src == OUTSIDE or name in model.nodes or AT in target or reached.kind in UNNAMED:
+    if src == OUTSIDE or name in model.nodes or NODE_SEPARATOR in target or reached.kind in UNNAMED:
         return None
     if (
         reached.kind in ("nat", "routed") and name != OUTSIDE
@@ -114,7 +114,9 @@ def absent_ps(model: Model, source: Task) -> int:
     then it says so at once, or nothing, and the client gives up after its last try."""
     if source.egress is not None:
         return model.outside.rtt
-    silent = fact("unknown_name", model.scenario.release(source.node.group)) == "silence"
+    silent = (
+        get_engine_value("unknown_name", model.scenario.release(source.node.group)) == "silence"
+    )
     return dns_table().tries * dns_table().retry_ps if silent else 0
 
 

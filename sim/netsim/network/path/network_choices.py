@@ -12,7 +12,7 @@ from enum import Enum
 from netsim.network.drivers.gateway import gateway_network
 from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.reachability import ReachError, hosted, party_of, reach, shared_networks
-from netsim.scenario.schema.attachments import gateway_priority
+from netsim.scenario.schema.attachments import get_gateway_priority
 
 
 class Deciding(Enum):
@@ -77,7 +77,7 @@ def default_route(model: Model, container: str, networks: Iterable[str]) -> str 
     known = (
         network for network in mine if network in set(networks)
     )  # with what is said of the attachment
-    return gateway_network((n, model.addresses[n].spec, gateway_priority(n)) for n in known)
+    return gateway_network((n, model.addresses[n].spec, get_gateway_priority(n)) for n in known)
 
 
 def at_first(model: Model, container: str) -> set[str]:

@@ -14,10 +14,10 @@ from netsim.network.model.entities import (
     Task,
     once_per_model,
 )
-from netsim.scenario.call_graph import at_node
-from netsim.scenario.problems import nearest
-from netsim.scenario.schema.attachments import gateway_priority
-from netsim.scenario.schema.work import AT, LOCALHOST, TASKS
+from netsim.scenario.call_graph import find_port_owner
+from netsim.scenario.problems import find_closest_name
+from netsim.scenario.schema.attachments import get_gateway_priority
+from netsim.scenario.schema.work import LOCALHOST, NODE_SEPARATOR, TASKS_PREFIX
 
 #: The network of processes on the nodes themselves.
 HOST = "host"
@@ -50,7 +50,7 @@ class Reach:
 
 def party_of(model: Model, name: str) -> str:
     """The service that ``tasks.NAME`` stands for; any other name itself."""
-    short = name.removeprefix(TASKS)
+    short = name.removeprefix(TASKS_PREFIX)
     return short if name not in model.services and short in model.services else name
 
 
@@ -64,9 +64,9 @@ def reach(model: Model, src: str, target: str, by: str | None = None) -> Reach:
 
 def _reach(model: Model, src: str, target: str, by: str | None) -> Reach:
     name, _, port = target.partition(":")
-    port, _, node = port.partition(AT)
+    port, _, node = port.partition(NODE_SEPARATOR)
     if port and name in model.nodes:
-        party = at_node(model.scenario, target)
+        party = find_port_owner(model.scenario, target)
         if party is None:
             raise ReachError(f"nothing is published at port {port} of {name}")
         return _at_node(model, src, party, port, name, by)
@@ -365,7 +365,7 @@ def shared_networks(model: Model, source: Task, name: str) -> list[str]:
     the name."""
     known, swarm = model.addresses, model.scenario.cluster_store is None
     theirs = _networks_of(model, name)
-    mine = [(n, known[n].spec, gateway_priority(n)) for n in source.networks if n in theirs]
+    mine = [(n, known[n].spec, get_gateway_priority(n)) for n in source.networks if n in theirs]
     return name_order(mine, swarm) if len(mine) > 1 else [n for n, _, _ in mine]
 
 
@@ -424,7 +424,7 @@ def _exists(model: Model, name: str) -> None:
 
 def _unknown(model: Model, name: str) -> str:
     names = [OUTSIDE, *model.services, *model.tasks, *model.nodes]
-    close = nearest(name, names)
+    close = find_closest_name(name, names)
     return f"{name} is no task, service, container or node" + (
         f"; did you mean {close}?" if close else ""
     )

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from netsim.network.model.entities import Model, Task
 from netsim.network.model.problems import Problems
 from netsim.network.path.reachability import ReachError, reach
-from netsim.scenario.call_graph import as_asked, written_calls
+from netsim.scenario.call_graph import format_target, iter_calls
 from netsim.scenario.problems import PathTuple
 
 
@@ -22,7 +22,7 @@ def check_ways(model: Model, problems: Problems) -> None:
                 reach(model, name, target)
             except ReachError as error:
                 problems.add(
-                    path, "NO_WAY", f"a way from {source} to {as_asked(target)}", str(error)
+                    path, "NO_WAY", f"a way from {source} to {format_target(target)}", str(error)
                 )
                 break
 
@@ -35,7 +35,7 @@ def _asked(model: Model) -> Iterator[tuple[PathTuple, str, str]]:
         ("containers", model.scenario.containers),
     ):
         for name, party in parties.items():
-            for way, call in written_calls(party):
+            for way, call in iter_calls(party):
                 if not (_balanced(model, name) and _balanced(model, call.to.partition(":")[0])):
                     yield (room, name, *way, "to"), name, call.to
 

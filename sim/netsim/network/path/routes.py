@@ -22,7 +22,7 @@ from netsim.network.model.mtu_checks import told_in_vain
 from netsim.network.path.builder import TCP_BYTES, Walk
 from netsim.network.path.reachability import HOST, Reach, ReachError, reach
 from netsim.network.path.stage import Context, LinkSpec, Path
-from netsim.scenario.schema.nodes import Nic
+from netsim.scenario.schema.nodes import NicSpec
 
 __all__ = ["Reach", "ReachError", "link_specs", "reach", "reply_path", "request_path"]
 
@@ -343,7 +343,7 @@ def link_specs(model: Model) -> Mapping[str, LinkSpec]:
     return specs
 
 
-def _capped(nic: Nic) -> LinkSpec:
+def _capped(nic: NicSpec) -> LinkSpec:
     """One direction of one cable."""
     card = LinkSpec(nic.rate, packets_per_s=None if nic.pps is None else round(nic.pps))
     if nic.burst is None:
@@ -351,5 +351,5 @@ def _capped(nic: Nic) -> LinkSpec:
     return replace(card, baseline_bps=nic.burst.baseline, credit_bytes=nic.burst.credit)
 
 
-def _sending(nic: Nic) -> LinkSpec:
+def _sending(nic: NicSpec) -> LinkSpec:
     return replace(_capped(nic), ring_packets=nic.ring + QDISC_PACKETS, queues=queues(nic.qdisc))

@@ -24,7 +24,7 @@ from netsim.report.html.style import unbroken
 from netsim.report.html.svg import latency_svg
 from netsim.results.io import REPORT_FILE, load_result, write_texts
 from netsim.results.result import Result
-from netsim.scenario.schema.work import NO_LIMIT
+from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
 PICTURE = "latency.svg"
 #: Names that a line would end in the middle of; longer ones have to break somewhere.
@@ -122,4 +122,4 @@ def _tight(text: str) -> Markup:
 
 def _limit(workers: int) -> str:
     """Workers of a task in words."""
-    return "no limit" if workers >= NO_LIMIT else str(workers)
+    return "no limit" if workers >= UNLIMITED_WORKERS else str(workers)

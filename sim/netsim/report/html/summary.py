@@ -22,7 +22,7 @@ from netsim.report.text.verdict import (
 )
 from netsim.results.command_line import command_line
 from netsim.results.result import Result
-from netsim.scenario.overrides import as_text
+from netsim.scenario.overrides import to_yaml_text
 
 #: A verdict or an outcome in a word or two, and how it looks: ``good``, ``care``, ``bad`` or ``plain``.
 VERDICTS = {
@@ -218,7 +218,7 @@ def _numbers(
 
 def _again(result: Result, changes: Mapping[str, object]) -> str:
     """The run with these changes as a line for a shell; the changes alone where the scenario was in no file."""
-    settings = {path: as_text(value) for path, value in changes.items()}
+    settings = {path: to_yaml_text(value) for path, value in changes.items()}
     command = result.data["manifest"].get("command")
     if command and command["file"]:
         return command_line({**command, "set": {**command["set"], **settings}})

@@ -10,7 +10,7 @@ from typing import Any
 from netsim.core.old_formatting import found_text, limit_text, quantity, requests, roughly
 from netsim.results.docker_releases import mended_later
 from netsim.results.result import Result
-from netsim.scenario.overrides import as_text
+from netsim.scenario.overrides import to_yaml_text
 
 MAX_CAUSES = 2
 MAX_FINDINGS = 4
@@ -205,7 +205,8 @@ def _advice(
         )
         cost = "" if then in (None, now) else f"; all nodes then cost {then}"
         again = " ".join(
-            f"--set {shlex.quote(f'{path}={as_text(value)}')}" for path, value in one["set"].items()
+            f"--set {shlex.quote(f'{path}={to_yaml_text(value)}')}"
+            for path, value in one["set"].items()
         )
         change, colon, effect = one["text"].partition(": ")
         calm = "in normal times " if eventful and "outcome" not in one["before"] else ""

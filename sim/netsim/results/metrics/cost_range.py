@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from netsim.core.data_files import table, values
-from netsim.core.units import format_duration
+from netsim.core.units import format_exact_duration
 from netsim.network.linux.host_profile import CONFIDENCES, STAGES
 from netsim.network.model.entities import Model
 from netsim.results.metrics.workloads import WorkloadNumbers
@@ -55,4 +55,4 @@ def _least(confidences: Iterable[str]) -> str:
 
 def _text(seconds: float) -> str:
     ps = seconds * 1e12
-    return format_duration(int(float(f"{ps:.{DIGITS}g}")))
+    return format_exact_duration(int(float(f"{ps:.{DIGITS}g}")))

@@ -18,7 +18,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
 from netsim.results.thresholds.verdict import OVER_REPLICATIONS, Judged
-from netsim.scenario.expectations import Expectation
+from netsim.scenario.thresholds import Threshold
 
 #: The worst first; that it was under way as a run ended counts only if no other replication tells more.
 ORDER = ("not_recovered", "degraded", "recovered", None)
@@ -158,7 +158,7 @@ def misses(record: RunRecord, number: str) -> list[Miss]:
     ]
 
 
-def judge_missed(expectation: Expectation, each: Sequence[Sequence[Miss]]) -> Judged | None:
+def judge_missed(expectation: Threshold, each: Sequence[Sequence[Miss]]) -> Judged | None:
     """The verdict on a number of the failover clock that did not come in more replications than its quantile passes over; None if
     it came often enough to be judged by. ``each``: the events of each replication after which it did not.
 

@@ -8,7 +8,7 @@ from typing import Any
 from netsim.network.model.entities import Model
 from netsim.network.path.routes import ReachError
 from netsim.network.path.trace import trace
-from netsim.scenario.call_graph import Course
+from netsim.scenario.call_graph import RequestFanOut
 
 MAX_WAYS = 8
 
@@ -37,7 +37,7 @@ def _asked(model: Model) -> Iterator[tuple[str, str, str, int]]:
     for name, load in scenario.load.items():
         yield name, load.from_, load.to, load.sizes[0]
     for name, load in scenario.load.items():
-        for made in Course(scenario, load.to, load.from_, load.route).made():
+        for made in RequestFanOut(scenario, load.to, load.from_, load.route).made():
             if made.times:
                 yield name, made.party, made.call.to, made.call.request_size
 

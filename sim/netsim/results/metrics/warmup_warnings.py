@@ -6,10 +6,10 @@ from collections.abc import Sequence
 
 from netsim.core.stats.mser import MIN_BATCHES, PER_BATCH, unsettled
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_duration
+from netsim.core.units import format_exact_duration
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord, WorkloadRecord
-from netsim.scenario.schema.load import Load
+from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 
 _STEP_PS = PS_PER_S // 10
@@ -30,14 +30,14 @@ def settling_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> list[
         if more_ps:
             wanted = -(-(scenario.warmup_ps + more_ps) // _STEP_PS) * _STEP_PS
             warnings.append(
-                f"The warm-up of {format_duration(scenario.warmup_ps)} is too short for {name}: its latency still "
-                f"differs in the first {format_duration(more_ps)} after it (MSER-5); try warmup: "
-                f"{format_duration(wanted)}"
+                f"The warm-up of {format_exact_duration(scenario.warmup_ps)} is too short for {name}: its latency still "
+                f"differs in the first {format_exact_duration(more_ps)} after it (MSER-5); try warmup: "
+                f"{format_exact_duration(wanted)}"
             )
     return warnings
 
 
-def _steady(load: Load) -> bool:
+def _steady(load: WorkloadSpec) -> bool:
     if load.bulk is not None or load.start:
         return False
     return load.rate is None or len(load.rate.points) == 1

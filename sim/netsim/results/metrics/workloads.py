@@ -17,7 +17,7 @@ from netsim.results.metrics.outage import outage_s
 from netsim.results.metrics.over_time import errors_over_time, latency_histogram
 from netsim.results.metrics.transfers import transfer_samples
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
-from netsim.scenario.schema.load import Load
+from netsim.scenario.schema.load import WorkloadSpec
 
 QUANTILES = {"p50": 0.5, "p90": 0.9, "p95": 0.95, "p99": 0.99, "p999": 0.999, "max": 1.0}
 ATTRIBUTED = ("p50", "p99")
@@ -99,7 +99,7 @@ class WorkloadNumbers:
 
 
 def compute_workload_metrics(
-    name: str, load: Load, records: Sequence[RunRecord], brief: bool = False
+    name: str, load: WorkloadSpec, records: Sequence[RunRecord], brief: bool = False
 ) -> WorkloadNumbers:
     """All numbers of the workload ``name``; ``records`` are complete replications of equal duration. ``brief``: without what drawings
     need."""
@@ -115,7 +115,7 @@ def compute_workload_metrics(
 
 
 def _numbers(
-    name: str, load: Load, parts: Sequence[WorkloadRecord], duration_ps: int, brief: bool
+    name: str, load: WorkloadSpec, parts: Sequence[WorkloadRecord], duration_ps: int, brief: bool
 ) -> WorkloadNumbers:
     seconds = duration_ps / PS_PER_S
     by_cause = sum(

@@ -9,7 +9,7 @@ from netsim.core.stats.compare import NO_BASE, Change, change
 from netsim.core.stats.intervals import Estimate
 from netsim.results.metrics.user_metrics import FELT
 from netsim.results.thresholds.verdict import Judged, Status, judged, together
-from netsim.scenario.expectations import Expectation
+from netsim.scenario.thresholds import Threshold
 
 if TYPE_CHECKING:
     from netsim.results.result import Result
@@ -38,7 +38,7 @@ class Against(NamedTuple):
         return None if base is None or own is None else change(base, own, self.paired)
 
 
-def path_of(expectation: Expectation, name: str) -> str:
+def path_of(expectation: Threshold, name: str) -> str:
     """Where the samples of an expectation's number are."""
     if expectation.kind == "workload":
         key = {
@@ -59,7 +59,7 @@ def path_of(expectation: Expectation, name: str) -> str:
 
 
 def judge_relative(
-    expectation: Expectation, names: Sequence[str], against: Against, replications: int
+    expectation: Threshold, names: Sequence[str], against: Against, replications: int
 ) -> Judged:
     """The verdict on a change against the baseline; ``names`` are those that match."""
     if against.base is None:
@@ -79,7 +79,7 @@ def judge_relative(
 
 
 def judge_everything(
-    expectation: Expectation, workloads: Sequence[str], against: Against, replications: int
+    expectation: Threshold, workloads: Sequence[str], against: Against, replications: int
 ) -> Judged:
     """The verdict on the largest worsening of anything that users feel."""
     if against.base is None:
@@ -98,7 +98,7 @@ def judge_everything(
 
 
 def _judged(
-    expectation: Expectation, moved: Change, sign: int, replications: int, where: str
+    expectation: Threshold, moved: Change, sign: int, replications: int, where: str
 ) -> Judged:
     if moved.relative.reason == NO_BASE:
         low = moved.difference.low

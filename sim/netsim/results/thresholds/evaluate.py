@@ -13,9 +13,9 @@ from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.workloads import WorkloadNumbers
 from netsim.results.thresholds.baseline import Against, judge_everything, judge_relative
 from netsim.results.thresholds.verdict import OVER_REPLICATIONS, Judged, judged, parse, together
-from netsim.scenario.expectations import Expectation, is_pattern
 from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch, suggest
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import Threshold, is_pattern
 
 
 def evaluate_thresholds(
@@ -27,7 +27,7 @@ def evaluate_thresholds(
 
 
 def _judge(
-    expectation: Expectation, numbers: RunMetrics, against: Against, replications: int
+    expectation: Threshold, numbers: RunMetrics, against: Against, replications: int
 ) -> Judged:
     if expectation.kind == "baseline":
         return judge_everything(expectation, list(numbers.workloads), against, replications)
@@ -83,7 +83,7 @@ def check_threshold_resources(scenario: Scenario, names: Iterable[str]) -> None:
         raise ScenarioError(problems)
 
 
-def read(expectation: Expectation, numbers: RunMetrics) -> Estimate:
+def read(expectation: Threshold, numbers: RunMetrics) -> Estimate:
     """The number that an expectation is about, in the unit of its limit; unknown if there is none."""
     if expectation.kind == "workload":
         return _of_workload(expectation, numbers.workloads[expectation.name])
@@ -102,7 +102,7 @@ def read(expectation: Expectation, numbers: RunMetrics) -> Estimate:
     return quantile_over(samples, OVER_REPLICATIONS[expectation.detail]).within(0)
 
 
-def _of_workload(expectation: Expectation, numbers: WorkloadNumbers) -> Estimate:
+def _of_workload(expectation: Threshold, numbers: WorkloadNumbers) -> Estimate:
     if expectation.metric == "latency":
         return numbers.latency_s[expectation.detail]
     if expectation.metric == "outage":
@@ -124,7 +124,7 @@ def _of_workload(expectation: Expectation, numbers: WorkloadNumbers) -> Estimate
     }[expectation.metric]
 
 
-def _of_station(expectation: Expectation, station: StationNumbers) -> Estimate:
+def _of_station(expectation: Threshold, station: StationNumbers) -> Estimate:
     if expectation.metric == "utilisation":
         return station.utilisation
     if expectation.metric == "wait":

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Sequence
 from typing import Literal, NamedTuple
 
 from netsim.core.stats.intervals import LEVEL, MIN_BATCHES, Estimate, spreads, t_quantile
-from netsim.scenario.expectations import Expectation, ExpectError, parse_expectation
+from netsim.scenario.thresholds import Threshold, ThresholdError, parse_threshold
 
 Status = Literal["pass", "fail", "inconclusive"]
 UNDECIDED = "the limit is inside the interval"
@@ -19,7 +19,7 @@ MOST = 10_000
 OVER_REPLICATIONS = {"": 0.95, "p50": 0.5, "p95": 0.95, "max": 1.0}
 
 
-def over_replications(expectation: Expectation) -> float | None:
+def over_replications(expectation: Threshold) -> float | None:
     """The quantile over the replications that an outage or a failover time is read at; None for other numbers, which are means
     over them, and for changes."""
     spread = expectation.kind == "failover" or expectation.metric == "outage"
@@ -48,7 +48,7 @@ class Judged(NamedTuple):
     would decide it; None where it is decided or nobody can tell. ``reason``: why it is undecided.
     """
 
-    expectation: Expectation
+    expectation: Threshold
     estimate: Estimate
     status: Status
     where: str | None = None
@@ -57,7 +57,7 @@ class Judged(NamedTuple):
 
 
 def judged(
-    expectation: Expectation, estimate: Estimate, replications: int, where: str | None = None
+    expectation: Threshold, estimate: Estimate, replications: int, where: str | None = None
 ) -> Judged:
     """The verdict on one number, and what would decide it if it is open."""
     status = compare_with_limit(estimate, expectation.op, expectation.limit)
@@ -67,7 +67,7 @@ def judged(
     return Judged(expectation, estimate, status, where, more, estimate.reason or UNDECIDED)
 
 
-def together(expectation: Expectation, each: Sequence[Judged]) -> Judged:
+def together(expectation: Threshold, each: Sequence[Judged]) -> Judged:
     """The verdict on several numbers that must all satisfy one expectation: the worst of them stands for all."""
     order = {"fail": 0, "inconclusive": 1, "pass": 2}
     sign = 1 if expectation.op in ("<", "<=") else -1
@@ -108,20 +108,20 @@ def estimate_additional_runs(estimate: Estimate, limit: float, replications: int
     return needed - replications
 
 
-def parse(text: str, workloads: Iterable[str], nodes: Iterable[str] = ()) -> Expectation:
+def parse(text: str, workloads: Iterable[str], nodes: Iterable[str] = ()) -> Threshold:
     """One line; names may stand in double quotes. Raises `ExpectationError`.
 
     Limits come out in seconds, requests per second, bit/s, shares of 1 or counts.
     """
     try:
-        return parse_expectation(text, workloads, nodes)
-    except ExpectError as error:
+        return parse_threshold(text, workloads, nodes)
+    except ThresholdError as error:
         raise ExpectationError(
             text, error.expected, error.found, error.column, error.help
         ) from None
 
 
-def get_threshold_unit(expectation: Expectation) -> str:
+def get_threshold_unit(expectation: Threshold) -> str:
     """The unit of its numbers: ``s``, ``share``, ``/s``, ``bit/s``, or nothing for counts and ratios."""
     if expectation.relative:
         return "share"

@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, WithJsonSchema
 
-from netsim.scenario.problems import show, suggest
+from netsim.scenario.problems import format_yaml_value, suggest
 from netsim.scenario.schema.types import NAME_PATTERN, Name, fail
 from netsim.scenario.validation.compose_hints import instead
 
@@ -80,7 +80,7 @@ def _aliases(name: str, value: Any) -> tuple[str, ...]:
             raise fail(
                 "BAD_NAME",
                 "a name of letters, digits, dots, - and _",
-                found=show(alias),
+                found=format_yaml_value(alias),
                 at=(*at, i),
             )
     return tuple(dict.fromkeys(value))
@@ -106,7 +106,7 @@ def _joined(value: Any) -> Any:
     if not isinstance(value, dict):
         return value
     if len(value) != 1:
-        raise fail("BAD_VALUE", "one network for each container", found=show(value))
+        raise fail("BAD_VALUE", "one network for each container", found=format_yaml_value(value))
     return _attachments(value)[0]
 
 
@@ -130,16 +130,16 @@ Joined = Annotated[
 ]
 
 
-def fixed_address(network: str) -> str | None:
+def get_static_address(network: str) -> str | None:
     """The address that an attachment asks for."""
     return getattr(network, "ipv4_address", None)
 
 
-def aliases_of(network: str) -> tuple[str, ...]:
+def get_aliases(network: str) -> tuple[str, ...]:
     """Further names of who is attached, on that network."""
     return getattr(network, "aliases", ())
 
 
-def gateway_priority(network: str) -> int:
+def get_gateway_priority(network: str) -> int:
     """Its priority among the networks that could give the default route."""
     return getattr(network, "gw_priority", 0)

@@ -4,7 +4,7 @@ from typing import Annotated, Any, ClassVar
 
 from pydantic import Field
 
-from netsim.scenario.problems import nearest, show
+from netsim.scenario.problems import find_closest_name, format_yaml_value
 from netsim.scenario.schema.attachments import Joined
 from netsim.scenario.schema.types import Duration, Name, Strict, Text, fail, whole
 
@@ -35,16 +35,16 @@ def _one_verb(value: Any, verbs: tuple[str, ...], other: set[str], example: str)
     if given:
         raise fail("BAD_VALUE", "one verb", found=" and ".join(given))
     unknown = [key for key in value if key not in other]
-    close = nearest(unknown[0], verbs) if unknown else None
+    close = find_closest_name(unknown[0], verbs) if unknown else None
     raise fail(
         "BAD_VALUE",
         f"a verb, as in {example}",
-        found=show(unknown[0]) if unknown else "none",
+        found=format_yaml_value(unknown[0]) if unknown else "none",
         help=f"did you mean {close}?" if close else f"verbs: {', '.join(verbs)}",
     )
 
 
-class Event(Strict):
+class ScheduledEvent(Strict):
     """Something that happens at a time."""
 
     at: Duration = Field(default=0, description="When (duration after t = 0).")
@@ -63,7 +63,7 @@ class Event(Strict):
         return next(verb for verb in self.verbs if getattr(self, verb) is not None)
 
 
-class Operation(Event):
+class OperationSpec(ScheduledEvent):
     """Something that an operator does."""
 
     verbs: ClassVar[tuple[str, ...]] = OPERATION_VERBS

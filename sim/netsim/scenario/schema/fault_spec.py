@@ -1,6 +1,6 @@
 """The entries of a scenario's `faults` list.
 
-To add a kind of fault, add its key to `Fault` and `FAULT_KINDS`, and a method with the same name
+To add a kind of fault, add its key to `FaultSpec` and `FAULT_KINDS`, and a method with the same name
 to `netsim.simulation.controlplane.faults.injection.FaultInjector`. Targets that are not nodes
 also need a check in `netsim.scenario.validation.faults`.
 """
@@ -9,7 +9,7 @@ from typing import Annotated, Any, ClassVar, NamedTuple
 
 from pydantic import Field
 
-from netsim.scenario.schema.events import Event
+from netsim.scenario.schema.events import ScheduledEvent
 from netsim.scenario.schema.types import (
     Duration,
     Flag,
@@ -60,7 +60,7 @@ FAULT_KINDS = {
 }
 
 
-class Fault(Event):
+class FaultSpec(ScheduledEvent):
     """A failure to inject during the run.
 
     The target is a name, `leader`, `random(worker)`, `random(web)` or a label such as `rack=a`.

@@ -19,12 +19,12 @@ from netsim.scenario.schema.types import (
 )
 
 #: Priorities that may be given (RFC 5798, 5.2.4): 0 says that a master stops, 255 belongs to an address of one's own.
-MIN_PRIORITY, MAX_PRIORITY, OWNER = 1, 255, 255
+MIN_PRIORITY, MAX_PRIORITY, VRRP_OWNER_PRIORITY = 1, 255, 255
 #: What a node that is not named in ``priorities`` has (keepalived.conf(5)).
 PRIORITY = 100
 
 
-class Check(Strict):
+class LoadBalancerHealthcheck(Strict):
     """The health check by which outside traffic avoids dead nodes."""
 
     interval: PositiveDuration = Field(default=2 * PS_PER_S, description="Time between two checks.")
@@ -76,7 +76,7 @@ class TrackScript(Strict):
     )
 
 
-class Vrrp(Strict):
+class VrrpSpec(Strict):
     """keepalived on the entry's nodes: a virtual address that the living one of the highest priority holds."""
 
     version: Annotated[int, whole(2, 3)] = Field(
@@ -84,7 +84,7 @@ class Vrrp(Strict):
     )
     priorities: dict[Name, Annotated[int, whole(MIN_PRIORITY, MAX_PRIORITY)]] = Field(
         default={},
-        description=f"Priorities by node; {PRIORITY} where nothing is said, {OWNER} for the address's owner.",
+        description=f"Priorities by node; {PRIORITY} where nothing is said, {VRRP_OWNER_PRIORITY} for the address's owner.",
     )
     advert_int: PositiveDuration = Field(
         default=PS_PER_S,
@@ -115,12 +115,15 @@ class Vrrp(Strict):
     def usual(self, node: str) -> int:
         """The effective priority while all scripts are good."""
         base = self.priority(node)
-        if base == OWNER:
+        if base == VRRP_OWNER_PRIORITY:
             return base
-        return min(OWNER - 1, base + sum(max(0, script.weight) for script in self.track_script))
+        return min(
+            VRRP_OWNER_PRIORITY - 1,
+            base + sum(max(0, script.weight) for script in self.track_script),
+        )
 
 
-class Entry(Strict):
+class LoadBalancerSpec(Strict):
     """How outside traffic finds a node: a load balancer or a DNS list in front of the swarm."""
 
     nodes: Annotated[
@@ -140,12 +143,12 @@ class Entry(Strict):
     algorithm: Annotated[str, choice("round-robin", "random", "source-hash", "first")] = Field(
         default="round-robin", description="How a node is chosen for a connection."
     )
-    healthcheck: Annotated[Check | None, BeforeValidator(_no_check)] = Field(
-        default=Check.defaults(),
+    healthcheck: Annotated[LoadBalancerHealthcheck | None, BeforeValidator(_no_check)] = Field(
+        default=LoadBalancerHealthcheck.defaults(),
         description="The health check of the entry, or none; of ports in mode host it opens a connection to the port.",
         json_schema_extra=or_words("none"),
     )
-    vrrp: Vrrp | None = Field(
+    vrrp: VrrpSpec | None = Field(
         default=None,
         description="One virtual address that keepalived moves between the nodes, in place of choose and check.",
     )

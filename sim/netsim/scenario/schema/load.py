@@ -6,7 +6,7 @@ from typing import Annotated, Any, ClassVar
 from pydantic import ConfigDict, Field
 
 from netsim.core.units import UnitError, parse_duration, parse_per_second
-from netsim.scenario.problems import show
+from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.types import (
     Duration,
     Form,
@@ -24,10 +24,10 @@ from netsim.scenario.schema.types import (
 )
 from netsim.scenario.schema.work import (
     ZERO,
-    Connection,
     ConnectionField,
-    Dns,
-    Retries,
+    ConnectionPolicy,
+    DnsSpec,
+    RetrySpec,
     RouteName,
     Spread,
     split_route,
@@ -40,7 +40,7 @@ MAX_USERS, MAX_FLOWS = 1_000_000, 100_000
 
 
 @dataclass(frozen=True, slots=True)
-class Arrivals:
+class ArrivalRate:
     """When requests start. ``points``: (time in ps, requests per s), rates between them on a line.
 
     ``kind``: poisson, constant or lognormal gaps; ``cv`` is that of lognormal gaps.
@@ -60,11 +60,15 @@ def _points(value: Any) -> tuple[Point, ...]:
     for item in value:
         if not isinstance(item, list) or len(item) != 2:
             raise UnitError(
-                "BAD_VALUE", "points, like [[0s, 1000/s], [60s, 4000/s]]", found=show(item)
+                "BAD_VALUE",
+                "points, like [[0s, 1000/s], [60s, 4000/s]]",
+                found=format_yaml_value(item),
             )
         at, rate = parse_duration(item[0]), parse_per_second(item[1])
         if points and at < points[-1][0]:
-            raise UnitError("BAD_VALUE", "points in order of time", found=show(item[0]))
+            raise UnitError(
+                "BAD_VALUE", "points in order of time", found=format_yaml_value(item[0])
+            )
         points.append((at, rate))
     return tuple(points)
 
@@ -135,16 +139,16 @@ class ArrivalsForm(Form):
             return {"poisson": value}
         raise fail("WRONG_TYPE", _EXPECTED)
 
-    def resolve(self) -> Arrivals:
+    def resolve(self) -> ArrivalRate:
         if self.lognormal is not None:
-            return Arrivals("lognormal", self.lognormal.rate, self.lognormal.cv)
+            return ArrivalRate("lognormal", self.lognormal.rate, self.lognormal.cv)
         for kind, points in (("poisson", self.poisson), ("constant", self.constant)):
             if points is not None:
-                return Arrivals(kind, points)
+                return ArrivalRate(kind, points)
         raise fail("WRONG_TYPE", _EXPECTED)
 
 
-class Load(Strict):
+class WorkloadSpec(Strict):
     """One workload: requests (open or closed loop), a bulk transfer, or a stream of datagrams."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, populate_by_name=False)
@@ -161,7 +165,7 @@ class Load(Strict):
         default=None,
         description="The route that is asked for, if the service has routes; also written behind to. Left out: any, by their shares.",
     )
-    rate: Annotated[Arrivals, WrittenAs(ArrivalsForm)] | None = Field(
+    rate: Annotated[ArrivalRate, WrittenAs(ArrivalsForm)] | None = Field(
         default=None,
         description="When requests start, whatever the answers do (open loop), over all clients: a rate, a line through points, or a table of "
         "times and rates beside the scenario (day.csv; {poisson: {series: day.csv, speed: 1440}} squeezes a day into a minute).",
@@ -176,10 +180,11 @@ class Load(Strict):
     request_size: Size = Field(default=400, description="Bytes sent (size).")
     response_size: Size = Field(default=4096, description="Bytes returned (size).")
     connection: ConnectionField = Field(
-        default=Connection(), description="new, or {pool: N}: connections kept, over all clients."
+        default=ConnectionPolicy(),
+        description="new, or {pool: N}: connections kept, over all clients.",
     )
-    dns: Dns = Field(
-        default=Dns.defaults(), description="How a container that asks looks up the name."
+    dns: DnsSpec = Field(
+        default=DnsSpec.defaults(), description="How a container that asks looks up the name."
     )
     timeout: PositiveDuration | None = Field(
         default=None, description="An attempt fails after this."
@@ -188,8 +193,8 @@ class Load(Strict):
         default=None,
         description="An attempt fails if there is no connection after this; without it, the kernel gives up after some two minutes.",
     )
-    retries: Retries = Field(
-        default=Retries.defaults(), description="What happens after a failed attempt."
+    retries: RetrySpec = Field(
+        default=RetrySpec.defaults(), description="What happens after a failed attempt."
     )
     bulk: PositiveSize | None = Field(
         default=None, description="Bytes to transfer, shared by the flows (size)."

@@ -5,7 +5,7 @@ from typing import Annotated, Any, ClassVar
 
 from pydantic import Field
 
-from netsim.core.units import UnitError, parse_whole
+from netsim.core.units import UnitError, parse_integer
 from netsim.scenario.schema.types import (
     Flag,
     Mtu,
@@ -22,7 +22,7 @@ DRIVERS = ("overlay", "bridge", "macvlan", "ipvlan", "host", "none")
 _SHORT_PORT = re.compile(r"(?:(\d{1,9}):)?(\d{1,9})(?:/(\w+))?")
 
 
-class Network(Strict):
+class NetworkSpec(Strict):
     """A network that services and containers attach to."""
 
     driver: Text = Field(
@@ -64,7 +64,7 @@ def _port_help(text: str) -> str | None:
     return "write each port of a range by itself" if re.search(r"\d-\d", text) else None
 
 
-class Port(Strict):
+class PortSpec(Strict):
     """A published port, in compose's long form or as text like 8080:80/tcp."""
 
     published: PortNumber | None = Field(
@@ -106,7 +106,7 @@ class Port(Strict):
             mapping["protocol"] = match[3]
         for number in (mapping.get("published", 1), mapping["target"]):
             try:
-                parse_whole(number, low=1, high=65535)
+                parse_integer(number, low=1, high=65535)
             except UnitError as error:
                 raise fail(error.code, "ports from 1 to 65535") from None
         return mapping

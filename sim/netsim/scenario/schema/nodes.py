@@ -8,9 +8,9 @@ from pydantic import BeforeValidator, Field
 from netsim.core.data_files import table
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_size
-from netsim.scenario.engine_versions import newest, parse_release, releases
+from netsim.scenario.engine_versions import get_default_release, list_releases, parse_release
 from netsim.scenario.problems import suggest
-from netsim.scenario.schema.ingress import Entry
+from netsim.scenario.schema.ingress import LoadBalancerSpec
 from netsim.scenario.schema.types import (
     SIZE_PATTERN,
     Duration,
@@ -61,9 +61,9 @@ def _as_list(value: Any) -> Any:
 
 
 def _machine(value: Any) -> str:
-    from netsim.scenario.instance_types import catalogue
+    from netsim.scenario.instance_types import load_machine_catalog
 
-    names = catalogue()
+    names = load_machine_catalog()
     if not isinstance(value, str) or value not in names:
         raise UnitError(
             "BAD_VALUE",
@@ -84,7 +84,7 @@ def _credit(value: Any) -> int:
 OLDEST = 3
 #: A release of Docker Engine; YAML reads one without quotes as a number.
 Release = Annotated[
-    str, Value(parse_release, {"type": ["string", "number"], "examples": list(releases())})
+    str, Value(parse_release, {"type": ["string", "number"], "examples": list(list_releases())})
 ]
 
 
@@ -99,7 +99,7 @@ class Burst(Strict):
     )
 
 
-class Bond(Strict):
+class BondSpec(Strict):
     """Several cables that are one card (Linux bonding)."""
 
     links: Annotated[int, whole(2, 8)] = Field(
@@ -116,7 +116,7 @@ class Bond(Strict):
     )
 
 
-class Nic(Strict):
+class NicSpec(Strict):
     """The network card of a node."""
 
     name: Name = Field(default="eth0", description="Name of the interface, used in station names.")
@@ -139,7 +139,7 @@ class Nic(Strict):
         description="How flows share the transmit queue: in the order of arrival, or by turns (net.core.default_qdisc; "
         "systemd sets fq_codel).",
     )
-    bond: Bond | None = Field(default=None, description="Several cables; without it, one.")
+    bond: BondSpec | None = Field(default=None, description="Several cables; without it, one.")
     burst: Burst | None = Field(
         default=None,
         description="Burst credit of each direction; without it, the line rate always holds.",
@@ -157,7 +157,7 @@ def _or_one_value(schema: dict[str, Any]) -> None:
         values[name] = {"anyOf": [many["items"], {**many, "minItems": 1}]}
 
 
-def linux_version(value: Any) -> str:
+def parse_kernel_version(value: Any) -> str:
     """A version of Linux, as somebody writes it. Raises ``UnitError``."""
     expected = "a version of Linux, like 6.1 or 5.10"
     # What distributions add behind it: 6.1.0-28-amd64, 6.6.51+rpt-rpi-v8, 5.15.167.4-microsoft-standard-WSL2, 4.4.302+
@@ -211,14 +211,17 @@ class NodeGroup(Strict):
     )
     kernel: (
         Annotated[
-            str, Value(linux_version, {"type": ["string", "number"], "examples": ["6.1", "5.10"]})
+            str,
+            Value(
+                parse_kernel_version, {"type": ["string", "number"], "examples": ["6.1", "5.10"]}
+            ),
         ]
         | None
     ) = Field(
         default=None,
         description="Version of Linux (uname -r), which decides how some things are and what others are set to (6.1: its first release); without it, the profile's.",
     )
-    nic: Nic = Field(default=Nic.defaults(), description="The network card.")
+    nic: NicSpec = Field(default=NicSpec.defaults(), description="The network card.")
     hostnames: tuple[Text, ...] = Field(
         default=(),
         description="Real names of the machines, for node.hostname in constraints and wherever a node is named; without them, the names here.",
@@ -245,11 +248,11 @@ class NodeGroup(Strict):
     @classmethod
     def short_form(cls, value: Any) -> Any:
         """With what its machine's facts say, where it says nothing itself."""
-        from netsim.scenario.instance_types import catalogue, filled
+        from netsim.scenario.instance_types import apply_machine_defaults, load_machine_catalog
 
         name = value.get("machine") if isinstance(value, dict) else None
-        facts = catalogue().get(name) if isinstance(name, str) else None
-        return value if facts is None else filled(value, facts)
+        facts = load_machine_catalog().get(name) if isinstance(name, str) else None
+        return value if facts is None else apply_machine_defaults(value, facts)
 
     def label(self, key: str, index: int) -> str | None:
         """The value of a label on the group's machine number ``index`` (from 0)."""
@@ -273,7 +276,7 @@ class Hypervisor(Strict):
     nodes: tuple[Text, ...] = Field(
         description="Names of the nodes that run on it; worker-* stands for all that begin so."
     )
-    nic: Nic | None = Field(
+    nic: NicSpec | None = Field(
         default=None,
         description="Its card, which the nodes share behind a virtual switch; without it, each has a port of its own.",
     )
@@ -339,7 +342,7 @@ class Wan(Strict):
         return self.between.get(f"{a}/{b}", self.between.get(f"{b}/{a}", self.latency))
 
 
-class Fabric(Strict):
+class FabricSpec(Strict):
     """The switch that connects the nodes, or switches in racks and sites."""
 
     latency: Duration = Field(
@@ -375,7 +378,7 @@ class Fabric(Strict):
     wan: Wan | None = Field(default=None, description="Sites over a WAN; without it, there is one.")
 
 
-class Outside(Strict):
+class OutsideSpec(Strict):
     """The world outside the swarm."""
 
     clients: Annotated[int, whole(1, 10_000_000)] = Field(
@@ -392,8 +395,9 @@ class Outside(Strict):
         description="Share of the packets from outside that come so late that they were sent again before: where connections are translated, "
         "kernels before 6.1 take them for invalid, and reset the connection.",
     )
-    load_balancer: Entry = Field(
-        default=Entry.defaults(), description="The load balancer or DNS list in front of the swarm."
+    load_balancer: LoadBalancerSpec = Field(
+        default=LoadBalancerSpec.defaults(),
+        description="The load balancer or DNS list in front of the swarm.",
     )
 
     @property
@@ -427,12 +431,12 @@ def _expiry(value: Any) -> int:
     return duration
 
 
-class Swarm(Strict):
+class SwarmSpec(Strict):
     """Settings of the swarm, in the words of docker swarm init and update, and the engine that it runs on."""
 
     engine: Release | None = Field(
         default=None,
-        description=f"Release of Docker Engine, from 20.10 on; without it {newest()}, the newest that was measured (beside "
+        description=f"Release of Docker Engine, from 20.10 on; without it {get_default_release()}, the newest that was measured (beside "
         "cluster_store 20.10). next: the development branch.",
     )
     dispatcher_heartbeat: PositiveDuration = Field(

@@ -7,7 +7,7 @@ from pydantic import Field
 from netsim.scenario.schema.types import Name, Strict, choice, whole
 
 
-class MessageQueue(Strict):
+class QueueSpec(Strict):
     """A queue of messages at a broker: services publish into it (calls: [{publish: NAME}]), others work it off (consume: NAME)."""
 
     at: Name = Field(

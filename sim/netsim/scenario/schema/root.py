@@ -8,16 +8,23 @@ from pydantic import BeforeValidator, Field, PrivateAttr, WithJsonSchema, model_
 from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
-from netsim.scenario.engine_versions import newest, releases
+from netsim.scenario.engine_versions import get_default_release, list_releases
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.events import Operation
-from netsim.scenario.schema.fault_spec import Fault
-from netsim.scenario.schema.load import Load
-from netsim.scenario.schema.networks import Network
-from netsim.scenario.schema.nodes import ClusterStore, Fabric, Hypervisor, NodeGroup, Outside, Swarm
-from netsim.scenario.schema.queues import MessageQueue
-from netsim.scenario.schema.services import Container, Service
+from netsim.scenario.schema.events import OperationSpec
+from netsim.scenario.schema.fault_spec import FaultSpec
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.networks import NetworkSpec
+from netsim.scenario.schema.nodes import (
+    ClusterStore,
+    FabricSpec,
+    Hypervisor,
+    NodeGroup,
+    OutsideSpec,
+    SwarmSpec,
+)
+from netsim.scenario.schema.queues import QueueSpec
+from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.scenario.schema.types import (
     Duration,
     ExpectText,
@@ -30,7 +37,7 @@ from netsim.scenario.schema.types import (
     fail,
     whole,
 )
-from netsim.scenario.yaml_tree import Node
+from netsim.scenario.yaml_tree import YamlNode
 
 __all__ = ["Scenario"]
 
@@ -91,7 +98,7 @@ class Scenario(Strict):
         default=None,
         description="Computing time after which no repetition begins for the precision.",
     )
-    swarm: Swarm = Field(default=Swarm.defaults(), description="Settings of the swarm.")
+    swarm: SwarmSpec = Field(default=SwarmSpec.defaults(), description="Settings of the swarm.")
     nodes: dict[Name, NodeGroup] = Field(description="Groups of machines, by name.")
     hypervisors: dict[Name, Hypervisor] = Field(
         default={}, description="Machines that nodes share."
@@ -100,21 +107,23 @@ class Scenario(Strict):
         default=None,
         description="A key-value store for overlays without swarm mode; excludes services and managers.",
     )
-    fabric: Fabric = Field(
-        default=Fabric.defaults(), description="The switch that connects the nodes."
+    fabric: FabricSpec = Field(
+        default=FabricSpec.defaults(), description="The switch that connects the nodes."
     )
-    outside: Outside = Field(default=Outside.defaults(), description="The world outside the swarm.")
-    networks: dict[Name, Network] = Field(default={}, description="Networks, by name.")
-    services: dict[Name, Service] = Field(default={}, description="Services, by name.")
-    queues: dict[Name, MessageQueue] = Field(
+    outside: OutsideSpec = Field(
+        default=OutsideSpec.defaults(), description="The world outside the swarm."
+    )
+    networks: dict[Name, NetworkSpec] = Field(default={}, description="Networks, by name.")
+    services: dict[Name, ServiceSpec] = Field(default={}, description="Services, by name.")
+    queues: dict[Name, QueueSpec] = Field(
         default={}, description="Queues of messages at brokers, by name."
     )
-    containers: dict[Name, Container] = Field(
+    containers: dict[Name, ContainerSpec] = Field(
         default={}, description="Standalone containers, by name."
     )
-    load: dict[Name, Load] = Field(default={}, description="Workloads, by name.")
-    faults: tuple[Fault, ...] = Field(default=(), description="What breaks, and when.")
-    operations: tuple[Operation, ...] = Field(
+    load: dict[Name, WorkloadSpec] = Field(default={}, description="Workloads, by name.")
+    faults: tuple[FaultSpec, ...] = Field(default=(), description="What breaks, and when.")
+    operations: tuple[OperationSpec, ...] = Field(
         default=(), description="What operators do, and when."
     )
     thresholds: tuple[ExpectText, ...] = Field(
@@ -124,7 +133,7 @@ class Scenario(Strict):
 
     _source: str | None = PrivateAttr(default=None)
     _sha256: str = PrivateAttr(default="")
-    _tree: Node | None = PrivateAttr(default=None)
+    _tree: YamlNode | None = PrivateAttr(default=None)
     _overrides: Overrides = PrivateAttr(default=Overrides())
     _warnings: tuple[Message, ...] = PrivateAttr(default=())
     _tolerant: bool = PrivateAttr(default=False)
@@ -161,7 +170,7 @@ class Scenario(Strict):
 
     @property
     def habits(self) -> tuple[Any, ...]:
-        """What services have taken on of known programs, each a `netsim.scenario.software_presets.Habits`."""
+        """What services have taken on of known programs, each a `netsim.scenario.software_presets.AppliedPreset`."""
         return self._habits
 
     @property
@@ -207,7 +216,7 @@ class Scenario(Strict):
         parties = [
             (spec, 1 if spec.is_global else spec.replicas) for spec in self.services.values()
         ]
-        filling: list[tuple[Service | Container, int]] = [
+        filling: list[tuple[ServiceSpec | ContainerSpec, int]] = [
             *parties,
             *((one, 1) for one in self.containers.values()),
         ]
@@ -242,7 +251,7 @@ class Scenario(Strict):
         return sum(float(price) * count for price, count in prices if price is not None)
 
     @property
-    def parties(self) -> dict[str, Service | Container]:
+    def parties(self) -> dict[str, ServiceSpec | ContainerSpec]:
         """All that may ask or be asked: services, then containers."""
         return {**self.services, **self.containers}
 
@@ -256,7 +265,9 @@ class Scenario(Strict):
         """The release of Docker Engine on a group of nodes, or on those that name none."""
         own = None if group is None else self.nodes[group].engine
         return (
-            own or self.swarm.engine or (newest() if self.cluster_store is None else releases()[0])
+            own
+            or self.swarm.engine
+            or (get_default_release() if self.cluster_store is None else list_releases()[0])
         )
 
     def label_values(self, key: str) -> list[str]:

@@ -8,7 +8,7 @@ from pydantic import Field
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.schema.attachments import Networks
-from netsim.scenario.schema.networks import Port
+from netsim.scenario.schema.networks import PortSpec
 from netsim.scenario.schema.software import Software
 from netsim.scenario.schema.types import (
     Cpus,
@@ -30,7 +30,7 @@ from netsim.scenario.schema.types import (
     parse_text,
     whole,
 )
-from netsim.scenario.schema.work import Call, Route, RouteName, Spread, Work
+from netsim.scenario.schema.work import CallSpec, RouteName, RouteSpec, Spread, WorkSpec
 
 #: swarmkit, manager/constraint/constraint.go.
 _CONSTRAINT = re.compile(
@@ -47,7 +47,7 @@ _CONSTRAINT_KEYS = (
 _COUNT = Annotated[int, whole(0, 1_000_000)]
 
 
-def read_constraint(value: Any) -> str:
+def parse_constraint(value: Any) -> str:
     """``KEY == VALUE`` or ``KEY != VALUE`` with one blank on each side. Raises `UnitError` for what swarmkit refuses."""
     expected = "a constraint, like node.role == worker or node.labels.zone != b"
     if not isinstance(value, str):
@@ -79,7 +79,7 @@ def _spread(value: Any) -> str:
 class Placement(Strict):
     """Conditions, spreading and limits for the choice of a node."""
 
-    constraints: tuple[Annotated[str, Value(read_constraint, {"type": "string"})], ...] = Field(
+    constraints: tuple[Annotated[str, Value(parse_constraint, {"type": "string"})], ...] = Field(
         default=(), description="Conditions that a node must meet, all of them."
     )
     preferences: tuple[
@@ -106,7 +106,7 @@ class Placement(Strict):
     )
 
 
-class Amount(Strict):
+class ResourceAmounts(Strict):
     """An amount of processor and memory."""
 
     cpus: Cpus | None = Field(default=None, description="Cores (number).")
@@ -121,9 +121,11 @@ class Amount(Strict):
 class Resources(Strict):
     """Limits and reservations."""
 
-    limits: Amount = Field(default=Amount.defaults(), description="What a task gets at most.")
-    reservations: Amount = Field(
-        default=Amount.defaults(), description="What a node must have free for a task."
+    limits: ResourceAmounts = Field(
+        default=ResourceAmounts.defaults(), description="What a task gets at most."
+    )
+    reservations: ResourceAmounts = Field(
+        default=ResourceAmounts.defaults(), description="What a node must have free for a task."
     )
 
 
@@ -328,7 +330,7 @@ class Autoscale(Strict):
         return "a rule, like {target: {requests: 50/s}, min: 2, max: 10}"
 
 
-class Service(Strict):
+class ServiceSpec(Strict):
     """A swarm service."""
 
     mode: Annotated[str, choice("replicated", "global", "replicated-job", "global-job")] = Field(
@@ -356,7 +358,7 @@ class Service(Strict):
         description="vip: one virtual address, balanced by IPVS; dnsrr: the tasks' addresses, as each node's DNS knows them.",
     )
     ipvs: Ipvs = Field(default=Ipvs.defaults(), description="How IPVS balances it (a what-if).")
-    ports: tuple[Port, ...] = Field(default=(), description="Published ports.")
+    ports: tuple[PortSpec, ...] = Field(default=(), description="Published ports.")
     placement: Placement = Field(
         default=Placement.defaults(), description="Where its tasks may run."
     )
@@ -386,15 +388,17 @@ class Service(Strict):
         description="The program, like nginx, whose habits hold for what is not said here (docs/software.md). Left out: by the image's name; unknown: none.",
     )
     image: Image = Field(default=Image.defaults(), description="The image.")
-    work: Work = Field(default=Work.defaults(), description="What serving one request takes.")
-    calls: tuple[Call, ...] = Field(
+    work: WorkSpec = Field(
+        default=WorkSpec.defaults(), description="What serving one request takes."
+    )
+    calls: tuple[CallSpec, ...] = Field(
         default=(), description="Calls to others while a request is served."
     )
     consume: Name | None = Field(
         default=None,
         description="The queue whose messages its tasks work off, each as many at a time as it has workers.",
     )
-    routes: dict[RouteName, Route] = Field(
+    routes: dict[RouteName, RouteSpec] = Field(
         default={},
         description="Requests that differ, by their path: a load or a call may ask for one (to: web:8080/search).",
     )
@@ -419,7 +423,7 @@ class Service(Strict):
         return min(self.replicas, self.max_concurrent or self.replicas)
 
 
-class Container(Strict):
+class ContainerSpec(Strict):
     """A container outside any service."""
 
     node: Text = Field(description="The node that it runs on, like worker-1.")
@@ -430,7 +434,7 @@ class Container(Strict):
     links: tuple[Name, ...] = Field(
         default=(), description="Containers of its node whose names it knows on the default bridge."
     )
-    ports: tuple[Port, ...] = Field(default=(), description="Published ports (on its node).")
+    ports: tuple[PortSpec, ...] = Field(default=(), description="Published ports (on its node).")
     resources: Resources = Field(default=Resources.defaults(), description="Limits.")
     memory: MemoryUse = Field(
         default=MemoryUse.defaults(), description="Memory that its process takes."
@@ -445,7 +449,9 @@ class Container(Strict):
         description="The program, like nginx, whose habits hold for what is not said here (docs/software.md). Left out: by the image's name; unknown: none.",
     )
     image: Image = Field(default=Image.defaults(), description="The image.")
-    work: Work = Field(default=Work.defaults(), description="What serving one request takes.")
-    calls: tuple[Call, ...] = Field(
+    work: WorkSpec = Field(
+        default=WorkSpec.defaults(), description="What serving one request takes."
+    )
+    calls: tuple[CallSpec, ...] = Field(
         default=(), description="Calls to others while a request is served."
     )

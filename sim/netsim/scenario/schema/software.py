@@ -13,17 +13,18 @@ UNKNOWN = "unknown"
 
 
 @cache
-def programs() -> tuple[str, ...]:
+def list_presets() -> tuple[str, ...]:
     """The programs whose habits are known, by name."""
     names = (one.name for one in (files("netsim") / "data" / "software").iterdir())
     return tuple(sorted(name.removesuffix(".yaml") for name in names if name.endswith(".yaml")))
 
 
 def _software(value: Any) -> str:
-    if isinstance(value, str) and value in (UNKNOWN, *programs()):
+    if isinstance(value, str) and value in (UNKNOWN, *list_presets()):
         return value
     help = (
-        suggest(value, programs(), "programs") or f"programs: {', '.join(programs())}; or {UNKNOWN}"
+        suggest(value, list_presets(), "programs")
+        or f"programs: {', '.join(list_presets())}; or {UNKNOWN}"
     )
     raise UnitError("BAD_VALUE", "the name of a known program", help=help)
 

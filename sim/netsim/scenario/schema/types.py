@@ -17,18 +17,18 @@ from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
 from netsim.core.units import (
     UnitError,
+    parse_bit_rate,
     parse_duration,
+    parse_fraction,
+    parse_integer,
     parse_memory,
     parse_number,
     parse_per_second,
     parse_precision,
     parse_price,
-    parse_rate,
-    parse_share,
     parse_size,
-    parse_whole,
 )
-from netsim.scenario.problems import nearest, show
+from netsim.scenario.problems import find_closest_name, format_yaml_value
 
 NAME = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9_-]{0,61}[a-zA-Z0-9])?")
 NAME_PATTERN = r"^[a-zA-Z0-9]([a-zA-Z0-9_-]{0,61}[a-zA-Z0-9])?$"
@@ -121,7 +121,7 @@ def _expect(value: Any) -> str:
 
 def _label(value: Any) -> str:
     if isinstance(value, (bool, int)) and not isinstance(value, float):
-        return show(value)
+        return format_yaml_value(value)
     return parse_text(value)
 
 
@@ -150,7 +150,7 @@ def _restart(value: Any) -> str:
     if not isinstance(value, str):
         raise UnitError("WRONG_TYPE", expected)
     if not RESTART.fullmatch(value):
-        near = nearest(value, ("no", "always", "unless-stopped", "on-failure"))
+        near = find_closest_name(value, ("no", "always", "unless-stopped", "on-failure"))
         raise UnitError("BAD_VALUE", expected, help=f"did you mean {near}?" if near else None)
     return value
 
@@ -199,7 +199,7 @@ def _mtu(value: Any) -> int:
 def whole(low: int, high: int) -> Value:
     """A whole number inside its limits."""
     return Value(
-        lambda v: parse_whole(v, low=low, high=high),
+        lambda v: parse_integer(v, low=low, high=high),
         {"type": "integer", "minimum": low, "maximum": high},
     )
 
@@ -219,7 +219,7 @@ def choice(*valid: str) -> Value:
         if isinstance(value, str) and value in valid:
             return value
         expected = valid[0] if len(valid) == 1 else f"{', '.join(valid[:-1])} or {valid[-1]}"
-        close = nearest(value, valid)
+        close = find_closest_name(value, valid)
         raise UnitError("BAD_VALUE", expected, help=f"did you mean {close}?" if close else None)
 
     return Value(parse, {"type": "string", "enum": list(valid)})
@@ -235,7 +235,7 @@ _NUMBER = r"^[0-9]+(\.[0-9]+)?"
 
 Duration = Annotated[int, _quantity(parse_duration, _DURATION)]
 PositiveDuration = Annotated[int, _quantity(lambda v: parse_duration(v, positive=True), _DURATION)]
-Rate = Annotated[int, _quantity(parse_rate, _NUMBER + r" *(|k|M|G|T)bit(/s)?$")]
+Rate = Annotated[int, _quantity(parse_bit_rate, _NUMBER + r" *(|k|M|G|T)bit(/s)?$")]
 Size = Annotated[int, _quantity(parse_size, SIZE_PATTERN)]
 PositiveSize = Annotated[int, _quantity(lambda v: parse_size(v, positive=True), SIZE_PATTERN)]
 #: Docker's own form: powers of 1024, whether it says M, MB or MiB.
@@ -247,7 +247,7 @@ Price = Annotated[float, _quantity(parse_price, _NUMBER + r" */ *h$")]
 Share = Annotated[
     float,
     Value(
-        parse_share,
+        parse_fraction,
         {
             "anyOf": [
                 {"type": "number", "minimum": 0, "maximum": 1},
@@ -393,9 +393,11 @@ def one_of(value: Mapping[str, Any], kinds: Collection[str]) -> None:
         raise fail("BAD_VALUE", f"one of {', '.join(kinds)}", found=f"{len(value)} keys")
     (kind,) = value
     if kind not in kinds:
-        close = nearest(kind, kinds)
+        close = find_closest_name(kind, kinds)
         hint = f"did you mean {close}?" if close else None
-        raise fail("UNKNOWN_KEY", f"one of {', '.join(kinds)}", found=show(kind), help=hint)
+        raise fail(
+            "UNKNOWN_KEY", f"one of {', '.join(kinds)}", found=format_yaml_value(kind), help=hint
+        )
 
 
 @dataclass(frozen=True, slots=True)

@@ -40,11 +40,11 @@ _EXPECTED = "a duration or a distribution, like 2ms or {lognormal: {mean: 2ms, c
 CONGESTION_CONTROLS = ("cubic", "reno", "bbr")
 
 #: Before a service's name: the addresses of its tasks instead of the virtual one, as Docker's DNS has it.
-TASKS = "tasks."
+TASKS_PREFIX = "tasks."
 #: As a target of a load from a node: what is published there, asked at 127.0.0.1.
 LOCALHOST = "localhost"
 #: In a target, before the node at whose address a port is asked: ``web:80@node-2``. So the reader writes ``node-2:80``.
-AT = "@"
+NODE_SEPARATOR = "@"
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,14 +167,14 @@ class PoolForm(Form):
             raise fail("BAD_VALUE" if isinstance(value, str) else "WRONG_TYPE", cls.what())
         return value
 
-    def resolve(self) -> "Connection":
+    def resolve(self) -> "ConnectionPolicy":
         kind = "pool" if "pool" in self.model_fields_set else "new"
         requests = self.requests if kind == "pool" else 1
-        return Connection(kind, self.pool, requests, self.idle, self.tls, self.congestion)
+        return ConnectionPolicy(kind, self.pool, requests, self.idle, self.tls, self.congestion)
 
 
 @dataclass(frozen=True, slots=True)
-class Connection:
+class ConnectionPolicy:
     """How a client uses TCP connections: ``new`` for each request, or from a pool. ``idle`` in ps."""
 
     kind: str = "new"
@@ -185,10 +185,10 @@ class Connection:
     congestion: str = "cubic"
 
 
-ConnectionField = Annotated[Connection, WrittenAs(PoolForm)]
+ConnectionField = Annotated[ConnectionPolicy, WrittenAs(PoolForm)]
 
 
-class Retries(Strict):
+class RetrySpec(Strict):
     """What a client does after a failed attempt."""
 
     max: Annotated[int, whole(0, 100)] = Field(
@@ -242,7 +242,7 @@ class PassiveCheck(Strict):
         return "a passive health check, like {max_fails: 1, fail_timeout: 10s}"
 
 
-class Dns(Strict):
+class DnsSpec(Strict):
     """How a client looks up names, by the embedded DNS server of its container."""
 
     cache: Flag = Field(
@@ -260,11 +260,11 @@ class Dns(Strict):
 
 
 #: Of `Call.discovery`: once.
-ONCE = 0
+DISCOVER_ONCE = 0
 
 
 def _discovery(value: Any) -> int:
-    return ONCE if value == "once" else parse_duration(value, positive=True)
+    return DISCOVER_ONCE if value == "once" else parse_duration(value, positive=True)
 
 
 Discovery = Annotated[
@@ -307,7 +307,7 @@ def _to_or_publish(schema: dict[str, Any]) -> None:
     schema["anyOf"] = [{"required": ["to"]}, {"required": ["publish"]}]
 
 
-class Call(Strict):
+class CallSpec(Strict):
     """A call to another service while a request is served."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, json_schema_extra=_to_or_publish)
@@ -350,10 +350,12 @@ class Call(Strict):
         description="All at the same time, together with neighbouring parallel calls.",
     )
     connection: ConnectionField = Field(
-        default=Connection("pool", 64, None),
+        default=ConnectionPolicy("pool", 64, None),
         description="new, or {pool: N}: connections per calling task.",
     )
-    dns: Dns = Field(default=Dns.defaults(), description="How the caller looks up the name.")
+    dns: DnsSpec = Field(
+        default=DnsSpec.defaults(), description="How the caller looks up the name."
+    )
     timeout: PositiveDuration | None = Field(
         default=None, description="The call fails after this; without it, it waits."
     )
@@ -361,8 +363,8 @@ class Call(Strict):
         default=None,
         description="An attempt fails if there is no connection after this; without it, the kernel gives up after some two minutes.",
     )
-    retries: Retries = Field(
-        default=Retries.defaults(), description="What happens after a failed attempt."
+    retries: RetrySpec = Field(
+        default=RetrySpec.defaults(), description="What happens after a failed attempt."
     )
 
     @classmethod
@@ -395,7 +397,7 @@ class RouteWork(Strict):
     )
 
 
-class Route(Strict):
+class RouteSpec(Strict):
     """One kind of request that a service gets."""
 
     share: Share | None = Field(
@@ -405,7 +407,7 @@ class Route(Strict):
     work: RouteWork = Field(
         default=RouteWork.defaults(), description="Its work, where that differs."
     )
-    calls: tuple[Call, ...] | None = Field(
+    calls: tuple[CallSpec, ...] | None = Field(
         default=None, description="Its calls; without them those of the service."
     )
 
@@ -415,10 +417,10 @@ class Route(Strict):
 
 
 #: Workers of a task where nobody wrote how many: more than ever have something to do.
-NO_LIMIT = 10_000
+UNLIMITED_WORKERS = 10_000
 
 
-class Work(Strict):
+class WorkSpec(Strict):
     """Processor time, waiting and workers of a service."""
 
     cpu: Spread = Field(default=ZERO, description="Processor time of one request.")
@@ -426,7 +428,7 @@ class Work(Strict):
         default=ZERO, description="Time waiting for something else, like a disk."
     )
     workers: Annotated[int, whole(1, 100_000)] = Field(
-        default=NO_LIMIT,
+        default=UNLIMITED_WORKERS,
         description="Requests that a task serves at the same time (count). Left out: no limit in practice, as for servers with an event loop.",
     )
     blocking: Flag = Field(default=True, description="A worker is held during its calls.")

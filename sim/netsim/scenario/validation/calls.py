@@ -5,10 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from netsim.scenario.call_graph import LEAST, MAX_ROUNDS, party_of, served, spec_of, written_calls
+from netsim.scenario.call_graph import (
+    MAX_CALL_DEPTH,
+    NEGLIGIBLE_REQUESTS,
+    get_endpoint_spec,
+    iter_calls,
+    list_route_handlers,
+    resolve_endpoint,
+)
 from netsim.scenario.problems import PathTuple, suggest
-from netsim.scenario.schema.services import Container, Service
-from netsim.scenario.schema.work import TASKS, Call
+from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
+from netsim.scenario.schema.work import TASKS_PREFIX, CallSpec
 
 if TYPE_CHECKING:
     from netsim.scenario.validation.collector import ProblemCollector
@@ -29,7 +36,7 @@ def check_calls(collector: ProblemCollector) -> None:
     for name, party in parties.items():
         room = "services" if name in scenario.services else "containers"
         _shares(collector, name)
-        for way, call in written_calls(party):
+        for way, call in iter_calls(party):
             path: PathTuple = (room, name, *way, "to")
             if call.publish is not None and call.publish not in scenario.queues:
                 collector.check_reference(
@@ -39,8 +46,8 @@ def check_calls(collector: ProblemCollector) -> None:
             target = _target(collector, path, call, parties)
             if target is not None:
                 known.add(id(call))
-                if call.discovery is not None and not call.to.startswith(TASKS):
-                    help = f"write to: {TASKS}{call.to}"
+                if call.discovery is not None and not call.to.startswith(TASKS_PREFIX):
+                    help = f"write to: {TASKS_PREFIX}{call.to}"
                     collector.report_mismatch(
                         path,
                         "BAD_VALUE",
@@ -69,8 +76,8 @@ def check_calls(collector: ProblemCollector) -> None:
 def _target(
     collector: ProblemCollector,
     path: PathTuple,
-    call: Call,
-    parties: dict[str, Service | Container],
+    call: CallSpec,
+    parties: dict[str, ServiceSpec | ContainerSpec],
 ) -> str | None:
     """The service or container that a call asks; None if there is no such thing, which is told."""
     target, _, port = call.to.partition(":")
@@ -78,11 +85,11 @@ def _target(
         collector.report_mismatch(
             path, "BAD_VALUE", "a port from 1 to 65535 after the colon", call.to
         )
-    short = target.removeprefix(TASKS)
+    short = target.removeprefix(TASKS_PREFIX)
     if target not in parties and short in collector.scenario.services:
         return short
     if short != target and short in collector.scenario.containers:
-        help = f"names with {TASKS} are those of a service's tasks: call {short}"
+        help = f"names with {TASKS_PREFIX} are those of a service's tasks: call {short}"
         collector.report_mismatch(path, "UNKNOWN_SERVICE", "the name of a service", target, help)
         return None
     return target if collector.check_reference(path, target, parties, "service") else None
@@ -116,7 +123,7 @@ def _shares(collector: ProblemCollector, name: str) -> None:
         return
     total = sum(route.share or 0.0 for route in service.routes.values())
     rest = any(route.share is None for route in service.routes.values())
-    if total > 1 + LEAST or (total < 1 - LEAST and not rest):
+    if total > 1 + NEGLIGIBLE_REQUESTS or (total < 1 - NEGLIGIBLE_REQUESTS and not rest):
         help = None if total > 1 else "a route without a share gets what is left"
         collector.report_mismatch(
             ("services", name, "routes"),
@@ -129,21 +136,21 @@ def _shares(collector: ProblemCollector, name: str) -> None:
 
 
 def _edges(
-    collector: ProblemCollector, parties: dict[str, Service | Container], known: set[int]
+    collector: ProblemCollector, parties: dict[str, ServiceSpec | ContainerSpec], known: set[int]
 ) -> Edges:
     """Of each route, which others it waits for."""
     scenario, edges = collector.scenario, Edges()
     for name, party in parties.items():
         room = "services" if name in scenario.services else "containers"
-        ways = list(written_calls(party))
-        for k, one in enumerate(served(party)):
+        ways = list(iter_calls(party))
+        for k, one in enumerate(list_route_handlers(party)):
             targets = edges.setdefault((name, k), [])
             for i, call in enumerate(one.calls):
                 if not call.wait or id(call) not in known:
                     continue
-                target = party_of(scenario, call.to)
-                spec = spec_of(scenario, target)
-                for j, asked in enumerate(served(spec) if spec is not None else ()):
+                target = resolve_endpoint(scenario, call.to)
+                spec = get_endpoint_spec(scenario, target)
+                for j, asked in enumerate(list_route_handlers(spec) if spec is not None else ()):
                     share = asked.share if call.route is None else float(asked.route == call.route)
                     if share:
                         path: PathTuple = (room, name, *ways[one.first + i][0], "to")
@@ -154,12 +161,15 @@ def _edges(
 def _growing(collector: ProblemCollector, edges: Edges) -> None:
     """Circles that may end, but in the mean lead to more requests with each round."""
     now, rounds = dict.fromkeys(edges, 1.0), 0
-    while now and rounds <= MAX_ROUNDS and sum(now.values()) < 1 / LEAST:
+    while now and rounds <= MAX_CALL_DEPTH and sum(now.values()) < 1 / NEGLIGIBLE_REQUESTS:
         following: dict[Served, float] = {}
         for who, times in now.items():
             for to, share, count, _ in edges[who]:
                 following[to] = following.get(to, 0.0) + times * share * count
-        now, rounds = {who: times for who, times in following.items() if times > LEAST}, rounds + 1
+        now, rounds = (
+            {who: times for who, times in following.items() if times > NEGLIGIBLE_REQUESTS},
+            rounds + 1,
+        )
     if now:
         name = max(now, key=lambda who: now[who])
         path = edges[name][0][3] if edges[name] else ("services", name[0])

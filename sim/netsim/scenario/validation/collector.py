@@ -5,9 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Protocol
 
-from netsim.scenario.problems import PathTuple, Problem, describe_mismatch, show, show_path, suggest
+from netsim.scenario.problems import (
+    PathTuple,
+    Problem,
+    describe_mismatch,
+    format_key_path,
+    format_yaml_value,
+    suggest,
+)
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.yaml_tree import Node
+from netsim.scenario.yaml_tree import YamlNode
 
 
 class NetworkFacts(Protocol):
@@ -37,7 +44,7 @@ class ProblemCollector:
         facts: What the network drivers know about the scenario's networks.
     """
 
-    def __init__(self, scenario: Scenario, tree: Node, driver_checks: DriverChecks) -> None:
+    def __init__(self, scenario: Scenario, tree: YamlNode, driver_checks: DriverChecks) -> None:
         self.scenario = scenario
         self.tree = tree
         self.problems: list[Problem] = []
@@ -62,7 +69,7 @@ class ProblemCollector:
             of_key: Point at the key instead of its value.
         """
         position = self.tree.place(path, of_key=of_key)
-        self.problems.append(Problem(*position, code, show_path(path), message, help))
+        self.problems.append(Problem(*position, code, format_key_path(path), message, help))
 
     def report_mismatch(
         self,
@@ -75,7 +82,9 @@ class ProblemCollector:
         of_key: bool = False,
     ) -> None:
         """Record a wrong value as "expected X, got Y". See `report` for the other arguments."""
-        self.report(path, code, describe_mismatch(expected, show(found)), help, of_key=of_key)
+        self.report(
+            path, code, describe_mismatch(expected, format_yaml_value(found)), help, of_key=of_key
+        )
 
     def check_reference(
         self, path: PathTuple, name: str, valid_names: Iterable[str], kind: str
@@ -94,5 +103,7 @@ class ProblemCollector:
         names = list(valid_names)
         if name not in names:
             help = suggest(name, names, f"{kind}s")
-            self.report(path, f"UNKNOWN_{kind.upper()}", f'unknown {kind} "{show(name)}"', help)
+            self.report(
+                path, f"UNKNOWN_{kind.upper()}", f'unknown {kind} "{format_yaml_value(name)}"', help
+            )
         return name in names

@@ -5,7 +5,7 @@ from __future__ import annotations
 #: By the model that would have the word.
 FOREIGN: dict[str, dict[str, str]] = {
     "NodeGroup": {"cpus": "did you mean cores?", "instance_type": "did you mean machine?"},
-    "Network": {
+    "NetworkSpec": {
         "enable_ipv6": "IPv4 is simulated: leave it out",
         "driver_opts": "write options: {...}",
         "ipam": "write subnet: 10.1.0.0/24",
@@ -14,7 +14,7 @@ FOREIGN: dict[str, dict[str, str]] = {
         "scope": "overlay, and whatever services attach to, spans the swarm",
         "labels": "labels of networks change nothing: leave them out",
     },
-    "Service": {
+    "ServiceSpec": {
         "deploy": "write its words (replicas, mode, placement, ...) as words of the service",
         "network_mode": "write networks: [host]",
         "aliases": "write networks: {NETWORK: {aliases: [NAME]}}",
@@ -26,7 +26,7 @@ FOREIGN: dict[str, dict[str, str]] = {
         "restart": "write restart_policy: {condition: any}",
         "node": "write placement: {constraints: [node.hostname == NODE]}, or make it a container",
     },
-    "Container": {
+    "ContainerSpec": {
         "network_mode": "write networks: [host] or networks: [none]; the namespace of another container cannot be shared",
         "network": "write networks: [NAME]",
         "expose": "containers on one network reach all of each other's ports: leave it out",
@@ -36,7 +36,7 @@ FOREIGN: dict[str, dict[str, str]] = {
         "ip": "write networks: {NAME: {ipv4_address: 10.1.0.9}}",
         "network_alias": "write networks: {NETWORK: {aliases: [NAME]}}",
     },
-    "Port": {
+    "PortSpec": {
         "host_ip": "a port is published on all addresses of a node: leave it out",
         "name": "ports have no names: leave it out",
         "app_protocol": "it changes nothing: leave it out",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.scenario.engine_versions import fact, releases
+from netsim.scenario.engine_versions import get_engine_value, list_releases
 from netsim.scenario.problems import PathTuple
 
 if TYPE_CHECKING:
@@ -15,7 +15,11 @@ def check_releases(collector: ProblemCollector) -> None:
     """Words that the engines of the nodes do not know, or no longer."""
     scenario = collector.scenario
     running = {group: scenario.release(group) for group in scenario.nodes}
-    old = [name for name in dict.fromkeys(running.values()) if not fact("start_interval", name)]
+    old = [
+        name
+        for name in dict.fromkeys(running.values())
+        if not get_engine_value("start_interval", name)
+    ]
     for name, service in scenario.services.items():
         check = service.healthcheck
         if old and check is not None and "start_interval" in check.model_fields_set:
@@ -29,7 +33,7 @@ def check_releases(collector: ProblemCollector) -> None:
             )
     if scenario.cluster_store is None:
         return
-    first = releases()[0]
+    first = list_releases()[0]
     for group, release in running.items():
         if not release.startswith(first):
             path: PathTuple = (

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
 
-from netsim.core.units import format_duration
-from netsim.scenario.problems import PathTuple, show, suggest
-from netsim.scenario.schema.events import Event, Operation
-from netsim.scenario.schema.services import Service
+from netsim.core.units import format_exact_duration
+from netsim.scenario.problems import PathTuple, format_yaml_value, suggest
+from netsim.scenario.schema.events import OperationSpec, ScheduledEvent
+from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.validation.faults import check_fault
 from netsim.scenario.validation.targets import check_node
 
@@ -28,17 +28,17 @@ def check_events(collector: ProblemCollector) -> None:
         _operation(collector, ("operations", i), operation)
 
 
-def _late(collector: ProblemCollector, path: PathTuple, event: Event) -> None:
+def _late(collector: ProblemCollector, path: PathTuple, event: ScheduledEvent) -> None:
     if event.at >= collector.scenario.duration:
         collector.report_mismatch(
             (*path, "at"),
             "OUT_OF_RANGE",
             "a time before the end of the duration",
-            format_duration(event.at),
+            format_exact_duration(event.at),
         )
 
 
-def _operation(collector: ProblemCollector, path: PathTuple, operation: Operation) -> None:
+def _operation(collector: ProblemCollector, path: PathTuple, operation: OperationSpec) -> None:
     _late(collector, path, operation)
     services = collector.scenario.services
     verb = operation.verb
@@ -88,11 +88,11 @@ def _operation(collector: ProblemCollector, path: PathTuple, operation: Operatio
 def _words(collector: ProblemCollector, path: PathTuple, words: dict[str, Any]) -> None:
     """What an update says must be words of a service with valid values."""
     try:
-        Service.model_validate(words)
+        ServiceSpec.model_validate(words)
     except ValidationError as error:
         for detail in error.errors(include_url=False):
             at = tuple(part for part in detail["loc"] if isinstance(part, (str, int)))
-            known = [field.alias or name for name, field in Service.model_fields.items()]
+            known = [field.alias or name for name, field in ServiceSpec.model_fields.items()]
             if detail["type"] == "extra_forbidden" and len(at) == 1:
                 collector.report_mismatch(
                     (*path, *at),
@@ -108,5 +108,5 @@ def _words(collector: ProblemCollector, path: PathTuple, words: dict[str, Any]) 
                     (*path, *at),
                     str(context.get("code", "BAD_VALUE")),
                     str(context.get("expected", "a valid value")),
-                    show(detail.get("input")),
+                    format_yaml_value(detail.get("input")),
                 )

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from netsim.scenario.problems import PathTuple, suggest
-from netsim.scenario.schema.fault_spec import FAULT_KINDS, Fault
+from netsim.scenario.schema.fault_spec import FAULT_KINDS, FaultSpec
 from netsim.scenario.validation.collector import ProblemCollector
-from netsim.scenario.validation.targets import RANDOM, check_nodes, check_task
+from netsim.scenario.validation.targets import RANDOM_TARGET, check_nodes, check_task
 
 
-def check_fault(collector: ProblemCollector, path: PathTuple, fault: Fault) -> None:
+def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
     """Report the problems of one fault.
 
     Args:
@@ -16,7 +16,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: Fault) -> N
         path: Location of the fault in the scenario, such as `("faults", 0)`.
         fault: The fault to check.
     """
-    for option in Fault.model_fields:
+    for option in FaultSpec.model_fields:
         verbs = sorted(verb for verb, kind in FAULT_KINDS.items() if option in kind.options)
         if verbs and option in fault.model_fields_set and fault.verb not in verbs:
             collector.report(
@@ -78,7 +78,7 @@ def _check_partition(
             seen.add(name)
 
 
-def _check_switch(collector: ProblemCollector, path: PathTuple, fault: Fault) -> None:
+def _check_switch(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
     """Accept `true`, the name of a rack, or `switch` if a single switch connects all nodes."""
     fabric, rack = collector.scenario.fabric, fault.target
     leaf_spine = fabric.leaf_spine
@@ -110,10 +110,10 @@ def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target:
         )
 
 
-def _check_random(collector: ProblemCollector, path: PathTuple, fault: Fault) -> None:
+def _check_random(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
     scenario, target = collector.scenario, fault.target
     names = [*scenario.nodes, *scenario.services, *scenario.node_names(), "worker", "manager"]
-    if RANDOM.sub(r"\1", target) not in names:
+    if RANDOM_TARGET.sub(r"\1", target) not in names:
         hint = suggest(target, names, "names")
         collector.report_mismatch(
             (*path, "random"), "UNKNOWN_TARGET", "a node group or a service", target, hint

@@ -54,7 +54,7 @@ _KINDS: tuple[tuple[tuple[str, ...], str, str], ...] = (
 )
 
 
-def refuse_another_kind(text: str, file: str) -> None:
+def reject_foreign_file(text: str, file: str) -> None:
     """Raises `ScenarioError` if a file is something else that is well known."""
     for patterns, what, help in _KINDS:
         if all(re.search(pattern, text, re.MULTILINE) for pattern in patterns):

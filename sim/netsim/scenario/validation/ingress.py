@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_duration
+from netsim.core.units import format_exact_duration
 from netsim.scenario.problems import PathTuple, suggest
 
 if TYPE_CHECKING:
@@ -44,8 +44,8 @@ def _vrrp(collector: ProblemCollector, holders: list[str]) -> None:
         collector.report_mismatch(
             (*path, "advert_int"),
             "OUT_OF_RANGE",
-            f"a multiple of {format_duration(unit)} up to {format_duration(most)} with version {vrrp.version}",
-            format_duration(vrrp.advert_int),
+            f"a multiple of {format_exact_duration(unit)} up to {format_exact_duration(most)} with version {vrrp.version}",
+            format_exact_duration(vrrp.advert_int),
             "version: 3 allows hundredths of a second" if vrrp.version == 2 else None,
         )
     for name in vrrp.priorities:
@@ -63,7 +63,7 @@ def _vrrp(collector: ProblemCollector, holders: list[str]) -> None:
             (*path, "preempt_delay"),
             "BAD_VALUE",
             "no preempt_delay with nopreempt",
-            format_duration(vrrp.preempt_delay),
+            format_exact_duration(vrrp.preempt_delay),
         )
     managers = {
         f"{group}-{k}"

@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from netsim.scenario.call_graph import at_node
+from netsim.scenario.call_graph import find_port_owner
 from netsim.scenario.problems import PathTuple, suggest
-from netsim.scenario.schema.load import Load
-from netsim.scenario.schema.services import Container, Service
-from netsim.scenario.schema.work import LOCALHOST, TASKS
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
+from netsim.scenario.schema.work import LOCALHOST, TASKS_PREFIX
 from netsim.scenario.validation.calls import check_route
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ def check_load(collector: ProblemCollector) -> None:
             _reachable(collector, name, load, source, target)
 
 
-def _kind(collector: ProblemCollector, name: str, load: Load) -> None:
+def _kind(collector: ProblemCollector, name: str, load: WorkloadSpec) -> None:
     path: PathTuple = ("load", name)
     given = [word for word in ("rate", "users", "bulk") if getattr(load, word) is not None]
     if len(given) != 1:
@@ -71,7 +71,7 @@ def _kind(collector: ProblemCollector, name: str, load: Load) -> None:
 _OF_REQUESTS = ("route", "request_size", "response_size", "connection", "dns", "timeout", "retries")
 
 
-def _datagrams(collector: ProblemCollector, path: PathTuple, load: Load) -> None:
+def _datagrams(collector: ProblemCollector, path: PathTuple, load: WorkloadSpec) -> None:
     """A stream has arrivals, and nothing of what belongs to requests; a published port is one for UDP."""
     if load.rate is None:
         collector.report_mismatch(
@@ -86,7 +86,10 @@ def _datagrams(collector: ProblemCollector, path: PathTuple, load: Load) -> None
 
 
 def _protocol(
-    collector: ProblemCollector, path: PathTuple, load: Load, party: Service | Container
+    collector: ProblemCollector,
+    path: PathTuple,
+    load: WorkloadSpec,
+    party: ServiceSpec | ContainerSpec,
 ) -> None:
     """A port that is published for the other protocol does not answer."""
     wanted, port = "tcp" if load.datagram is None else "udp", load.to.partition(":")[2]
@@ -134,7 +137,7 @@ def _party(collector: ProblemCollector, path: PathTuple, name: str) -> str | Non
     return None
 
 
-def _target(collector: ProblemCollector, path: PathTuple, load: Load) -> str | None:
+def _target(collector: ProblemCollector, path: PathTuple, load: WorkloadSpec) -> str | None:
     name, colon, port = load.to.partition(":")
     if colon and not (port.isascii() and port.isdigit() and 0 < int(port[:9]) < 65536):
         collector.report_mismatch(
@@ -143,17 +146,21 @@ def _target(collector: ProblemCollector, path: PathTuple, load: Load) -> str | N
         return None
     if name == LOCALHOST and load.from_ in collector.scenario.node_names():
         return LOCALHOST
-    short = name.removeprefix(TASKS)
+    short = name.removeprefix(TASKS_PREFIX)
     return short if short in collector.scenario.services else _party(collector, path, name)
 
 
 def _reachable(
-    collector: ProblemCollector, name: str, load: Load, source: str, target: str
+    collector: ProblemCollector, name: str, load: WorkloadSpec, source: str, target: str
 ) -> None:
     path: PathTuple = ("load", name, "to")
     scenario = collector.scenario
     parties = scenario.parties
-    if source in ("outside", "node") and load.to.startswith(TASKS) and target in scenario.services:
+    if (
+        source in ("outside", "node")
+        and load.to.startswith(TASKS_PREFIX)
+        and target in scenario.services
+    ):
         collector.report_mismatch(
             path, "BAD_LOAD", "a name that is known outside the swarm's networks", load.to
         )
@@ -163,7 +170,7 @@ def _reachable(
             collector.report_mismatch(path, "BAD_LOAD", "a target inside", load.to)
         elif target in parties:
             _published(collector, path, load, parties[target], target)
-        elif at_node(scenario, load.to, "tcp" if load.datagram is None else "udp") is None:
+        elif find_port_owner(scenario, load.to, "tcp" if load.datagram is None else "udp") is None:
             collector.report_mismatch(path, "BAD_LOAD", "a published port", load.to)
         return
     if source == "node" and target in parties:
@@ -180,8 +187,8 @@ def _reachable(
 def _published(
     collector: ProblemCollector,
     path: PathTuple,
-    load: Load,
-    party: Service | Container,
+    load: WorkloadSpec,
+    party: ServiceSpec | ContainerSpec,
     target: str,
 ) -> None:
     """From outside, only published ports and what stands in the underlay can be reached."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import fnmatch
 from typing import TYPE_CHECKING
 
-from netsim.core.units import format_duration
+from netsim.core.units import format_exact_duration
 from netsim.scenario.problems import PathTuple
 
 if TYPE_CHECKING:
@@ -135,7 +135,7 @@ def _store(collector: ProblemCollector) -> None:
             ("cluster_store", "ttl"),
             "OUT_OF_RANGE",
             "more than the heartbeat, which renews it",
-            format_duration(spec.ttl),
+            format_exact_duration(spec.ttl),
         )
     for i, operation in enumerate(scenario.operations):
         if operation.verb not in ("connect", "disconnect"):

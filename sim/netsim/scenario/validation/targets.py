@@ -10,7 +10,7 @@ from netsim.scenario.problems import PathTuple, suggest
 if TYPE_CHECKING:
     from netsim.scenario.validation.collector import ProblemCollector
 
-RANDOM = re.compile(r"random\((.*)\)")
+RANDOM_TARGET = re.compile(r"random\((.*)\)")
 _TASK = re.compile(r"(.+)\.([1-9][0-9]{0,6})")
 
 
@@ -25,7 +25,7 @@ def check_node(collector: ProblemCollector, path: PathTuple, target: Any) -> Non
     scenario, name = collector.scenario, str(target)
     if name == "leader" or name in scenario.node_names():
         return
-    match = RANDOM.fullmatch(name)
+    match = RANDOM_TARGET.fullmatch(name)
     if match:
         words = [*scenario.nodes, *scenario.services, "worker", "manager"]
         if match[1] not in words:
@@ -48,7 +48,7 @@ def check_task(
     services = collector.scenario.services
     if target in containers:
         return None
-    match = RANDOM.fullmatch(target)
+    match = RANDOM_TARGET.fullmatch(target)
     word = match[1] if match else target
     if (match and word in services) or (not match and _of_service(collector, path, word)):
         return word if word in services else word.rpartition(".")[0]

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from netsim.scenario.call_graph import as_asked, at_node, written_calls
+from netsim.scenario.call_graph import find_port_owner, format_target, iter_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import Container, Service
-from netsim.scenario.schema.work import LOCALHOST, TASKS
+from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
+from netsim.scenario.schema.work import LOCALHOST, TASKS_PREFIX
 
 #: Words of a service that an update under load may not change: the data planes make ports and ways at the start.
 FIXED_WORDS = ("autoscale", "calls", "endpoint_mode", "ipvs", "mode", "ports", "routes")
@@ -61,9 +61,9 @@ def beside_changes(scenario: Scenario) -> Iterator[Finding]:
     if not scenario.only_rewires:
         yield from _at_their_nodes(scenario)
     for name, load in scenario.load.items():
-        asked = as_asked(load.to)
+        asked = format_target(load.to)
         party, _, port = asked.partition(":")
-        owner = at_node(scenario, asked)
+        owner = find_port_owner(scenario, asked)
         service = scenario.services.get(owner or party)
         hosted = service is not None and any(
             p.mode == "host" and port in ("", str(p.published)) for p in service.ports
@@ -110,15 +110,15 @@ def _at_their_nodes(scenario: Scenario) -> Iterator[Finding]:
     """Services in the nodes' own namespaces that containers ask at an address of the node: a new task has another one, and no
     name tells which."""
     hosted = {name for name, service in scenario.services.items() if service.networks == ("host",)}
-    rooms: tuple[tuple[str, Mapping[str, Service | Container]], ...] = (
+    rooms: tuple[tuple[str, Mapping[str, ServiceSpec | ContainerSpec]], ...] = (
         ("services", scenario.services),
         ("containers", scenario.containers),
     )
-    asking: list[tuple[PathTuple, Service | Container, str]] = []
+    asking: list[tuple[PathTuple, ServiceSpec | ContainerSpec, str]] = []
     for room, parties in rooms:
         for name, party in parties.items():
             asking += [
-                ((room, name, *way, "to"), party, call.to) for way, call in written_calls(party)
+                ((room, name, *way, "to"), party, call.to) for way, call in iter_calls(party)
             ]
             asking += [
                 (("load", load, "to"), party, spec.to)
@@ -126,7 +126,10 @@ def _at_their_nodes(scenario: Scenario) -> Iterator[Finding]:
                 if spec.from_ == name
             ]
     for path, party, target in asking:
-        if "host" not in party.networks and target.partition(":")[0].removeprefix(TASKS) in hosted:
+        if (
+            "host" not in party.networks
+            and target.partition(":")[0].removeprefix(TASKS_PREFIX) in hosted
+        ):
             found = f"{target} on the network host, asked by containers beside faults or operations"
             yield path, found, "put it on an overlay network"
 
@@ -156,10 +159,10 @@ def _cut_off(scenario: Scenario) -> Iterator[Finding]:
     calls = [
         (name, call.to.partition(":")[0])
         for name, party in parties.items()
-        for _, call in written_calls(party)
+        for _, call in iter_calls(party)
     ]
     calls += [(load.from_, load.to.partition(":")[0]) for load in scenario.load.values()]
-    calls = [(a, b.removeprefix(TASKS) if b not in now else b) for a, b in calls]
+    calls = [(a, b.removeprefix(TASKS_PREFIX) if b not in now else b) for a, b in calls]
     pairs = [(a, b) for a, b in dict.fromkeys(calls) if a in now and b in now]
     pairs = [(a, b) for a, b in pairs if set(now[a]) & set(now[b])]
     for _, i, operation in sorted(

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from ipaddress import IPv4Network, collapse_addresses
 
-from netsim.scenario.expectations import BASELINE, ExpectError, parse_expectation
 from netsim.scenario.problems import PathTuple, Problem
 from netsim.scenario.queues import check_queues
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import Container, Service
+from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
+from netsim.scenario.thresholds import BASELINE, ThresholdError, parse_threshold
 from netsim.scenario.validation.calls import check_calls
 from netsim.scenario.validation.collector import DriverChecks, ProblemCollector
 from netsim.scenario.validation.engine_versions import check_releases
@@ -18,13 +18,13 @@ from netsim.scenario.validation.ingress import check_entry
 from netsim.scenario.validation.load import check_load
 from netsim.scenario.validation.nodes import check_nodes
 from netsim.scenario.validation.unsupported import unsupported
-from netsim.scenario.yaml_tree import Node
+from netsim.scenario.yaml_tree import YamlNode
 
 BUILT_IN_NETWORKS = ("bridge", "host", "none")
 RESERVED_NETWORKS = (*BUILT_IN_NETWORKS, "ingress", "docker_gwbridge")
 
 
-def check(scenario: Scenario, tree: Node, driver_checks: DriverChecks) -> list[Problem]:
+def check(scenario: Scenario, tree: YamlNode, driver_checks: DriverChecks) -> list[Problem]:
     """All problems of a scenario whose single values are valid."""
     collector = ProblemCollector(scenario, tree, driver_checks)
     _budget(collector)
@@ -143,7 +143,7 @@ def _own_name(collector: ProblemCollector, room: str, name: str) -> None:
         collector.report_mismatch((room, name), "NAME_CLASH", expected, name, of_key=True)
 
 
-def _links(collector: ProblemCollector, name: str, container: Container) -> None:
+def _links(collector: ProblemCollector, name: str, container: ContainerSpec) -> None:
     """What is linked runs already on the same node, and on docker0 as well if the container is there: the engine refuses others
     (``cannot link to``, daemon/container_operations.go)."""
     scenario = collector.scenario
@@ -183,7 +183,7 @@ def _links(collector: ProblemCollector, name: str, container: Container) -> None
             )
 
 
-def _job(collector: ProblemCollector, name: str, service: Service) -> None:
+def _job(collector: ProblemCollector, name: str, service: ServiceSpec) -> None:
     """Words of jobs belong to jobs, and jobs end."""
     if service.is_job and service.image.job_duration is None:
         collector.report_mismatch(
@@ -202,7 +202,7 @@ def _job(collector: ProblemCollector, name: str, service: Service) -> None:
         )
 
 
-def _autoscale(collector: ProblemCollector, name: str, service: Service) -> None:
+def _autoscale(collector: ProblemCollector, name: str, service: ServiceSpec) -> None:
     """A rule has room, a target, and the service for itself."""
     rule, path = service.autoscale, ("services", name, "autoscale")
     if rule is None:
@@ -354,12 +354,12 @@ def _expectations(collector: ProblemCollector) -> None:
     scenario = collector.scenario
     for i, text in enumerate(scenario.thresholds):
         try:
-            parse_expectation(text, scenario.load, scenario.node_names())
-        except ExpectError as error:
+            parse_threshold(text, scenario.load, scenario.node_names())
+        except ThresholdError as error:
             _at_column(collector, i, error)
 
 
-def _at_column(collector: ProblemCollector, number: int, error: ExpectError) -> None:
+def _at_column(collector: ProblemCollector, number: int, error: ThresholdError) -> None:
     """The problem points into the text, where the text stands on one line as it is."""
     path: PathTuple = ("thresholds", number)
     item = collector.tree.child("thresholds")

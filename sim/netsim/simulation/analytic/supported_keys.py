@@ -22,7 +22,7 @@ SUPPORTED_FIELDS: dict[type, str] = {
         "max_runs max_time swarm nodes hypervisors cluster_store fabric outside networks "
         "services containers load thresholds"
     ),
-    nodes.Swarm: (
+    nodes.SwarmSpec: (
         "engine dispatcher_heartbeat task_history_limit snapshot_interval max_snapshots "
         "cert_expiry autolock data_path_port default_addr_pool default_addr_pool_mask_length"
     ),
@@ -30,39 +30,39 @@ SUPPORTED_FIELDS: dict[type, str] = {
         "count machine role cores memory sockets profile processor kernel nic hostnames labels "
         "engine_labels engine live_restore price"
     ),
-    nodes.Nic: "name rate mtu rx_queues ring offloads qdisc bond pps",
-    nodes.Bond: "links mode miimon",
+    nodes.NicSpec: "name rate mtu rx_queues ring offloads qdisc bond pps",
+    nodes.BondSpec: "links mode miimon",
     nodes.Hypervisor: "cores nodes nic",
     nodes.ClusterStore: "kind nodes heartbeat ttl",
-    nodes.Fabric: "latency rate buffer mtu alpha vlans reflective_relay leaf_spine wan",
+    nodes.FabricSpec: "latency rate buffer mtu alpha vlans reflective_relay leaf_spine wan",
     nodes.Vlan: "gateway",
     nodes.LeafSpine: "label spines uplink buffer",
     nodes.Wan: "label latency between rate buffer",
-    nodes.Outside: "clients rtt entry",
-    ingress.Entry: "nodes choose",
-    networks.Network: (
+    nodes.OutsideSpec: "clients rtt entry",
+    ingress.LoadBalancerSpec: "nodes choose",
+    networks.NetworkSpec: (
         "driver encrypted attachable internal ingress subnet mtu parent mode icc options"
     ),
-    networks.Port: "published target mode protocol",
-    services.Service: (
+    networks.PortSpec: "published target mode protocol",
+    services.ServiceSpec: (
         "mode replicas networks endpoint_mode ipvs ports placement resources memory restart_policy "
         "update_config rollback_config healthcheck stop_grace_period software image work calls "
         "routes"
     ),
-    services.Container: "node networks links ports resources memory restart software image work",
+    services.ContainerSpec: "node networks links ports resources memory restart software image work",
     services.Ipvs: "scheduler flags persistence persistence_prefix",
     services.Placement: "constraints preferences max_replicas_per_node",
     services.Resources: "limits reservations",
-    services.Amount: "cpus memory pids",
+    services.ResourceAmounts: "cpus memory pids",
     services.MemoryUse: "base",
     services.Healthcheck: "test interval timeout retries start_period start_interval disable",
     services.Image: "name size startup_time shutdown_time",
-    work.Work: "cpu io_wait workers blocking connections backlog receive_buffer",
-    work.Connection: "kind pool requests congestion",
-    load.Load: "from_ to connection bulk start flows",
+    work.WorkSpec: "cpu io_wait workers blocking connections backlog receive_buffer",
+    work.ConnectionPolicy: "kind pool requests congestion",
+    load.WorkloadSpec: "from_ to connection bulk start flows",
 }
 #: These sections apply only to requests and operations, so their keys cannot affect a transfer.
-IRRELEVANT_SECTIONS = (work.Call, work.Route, services.UpdateConfig, services.RestartPolicy)
+IRRELEVANT_SECTIONS = (work.CallSpec, work.RouteSpec, services.UpdateConfig, services.RestartPolicy)
 
 
 def find_unsupported_key(scenario: Scenario) -> str | None:

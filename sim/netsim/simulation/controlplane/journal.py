@@ -9,7 +9,7 @@ import numpy as np
 
 from netsim.core.arrays import Ints
 from netsim.network.build import Later
-from netsim.scenario.call_graph import discovers
+from netsim.scenario.call_graph import has_task_discovery
 from netsim.simulation.controlplane.backend_views import forget, learn, task_rows
 from netsim.simulation.controlplane.gossip.traffic import taken
 from netsim.simulation.controlplane.gossip.views import attached
@@ -51,7 +51,7 @@ class Journal:
         self._told: dict[tuple[What, TaskRow], Times] = {}
         self._links: dict[tuple[int, str], LinkState] = {}
         #: Of calls that ask managers for tasks: those that these show as running; None if nobody asks.
-        self._shown: set[TaskRow] | None = set() if discovers(swarm.scenario) else None
+        self._shown: set[TaskRow] | None = set() if has_task_discovery(swarm.scenario) else None
         self._groups: tuple[tuple[str, ...], ...] = ()
         self._taken: dict[int, dict[str, int]] = {}  # of transmitters, who takes how much (bit/s)
         self.addresses: list[

@@ -22,7 +22,7 @@ from itertools import combinations
 import numpy as np
 
 from netsim.network.model.entities import Model, Task
-from netsim.scenario.call_graph import party_of, written_calls
+from netsim.scenario.call_graph import iter_calls, resolve_endpoint
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, Times, What
 
 ROWS = (What.BACKEND_ADD, What.BACKEND_WEIGHT, What.BACKEND_REMOVE)
@@ -80,9 +80,9 @@ class _Tenures:
         asking = [(load.to, load.dns.cache) for load in model.scenario.load.values()]
         forms = {id(task.spec): task.spec for task in model.tasks.values()}
         asking += [
-            (call.to, call.dns.cache) for spec in forms.values() for _, call in written_calls(spec)
+            (call.to, call.dns.cache) for spec in forms.values() for _, call in iter_calls(spec)
         ]
-        self._kept = {party_of(model.scenario, to) for to, cache in asking if cache}
+        self._kept = {resolve_endpoint(model.scenario, to) for to, cache in asking if cache}
 
     def rows(self, task: str) -> list[Change]:
         """All changes of a task's row."""

@@ -19,7 +19,7 @@ from netsim.network.path.network_choices import (
     default_route,
 )
 from netsim.network.path.reachability import party_of
-from netsim.scenario.call_graph import written_calls
+from netsim.scenario.call_graph import iter_calls
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
 
 #: (when, network, whether it is an endpoint or a name, how many more)
@@ -45,7 +45,7 @@ def _pairs(model: Model) -> Iterator[tuple[str, str]]:
         sources = [task.name for task in model.services.get(load.from_, ())] or [load.from_]
         yield from ((source, load.to) for source in sources)
     for task in model.tasks.values():
-        yield from ((task.name, call.to) for _, call in written_calls(task.spec))
+        yield from ((task.name, call.to) for _, call in iter_calls(task.spec))
 
 
 class Moves:

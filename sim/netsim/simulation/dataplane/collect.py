@@ -10,7 +10,7 @@ from netsim.network.linux.shaping import MILLION, credit_now
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
 from netsim.results.records.run_record import QueueRecord, RunRecord, WorkloadRecord
-from netsim.scenario.call_graph import routes_of
+from netsim.scenario.call_graph import list_workload_routes
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.meters import close_books
 from netsim.simulation.dataplane.memory import Memory
@@ -138,7 +138,7 @@ def _workloads(memory: Memory) -> dict[str, WorkloadRecord]:
     scenario = memory.world.scenario
     for name in sorted(scenario.load):
         records[name].routes = {
-            route: records.pop(f"{name} {route}") for route in routes_of(scenario, name)
+            route: records.pop(f"{name} {route}") for route in list_workload_routes(scenario, name)
         }
     return records
 

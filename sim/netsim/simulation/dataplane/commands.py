@@ -46,7 +46,7 @@ class What(IntEnum):
     # The same of the one list that the entry in front of the swarm has of ports in mode host: ``at_ps``, possibly to come.
     PORT_ADD = 8  # new connections go to the port of a task's node, and so to the task
     PORT_REMOVE = 9
-    # The same of the managers' list of running tasks, for those who ask them (`netsim.scenario.schema.work.Call.discovery`): each
+    # The same of the managers' list of running tasks, for those who ask them (`netsim.scenario.schema.work.CallSpec.discovery`): each
     # hears of it the next time it asks.
     SHOWN_ADD = 43
     SHOWN_REMOVE = 44

@@ -17,7 +17,7 @@ from netsim.network.linux.qdisc import card_units
 from netsim.network.model.entities import OUTSIDE
 from netsim.network.path.dns import dns_table
 from netsim.results.records.histogram import BUCKET_COUNT
-from netsim.scenario.call_graph import deepest
+from netsim.scenario.call_graph import compute_call_depth_limit
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import Holder
 from netsim.simulation.dataplane.handlers import changes, loop, message_queues, route_cache
@@ -159,7 +159,7 @@ class Memory:
             node.profile.cost("tcp.socket").takes for node in world.model.nodes.values()
         )
         run.dns_ttl, run.dns_retry, run.dns_tries = dns.ttl_ps, dns.retry_ps, dns.tries
-        run.deepest = deepest(world.scenario)
+        run.deepest = compute_call_depth_limit(world.scenario)
         for field, unit in optional.from_the_start(world.scenario).items():
             setattr(run, field, self.address(unit))
         run.looked_until = (

@@ -21,7 +21,7 @@ from netsim.core.jit.compiled import entry, wraps
 from netsim.core.jit.splitmix import mix64
 
 if TYPE_CHECKING:
-    from netsim.scenario.schema.load import Arrivals
+    from netsim.scenario.schema.load import ArrivalRate
 
 #: Uniform draws are odd halves of so many steps; shares and losses are told in whole ones.
 DRAW_STEPS = 1 << 52
@@ -79,7 +79,9 @@ def sample(
 GAPS = {"poisson": Kind.EXPONENTIAL, "constant": Kind.CONSTANT, "lognormal": Kind.LOGNORMAL}
 
 
-def gaps(arrivals: Arrivals, seed: int, replication: int, workload: str) -> Callable[[int], float]:
+def gaps(
+    arrivals: ArrivalRate, seed: int, replication: int, workload: str
+) -> Callable[[int], float]:
     """The gaps of a workload's arrivals, of mean one, from the stream of its name."""
     key, kind = stream_key(seed, replication, workload, "arrivals"), GAPS[arrivals.kind]
     return lambda index: sample(int(kind), 1.0, arrivals.cv, 0.0, 0.0, key, index)

@@ -18,12 +18,12 @@ from netsim.network.linux.tcp import tcp_table
 from netsim.network.model.fabric import aimed_at
 from netsim.network.path.routes import ReachError, reach, request_path
 from netsim.network.path.trace import trace
-from netsim.scenario.call_graph import Course, party_of
-from netsim.scenario.schema.work import Connection
+from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
+from netsim.scenario.schema.work import ConnectionPolicy
 
 if TYPE_CHECKING:
     from netsim.network.model.entities import Model
-    from netsim.scenario.schema.load import Arrivals, Load
+    from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
     from netsim.scenario.schema.root import Scenario
 
 NS_PER_S = 1_000_000_000
@@ -45,7 +45,7 @@ class _Calls(NamedTuple):
     target: str
     requests: float
     sizes: tuple[int, int]
-    connection: Connection
+    connection: ConnectionPolicy
     datagram: bool = False
 
 
@@ -65,7 +65,7 @@ def demand(model: Model) -> Demand:
         for calls in _calls(scenario, load, requests):
             visits += calls.requests * _message(model, calls)
             _add(counts, connections := _connections(model, calls))
-            clients[party_of(scenario, calls.target, calls.source)] += connections["client"]
+            clients[resolve_endpoint(scenario, calls.target, calls.source)] += connections["client"]
         _add(counts, {"request": requests, "visit": visits})
     # Each node on which somebody asks for a service has a list of its tasks, which keeps every change until it is next used.
     lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
@@ -90,17 +90,17 @@ def _span_s(scenario: Scenario) -> float:
     return (scenario.duration + scenario.warmup_ps) / PS_PER_S
 
 
-def _calls(scenario: Scenario, load: Load, requests: float) -> Iterator[_Calls]:
+def _calls(scenario: Scenario, load: WorkloadSpec, requests: float) -> Iterator[_Calls]:
     """A workload's requests, and all calls that they lead to."""
     if (
         load.bulk is not None
     ):  # what its connection costs to open is nothing beside its bytes, which lead to no calls
-        yield _Calls(load.from_, load.to, requests, (0, 0), Connection("pool"))
+        yield _Calls(load.from_, load.to, requests, (0, 0), ConnectionPolicy("pool"))
         return
     yield _Calls(
         load.from_, load.to, requests, load.sizes, load.connection, load.datagram is not None
     )
-    for made in Course(scenario, load.to, load.from_, load.route).made():
+    for made in RequestFanOut(scenario, load.to, load.from_, load.route).made():
         call = made.call
         yield _Calls(
             made.party,
@@ -120,7 +120,9 @@ def _connections(model: Model, calls: _Calls) -> Demand:
         if calls.source in model.services or calls.source in model.containers
         else len(model.nodes)
     )
-    backends = len(model.services.get(party_of(scenario, calls.target, calls.source), ())) or 1
+    backends = (
+        len(model.services.get(resolve_endpoint(scenario, calls.target, calls.source), ())) or 1
+    )
     new = calls.connection.kind == "new" and not calls.datagram
     opened = calls.requests if new else min(calls.requests, tasks * calls.connection.pool)
     tracked = (
@@ -197,11 +199,11 @@ def rate_per_s(scenario: Scenario, model: Model, name: str) -> float:
     for line in traced["reply"]:
         each_ns[line["station"]] = each_ns.get(line["station"], 0.0) + line["ns"]
     most = max([ns for station, ns in each_ns.items() if station not in (None, "-")], default=0.0)
-    back_ends = max(1, len(model.services.get(party_of(scenario, load.to, load.from_), ())))
+    back_ends = max(1, len(model.services.get(resolve_endpoint(scenario, load.to, load.from_), ())))
     return float(min((load.users or 0) / max(idle_s, 1e-9), back_ends * NS_PER_S / max(most, 1e-3)))
 
 
-def mean_rate(arrivals: Arrivals, start_ps: int, end_ps: int) -> float:
+def mean_rate(arrivals: ArrivalRate, start_ps: int, end_ps: int) -> float:
     """Return the mean of a piecewise-linear arrival rate over an interval, in req/s."""
     times_ps, rates = zip(*arrivals.points, strict=True)
     edges_ps = np.unique(np.clip([start_ps, end_ps, *times_ps], start_ps, end_ps))
@@ -209,7 +211,7 @@ def mean_rate(arrivals: Arrivals, start_ps: int, end_ps: int) -> float:
     return float(np.average(np.interp(middles_ps, times_ps, rates), weights=np.diff(edges_ps)))
 
 
-def _unit_bytes(model: Model, load: Load) -> float:
+def _unit_bytes(model: Model, load: WorkloadSpec) -> float:
     """Of a bulk transfer: a few packets where its receiver does not merge them."""
 
     source = model.services[load.from_][0].name if model.services.get(load.from_) else load.from_
@@ -222,10 +224,10 @@ def _unit_bytes(model: Model, load: Load) -> float:
     return float(path.pieces * path.mss_bytes or tcp_table().unit_bytes)
 
 
-def _work_ps(scenario: Scenario, load: Load) -> float:
+def _work_ps(scenario: Scenario, load: WorkloadSpec) -> float:
     """Work and pauses of a request with its calls, one after the other."""
 
-    return Course(scenario, load.to, load.from_, load.route).work_ps()
+    return RequestFanOut(scenario, load.to, load.from_, load.route).work_ps()
 
 
 def _message(model: Model, calls: _Calls) -> float:

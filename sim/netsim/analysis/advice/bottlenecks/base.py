@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from netsim.scenario.problems import PathTuple, show_path
+from netsim.scenario.problems import PathTuple, format_key_path
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.trial import Trial
@@ -27,7 +27,9 @@ class Change(NamedTuple):
     @classmethod
     def to(cls, path: PathTuple, value: Any, text: str, word: str | None = None) -> Change:
         """Of one value; ``word``: as ``--set`` takes it, where that is not the value as text."""
-        return cls({path: value}, {show_path(path): str(value) if word is None else word}, text)
+        return cls(
+            {path: value}, {format_key_path(path): str(value) if word is None else word}, text
+        )
 
     def plus(self, other: Change) -> Change:
         """Both; where they touch the same value, the other's."""

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 from netsim.analysis.advice.bottlenecks.base import Change, Suspect, suspects
 from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE, TARGET
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_duration
+from netsim.core.units import format_exact_duration
 from netsim.network.limits.connections import check_client_ports, check_conntrack, check_snat_ports
 from netsim.results.records.latency_components import COMPONENT_INDEX
-from netsim.scenario.call_graph import made_per_request, party_of, written_calls
+from netsim.scenario.call_graph import count_calls_per_request, iter_calls, resolve_endpoint
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.replace import values_along
-from netsim.scenario.schema.work import Connection
+from netsim.scenario.replace import iter_values_along
+from netsim.scenario.schema.work import ConnectionPolicy
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.trial import Trial
@@ -31,13 +31,13 @@ RULES = (
 )
 
 
-def _larger(path: PathTuple, now: Connection, share: float, whose: str) -> Change:
+def _larger(path: PathTuple, now: ConnectionPolicy, share: float, whose: str) -> Change:
     more = dataclasses.replace(now, pool=math.ceil(now.pool * max(share / TARGET, 2.0)))
     text = f"a pool of {more.pool} connections for {whose} (now {now.pool})"
     return Change.to(path, more, text, _words(more))
 
 
-def _relieved(now: Connection) -> Connection:
+def _relieved(now: ConnectionPolicy) -> ConnectionPolicy:
     return dataclasses.replace(now, pool=min(MAX_POOL, max(1000, now.pool * FAR_MORE)))
 
 
@@ -78,22 +78,22 @@ def pools_of_callers(trial: Trial) -> Iterator[Suspect]:
     stations = trial.numbers.stations
     for name, service in trial.scenario.services.items():
         tasks = trial.model.services.get(name, [])
-        for way, call in written_calls(service) if tasks else ():
+        for way, call in iter_calls(service) if tasks else ():
             if call.connection.kind != "pool":
                 continue
-            rate = max(trial.rate_per_s(task.name) for task in tasks) * made_per_request(
+            rate = max(trial.rate_per_s(task.name) for task in tasks) * count_calls_per_request(
                 service, call
             )
             asked = [
                 stations.get(f"{one.name}/workers")
-                for one in trial.model.party_tasks(party_of(trial.scenario, call.to))
+                for one in trial.model.party_tasks(resolve_endpoint(trial.scenario, call.to))
             ]
             took_s = max(
                 (_residence_s(trial, one.name) for one in asked if one is not None), default=0.0
             )
             share = min(1.0, rate * took_s / call.connection.pool)
             path: PathTuple = ("services", name, *way, "connection")
-            whose = f"{name} to {party_of(trial.scenario, call.to)}"
+            whose = f"{name} to {resolve_endpoint(trial.scenario, call.to)}"
             yield Suspect(
                 "client_pool",
                 name,
@@ -104,13 +104,13 @@ def pools_of_callers(trial: Trial) -> Iterator[Suspect]:
             )
 
 
-def _words(pool: Connection) -> str:
+def _words(pool: ConnectionPolicy) -> str:
     """A pool as the scenario's language has it."""
     words = [f"pool: {pool.pool}"]
     if pool.requests is not None:
         words.append(f"requests: {pool.requests}")
     if pool.idle is not None:
-        words.append(f"idle: {format_duration(pool.idle)}")
+        words.append(f"idle: {format_exact_duration(pool.idle)}")
     if pool.tls:
         words.append("tls: true")
     if pool.congestion != "cubic":
@@ -135,8 +135,8 @@ def ports_and_tables(trial: Trial) -> Iterator[Suspect]:
         for limit in rule(trial.model):
             if not limit.max:
                 continue
-            *_, whose = values_along(trial.scenario, limit.key_path)
-            now: Connection = whose.connection
+            *_, whose = iter_values_along(trial.scenario, limit.key_path)
+            now: ConnectionPolicy = whose.connection
             kept = dataclasses.replace(now, kind="pool", pool=max(now.pool, KEPT), requests=None)
             path: PathTuple = (*limit.key_path, "connection")
             who = str(limit.key_path[1])

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from netsim.analysis.advice.bottlenecks.base import Change, Suspect, a_node, odd, suspects
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import threads_give
-from netsim.scenario.problems import PathTuple, show_path
+from netsim.scenario.problems import PathTuple, format_key_path
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.trial import Trial
@@ -145,7 +145,9 @@ def _nodes(trial: Trial, group: str, most: str | None, share: float) -> Iterator
         values["services", str(most), "replicas"] = more
         texts.append(f"{more} replicas of {most} (now {service.replicas})")
     yield Change(
-        values, {show_path(path): str(value) for path, value in values.items()}, " and ".join(texts)
+        values,
+        {format_key_path(path): str(value) for path, value in values.items()},
+        " and ".join(texts),
     )
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from netsim.analysis.advice.bottlenecks.base import Change, Suspect, suspects
 from netsim.analysis.advice.bottlenecks.cpu import TARGET
 from netsim.core.units import format_memory
-from netsim.scenario.problems import PathTuple, show_path
+from netsim.scenario.problems import PathTuple, format_key_path
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.trial import Trial
@@ -29,7 +29,7 @@ def memory_limits(trial: Trial) -> Iterator[Suspect]:
         more = MIB * math.ceil(max(1.25, share * trial.short / TARGET) * limit / MIB)
         change = Change(
             {path: more},
-            {show_path(path): f"{more // MIB}MiB"},
+            {format_key_path(path): f"{more // MIB}MiB"},
             f"a memory limit of {format_memory(more)} for {name} (now {format_memory(limit)})",
         )
         yield Suspect(

@@ -11,9 +11,9 @@ from netsim.core.old_formatting import duration
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.mtu_checks import fitting_mtu, largest_sent
 from netsim.results.records.latency_components import COMPONENT_INDEX
-from netsim.scenario.call_graph import written_calls
-from netsim.scenario.problems import PathTuple, show_path
-from netsim.scenario.schema.work import Dns
+from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.schema.work import DnsSpec
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.trial import Trial
@@ -45,7 +45,7 @@ def time_outs(trial: Trial) -> Iterator[Suspect]:
         _failed(trial, name, "timeout", "refused", "reset") > FEW for name in trial.scenario.load
     ):
         for name, service in trial.scenario.services.items():
-            for way, call in written_calls(service):
+            for way, call in iter_calls(service):
                 if call.timeout is not None:
                     text = f"the time-out of {name} for {call.to}"
                     yield _time_out(name, ("services", name, *way, "timeout"), call.timeout, text)
@@ -91,13 +91,13 @@ def lookups(trial: Trial) -> Iterator[Suspect]:
     asking: dict[PathTuple, str] = {
         ("services", name, *way, "dns"): name
         for name, service in trial.scenario.services.items()
-        for way, call in written_calls(service)
+        for way, call in iter_calls(service)
         if not call.dns.cache
     }
-    values: dict[PathTuple, Any] = dict.fromkeys(asking, Dns(cache=True))
+    values: dict[PathTuple, Any] = dict.fromkeys(asking, DnsSpec(cache=True))
     if values:
         names = list(dict.fromkeys(asking.values()))
-        words = {show_path(path): "{cache: true}" for path in values}
+        words = {format_key_path(path): "{cache: true}" for path in values}
         change = Change(values, words, f"{' and '.join(names)} keep answers of DNS")
         yield Suspect(
             "dns",

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from netsim.analysis.advice.bottlenecks.base import Change, Suspect, suspects
 from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE, TARGET
-from netsim.scenario.call_graph import spec_of
+from netsim.scenario.call_graph import get_endpoint_spec
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.work import NO_LIMIT
+from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.trial import Trial
@@ -25,12 +25,12 @@ def workers(trial: Trial) -> Iterator[Suspect]:
     scenario = trial.scenario
     for room, names in (("services", scenario.services), ("containers", scenario.containers)):
         for name in names:
-            spec = spec_of(scenario, name)
+            spec = get_endpoint_spec(scenario, name)
             tasks = trial.model.party_tasks(name)
             share = max(
                 (trial.numbers.stations.use(f"{task.name}/workers") for task in tasks), default=0.0
             )
-            if spec is None or not share or spec.work.workers >= NO_LIMIT:
+            if spec is None or not share or spec.work.workers >= UNLIMITED_WORKERS:
                 continue
             path: PathTuple = (room, name, "work", "workers")
             now = spec.work.workers

@@ -18,7 +18,7 @@ import simpy
 
 from netsim.core.arrays import Floats
 from netsim.network.model.entities import Node
-from netsim.scenario.schema.services import Container, Service
+from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.agents.dockerd_cpu import SharedCores
 from netsim.simulation.controlplane.agents.fair_share import Job, level
 from netsim.simulation.controlplane.cpu_feedback import MIN_SHARE
@@ -38,7 +38,7 @@ class Computing(SharedCores):
     def begin(
         self,
         node: int,
-        spec: Service | Container,
+        spec: ServiceSpec | ContainerSpec,
         lasts_ps: int | None = None,
         done: Callable[[], None] | None = None,
         later_ps: int = 0,
@@ -59,7 +59,7 @@ class Computing(SharedCores):
     def _run(
         self,
         node: int,
-        spec: Service | Container,
+        spec: ServiceSpec | ContainerSpec,
         lasts_ps: int | None,
         done: Callable[[], None] | None,
         later_ps: int,

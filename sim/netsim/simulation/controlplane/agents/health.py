@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import simpy
 
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.schema.services import Healthcheck, Service
+from netsim.scenario.schema.services import Healthcheck, ServiceSpec
 from netsim.simulation.controlplane.managers.store import State
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 Steps = Generator[simpy.Event, object, None]
 
 
-def check_of(spec: Service) -> Healthcheck | None:
+def check_of(spec: ServiceSpec) -> Healthcheck | None:
     """The health check of a service, None without one."""
     check = spec.healthcheck
     return None if check is None or check.disable else check

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_memory
 from netsim.network.model.entities import Model
-from netsim.scenario.schema.services import Container, Service
+from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.dataplane.commands import NEVER_PS
 from netsim.simulation.dataplane.engine import DataPlane
 
@@ -36,7 +36,7 @@ class Process:
 
     name: str
     node: int
-    spec: Service | Container
+    spec: ServiceSpec | ContainerSpec
     since_ps: int
     kill: Callable[[str], None]
     until_ps: int = NEVER_PS
@@ -101,7 +101,7 @@ class Memory:
         self._here: dict[int, list[Process]] = defaultdict(list)
 
     def begins(
-        self, name: str, node: int, spec: Service | Container, kill: Callable[[str], None]
+        self, name: str, node: int, spec: ServiceSpec | ContainerSpec, kill: Callable[[str], None]
     ) -> Process | None:
         """A process has started. One that was there when the clock started is looked at when the measured time begins, so that
         what becomes of it is seen."""

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import simpy
 
 from netsim.network.model.entities import DEFAULT_BRIDGE, Task
-from netsim.scenario.schema.services import Container
+from netsim.scenario.schema.services import ContainerSpec
 from netsim.simulation.controlplane.agents.memory import Process
 from netsim.simulation.dataplane.commands import What
 
@@ -29,7 +29,7 @@ class Alone:
 
     name: str
     node: int
-    spec: Container
+    spec: ContainerSpec
     since: int
     networks: set[str]
     runs: bool = True
@@ -63,7 +63,7 @@ class Containers:
         self.by_name = {task.name: self._adopt(task) for task in swarm.model.containers.values()}
 
     def _adopt(self, task: Task) -> Alone:
-        assert isinstance(task.spec, Container)
+        assert isinstance(task.spec, ContainerSpec)
         one = Alone(task.name, task.node.index, task.spec, self.env.now, set(task.spec.networks))
         self._computes(one)
         return one

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.scenario.schema.nodes import Bond
+from netsim.scenario.schema.nodes import BondSpec
 
 if TYPE_CHECKING:
     from collections.abc import Generator
@@ -20,7 +20,7 @@ class Bonds:
 
     def __init__(self, swarm: Swarm) -> None:
         self.swarm = swarm
-        self.bonds: dict[int, Bond] = {
+        self.bonds: dict[int, BondSpec] = {
             node.index: node.nic.bond
             for node in swarm.model.nodes.values()
             if node.nic.bond is not None
@@ -57,6 +57,6 @@ class Bonds:
             self.swarm.log("bond", name, f"uses {', '.join(f'cable {k}' for k in alive)}")
 
 
-def first_used(bond: Bond) -> list[int]:
+def first_used(bond: BondSpec) -> list[int]:
     """The cables that a bond uses while all are there, from 1."""
     return [1] if bond.mode == "active-backup" else list(range(1, bond.links + 1))

@@ -7,8 +7,8 @@ from collections.abc import Callable, Generator, Iterable
 import simpy
 
 from netsim.network.model.fabric import racks
-from netsim.scenario.schema.fault_spec import Fault
-from netsim.scenario.validation.targets import RANDOM
+from netsim.scenario.schema.fault_spec import FaultSpec
+from netsim.scenario.validation.targets import RANDOM_TARGET
 from netsim.simulation.controlplane.failover_timeline import Mark
 from netsim.simulation.controlplane.faults.bonds import Bonds
 from netsim.simulation.controlplane.faults.targets import nodes_of, task_of
@@ -40,7 +40,7 @@ class FaultInjector:
         for fault in swarm.scenario.faults:
             self.env.process(self._inject(fault))
 
-    def _inject(self, fault: Fault) -> Steps:
+    def _inject(self, fault: FaultSpec) -> Steps:
         yield self.env.timeout(max(0, fault.at - self.env.now))
         inject = getattr(self, fault.verb)
         if not fault.kind.targets_nodes:
@@ -50,24 +50,24 @@ class FaultInjector:
         else:
             self.swarm.log("no target", fault.label)
 
-    def crash(self, fault: Fault, nodes: list[int]) -> Steps:
+    def crash(self, fault: FaultSpec, nodes: list[int]) -> Steps:
         """Cut the power of the nodes, and boot them when the fault ends."""
         yield from self._take_down(
             fault, nodes, self.power.off, lambda node: self.env.process(self.power.on(node))
         )
 
-    def reboot(self, fault: Fault, nodes: list[int]) -> Steps:
+    def reboot(self, fault: FaultSpec, nodes: list[int]) -> Steps:
         """Shut the nodes down gracefully, and boot them after the fault's duration, if any."""
         self._start_failover(fault.label, nodes)
         for node in nodes:
             self.env.process(self.power.reboot(node, fault.for_ or 0))
         yield self.env.timeout(0)
 
-    def kill_daemon(self, fault: Fault, nodes: list[int]) -> Steps:
+    def kill_daemon(self, fault: FaultSpec, nodes: list[int]) -> Steps:
         """Kill dockerd on the nodes, and start it again when the fault ends."""
         yield from self._take_down(fault, nodes, self.power.daemon_off, self.power.daemon_on)
 
-    def link_down(self, fault: Fault, nodes: list[int]) -> Steps:
+    def link_down(self, fault: FaultSpec, nodes: list[int]) -> Steps:
         """Take down the network links of the nodes, or one link of their bonds."""
         if fault.cable is None:
             self._start_failover(fault.label, nodes)
@@ -83,7 +83,7 @@ class FaultInjector:
         for node in bonded:
             self.bonds.plug(node, fault.cable, True)
 
-    def flap(self, fault: Fault, nodes: list[int]) -> Steps:
+    def flap(self, fault: FaultSpec, nodes: list[int]) -> Steps:
         """Take the links of the nodes down for the first half of each period."""
         period_ps = fault.period or DEFAULT_FLAP_PERIOD_PS
         cycles = DEFAULT_FLAP_CYCLES if fault.for_ is None else max(1, fault.for_ // period_ps)
@@ -94,7 +94,7 @@ class FaultInjector:
             self._set_links(nodes, up=True, one_way=fault.one_way)
             yield self.env.timeout(max(1, period_ps - period_ps // 2))
 
-    def link(self, fault: Fault, nodes: list[int]) -> Steps:
+    def link(self, fault: FaultSpec, nodes: list[int]) -> Steps:
         """Add loss or delay to the links of the nodes, or limit their bandwidth."""
         underlay = self.underlay
         self._start_failover(fault.label, nodes)
@@ -111,7 +111,7 @@ class FaultInjector:
         underlay.loss[links], underlay.delay_ps[links], underlay.rate_bps[links] = saved
         self.swarm.rewired()
 
-    def partition(self, fault: Fault) -> Steps:
+    def partition(self, fault: FaultSpec) -> Steps:
         """Split the network. Nodes that the Raft quorum cannot reach count as failed."""
         underlay, raft = self.underlay, self.swarm.raft
         saved = underlay.group.copy()
@@ -131,7 +131,7 @@ class FaultInjector:
         underlay.group[:] = saved
         self.swarm.rewired()
 
-    def switch_down(self, fault: Fault) -> Steps:
+    def switch_down(self, fault: FaultSpec) -> Steps:
         """Take down the leaf switch of a rack, or all switches."""
         if rack := racks(self.swarm.model).get(str(fault.target)):
             yield from self.link_down(fault, [node.index for node in rack])
@@ -143,7 +143,7 @@ class FaultInjector:
         self.underlay.switch = True
         self.swarm.rewired()
 
-    def kill_task(self, fault: Fault) -> Steps:
+    def kill_task(self, fault: FaultSpec) -> Steps:
         """Kill the process of a task or of a standalone container."""
         swarm = self.swarm
         if fault.target in swarm.alone.by_name:
@@ -157,7 +157,7 @@ class FaultInjector:
         else:
             swarm.log("no target", fault.label)
 
-    def unhealthy(self, fault: Fault) -> Steps:
+    def unhealthy(self, fault: FaultSpec) -> Steps:
         """Make the health checks of a task fail while it keeps serving requests."""
         swarm, check_ps = self.swarm, fault.delay or 0
         task = task_of(swarm, fault.target)
@@ -175,12 +175,12 @@ class FaultInjector:
             failover.tasks = failover.counts = ()
             swarm.log("healthy again", swarm.label(task))
 
-    def random(self, fault: Fault) -> Steps:
+    def random(self, fault: FaultSpec) -> Steps:
         """Fail the nodes of a group or the tasks of a service independently of each other.
 
         The times between failures and the repair times are exponentially distributed.
         """
-        name = RANDOM.sub(r"\1", fault.target)
+        name = RANDOM_TARGET.sub(r"\1", fault.target)
         if name in self.swarm.services:
             yield from self._stop_at_end(fault, self._kill_tasks_at_random(fault, name))
             return
@@ -189,7 +189,7 @@ class FaultInjector:
                 self.env.process(self._stop_at_end(fault, self._crash_at_random(fault, node.index)))
         yield self.env.timeout(0)
 
-    def steal(self, fault: Fault, nodes: list[int]) -> Steps:
+    def steal(self, fault: FaultSpec, nodes: list[int]) -> Steps:
         """Take a fraction of the nodes' CPU time. Close to 100%, freeze the nodes."""
         agents, journal = self.swarm.agents, self.swarm.journal
         fraction = DEFAULT_STEAL_FRACTION if fault.share is None else fault.share
@@ -213,7 +213,7 @@ class FaultInjector:
             if freezes:
                 self.power.resume(node)
 
-    def slow_disk(self, fault: Fault, nodes: list[int]) -> Steps:
+    def slow_disk(self, fault: FaultSpec, nodes: list[int]) -> Steps:
         """Slow down the Raft log writes of the nodes."""
         raft = self.swarm.raft
         self._start_failover(fault.label)
@@ -225,7 +225,7 @@ class FaultInjector:
             raft.slow.pop(node, None)
             raft.late_ps.pop(node, None)
 
-    def registry_down(self, fault: Fault) -> Steps:
+    def registry_down(self, fault: FaultSpec) -> Steps:
         """Make all image pulls fail."""
         self._start_failover(fault.verb)
         self.swarm.agents.registry = False
@@ -249,7 +249,7 @@ class FaultInjector:
             Mark(label, self.env.now, failed, killed, tuple(sorted(services)), hits_leader)
         )
 
-    def _wait_for_end(self, fault: Fault) -> Steps:
+    def _wait_for_end(self, fault: FaultSpec) -> Steps:
         """Wait until the fault that has just started ends, or forever if it has no duration."""
         failover = self.swarm.clock.marks[-1]
         failover.lasts = True
@@ -258,7 +258,7 @@ class FaultInjector:
 
     def _take_down(
         self,
-        fault: Fault,
+        fault: FaultSpec,
         nodes: list[int],
         stop: Callable[[int], object],
         start: Callable[[int], object],
@@ -277,7 +277,7 @@ class FaultInjector:
             self.underlay.receives[nodes] = up
         self.swarm.rewired()
 
-    def _stop_at_end(self, fault: Fault, steps: Steps) -> Steps:
+    def _stop_at_end(self, fault: FaultSpec, steps: Steps) -> Steps:
         """Run `steps` until the fault's duration has passed."""
         for event in steps:
             if fault.for_ is not None and self.env.now >= fault.at + fault.for_:
@@ -288,7 +288,7 @@ class FaultInjector:
         delay_ps = self.swarm.chance.exponential(entity, purpose, mean_ps)
         return self.env.timeout(max(1, round(delay_ps)))
 
-    def _crash_at_random(self, fault: Fault, node: int) -> Steps:
+    def _crash_at_random(self, fault: FaultSpec, node: int) -> Steps:
         name = self.underlay.names[node]
         while True:
             yield self._exponential_timeout(name, "mtbf", fault.mtbf or 0)
@@ -298,7 +298,7 @@ class FaultInjector:
                 yield self._exponential_timeout(name, "mttr", fault.mttr or 0)
                 yield from self.power.on(node)
 
-    def _kill_tasks_at_random(self, fault: Fault, service: str) -> Steps:
+    def _kill_tasks_at_random(self, fault: FaultSpec, service: str) -> Steps:
         swarm = self.swarm
         mean_ps = (fault.mtbf or 0) / max(1, swarm.services[service].replicas)
         while True:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import swarm_table
-from netsim.scenario.schema.ingress import Check
+from netsim.scenario.schema.ingress import LoadBalancerHealthcheck
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
 from netsim.simulation.dataplane.engine import DRAIN_PS
@@ -40,7 +40,7 @@ class Checked:
 
 
 def verdicts(
-    place: Checked, check: Check, rtt_ps: int, start_ps: int, until_ps: int
+    place: Checked, check: LoadBalancerHealthcheck, rtt_ps: int, start_ps: int, until_ps: int
 ) -> Iterator[tuple[int, bool]]:
     """When the entry leaves an address out, after so many failed checks in a row, and when it takes it (back). Checks come every
     ``every`` from the start on; one that is refused is known a round trip later, and one without an answer after its time-out."""

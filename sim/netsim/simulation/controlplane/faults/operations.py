@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 import simpy
 
-from netsim.scenario.schema.events import Operation
-from netsim.scenario.schema.services import Service
+from netsim.scenario.schema.events import OperationSpec
+from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.failover_timeline import Mark
 from netsim.simulation.controlplane.faults.targets import node_of
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from netsim.simulation.controlplane.swarm import Swarm
 
 Steps = Generator[simpy.Event, object, None]
-Verb = Callable[["Operations", Operation], Steps]
+Verb = Callable[["Operations", OperationSpec], Steps]
 
 
 class Operations:
@@ -28,7 +28,7 @@ class Operations:
         for operation in swarm.scenario.operations:
             self.env.process(self._at(operation))
 
-    def _at(self, operation: Operation) -> Steps:
+    def _at(self, operation: OperationSpec) -> Steps:
         yield self.env.timeout(max(0, operation.at - self.env.now))
         yield from VERBS[operation.verb](self, operation)
 
@@ -51,7 +51,7 @@ class Operations:
         )
 
 
-def _drain(operations: Operations, operation: Operation) -> Steps:
+def _drain(operations: Operations, operation: OperationSpec) -> Steps:
     swarm, target = operations.swarm, operation.drain or ""
     node = operations.node(target, "drain")
     if node is None:
@@ -79,19 +79,19 @@ def _set(operations: Operations, node: int, availability: str) -> Steps:
         swarm.orchestrator.node_here(node)
 
 
-def _pause(operations: Operations, operation: Operation) -> Steps:
+def _pause(operations: Operations, operation: OperationSpec) -> Steps:
     node = operations.node(operation.pause or "", "pause")
     if node is not None:
         yield from _set(operations, node, "pause")
 
 
-def _activate(operations: Operations, operation: Operation) -> Steps:
+def _activate(operations: Operations, operation: OperationSpec) -> Steps:
     node = operations.node(operation.activate or "", "activate")
     if node is not None:
         yield from _set(operations, node, "active")
 
 
-def _scale(operations: Operations, operation: Operation) -> Steps:
+def _scale(operations: Operations, operation: OperationSpec) -> Steps:
     for name, replicas in (operation.scale or {}).items():
         operations.mark(f"scale {name} to {replicas}", counts=(name,))
         _set_count(operations, name, replicas)
@@ -106,13 +106,13 @@ def _set_count(operations: Operations, name: str, replicas: int) -> None:
     operations.env.process(who.scale(name, replicas))
 
 
-def changed(spec: Service, words: Mapping[str, Any]) -> Service:
+def changed(spec: ServiceSpec, words: Mapping[str, Any]) -> ServiceSpec:
     """A service with some of its words replaced. Raises pydantic's ``ValidationError``."""
-    read = Service.model_validate(dict(words))
+    read = ServiceSpec.model_validate(dict(words))
     return spec.model_copy(update={name: getattr(read, name) for name in read.model_fields_set})
 
 
-def _update(operations: Operations, operation: Operation) -> Steps:
+def _update(operations: Operations, operation: OperationSpec) -> Steps:
     swarm = operations.swarm
     for name, words in (operation.update or {}).items():
         operations.mark(f"update {name}", counts=(name,))
@@ -126,7 +126,7 @@ def _update(operations: Operations, operation: Operation) -> Steps:
     yield operations.env.timeout(0)
 
 
-def _rollback(operations: Operations, operation: Operation) -> Steps:
+def _rollback(operations: Operations, operation: OperationSpec) -> Steps:
     swarm, name = operations.swarm, operation.rollback or ""
     operations.mark(f"rollback {name}", counts=(name,))
     if (
@@ -136,7 +136,7 @@ def _rollback(operations: Operations, operation: Operation) -> Steps:
     yield from swarm.updater.rollback(name)
 
 
-def _promote(operations: Operations, operation: Operation) -> Steps:
+def _promote(operations: Operations, operation: OperationSpec) -> Steps:
     swarm = operations.swarm
     node = operations.node(operation.promote or "", "promote")
     if node is not None and node not in swarm.raft.peers:
@@ -146,7 +146,7 @@ def _promote(operations: Operations, operation: Operation) -> Steps:
         swarm.log("promoted", swarm.underlay.names[node])
 
 
-def _demote(operations: Operations, operation: Operation) -> Steps:
+def _demote(operations: Operations, operation: OperationSpec) -> Steps:
     swarm = operations.swarm
     node = operations.node(operation.demote or "", "demote")
     if node is not None and node in swarm.raft.peers and len(swarm.raft.peers) > 1:
@@ -156,14 +156,14 @@ def _demote(operations: Operations, operation: Operation) -> Steps:
         swarm.log("demoted", swarm.underlay.names[node])
 
 
-def _unlock(operations: Operations, operation: Operation) -> Steps:
+def _unlock(operations: Operations, operation: OperationSpec) -> Steps:
     node = operations.node(operation.unlock or "", "unlock")
     if node is not None:
         operations.swarm.power.unlock(node)
     yield operations.env.timeout(0)
 
 
-def _endpoints(operations: Operations, operation: Operation) -> Steps:
+def _endpoints(operations: Operations, operation: OperationSpec) -> Steps:
     """`docker network connect` and `disconnect`: the daemon of the container's node does it."""
     swarm = operations.swarm
     for container, network in (operation.connect or operation.disconnect or {}).items():

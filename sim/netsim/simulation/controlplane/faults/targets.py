@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.network.model.fabric import aimed_at
-from netsim.scenario.validation.targets import RANDOM
+from netsim.scenario.validation.targets import RANDOM_TARGET
 from netsim.simulation.controlplane.managers.store import State, TaskRow
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ def node_of(swarm: Swarm, target: str) -> int | None:
     names, chance = swarm.underlay.names, swarm.chance
     if target == "leader":
         return swarm.raft.leader
-    match = RANDOM.fullmatch(target)
+    match = RANDOM_TARGET.fullmatch(target)
     if match:
         word = match[1]
         group = [n.index for n in swarm.model.nodes.values() if word in (n.group, n.role)]
@@ -43,7 +43,7 @@ def node_of(swarm: Swarm, target: str) -> int | None:
 
 def task_of(swarm: Swarm, target: str) -> TaskRow | None:
     """The running task that a target means now: ``web.3``, or any one of ``random(web)`` or ``web``."""
-    match = RANDOM.fullmatch(target)
+    match = RANDOM_TARGET.fullmatch(target)
     word = match[1] if match else target
     service, _, slot = word.rpartition(".")
     if word in swarm.services:

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING
 import simpy
 
 from netsim.core.data_files import table, values
-from netsim.scenario.schema.ingress import OWNER, TrackScript
-from netsim.scenario.schema.ingress import Vrrp as Words
+from netsim.scenario.schema.ingress import VRRP_OWNER_PRIORITY, TrackScript
+from netsim.scenario.schema.ingress import VrrpSpec as Words
 from netsim.simulation.controlplane.managers.raft import LEADER
 from netsim.simulation.controlplane.reachability import SENDS
 
@@ -153,8 +153,8 @@ class Vrrp:
 
     def priority(self, router: Router) -> int:
         """The effective one, which scripts with a weight move."""
-        if router.base == OWNER:
-            return OWNER
+        if router.base == VRRP_OWNER_PRIORITY:
+            return VRRP_OWNER_PRIORITY
         moved = router.base
         for script in router.scripts:
             if script.good == (script.words.weight > 0):
@@ -259,7 +259,7 @@ class Vrrp:
                 self._advertise(router, 0)
             router.state, router.due, router.again = State.FAULT, NEVER_PS, NEVER_PS
         elif well and router.state == State.FAULT:
-            if router.base == OWNER:
+            if router.base == VRRP_OWNER_PRIORITY:
                 self._become_master(router)
             else:
                 self._back_up(router)

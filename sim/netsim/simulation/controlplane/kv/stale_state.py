@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import simpy
 
-from netsim.scenario.schema.attachments import fixed_address
+from netsim.scenario.schema.attachments import get_static_address
 from netsim.simulation.controlplane.agents.standalone import Alone
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ class Addresses:
 
     def take(self, container: str, network: str) -> None:
         """It joins, with the address that it asks for, if it does."""
-        held, fixed = self._held[network], fixed_address(network)
+        held, fixed = self._held[network], get_static_address(network)
         if fixed is None:
             at = next(at for at in range(len(held) + 1) if at not in held)
         else:

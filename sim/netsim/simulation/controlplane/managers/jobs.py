@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import simpy
 
-from netsim.scenario.schema.services import Service
+from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.managers.store import ServiceRow, State, TaskRow
 
 if TYPE_CHECKING:
@@ -106,7 +106,7 @@ class Jobs:
         delay = 0 if drained else service.spec.restart_policy.delay
         run.active.add(swarm.create(service, task.slot, node=node, delay=delay))
 
-    def again(self, service: ServiceRow, spec: Service) -> None:
+    def again(self, service: ServiceRow, spec: ServiceSpec) -> None:
         """The job runs once more from the beginning; what is left of the last time is ended."""
         old = [task for task in service.tasks if task.runnable]
         service.previous, service.spec = service.spec, spec

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from enum import IntEnum
 
-from netsim.scenario.schema.services import Service
+from netsim.scenario.schema.services import ServiceSpec
 
 
 class State(IntEnum):
@@ -42,7 +42,7 @@ class TaskRow:
     service: str
     slot: int
     version: int
-    spec: Service
+    spec: ServiceSpec
     node: int | None = None
     state: State = State.NEW
     desired: State = State.RUNNING
@@ -63,10 +63,10 @@ class ServiceRow:
     """A service: its present and previous spec, how many replicas, and its tasks that have not ended for good."""
 
     name: str
-    spec: Service
+    spec: ServiceSpec
     replicas: int
     version: int = 0
-    previous: Service | None = None
+    previous: ServiceSpec | None = None
     tasks: list[TaskRow] = field(default_factory=list)
     restarts: dict[int, list[int]] = field(default_factory=dict)
     failures: dict[tuple[int, int], list[int]] = field(default_factory=dict)

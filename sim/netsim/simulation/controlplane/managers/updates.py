@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import simpy
 
-from netsim.scenario.schema.services import Service
+from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.managers.store import ServiceRow, State, TaskRow
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ class Updater:
         self.swarm = swarm
         self.env = swarm.env
 
-    def update(self, name: str, spec: Service) -> Steps:
+    def update(self, name: str, spec: ServiceSpec) -> Steps:
         """A new form of a service; a job runs once more."""
         yield from self.swarm.raft.commit()
         service = self.swarm.services[name]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.core.jit.compiled import Unit
 from netsim.network.linux.ipvs import dispatch
-from netsim.scenario.call_graph import chooses
+from netsim.scenario.call_graph import has_conditional_calls
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.handlers import message_queues, udp
 from netsim.simulation.dataplane.handlers import route_choice as chosen
@@ -110,7 +110,7 @@ def from_the_start(scenario: Scenario) -> dict[str, Unit]:
     units = (
         ("bulk_code", bulk, any(load.bulk is not None for load in loads)),
         ("datagram_code", datagrams, any(load.datagram is not None for load in loads)),
-        ("choice_code", choices, chooses(scenario)),
+        ("choice_code", choices, has_conditional_calls(scenario)),
         ("queue_code", queues, bool(scenario.queues)),
         ("lookahead_code", lookahead, len(scenario.node_names()) > CACHED_NODES),
     )

@@ -14,8 +14,14 @@ from netsim.network.model.entities import OUTSIDE
 from netsim.network.path.dns import MANY, Asking, dns_table, lookup_cost
 from netsim.network.path.reachability import stands_for_node
 from netsim.results.records.latency_components import COMPONENT_INDEX
-from netsim.scenario.call_graph import Served, chooses_address, party_of, queues_at, served
-from netsim.scenario.schema.work import ONCE, Distribution
+from netsim.scenario.call_graph import (
+    RouteHandler,
+    has_backend_policy,
+    list_broker_queues,
+    list_route_handlers,
+    resolve_endpoint,
+)
+from netsim.scenario.schema.work import DISCOVER_ONCE, Distribution
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import Holder
 from netsim.simulation.dataplane.keys import name_key
@@ -210,10 +216,10 @@ class Builder:
         spec = server.task.spec
         if not server.clients and id(spec) in self.same_works:
             return self.same_works[id(spec)]
-        queues = queues_at(self.world.scenario, server.task.party)
-        works = [self._work(server, one, first) for one in served(spec)]
+        queues = list_broker_queues(self.world.scenario, server.task.party)
+        works = [self._work(server, one, first) for one in list_route_handlers(spec)]
         for queue in queues:
-            row = self._work(server, replace(served(spec)[0], calls=()), first)
+            row = self._work(server, replace(list_route_handlers(spec)[0], calls=()), first)
             self.works.set(row, queue=self._queue(queue, server) + 1)
         if not server.clients and not queues:
             self.same_works[id(spec)] = works[0]
@@ -228,7 +234,7 @@ class Builder:
                 self.servers.set(self.server_index[task], bound=self.bound_rows[task])
         return self.bound_rows[task]
 
-    def _work(self, server: Server, one: Served, first: int) -> int:
+    def _work(self, server: Server, one: RouteHandler, first: int) -> int:
         """What a server does for one of its routes; ``first``: the row of its first client."""
         cpu_kind, cpu = self.spread(one.cpu)
         wait_kind, wait = self.spread(one.wait)
@@ -255,14 +261,14 @@ class Builder:
                 "consumer": self.server_index[client.ask.target],
                 "free_workers": client.limit,
             }
-        party = party_of(self.world.scenario, client.ask.target, client.node)
+        party = resolve_endpoint(self.world.scenario, client.ask.target, client.node)
         service = self.world.scenario.services.get(party)
         if service is not None and client.ask.publish is not None:
-            place = queues_at(self.world.scenario, party).index(client.ask.publish)
-            return {**columns, "route": len(served(service)) + place}
+            place = list_broker_queues(self.world.scenario, party).index(client.ask.publish)
+            return {**columns, "route": len(list_route_handlers(service)) + place}
         if service is None or not service.routes:
             return columns
-        works = served(service)
+        works = list_route_handlers(service)
         if client.ask.route is not None:
             return {**columns, "route": [one.route for one in works].index(client.ask.route)}
         shares = self.listed(
@@ -320,7 +326,7 @@ class Builder:
 
     def _manner(self, ask: Ask) -> int:
         """One more than the row that says which addresses and attempts a client chooses; 0 if it does so as usual."""
-        if not chooses_address(ask):
+        if not has_backend_policy(ask):
             return 0
         retries, passive = ask.retries, ask.passive_check
         return 1 + self.manners.add(
@@ -362,7 +368,7 @@ class Builder:
         names = state.names(client.node, ask.target, reach) if asked else -1
         if ask.discovery is not None:
             drawn = stream_key(world.seed, world.replication, client.source, "discovery")
-            first = 0 if ask.discovery == ONCE else drawn % ask.discovery
+            first = 0 if ask.discovery == DISCOVER_ONCE else drawn % ask.discovery
             dns, names = (
                 tables.DNS_SHOWN,
                 state.shown(client.source, ask.target, reach, ask.discovery, first),

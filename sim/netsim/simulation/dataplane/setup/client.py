@@ -9,10 +9,10 @@ from weakref import proxy
 from netsim.network.path.dns import Asking, asking
 from netsim.network.path.network_choices import choices
 from netsim.network.path.reachability import Reach
-from netsim.scenario.schema.work import Dns
+from netsim.scenario.schema.work import DnsSpec
 
 if TYPE_CHECKING:
-    from netsim.scenario.schema.work import Connection, PassiveCheck, Retries
+    from netsim.scenario.schema.work import ConnectionPolicy, PassiveCheck, RetrySpec
     from netsim.simulation.dataplane.setup.world import World
 
 
@@ -23,10 +23,10 @@ class Ask:
     target: str
     request: int
     response: int
-    connection: Connection
+    connection: ConnectionPolicy
     timeout: int | None
-    retries: Retries
-    dns: Dns = Dns()
+    retries: RetrySpec
+    dns: DnsSpec = DnsSpec()
     udp: bool = False  # datagrams
     route: str | None = None  # of the target; None: any, by their shares
     discovery: int | None = None  # a list of its tasks is asked for so often (ps), or ONCE

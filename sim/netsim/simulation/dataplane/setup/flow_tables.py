@@ -18,8 +18,8 @@ from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.reachability import party_of
 from netsim.network.path.routes import Reach
 from netsim.network.path.stage import Path
-from netsim.scenario.schema.services import Service
-from netsim.scenario.schema.work import ONCE
+from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.schema.work import DISCOVER_ONCE
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
 from netsim.simulation.dataplane.keys import name_key
 
@@ -224,7 +224,7 @@ class NetState:
             self._lists[key] = np.array(dests, np.int64)
         return self._lists[key]
 
-    def _persistence(self, where: str, service: Service | None) -> Persistence | None:
+    def _persistence(self, where: str, service: ServiceSpec | None) -> Persistence | None:
         if service is None or service.ipvs.persistence is None:
             return None
         quiescent = bool(self.setting(where, "expire_quiescent_template"))
@@ -276,7 +276,7 @@ class NetState:
         if key in self._asked:
             every, first = self._asked[key]
             known = due <= -self.model.scenario.warmup_ps  # what is so from the beginning
-            if every == ONCE and not before:
+            if every == DISCOVER_ONCE and not before:
                 later = np.full_like(due, NEVER_PS)
             else:
                 later = first - (first - due) // (every or 1) * (every or 1)

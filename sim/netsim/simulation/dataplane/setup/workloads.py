@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from netsim.network.linux.udp import truesize_bytes
 from netsim.network.model.entities import OUTSIDE
-from netsim.scenario.call_graph import routes_of
+from netsim.scenario.call_graph import list_workload_routes
 from netsim.simulation.dataplane.arrival_process import Line
 from netsim.simulation.dataplane.keys import name_key
 from netsim.simulation.dataplane.random_streams import GAPS
@@ -36,7 +36,7 @@ class Sources:
         for number, name in enumerate(
             self.names
         ):  # rows behind these count what becomes of each route
-            if routes := routes_of(self.world.scenario, name):
+            if routes := list_workload_routes(self.world.scenario, name):
                 rows.set(number, routes=len(rows.rows))
                 for _ in routes:
                     rows.add(response=rows.get(number, "response"), routes=-1)

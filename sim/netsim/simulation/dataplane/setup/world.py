@@ -8,9 +8,9 @@ from functools import cache, partial
 from netsim.network.linux.tcp import tcp_table
 from netsim.network.model.entities import Model, Task
 from netsim.network.path.reachability import reach
-from netsim.scenario.call_graph import routes_of, written_calls
+from netsim.scenario.call_graph import iter_calls, list_workload_routes
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import Call, Connection, Retries
+from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, RetrySpec
 from netsim.simulation.dataplane.random_streams import stream_key
 from netsim.simulation.dataplane.request_stats import Tally
 from netsim.simulation.dataplane.setup.client import Ask, Client
@@ -40,7 +40,9 @@ class World:
         # Tasks come and go in this run alone.
         self.model = model = replace(model, tasks=dict(model.tasks))
         names = sorted(scenario.load)
-        names += [f"{name} {route}" for name in names for route in routes_of(scenario, name)]
+        names += [
+            f"{name} {route}" for name in names for route in list_workload_routes(scenario, name)
+        ]
         self.tally = Tally(names, scenario.duration, keep_requests)
         self.slice_ps = self.tally.slice_ps
         self.tcp = tcp_table()
@@ -50,7 +52,7 @@ class World:
         #: All clients, in the order in which they were made.
         self.clients: list[Client] = []
         self.state = NetState(model)
-        self._written: dict[int, list[Call]] = {}  # by the identity of a service's words
+        self._written: dict[int, list[CallSpec]] = {}  # by the identity of a service's words
         self.servers = {
             name: Server(self.stations, model.tasks[name]) for name in sorted(model.tasks)
         }
@@ -87,7 +89,7 @@ class World:
     def _calls(self, server: Server) -> None:
         spec = server.task.spec
         if id(spec) not in self._written:
-            self._written[id(spec)] = [call for _, call in written_calls(spec)]
+            self._written[id(spec)] = [call for _, call in iter_calls(spec)]
         for number, call in enumerate(self._written[id(spec)]):
             server.clients.append(self._call(server, number, call))
         for number, client in enumerate(server.clients):
@@ -105,7 +107,7 @@ class World:
         taker.asked, taker.taker = None, True
         return taker
 
-    def _call(self, server: Server, number: int, call: Call) -> Client:
+    def _call(self, server: Server, number: int, call: CallSpec) -> Client:
         ask = Ask(
             call.to,
             call.request_size,
@@ -152,10 +154,15 @@ class World:
 
     def _delivery(self, queue: str, broker: Server, to: Server) -> None:
         """A client by which a broker's task takes messages to a task. That has asked for them, so no name is looked up."""
-        calls = [call for one in self.scenario.services.values() for _, call in written_calls(one)]
+        calls = [call for one in self.scenario.services.values() for _, call in iter_calls(one)]
         size = max((call.request_size for call in calls if call.publish == queue), default=0)
         ask = Ask(
-            to.name, size, ACK_BYTES, Connection("pool", to.work.workers, None), None, Retries()
+            to.name,
+            size,
+            ACK_BYTES,
+            ConnectionPolicy("pool", to.work.workers, None),
+            None,
+            RetrySpec(),
         )
         client = Client(
             self, f"{queue}@{broker.name}/{to.name}", broker.name, ask, pool=to.work.workers

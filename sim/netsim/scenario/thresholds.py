@@ -11,7 +11,13 @@ from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import UnitError, parse_duration, parse_per_second, parse_rate, parse_share
+from netsim.core.units import (
+    UnitError,
+    parse_bit_rate,
+    parse_duration,
+    parse_fraction,
+    parse_per_second,
+)
 from netsim.scenario.problems import suggest
 from netsim.scenario.renamed_keys import current_name
 
@@ -57,7 +63,7 @@ FORM = "METRIC < LIMIT, like users.latency.p99 < 50ms"
 
 
 @dataclass(frozen=True, slots=True)
-class Expectation:
+class Threshold:
     """``value of (kind, name, metric, detail) op limit``; limits in s, 1/s, bit/s, shares or counts.
 
     ``name`` may hold the wildcards ``*`` and ``?``: then all that match must satisfy it. ``relative``: the value is
@@ -90,7 +96,7 @@ class Expectation:
         return ".".join(part for part in (room, self.name, self.metric, self.detail) if part)
 
 
-class ExpectError(ValueError):
+class ThresholdError(ValueError):
     """A line that is no expectation: ``code``, what was expected, what was found, from which column (from 1), help."""
 
     def __init__(
@@ -109,12 +115,12 @@ def is_pattern(name: str) -> bool:
     return "*" in name or "?" in name
 
 
-def parse_expectation(text: str, workloads: Iterable[str], nodes: Iterable[str]) -> Expectation:
-    """One line; names may stand in double quotes. Raises `ExpectError`."""
+def parse_threshold(text: str, workloads: Iterable[str], nodes: Iterable[str]) -> Threshold:
+    """One line; names may stand in double quotes. Raises `ThresholdError`."""
     bare, columns = _unquoted(text)
     try:
         return replace(_parse(bare, list(workloads), list(nodes)), text=text)
-    except ExpectError as error:
+    except ThresholdError as error:
         error.column = columns[min(error.column - 1, len(columns) - 1)]
         raise
 
@@ -125,18 +131,18 @@ def _unquoted(text: str) -> tuple[str, list[int]]:
     return "".join(c for c, _ in kept), [column for _, column in kept] + [len(text) + 1]
 
 
-def _parse(text: str, workloads: list[str], nodes: list[str]) -> Expectation:
+def _parse(text: str, workloads: list[str], nodes: list[str]) -> Threshold:
     everything = _ALL.match(text)
     if everything is not None and "baseline" not in workloads:
         change = _change(text, everything.end())
-        return Expectation(text, "baseline", "", "", "", "<=", change, relative=True)
+        return Threshold(text, "baseline", "", "", "", "<=", change, relative=True)
     start = len(text) - len(text.lstrip())
     path = _PATH.match(text, start)
     assert path is not None  # it matches nothing at all, too
     at = _skip_blanks(text, path.end())
     operator = _OPERATOR.match(text, at)
     if operator is None or not path[0]:
-        raise ExpectError("BAD_EXPECTATION", FORM, text, column=at + 1)
+        raise ThresholdError("BAD_EXPECTATION", FORM, text, column=at + 1)
     renamed: list[tuple[str, str]] = []
     kind, name, metric, detail = _metric(_Path(path[0], start + 1), workloads, nodes, renamed)
     metric = _RESULT_NAMES.get(metric, metric)
@@ -146,23 +152,23 @@ def _parse(text: str, workloads: list[str], nodes: list[str]) -> Expectation:
     if relative is not None:
         if kind in ("bottleneck", "failover") or metric == "drops":
             found = f"{path[0]} against a baseline"
-            raise ExpectError(
+            raise ThresholdError(
                 "BAD_EXPECTATION", "a limit of its own for this number", found, column=at + 1
             )
         sign = -1 if relative["sign"] == "-" else 1
         share = _change(text, at + relative.start("share")) if relative["sign"] else 0.0
-        return Expectation(
+        return Threshold(
             text, kind, name, metric, detail, operator[0], sign * share, True, tuple(renamed)
         )
     if not limit:
-        raise ExpectError(
+        raise ThresholdError(
             "BAD_EXPECTATION", "a limit after the comparison", "nothing", column=at + 1
         )
     try:
         number = _limit_parser(kind, metric)(limit)
     except UnitError as error:
-        raise ExpectError(error.code, error.expected, limit, error.help, at + 1) from None
-    return Expectation(text, kind, name, metric, detail, operator[0], number, False, tuple(renamed))
+        raise ThresholdError(error.code, error.expected, limit, error.help, at + 1) from None
+    return Threshold(text, kind, name, metric, detail, operator[0], number, False, tuple(renamed))
 
 
 def _skip_blanks(text: str, at: int) -> int:
@@ -175,7 +181,7 @@ def _change(text: str, at: int) -> float:
     match = _CHANGE.fullmatch(found)
     if match is None:
         help = "write baseline - 5% with a comparison, like users.throughput > baseline - 5%"
-        raise ExpectError(
+        raise ThresholdError(
             "UNIT",
             "a percentage, like +5%",
             found or "nothing",
@@ -221,7 +227,7 @@ def _metric(
         elif metric == "outage":
             _one_of(detail, detail.text or "p95", _OVER_REPLICATIONS, path)
         elif detail.text:
-            raise ExpectError(
+            raise ThresholdError(
                 "BAD_EXPECTATION", f"nothing after {metric}", detail.text, column=detail.column
             )
         return "workload", head, metric, detail.text
@@ -250,18 +256,18 @@ def _metric(
                 "a pattern that a node matches" if is_pattern(name.text) else "the name of a node"
             )
             found, help = name.text or path.text, suggest(name.text, nodes)
-            raise ExpectError("UNKNOWN_NODE", expected, found, help, name.column)
+            raise ThresholdError("UNKNOWN_NODE", expected, found, help, name.column)
         return "node" if head == "nodes" else "station", name.text, metric, ""
     help = suggest(head, [*workloads, "resources", "nodes", "bottleneck", "failover"])
     expected = "a workload, resources, nodes, bottleneck or failover"
-    raise ExpectError("UNKNOWN_WORKLOAD", expected, head, help, path.column)
+    raise ThresholdError("UNKNOWN_WORKLOAD", expected, head, help, path.column)
 
 
 def _one_of(place: _Path, word: str, valid: tuple[str, ...], path: _Path) -> None:
     if word not in valid:
         expected = f"one of {', '.join(valid)} in {path.text}"
         column = min(place.column, path.column + len(path.text))
-        raise ExpectError(
+        raise ThresholdError(
             "BAD_EXPECTATION", expected, word or "nothing", suggest(word, valid), column
         )
 
@@ -277,7 +283,7 @@ def _count(text: str) -> float:
 
 
 def _share(text: str) -> float:
-    return parse_share(text if text.endswith("%") else _count(text))
+    return parse_fraction(text if text.endswith("%") else _count(text))
 
 
 def _ratio(text: str) -> float:
@@ -295,5 +301,5 @@ def _limit_parser(kind: str, metric: str) -> Callable[[str], float]:
     if metric == "throughput":
         return parse_per_second
     if metric in ("goodput", "speed"):
-        return lambda text: float(parse_rate(text))
+        return lambda text: float(parse_bit_rate(text))
     return _count
