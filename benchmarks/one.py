@@ -17,7 +17,7 @@ from netsim.network.build import build_model
 from netsim.scenario import Scenario
 from netsim.simulation.runner.precompile import warm_up
 from netsim.simulation.runner.run import simulator
-from netsim.testing.star_benchmark import Setup
+from netsim.testing.star_benchmark import StarSetup
 
 HERE = Path(__file__).parent
 STAR_HOSTS = 32
@@ -26,8 +26,8 @@ STAR_NS = 500_000_000
 
 def star() -> dict[str, float]:
     """The packet star: packet-hops."""
-    Setup(4, 100_000).run()
-    setup = Setup(STAR_HOSTS, STAR_NS)
+    StarSetup(4, 100_000).run()
+    setup = StarSetup(STAR_HOSTS, STAR_NS)
     began = time.perf_counter()
     found = setup.run()
     return {"work": found.hops, "visits": found.hops, "wall_s": time.perf_counter() - began}

@@ -9,8 +9,8 @@ from typing import Any
 
 from netsim.core.jit.interpreted import Plain
 from netsim.network.build import build_model
-from netsim.network.path.stage import Path as Way
-from netsim.network.path.stage import PathStage
+from netsim.network.path.stage import PacketPath as Way
+from netsim.network.path.stage import PacketStage
 from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.dataplane.collect import station_records
 from netsim.simulation.dataplane.handlers import skb as plane
@@ -29,7 +29,7 @@ class Packets:
     """The nodes of a scenario, and ways through their stations."""
 
     def __init__(
-        self, text: str, *ways: Sequence[PathStage], mss_bytes: int = 65_535, profile: str = ""
+        self, text: str, *ways: Sequence[PacketStage], mss_bytes: int = 65_535, profile: str = ""
     ) -> None:
         """``profile``: what the nodes' profile packets.yaml has beside costs of zero."""
         with TemporaryDirectory() as folder:

@@ -4,8 +4,13 @@ from __future__ import annotations
 
 from netsim.core.data_files import table
 from netsim.network.drivers.base import Driver, Stages
-from netsim.network.drivers.registry import BUILT_IN, OWN_NETWORKS, driver_of
-from netsim.network.linux.host_profile import SHIPPED, STAGES, StageCost, load_profile
+from netsim.network.drivers.registry import BUILT_IN_DRIVERS, PREDEFINED_NETWORKS, driver_of
+from netsim.network.linux.host_profile import (
+    BUILT_IN_PROFILES,
+    STAGE_DESCRIPTIONS,
+    StageCost,
+    load_profile,
+)
 from netsim.scenario.schema.networks import NetworkSpec
 
 INTRO = """# What is modelled
@@ -160,14 +165,14 @@ LIMITS = """
 def page() -> str:
     """The whole page (Markdown)."""
     lines = [INTRO.rstrip("\n"), ""]
-    for name in SHIPPED:
+    for name in BUILT_IN_PROFILES:
         profile = load_profile(name)
         lines += [f"### Host profile `{name}`", "", f"{profile.description}.", ""]
         lines += [
             "| stage | what happens | fixed ns | ns per packet | ns per byte | beside others | source | confidence |"
         ]
         lines += ["|---|---|---:|---:|---:|---|---|---|"]
-        for stage, what in STAGES.items():
+        for stage, what in STAGE_DESCRIPTIONS.items():
             cost = profile.cost(stage)
             numbers = (cost.fixed_ps / 1e3, cost.per_packet_ps / 1e3, cost.per_byte_fs / 1e6)
             cells = [
@@ -226,7 +231,7 @@ def _made(title: str, driver: str, **words: object) -> tuple[str, str, NetworkSp
 
 
 def _docker(title: str, name: str) -> tuple[str, str, NetworkSpec]:
-    return title, name, OWN_NETWORKS[name]
+    return title, name, PREDEFINED_NETWORKS[name]
 
 
 #: Networks whose ways the page shows: what is said of them, the name if Docker makes them, and what they say.
@@ -289,7 +294,7 @@ def _networks() -> list[str]:
         "| driver | words besides driver, subnet, mtu and internal | modes | options |",
         "|---|---|---|---|",
     ]
-    for driver in BUILT_IN.values():
+    for driver in BUILT_IN_DRIVERS.values():
         columns = (sorted(driver.words), driver.modes, sorted(driver.options))
         accepts.append(
             f"| {driver.name} | " + " | ".join(", ".join(c) or "-" for c in columns) + " |"

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from netsim.core.errors import ResultError as ResultError
     from netsim.importers.stack.importer import import_stack as import_stack
     from netsim.network.model.problems import ModelError as ModelError
-    from netsim.network.path.routes import ReachError as ReachError
+    from netsim.network.path.routes import UnreachableError as UnreachableError
     from netsim.results.io import load_result as load_result
     from netsim.results.result import Result as Result
     from netsim.scenario.overrides import Overrides as Overrides

@@ -50,5 +50,5 @@ def test_trace_adds_up(file: Path) -> None:
     assert found.data == netsim.trace(netsim.load(file), "outside", "web:8080").data
     told = RUN.invoke(cli.app, ["trace", str(file), "outside", "web:8080", "--format", "json"])
     assert json.loads(told.stdout) == found.data
-    with pytest.raises(netsim.ReachError):
+    with pytest.raises(netsim.UnreachableError):
         netsim.trace(file, "outside", "nobody")

@@ -19,10 +19,16 @@ from itertools import count
 from typing import Any
 
 from netsim.network.linux.tcp import tcp_table
-from netsim.network.model.entities import OUTSIDE, Model, Node, Task
-from netsim.network.path.dns import asking, lookup_cost
-from netsim.network.path.routes import Reach, link_specs, reach, reply_path, request_path
-from netsim.network.path.stage import Context, Path
+from netsim.network.model.entities import OUTSIDE, Model, SwarmNode, Task
+from netsim.network.path.dns import lookup_cost, plan_lookup
+from netsim.network.path.routes import (
+    Reachability,
+    link_specs,
+    reply_path,
+    request_path,
+    resolve_target,
+)
+from netsim.network.path.stage import PacketPath, StageContext
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, Distribution
@@ -246,7 +252,7 @@ class Simulation:
     def connect(self, client: Client, connection: Connection) -> Steps:
         """The name is looked up, the balancers choose who answers, and the kernels shake hands, without any thread of the server."""
         found, node = self.reach(client), self.node(client)
-        asked = asking(self.model, found, client.name, client.spec.to)
+        asked = plan_lookup(self.model, found, client.name, client.spec.to)
         if asked is not None:
             cost = lookup_cost(self.model, asked)
             yield from self.compute(node, client.thread, cost.query_ps)
@@ -266,7 +272,7 @@ class Simulation:
         yield from self.travel(back, connection)
         yield back.wakes
 
-    def by_kernel(self, way: Way, connection: Connection, node: Node, packets: int = 1) -> int:
+    def by_kernel(self, way: Way, connection: Connection, node: SwarmNode, packets: int = 1) -> int:
         """Packets that no thread sends leave in softirq; how long until they have."""
         core = self.core_of(connection, node)
         anew = core.woken(way.alone, node.profile.cost("irq.moderation").fixed_ps)
@@ -314,7 +320,7 @@ class Simulation:
             )
         return self.chance.randint(law.low, law.high) if law.kind == "uniform" else law.mean
 
-    def compute(self, node: Node | None, thread: Thread, work: int) -> Steps:
+    def compute(self, node: SwarmNode | None, thread: Thread, work: int) -> Steps:
         """On the core on which the thread is; one that slept takes that with the fewest threads, its last one if it can."""
         if node is not None and work:
             if thread.core is None or thread not in thread.core.threads:
@@ -354,17 +360,17 @@ class Simulation:
         if max(patience) >= tcp_table().rto_min_ps:
             raise ValueError("a message is lost, and somebody would wait until TCP sends it again")
 
-    def core_of(self, connection: Connection, node: Node) -> Core:
+    def core_of(self, connection: Connection, node: SwarmNode) -> Core:
         """The core of the receive queue that a card chooses by the flow."""
         return self.cores[node.name][
             hash((connection.flow, node.index)) % node.rx_queues % node.cores
         ]
 
-    def node(self, client: Client) -> Node | None:
+    def node(self, client: Client) -> SwarmNode | None:
         return None if client.name == OUTSIDE else self.model.tasks[client.name].node
 
-    def reach(self, client: Client) -> Reach:
-        return reach(self.model, client.name, client.spec.to)
+    def reach(self, client: Client) -> Reachability:
+        return resolve_target(self.model, client.name, client.spec.to)
 
     def way(self, client: Client, connection: Connection, message: str, size: int) -> Way:
         """From the stages that `netsim trace` prints."""
@@ -380,7 +386,7 @@ class Simulation:
             self.ways[key] = self.walk(path, size)
         return self.ways[key]
 
-    def walk(self, path: Path, size: int) -> Way:
+    def walk(self, path: PacketPath, size: int) -> Way:
         packets = max(1, -(-size // path.mss_bytes))
         if packets > tcp_table().initial_window_packets:
             raise ValueError(f"{size} bytes are more than TCP's initial window")
@@ -391,7 +397,7 @@ class Simulation:
             headers += stage.bytes_added
             cost = stage.fixed_ps + stage.per_packet_ps * packets + stage.per_byte_fs * size // 1000
             cost = 0 if size <= stage.over_bytes else cost
-            if stage.context == Context.LINK:
+            if stage.context == StageContext.LINK:
                 first, end = (
                     max(LEAST_FRAME_BYTES, part + headers)
                     for part in (min(size, path.mss_bytes), last)
@@ -399,7 +405,7 @@ class Simulation:
                 visits.append(
                     (self.links[stage.station], ((packets - 1) * first + end, first, end, packets))
                 )
-            elif stage.context == Context.SOFTIRQ:
+            elif stage.context == StageContext.SOFTIRQ:
                 node = self.model.nodes[stage.node]
                 anew = stage.poll_ps
                 if visits and isinstance(visits[-1], tuple) and visits[-1][0] is node:
@@ -408,7 +414,7 @@ class Simulation:
                 visits.append((node, (cost, anew)))
             elif stage.stage == "core.wake":
                 wakes = cost
-            elif stage.context == Context.DELAY:
+            elif stage.context == StageContext.DELAY:
                 visits.append(cost)
             elif visits or wakes:
                 reads += cost

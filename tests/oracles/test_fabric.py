@@ -12,7 +12,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
-from netsim.network.path.stage import lane
+from netsim.network.path.stage import select_link
 from netsim.network.path.trace import trace
 from netsim.simulation.controlplane.underlay import HOSTS_PS, Underlay
 
@@ -49,9 +49,9 @@ def test_flows_fall_on_spines_like_balls_into_bins(flows: int, spines: int) -> N
     queue, which the same hash picks by other bits, says nothing of the spine."""
     rng = np.random.default_rng(7)
     hashes = rng.integers(0, 1 << 31, (20_000, flows))
-    idle = [spines - len({lane(int(h), spines) for h in row}) for row in hashes]
+    idle = [spines - len({select_link(int(h), spines) for h in row}) for row in hashes]
     assert abs(np.mean(idle) - empty_bins(flows, spines)) < 5 * np.std(idle) / math.sqrt(len(idle))
-    pairs = Counter((int(h) % 4, lane(int(h), spines)) for h in hashes[:, 0])
+    pairs = Counter((int(h) % 4, select_link(int(h), spines)) for h in hashes[:, 0])
     expected = len(hashes) / (4 * spines)
     assert sum((n - expected) ** 2 / expected for n in pairs.values()) < 4 * spines + 6 * math.sqrt(
         8 * spines

@@ -8,7 +8,7 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.network.path.stage import Context, PathStage
+from netsim.network.path.stage import PacketStage, StageContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
@@ -116,8 +116,8 @@ def test_a_packet_costs_less_the_more_there_are(mpps: float) -> None:
     """198 ns a packet, and interrupts of 800 ns that a card raises every 4 us at the most and not while its core polls:
     within 20 % of each measured share, over a factor of four in the cost of a packet."""
     text = "netsim: 1\nduration: 1s\nwarmup: 0s\nnodes: {n: {role: manager, cores: 1, profile: packets.yaml}}\n"
-    stage = PathStage(
-        "nic.rx", "n-1", Context.SOFTIRQ, "n-1/cpu", per_packet_ps=198_000, poll_ps=800_000
+    stage = PacketStage(
+        "nic.rx", "n-1", StageContext.SOFTIRQ, "n-1/cpu", per_packet_ps=198_000, poll_ps=800_000
     )
     found, gap, count = Packets(text, [stage], profile=MODERATION), round(1e6 / mpps), 5000
     for k in range(count):

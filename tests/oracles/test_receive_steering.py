@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.path.stage import Context, PathStage
+from netsim.network.path.stage import PacketStage, StageContext
 from tests.packets import Packets
 
 NS = 1000
@@ -22,10 +22,12 @@ nodes: {{n: {{role: manager, cores: {cores}, profile: packets.yaml, nic: {{rx_qu
 def card(cores: int, steered: bool) -> Packets:
     text = TEXT.format(cores=cores, ring=RING, steered="rps" if steered else "")
     stages = [
-        PathStage("nic.rx", "n-1", Context.SOFTIRQ, "n-1/cpu", per_packet_ps=DRIVER * NS),
-        PathStage("rps", "n-1", Context.SOFTIRQ, "n-1/cpu", per_packet_ps=HAND_ON * NS),
-        PathStage("rps.backlog", "n-1", Context.SOFTIRQ, "n-1/cpu", per_packet_ps=1, steered=1),
-        PathStage("ip.recv", "n-1", Context.SOFTIRQ, "n-1/cpu", per_packet_ps=STACK * NS),
+        PacketStage("nic.rx", "n-1", StageContext.SOFTIRQ, "n-1/cpu", per_packet_ps=DRIVER * NS),
+        PacketStage("rps", "n-1", StageContext.SOFTIRQ, "n-1/cpu", per_packet_ps=HAND_ON * NS),
+        PacketStage(
+            "rps.backlog", "n-1", StageContext.SOFTIRQ, "n-1/cpu", per_packet_ps=1, steered=1
+        ),
+        PacketStage("ip.recv", "n-1", StageContext.SOFTIRQ, "n-1/cpu", per_packet_ps=STACK * NS),
     ]
     profile = f"kernel: {{netdev_max_backlog: {BACKLOG}}}"
     return Packets(text, stages if steered else (stages[0], stages[3]), profile=profile)

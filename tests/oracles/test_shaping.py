@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from netsim.network.build import build_model
 from netsim.network.linux.shaping import fitting
-from netsim.network.path.stage import Context, PathStage
+from netsim.network.path.stage import PacketStage, StageContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
@@ -35,7 +35,7 @@ class Port:
     def __init__(self, nic: str) -> None:
         name = "m-1/eth0.tx"
         text = TEXT.format(count=1, nic=nic, fabric="buffer: 1MB")
-        self.packets = Packets(text, [PathStage("nic.tx", "m-1", Context.LINK, name)])
+        self.packets = Packets(text, [PacketStage("nic.tx", "m-1", StageContext.LINK, name)])
         self.link = self.packets.link(name)
 
     def enter(self, now_ps: int, size_bytes: int) -> int:
@@ -116,7 +116,9 @@ def test_busy_ports_hold_what_the_dynamic_threshold_leaves_them(alpha: float, bu
     memory, frame = 1_000_000, 1000
     text = TEXT.format(count=11, nic="rate: 1Gbit", fabric=f"buffer: {memory}B, alpha: {alpha}")
     names = [f"switch/m-{k}" for k in range(1, 12)]
-    ports = Packets(text, *([PathStage("switch", name[7:], Context.LINK, name)] for name in names))
+    ports = Packets(
+        text, *([PacketStage("switch", name[7:], StageContext.LINK, name)] for name in names)
+    )
     for _ in range(1100):
         for way in range(busy):
             ports.send(1, frame, way=way)
@@ -137,7 +139,7 @@ def test_a_port_takes_of_a_train_what_it_would_take_packet_by_packet(speed: int,
     gap = frame * 8 * 1000 // speed
     taken = fitting(room * frame, frame, packets, (packets - 1) * gap, rate)
     text = TEXT.format(count=1, nic="rate: 1Gbit", fabric=f"buffer: {60 * frame}B")
-    single = Packets(text, [PathStage("switch", "m-1", Context.LINK, "switch/m-1")])
+    single = Packets(text, [PacketStage("switch", "m-1", StageContext.LINK, "switch/m-1")])
     for _ in range(60 - room):
         single.send(1, frame)
     for k in range(packets):

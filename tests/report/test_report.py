@@ -209,13 +209,13 @@ def test_report_of_a_folder(tmp_path: Path) -> None:
 
 
 def test_words_for_all_names() -> None:
-    from netsim.network.linux.host_profile import STAGES
+    from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
     from netsim.results.records.run_record import REQUEST_OUTCOMES
 
     assert set(ERRORS) == set(REQUEST_OUTCOMES[1:])
     assert all(
         stage_text(stage)
-        for stage in [*STAGES, "app.work", "wire", "switch", "queue:cpu", "queue:x"]
+        for stage in [*STAGE_DESCRIPTIONS, "app.work", "wire", "switch", "queue:cpu", "queue:x"]
     )
     colours = stage_colours(["other", "app.work", "queue:cpu", "app.work", "wire"])
     assert list(colours)[-1] == "other"

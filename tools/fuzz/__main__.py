@@ -15,7 +15,7 @@ import typer
 from netsim.results.io import write_texts
 from netsim.scenario.yaml_tree import parse_yaml
 from netsim.simulation.runner.precompile import warm_up
-from netsim.testing.minimal_scenario import SMALLEST
+from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 from tools.fuzz.judging import KINDS, Verdict, judge
 from tools.fuzz.mutations import mutated
 from tools.fuzz.shrinking import shrunk
@@ -55,7 +55,7 @@ def main(
         kinds.setdefault(kind_of(tree), []).append((file, tree))
     warm_up(everything=True)
     KINDS["scenario"](
-        SMALLEST, Path.cwd()
+        MINIMAL_SCENARIO, Path.cwd()
     )  # processes begin with what this and the next have imported
     for kind in kinds.keys() - {"scenario"}:
         file, tree = kinds[kind][0]

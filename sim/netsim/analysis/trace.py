@@ -48,7 +48,7 @@ def trace(
     scenario: Scenario | str | os.PathLike[str],
     source: str,
     target: str,
-    payload_bytes: int = way.PAYLOAD_BYTES,
+    payload_bytes: int = way.DEFAULT_PAYLOAD_BYTES,
     overrides: Mapping[str, object] | Overrides | None = None,
 ) -> Trace:
     """The stages between two endpoints of a scenario, or of the file that holds it.

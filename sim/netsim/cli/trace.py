@@ -37,11 +37,11 @@ def command(
     The first back end answers, over an open connection. Application work is not part of it.
     """
     from netsim.analysis.trace import trace
-    from netsim.network.path.routes import ReachError
+    from netsim.network.path.routes import UnreachableError
 
     try:
         traced = trace(file, source, target, overrides=parse_overrides(overrides, additions)).data
-    except ReachError as error:
+    except UnreachableError as error:
         raise UsageError(str(error)) from None
     if output is Format.JSON:
         typer.echo(json.dumps(traced, indent=1, ensure_ascii=False))

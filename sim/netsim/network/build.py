@@ -8,20 +8,25 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from netsim.network.drivers.gateway import gateway_network
-from netsim.network.drivers.registry import DEFAULT_BRIDGE, OWN_NETWORKS
-from netsim.network.model.addresses import AddressPlan, attachments, mesh_network, plan_networks
-from netsim.network.model.entities import Model, Node, PublishedPort, Task
-from netsim.network.model.mtu_checks import check_sizes
+from netsim.network.drivers.registry import DEFAULT_BRIDGE, PREDEFINED_NETWORKS
+from netsim.network.model.addresses import (
+    AddressAssigner,
+    attached_networks,
+    ingress_network_name,
+    plan_networks,
+)
+from netsim.network.model.entities import Model, PublishedPort, SwarmNode, Task
+from netsim.network.model.mtu_checks import check_packet_sizes
 from netsim.network.model.nodes import build_nodes
-from netsim.network.model.placement import Placer
-from netsim.network.model.problems import ModelError, Problems
-from netsim.network.path.reachability_checks import check_ways
-from netsim.network.path.udp_checks import check_datagrams
+from netsim.network.model.placement import InitialPlacer
+from netsim.network.model.problems import ModelError, ModelProblems
+from netsim.network.path.reachability_checks import check_reachability
+from netsim.network.path.udp_checks import check_datagram_sizes
 from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
 
-__all__ = ["ModelError", "build_model", "with_later"]
+__all__ = ["ModelError", "build_model", "with_runtime_tasks"]
 
 # swarmkit's manager/allocator/portallocator.go
 FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT = 30000, 32767
@@ -29,7 +34,7 @@ FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT = 30000, 32767
 FIRST_EPHEMERAL_PORT = 32768
 
 
-class Later(NamedTuple):
+class RuntimeTask(NamedTuple):
     """A task that begins while the clock runs: its service, its own name, its slot, the name of its node, the
     service's form at that time, and its addresses by network."""
 
@@ -47,10 +52,10 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
     In a scenario that was told to `Scenario.tolerate`, tasks for which there is no address are left out, as a
     swarm leaves them pending. ``audit``: so they are, and nothing that is a matter of limits is a problem.
     """
-    problems = Problems(scenario)
+    problems = ModelProblems(scenario)
     nodes = build_nodes(scenario, problems)
     problems.raise_if_any()
-    services = _tasks(scenario, nodes, problems)
+    services = _place_tasks(scenario, nodes, problems)
     containers = {
         name: Task(
             name,
@@ -65,7 +70,7 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
     tasks = {task.name: task for replicas in services.values() for task in replicas} | containers
     plans = plan_networks(scenario, problems)
     problems.raise_if_any()
-    ports, mesh = _ports(scenario, problems), mesh_network(scenario)
+    ports, mesh = _publish_ports(scenario, problems), ingress_network_name(scenario)
     meshed = {port.party for port in ports if port.mode == "ingress"}
     gateways: dict[tuple[str, ...], str | None] = {}
     for task in tasks.values():
@@ -73,9 +78,9 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
             (*task.networks, mesh) if task.party in meshed else task.spec.networks or task.networks
         )
         if key not in gateways or task.service is None:
-            gateways[key] = _gateway(key, scenario)
+            gateways[key] = _gateway_network(key, scenario)
         task.egress = gateways[key]
-    addresses = AddressPlan(plans, nodes, meshed, mesh, scenario.cluster_store is None)
+    addresses = AddressAssigner(plans, nodes, meshed, mesh, scenario.cluster_store is None)
     addresses.give(tasks.values())
     if not scenario.tolerant and not audit:
         addresses.tell(problems)
@@ -100,19 +105,19 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
         mesh,
         starved,
     )
-    check_ways(model, problems)
-    check_datagrams(model, problems)
+    check_reachability(model, problems)
+    check_datagram_sizes(model, problems)
     if not audit:
-        check_sizes(model, problems)
+        check_packet_sizes(model, problems)
     problems.raise_if_any()
     return model
 
 
-def with_later(model: Model, later: Sequence[Later]) -> Model:
+def with_runtime_tasks(model: Model, later: Sequence[RuntimeTask]) -> Model:
     """A model with tasks besides those that the scenario places, each with addresses that others may have had before."""
     services = {name: list(tasks) for name, tasks in model.services.items()}
     for new in later:
-        networks, egress = joined(model, new.service, new.spec)
+        networks, egress = task_networks(model, new.service, new.spec)
         held = {name: new.addresses[name] for name in networks}
         node = model.nodes[new.node]
         services[new.service].append(
@@ -122,19 +127,25 @@ def with_later(model: Model, later: Sequence[Later]) -> Model:
     return replace(model, services=services, tasks=tasks)
 
 
-def joined(model: Model, service: str, spec: ServiceSpec) -> tuple[tuple[str, ...], str | None]:
+def task_networks(
+    model: Model, service: str, spec: ServiceSpec
+) -> tuple[tuple[str, ...], str | None]:
     """All networks on which a task of a service in this form has an address: its own, the mesh's if it publishes there, and
     that of its default route, which is named once more."""
     meshed = any(port.mode == "ingress" and port.party == service for port in model.ports)
-    egress = _gateway((*spec.networks, model.mesh) if meshed else spec.networks, model.scenario)
-    attached = attachments(spec.networks, egress, model.mesh if meshed else None)
+    egress = _gateway_network(
+        (*spec.networks, model.mesh) if meshed else spec.networks, model.scenario
+    )
+    attached = attached_networks(spec.networks, egress, model.mesh if meshed else None)
     return tuple(
         name for name, plan in model.addresses.items() if plan.subnet and name in attached
     ), egress
 
 
-def _tasks(scenario: Scenario, nodes: dict[str, Node], problems: Problems) -> dict[str, list[Task]]:
-    placer = Placer(nodes.values(), problems)
+def _place_tasks(
+    scenario: Scenario, nodes: dict[str, SwarmNode], problems: ModelProblems
+) -> dict[str, list[Task]]:
+    placer = InitialPlacer(nodes.values(), problems)
     tasks: dict[str, list[Task]] = {}
     for name, spec in scenario.services.items():
         tasks[name] = [
@@ -144,15 +155,15 @@ def _tasks(scenario: Scenario, nodes: dict[str, Node], problems: Problems) -> di
     return tasks
 
 
-def _gateway(networks: tuple[str, ...], scenario: Scenario) -> str | None:
+def _gateway_network(networks: tuple[str, ...], scenario: Scenario) -> str | None:
     """The network of the default route. A task that names no network and is not in the mesh is on docker0."""
     if not networks:
         return DEFAULT_BRIDGE
-    known = {**OWN_NETWORKS, **scenario.networks}
+    known = {**PREDEFINED_NETWORKS, **scenario.networks}
     return gateway_network((name, known[name], get_gateway_priority(name)) for name in networks)
 
 
-def _ports(scenario: Scenario, problems: Problems) -> tuple[PublishedPort, ...]:
+def _publish_ports(scenario: Scenario, problems: ModelProblems) -> tuple[PublishedPort, ...]:
     """All published ports. Those of containers are published on their node, whatever the mode says."""
     taken = {p.published for s in scenario.services.values() for p in s.ports}
     free = (port for port in range(FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT + 1) if port not in taken)

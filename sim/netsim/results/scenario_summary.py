@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration
 from netsim.network.model.entities import Model
-from netsim.network.model.fabric import racks, site_of
+from netsim.network.model.fabric import nodes_by_rack, site_of
 from netsim.results.docker_releases import docker, release_assumptions
 from netsim.scenario.call_graph import (
     compute_call_depth_limit,
@@ -237,7 +237,7 @@ def fabric_text(model: Model) -> str:
     if leaves is not None:
         spines = "1 spine" if leaves.spines == 1 else f"{leaves.spines} spines"
         parts.append(
-            f"{len(racks(model))} racks with a leaf switch each under {spines}, {rate_text(leaves.uplink)} to each"
+            f"{len(nodes_by_rack(model))} racks with a leaf switch each under {spines}, {rate_text(leaves.uplink)} to each"
         )
     if wan is not None:
         sites = {site_of(model, node) for node in model.nodes.values()}

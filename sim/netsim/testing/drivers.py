@@ -20,10 +20,10 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.drivers import registry
 from netsim.network.drivers.base import Driver, Stages
-from netsim.network.linux.host_profile import BESIDE, STAGES
+from netsim.network.linux.host_profile import COMPANION_STAGES, STAGE_DESCRIPTIONS
 from netsim.network.model.entities import Model
-from netsim.network.path.routes import ReachError, reach, reply_path, request_path
-from netsim.network.path.stage import Path
+from netsim.network.path.routes import UnreachableError, reply_path, request_path, resolve_target
+from netsim.network.path.stage import PacketPath
 from netsim.scenario.schema.networks import NetworkSpec
 
 __all__ = ["DriverContract", "installed"]
@@ -32,7 +32,7 @@ NIC_MTUS = (1280, 1500, 9000)
 #: What paths have at their ends and at cards, whatever the driver: no driver says these.
 ENDS = {
     stage
-    for stage in STAGES
+    for stage in STAGE_DESCRIPTIONS
     if stage.partition(".")[0] in ("tcp", "udp", "dns", "tls", "nic", "irq")
 } | {
     "ip.recv",
@@ -40,7 +40,7 @@ ENDS = {
     "ip.reassemble",
     "rps",
     "rps.backlog",
-    *BESIDE,
+    *COMPANION_STAGES,
 }
 #: ESP pads to four bytes, so an underlay packet may be a little larger than the bytes of the stages say.
 MAX_PADDING = 3
@@ -49,16 +49,16 @@ MAX_PADDING = 3
 @contextmanager
 def installed(driver: Driver) -> Iterator[None]:
     """The driver may be named in scenarios while the block runs, as if its package were installed."""
-    before = registry.EXTRA.get(driver.name)
-    registry.EXTRA[driver.name] = driver
-    registry.stage_bytes.cache_clear()
+    before = registry.TEMPORARY_DRIVERS.get(driver.name)
+    registry.TEMPORARY_DRIVERS[driver.name] = driver
+    registry.header_bytes_by_stage.cache_clear()
     try:
         yield
     finally:
-        registry.EXTRA.pop(driver.name)
+        registry.TEMPORARY_DRIVERS.pop(driver.name)
         if before is not None:
-            registry.EXTRA[driver.name] = before
-        registry.stage_bytes.cache_clear()
+            registry.TEMPORARY_DRIVERS[driver.name] = before
+        registry.header_bytes_by_stage.cache_clear()
 
 
 class DriverContract:
@@ -94,7 +94,7 @@ class DriverContract:
         assert self.driver.name == self.driver.name.strip()
         assert self.driver.scope in ("swarm", "node")
         assert self.driver.words <= set(NetworkSpec.model_fields), "words are those of a network"
-        own = registry.BUILT_IN.get(self.driver.name)
+        own = registry.BUILT_IN_DRIVERS.get(self.driver.name)
         assert own is None or isinstance(self.driver, type(own)), (
             "a built-in driver cannot be replaced"
         )
@@ -137,8 +137,8 @@ class DriverContract:
         """Every stage is one that host profiles know, and none of those that paths have at their ends."""
         for network in self.specs():
             for question, stages in self.ways(network):
-                assert set(stages) <= set(STAGES) - ENDS, question
-        assert set(self.driver.stage_bytes) <= set(STAGES)
+                assert set(stages) <= set(STAGE_DESCRIPTIONS) - ENDS, question
+        assert set(self.driver.stage_bytes) <= set(STAGE_DESCRIPTIONS)
 
     def test_what_is_put_on_is_taken_off(self) -> None:
         """Bytes that leaving a node adds are those that entering one removes; inside a node nothing is added."""
@@ -263,7 +263,11 @@ class DriverContract:
 
     def _models(self) -> Iterator[tuple[Model, NetworkSpec]]:
         """A scenario for each network to try: two containers on one node, one on another."""
-        with installed(self.driver) if self.driver.name not in registry.drivers() else _as_it_is():
+        with (
+            installed(self.driver)
+            if self.driver.name not in registry.available_drivers()
+            else _as_it_is()
+        ):
             for words, network in zip(self.networks, self.specs(), strict=True):
                 yield build_model(loads(_scenario(self.driver, words))), network
 
@@ -296,8 +300,8 @@ def _scenario(driver: Driver, words: Mapping[str, Any]) -> str:
     return json.dumps({"netsim": 1, "nodes": nodes, "networks": networks, "containers": containers})
 
 
-def _both(model: Model, src: str, target: str) -> tuple[Path, Path]:
-    reached = reach(model, src, target)
+def _both(model: Model, src: str, target: str) -> tuple[PacketPath, PacketPath]:
+    reached = resolve_target(model, src, target)
     dst = reached.candidates[0]
     return request_path(model, reached, src, dst, None, True), reply_path(
         model, reached, src, dst, None
@@ -308,7 +312,7 @@ def _translations(stages: Stages) -> list[str]:
     return sorted(stage for stage in stages if stage.startswith("nat."))
 
 
-def _whole(path: Path) -> None:
+def _whole(path: PacketPath) -> None:
     """From one socket to another, with room for payload, and nothing left around it."""
     assert path.stages[0].stage == "tcp.send"
     assert path.stages[-1].stage == "tcp.recv"
@@ -319,8 +323,8 @@ def _whole(path: Path) -> None:
 
 def _refused(model: Model, src: str, target: str, why: str) -> None:
     try:
-        reached = reach(model, src, target)
-    except ReachError as error:
+        reached = resolve_target(model, src, target)
+    except UnreachableError as error:
         assert why in str(error)
     else:
         raise AssertionError(f"{src} reaches {target} by {reached}, although it {why}")

@@ -1,6 +1,6 @@
 """The smallest scenario that has a request."""
 
-SMALLEST = """
+MINIMAL_SCENARIO = """
 netsim: 1
 duration: 10ms
 warmup: 0s

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.path.stage import Context, Path, PathStage
+from netsim.network.path.stage import PacketPath, PacketStage, StageContext
 from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.collect import station_records
@@ -41,7 +41,7 @@ class Star:
     stations: Mapping[str, ResourceRecord]
 
 
-class Setup:
+class StarSetup:
     """A star that is ready to run: build it first, then measure `run` alone."""
 
     def __init__(
@@ -59,20 +59,20 @@ class Setup:
         self.streams = []
         for i, source in enumerate(nodes):
             target = nodes[(i + 1) % hosts]
-            wire = PathStage("wire", target.name, Context.DELAY, None, LATENCY_PS)
+            wire = PacketStage("wire", target.name, StageContext.DELAY, None, LATENCY_PS)
             stages = (
-                PathStage(
+                PacketStage(
                     "nic.tx",
                     source.name,
-                    Context.LINK,
+                    StageContext.LINK,
                     source.tx_station,
                     bytes_added=HEADERS_BYTES,
                 ),
                 wire,
-                PathStage("switch", target.name, Context.LINK, target.switch_station),
+                PacketStage("switch", target.name, StageContext.LINK, target.switch_station),
                 wire,
             )
-            route = Route(Path(stages, payload_bytes))
+            route = Route(PacketPath(stages, payload_bytes))
             self.streams.append(Datagrams(f"star.{i}", route, payload_bytes, gap_ps, self.until_ps))
 
     def run(self) -> Star:

@@ -7,17 +7,22 @@ from typing import Any
 
 import pytest
 
-from netsim.network.drivers.base import Driver, Refusal, Stages
-from netsim.network.drivers.bridge import Bridge
-from netsim.network.drivers.macvlan import Macvlan
-from netsim.network.drivers.overlay import Overlay
-from netsim.network.drivers.registry import BUILT_IN, OWN_NETWORKS, driver_of, every_driver
+from netsim.network.drivers.base import Driver, DriverProblem, Stages
+from netsim.network.drivers.bridge import BridgeDriver
+from netsim.network.drivers.macvlan import MacvlanDriver
+from netsim.network.drivers.overlay import OverlayDriver
+from netsim.network.drivers.registry import (
+    BUILT_IN_DRIVERS,
+    PREDEFINED_NETWORKS,
+    all_drivers,
+    driver_of,
+)
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.testing import DriverContract
 
 
 class TestOverlay(DriverContract):
-    driver = BUILT_IN["overlay"]
+    driver = BUILT_IN_DRIVERS["overlay"]
     networks = (
         {},
         {"internal": True},
@@ -37,7 +42,7 @@ class TestOverlay(DriverContract):
 
 
 class TestBridge(DriverContract):
-    driver = BUILT_IN["bridge"]
+    driver = BUILT_IN_DRIVERS["bridge"]
     networks = (
         {},
         {"icc": False},
@@ -54,7 +59,7 @@ class TestBridge(DriverContract):
 
 
 class TestMacvlan(DriverContract):
-    driver = BUILT_IN["macvlan"]
+    driver = BUILT_IN_DRIVERS["macvlan"]
     networks = (
         {"parent": "eth0"},
         {"parent": "eth0.50"},
@@ -66,7 +71,7 @@ class TestMacvlan(DriverContract):
 
 
 class TestIpvlan(DriverContract):
-    driver = BUILT_IN["ipvlan"]
+    driver = BUILT_IN_DRIVERS["ipvlan"]
     networks = (
         {"parent": "eth0"},
         {"internal": True},
@@ -78,31 +83,31 @@ class TestIpvlan(DriverContract):
 
 
 class TestHost(DriverContract):
-    driver = BUILT_IN["host"]
+    driver = BUILT_IN_DRIVERS["host"]
 
 
 class TestNone(DriverContract):
-    driver = BUILT_IN["none"]
+    driver = BUILT_IN_DRIVERS["none"]
 
 
 class TestIngress(DriverContract):
-    driver = driver_of("ingress", OWN_NETWORKS["ingress"])
+    driver = driver_of("ingress", PREDEFINED_NETWORKS["ingress"])
     attachable = False
 
 
 class TestDefaultBridge(DriverContract):
-    driver = driver_of("bridge", OWN_NETWORKS["bridge"])
+    driver = driver_of("bridge", PREDEFINED_NETWORKS["bridge"])
     attachable = False
 
 
 class TestGatewayBridge(DriverContract):
-    driver = driver_of("docker_gwbridge", OWN_NETWORKS["docker_gwbridge"])
+    driver = driver_of("docker_gwbridge", PREDEFINED_NETWORKS["docker_gwbridge"])
     attachable = False
 
 
 def test_every_built_in_driver_is_held_to_it() -> None:
     held = {type(case.driver) for case in DriverContract.__subclasses__()}
-    assert {type(driver) for driver in every_driver()} <= held
+    assert {type(driver) for driver in all_drivers()} <= held
 
 
 class Careless(Driver):
@@ -161,7 +166,7 @@ def test_a_careless_driver_breaks_it(rule: str) -> None:
         getattr(case, rule)()
 
 
-class Forgetful(Overlay):
+class Forgetful(OverlayDriver):
     """A tunnel of its own that takes what it is asked for by its own mind: the MTU, and what comes back."""
 
     name = "forgetful"
@@ -176,7 +181,7 @@ class Forgetful(Overlay):
         return ("conntrack.hit", "ipvs.hit")
 
 
-class Selfish(Bridge):
+class Selfish(BridgeDriver):
     """A bridge that is stretched over the nodes, each of which gives out the same addresses, and whose ports lead nowhere."""
 
     name = "selfish"
@@ -195,14 +200,14 @@ class Selfish(Bridge):
         return ()
 
 
-class Vague(Macvlan):
+class Vague(MacvlanDriver):
     """A driver on an interface that says no without a place, and tags nothing."""
 
     name = "vague"
 
-    def refuses(self, network: NetworkSpec) -> Iterator[Refusal]:
+    def refuses(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         if network.parent is None:
-            yield Refusal((), "no", "", None)
+            yield DriverProblem((), "no", "", None)
 
     def inner(self, network: NetworkSpec) -> Stages:
         return ("macvlan",)

@@ -5,15 +5,15 @@ from __future__ import annotations
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.drivers.base import Stages
-from netsim.network.drivers.overlay import Overlay
-from netsim.network.path.routes import reach, request_path
-from netsim.network.path.stage import Context
+from netsim.network.drivers.overlay import OverlayDriver
+from netsim.network.path.routes import request_path, resolve_target
+from netsim.network.path.stage import StageContext
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.simulation.dataplane.engine import simulate
 from netsim.testing import installed
 
 
-class Sleeve(Overlay):
+class Sleeve(OverlayDriver):
     """A tunnel through a process of its own, which has to wake up on both sides, as weave's sleeve mode."""
 
     name = "sleeve"
@@ -41,13 +41,13 @@ def test_a_process_of_a_driver_wakes_up_without_using_a_core() -> None:
     with installed(Sleeve()):
         scenario = loads(SLEEVE)
         model = build_model(scenario)
-        path = request_path(model, reach(model, "a", "b"), "a", "b", None, False)
+        path = request_path(model, resolve_target(model, "a", "b"), "a", "b", None, False)
         log = simulate(scenario, model, 3, 1, keep_requests=True).workloads["x"].log
     wakes = [stage for stage in path.stages if stage.stage == "core.wake"]
     assert [(stage.node, stage.context, stage.station) for stage in wakes] == [
-        ("m-1", Context.DELAY, None),
-        ("m-2", Context.DELAY, None),
-        ("m-2", Context.DELAY, None),
+        ("m-1", StageContext.DELAY, None),
+        ("m-2", StageContext.DELAY, None),
+        ("m-2", StageContext.DELAY, None),
     ]
     assert len(log.fate) > 100
     assert not log.fate.any()

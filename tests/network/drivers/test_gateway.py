@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.network.drivers.gateway import gateway_network, name_order
+from netsim.network.drivers.gateway import dns_search_order, gateway_network
 from netsim.scenario.schema.networks import NetworkSpec
 
 BRIDGE, OVERLAY = NetworkSpec(driver="bridge"), NetworkSpec(driver="overlay", attachable=True)
@@ -33,7 +33,7 @@ def described(names: str) -> list[tuple[str, NetworkSpec, int]]:
 def test_names_and_the_default_route_are_where_docker_has_them(
     on: str, name: str, route: str
 ) -> None:
-    assert name_order(described(on), True)[0] == name
+    assert dns_search_order(described(on), True)[0] == name
     assert gateway_network(described(on)) == route
 
 
@@ -43,9 +43,9 @@ def test_priority_comes_before_the_name_and_internal_networks_last() -> None:
         ("bb", BRIDGE, 1),
         ("cc", NetworkSpec(driver="bridge", internal=True), 0),
     ]
-    assert name_order(found, True) == ["bb", "aa", "cc"]
+    assert dns_search_order(found, True) == ["bb", "aa", "cc"]
 
 
 def test_without_swarm_mode_overlays_do_not_come_first() -> None:
     """``ResolveName`` orders endpoints by the kind of their network on nodes of a swarm only; what has a gateway comes first."""
-    assert name_order(described("ov aa"), False) == ["aa", "ov"]
+    assert dns_search_order(described("ov aa"), False) == ["aa", "ov"]

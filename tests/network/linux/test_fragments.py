@@ -12,9 +12,9 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.network.path.routes import reach, reply_path, request_path
-from netsim.network.path.stage import Context
-from netsim.network.path.stage import Path as Way
+from netsim.network.path.routes import reply_path, request_path, resolve_target
+from netsim.network.path.stage import PacketPath as Way
+from netsim.network.path.stage import StageContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.commands import Change, LinkState, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out, simulate
@@ -55,12 +55,12 @@ def folder(tmp_path: Path) -> Path:
 
 def way(folder: Path, card: int, encrypted: bool = False, version: str = "5.4") -> Way:
     model = build_model(scenario_from(text(card, encrypted, version), folder))
-    return request_path(model, reach(model, "a", "b"), "a", "b", None, False)
+    return request_path(model, resolve_target(model, "a", "b"), "a", "b", None, False)
 
 
 def wires(path: Way) -> set[tuple[int, int | None]]:
     """Into how many frames packets are cut on links, and what stays whole (TCP payload)."""
-    return {(s.fragments, s.most_bytes) for s in path.stages if s.context == Context.LINK}
+    return {(s.fragments, s.most_bytes) for s in path.stages if s.context == StageContext.LINK}
 
 
 @pytest.mark.parametrize(
@@ -146,7 +146,7 @@ def test_a_card_that_takes_less_than_the_senders_still_drops_fragments(folder: P
     )
     scenario.tolerate()
     model = build_model(scenario)
-    found = reach(model, "a", "b")
+    found = resolve_target(model, "a", "b")
     there = request_path(model, found, "a", "b", None, False)
     back = reply_path(model, found, "a", "b", None)
     most = [[s.most_bytes for s in path.stages if s.stage == "nic.rx"] for path in (there, back)]

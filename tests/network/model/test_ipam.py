@@ -9,7 +9,7 @@ from pathlib import Path
 from hypothesis import given
 from hypothesis import strategies as st
 
-from netsim.network.drivers.ipam import Pool, dotted
+from netsim.network.drivers.ipam import AddressPool, int_to_address
 
 RECORDED = Path(__file__).parents[2] / "data" / "swarm" / "addresses.jsonl"
 ROWS = [json.loads(line) for line in RECORDED.read_text().splitlines()][1:]
@@ -25,14 +25,14 @@ class Replay:
     task and goes with its last; what a node that is down has stays."""
 
     def __init__(self) -> None:
-        self.pool = Pool("10.50.0.0/28", [number("10.50.0.1")])
+        self.pool = AddressPool("10.50.0.0/28", [number("10.50.0.1")])
         self.tasks: Counter[str] = Counter()
         self.balancers: dict[str, int] = {}
 
     def take(self) -> str:
         found = self.pool.take()
         assert found is not None
-        return dotted(found)
+        return int_to_address(found)
 
     def placed(self, node: str) -> None:
         self.tasks[node] += 1
@@ -51,7 +51,7 @@ class Replay:
         self.placed(row["on"])
 
     def told(self) -> dict[str, str]:
-        return {node: dotted(found) for node, found in self.balancers.items()}
+        return {node: int_to_address(found) for node, found in self.balancers.items()}
 
 
 def test_a_real_swarm_gives_its_addresses_out_serially_and_again_after_the_end_of_the_subnet() -> (
@@ -107,9 +107,9 @@ def test_a_real_swarm_gives_its_addresses_out_serially_and_again_after_the_end_o
 
 def test_a_node_gives_the_lowest_free_address() -> None:
     row = next(row for row in ROWS if row["what"] == "on_a_node")
-    pool = Pool("10.60.0.0/28", [number("10.60.0.1")], serial=False)
+    pool = AddressPool("10.60.0.0/28", [number("10.60.0.1")], serial=False)
     first = [pool.take() for _ in row["first"]]
-    assert [dotted(found) for found in first if found] == row["first"]
+    assert [int_to_address(found) for found in first if found] == row["first"]
     pool.release(number(row["first"][0]))
     assert pool.take() == number(row["after_x"])
     for address in row["first"]:
@@ -120,7 +120,7 @@ def test_a_node_gives_the_lowest_free_address() -> None:
 @given(st.lists(st.integers(0, 13), max_size=60), st.booleans())
 def test_nobody_gets_what_another_has(acts: list[int], serial: bool) -> None:
     """0 to 9: one is taken; above, one of those that are held is given back. A plain list of all addresses says the same."""
-    pool, held, last = Pool("10.1.2.0/29", serial=serial), [], number("10.1.2.0")
+    pool, held, last = AddressPool("10.1.2.0/29", serial=serial), [], number("10.1.2.0")
     every = list(range(number("10.1.2.1"), number("10.1.2.7")))
     for act in acts:
         if act < 10:
@@ -144,7 +144,7 @@ def test_many_at_once_are_those_that_come_one_by_one(
     serial: bool, fixed: set[int], steps: list[tuple[int, int]]
 ) -> None:
     at_once, single = (
-        Pool("10.50.0.0/28", [number("10.50.0.0") + k for k in fixed], serial) for _ in "ab"
+        AddressPool("10.50.0.0/28", [number("10.50.0.0") + k for k in fixed], serial) for _ in "ab"
     )
     for count, back in steps:
         taken = [single.take() for _ in range(count)]

@@ -9,8 +9,8 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
-from netsim.network.path.dns import asking, dns_table, lookup_cost
-from netsim.network.path.reachability import ReachError, reach
+from netsim.network.path.dns import dns_table, lookup_cost, plan_lookup
+from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.network.path.trace import trace
 
 TEXT = """
@@ -67,7 +67,7 @@ def test_the_time_to_live_is_dockers() -> None:
 def test_who_is_asked(
     model: Model, src: str, target: str, engine: bool, upstream: int, picks: bool
 ) -> None:
-    asked = asking(model, reach(model, src, target), src, target)
+    asked = plan_lookup(model, resolve_target(model, src, target), src, target)
     assert asked is not None
     cost = lookup_cost(model, asked)
     assert (asked.engine, cost.upstream_ps, asked.picks) == (engine, upstream * 10**9, picks)
@@ -78,20 +78,23 @@ def test_who_is_asked(
 )
 def test_what_needs_no_name(model: Model, src: str, target: str) -> None:
     """The entry's address, /etc/hosts by a legacy link, a container itself, an address of the underlay."""
-    assert asking(model, reach(model, src, target), src, target) is None
+    assert plan_lookup(model, resolve_target(model, src, target), src, target) is None
 
 
 def test_tasks_have_no_virtual_address(model: Model) -> None:
-    by_name, by_tasks = reach(model, "box", "web"), reach(model, "box", "tasks.web")
+    by_name, by_tasks = (
+        resolve_target(model, "box", "web"),
+        resolve_target(model, "box", "tasks.web"),
+    )
     assert (by_name.kind, by_name.balancer) == ("vip", "ipvs")
     assert (by_tasks.kind, by_tasks.balancer) == ("direct", None)
     assert sorted(by_tasks.candidates) == ["web.1", "web.2", "web.3"]
-    with pytest.raises(ReachError, match="tasks.box is no task"):
-        reach(model, "box", "tasks.box")
+    with pytest.raises(UnreachableError, match="tasks.box is no task"):
+        resolve_target(model, "box", "tasks.box")
 
 
 def test_a_cut_answer_is_asked_for_again_over_tcp(model: Model) -> None:
-    asked = asking(model, reach(model, "box", "rr"), "box", "rr")
+    asked = plan_lookup(model, resolve_target(model, "box", "rr"), "box", "rr")
     assert asked is not None
     assert asked.over_udp == 30
     cost = model.nodes["m-1"].profile.cost

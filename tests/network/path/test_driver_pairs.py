@@ -10,8 +10,8 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.path.routes import ReachError, reach, reply_path, request_path
-from netsim.network.path.stage import Context, Path
+from netsim.network.path.routes import UnreachableError, reply_path, request_path, resolve_target
+from netsim.network.path.stage import PacketPath, StageContext
 
 TEXT = """
 netsim: 1
@@ -265,7 +265,7 @@ REFUSED = [
 ]
 
 
-def between(path: Path) -> str:
+def between(path: PacketPath) -> str:
     """The stages between the sockets, with ``|`` for a wire."""
     words: list[str] = []
     skipped = {"nic.xmit", "nic.tx", "switch", "wire", "irq.moderation", "nic.rx", "outside"}
@@ -284,8 +284,8 @@ def between(path: Path) -> str:
     return " ".join(words)
 
 
-def ways(src: str, target: str) -> tuple[Path, Path]:
-    found = reach(MODEL, src, target)
+def ways(src: str, target: str) -> tuple[PacketPath, PacketPath]:
+    found = resolve_target(MODEL, src, target)
     via = found.vias[0] if found.vias else None
     dst = next(
         (c for c in found.candidates if via and MODEL.tasks[c].node.name != via),
@@ -308,8 +308,8 @@ def test_way(src: str, target: str, there: str, back: str) -> None:
 
 @pytest.mark.parametrize(("src", "target", "why"), REFUSED)
 def test_no_way(src: str, target: str, why: str) -> None:
-    with pytest.raises(ReachError, match=why):
-        reach(MODEL, src, target)
+    with pytest.raises(UnreachableError, match=why):
+        resolve_target(MODEL, src, target)
 
 
 def test_every_driver_has_its_rows() -> None:
@@ -325,7 +325,7 @@ def test_every_driver_has_its_rows() -> None:
 def test_the_new_connections_way_differs_by_its_entries_only(
     src: str, target: str, there: str, back: str
 ) -> None:
-    found = reach(MODEL, src, target)
+    found = resolve_target(MODEL, src, target)
     via = found.vias[0] if found.vias else None
     new, known = (
         request_path(MODEL, found, src, found.candidates[0], via, n) for n in (True, False)
@@ -352,7 +352,7 @@ def test_bytes_of_a_full_packet(src: str, target: str, wire: int, payload: int) 
     total = payload
     for stage in path.stages:
         total += stage.bytes_added
-        if stage.context == Context.LINK:
+        if stage.context == StageContext.LINK:
             assert total == wire
             break
 
@@ -377,7 +377,10 @@ def test_mtu_of_an_overlay_does_not_look_at_the_card(words: str, mtu: int) -> No
             + "containers: {a: {node: m-1, networks: [net]}, b: {node: m-1, networks: [net]}}\n"
         )
     )
-    assert request_path(model, reach(model, "a", "b"), "a", "b", None, True).mss_bytes == mtu - 52
+    assert (
+        request_path(model, resolve_target(model, "a", "b"), "a", "b", None, True).mss_bytes
+        == mtu - 52
+    )
 
 
 #: Cards of the two nodes; TCP payload of a packet from a to b, and from b to a. The first two as `ss -ti` showed them
@@ -401,9 +404,12 @@ containers:
   z: {{node: a-1, networks: [net]}}
 """
     model = build_model(loads(text), audit=True)
-    found = reach(model, "x", "y")
+    found = resolve_target(model, "x", "y")
     assert request_path(model, found, "x", "y", None, True).mss_bytes == there
     assert reply_path(model, found, "x", "y", None).mss_bytes == back
     driver = model.addresses["net"]
     inside = driver.driver.mtu(driver.spec, card_a) - 52  # on one node nothing is put around
-    assert request_path(model, reach(model, "x", "z"), "x", "z", None, True).mss_bytes == inside
+    assert (
+        request_path(model, resolve_target(model, "x", "z"), "x", "z", None, True).mss_bytes
+        == inside
+    )

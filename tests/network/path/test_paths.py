@@ -8,8 +8,14 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.linux.host_profile import load_profile
 from netsim.network.model.entities import Model
-from netsim.network.path.routes import ReachError, link_specs, reach, reply_path, request_path
-from netsim.network.path.stage import Context, Path, PathStage
+from netsim.network.path.routes import (
+    UnreachableError,
+    link_specs,
+    reply_path,
+    request_path,
+    resolve_target,
+)
+from netsim.network.path.stage import PacketPath, PacketStage, StageContext
 from netsim.network.path.trace import trace
 from netsim.simulation.dataplane.setup.route import stage_cost_ps
 
@@ -36,24 +42,24 @@ def make(profile: str = "stock") -> Model:
 MODEL = make()
 
 
-def names(path: Path, context: Context | None = None) -> list[str]:
+def names(path: PacketPath, context: StageContext | None = None) -> list[str]:
     return [s.stage for s in path.stages if context is None or s.context == context]
 
 
-def wire_bytes(path: Path) -> list[tuple[str, int]]:
+def wire_bytes(path: PacketPath) -> list[tuple[str, int]]:
     """Bytes of a full packet on every link."""
     total, found = 0, []
     for stage in path.stages:
         total += stage.bytes_added
-        if stage.context == Context.LINK:
+        if stage.context == StageContext.LINK:
             found.append((stage.station or "", path.mss_bytes + total))
     return found
 
 
 def both(
     src: str, target: str, dst: str, via: str | None = None, new: bool = False
-) -> tuple[Path, Path]:
-    found = reach(MODEL, src, target)
+) -> tuple[PacketPath, PacketPath]:
+    found = resolve_target(MODEL, src, target)
     return request_path(MODEL, found, src, dst, via, new), reply_path(MODEL, found, src, dst, via)
 
 
@@ -62,12 +68,12 @@ def test_same_container() -> None:
     assert names(there) == names(back) == ["tcp.send", "ip.recv", "core.wake", "tcp.recv"]
 
 
-def softirq_ns(stages: tuple[PathStage, ...], payload_bytes: int, packets: int) -> dict[str, int]:
+def softirq_ns(stages: tuple[PacketStage, ...], payload_bytes: int, packets: int) -> dict[str, int]:
     """Receive work by stage."""
     return {
         s.stage: stage_cost_ps(s, payload_bytes, packets) // 1000
         for s in stages
-        if s.context == Context.SOFTIRQ
+        if s.context == StageContext.SOFTIRQ
     }
 
 
@@ -92,7 +98,7 @@ containers: {a: {node: m-1, networks: [host]}, b: {node: m-2, networks: [%s]}}
     rx = {}
     for network in ("host", "bridge"):
         model = build_model(loads(text % network))
-        path = request_path(model, reach(model, "m-1", "m-2"), "m-1", "m-2", None, False)
+        path = request_path(model, resolve_target(model, "m-1", "m-2"), "m-1", "m-2", None, False)
         rx[network] = softirq_ns(path.stages, 45 * path.mss_bytes, 45)["nic.rx"]
     assert rx["host"] < 5_000
     assert rx["bridge"] > 4 * rx["host"]
@@ -134,7 +140,7 @@ def test_across_nodes_by_overlay() -> None:
         "core.wake",
         "tcp.recv",
     ]
-    assert names(there, Context.SOFTIRQ) == [
+    assert names(there, StageContext.SOFTIRQ) == [
         "nic.rx",
         "vxlan.decap",
         "bridge",
@@ -192,7 +198,7 @@ def test_ingress_to_a_task_elsewhere_and_back_through_the_same_node() -> None:
 
 
 def test_the_way_to_the_choice_does_not_depend_on_what_is_chosen() -> None:
-    found = reach(MODEL, "outside", "web:8080")
+    found = resolve_target(MODEL, "outside", "web:8080")
     for via in MODEL.nodes:
         before = set()
         for dst in found.candidates:
@@ -211,7 +217,7 @@ def test_ingress_to_a_task_on_the_entry_node_is_not_encapsulated() -> None:
 def test_vip_is_balanced_where_the_client_is() -> None:
     there, back = both("web.1", "db", "db.1", new=True)
     assert next(s for s in there.stages if s.chooses).node == MODEL.tasks["web.1"].node.name
-    assert next(s for s in there.stages if s.chooses).context == Context.THREAD
+    assert next(s for s in there.stages if s.chooses).context == StageContext.THREAD
     assert names(back).count("ipvs.hit") == 1
     assert (
         next(s for s in back.stages if s.stage == "ipvs.hit").node == MODEL.tasks["web.1"].node.name
@@ -219,7 +225,7 @@ def test_vip_is_balanced_where_the_client_is() -> None:
 
 
 def test_host_mode() -> None:
-    found = reach(MODEL, "outside", "web:9090")
+    found = resolve_target(MODEL, "outside", "web:9090")
     assert found.kind == "host"
     assert len(found.candidates) == 3
     there, back = both("outside", "web:9090", "web.3")
@@ -230,7 +236,7 @@ def test_host_mode() -> None:
 
 
 def test_candidates_are_newest_first() -> None:
-    assert reach(MODEL, "outside", "web:8080").candidates == ("web.3", "web.2", "web.1")
+    assert resolve_target(MODEL, "outside", "web:8080").candidates == ("web.3", "web.2", "web.1")
 
 
 @pytest.mark.parametrize(
@@ -246,8 +252,8 @@ def test_candidates_are_newest_first() -> None:
     ],
 )
 def test_what_cannot_be_reached_says_why(src: str, target: str, told: str) -> None:
-    with pytest.raises(ReachError, match=told.replace("?", r"\?")):
-        reach(MODEL, src, target)
+    with pytest.raises(UnreachableError, match=told.replace("?", r"\?")):
+        resolve_target(MODEL, src, target)
 
 
 def test_an_idle_stock_host_answers_in_80_us_and_a_tuned_one_in_8() -> None:
@@ -288,8 +294,8 @@ containers:
   set: {node: m-1, networks: {mm: {gw_priority: 1}, kk: }, ports: ["8081:80"]}
 """
     model = build_model(loads(text))
-    assert reach(model, "outside", "box:8080").network == "kk"
-    assert reach(model, "outside", "set:8081").network == "mm"
+    assert resolve_target(model, "outside", "box:8080").network == "kk"
+    assert resolve_target(model, "outside", "set:8081").network == "mm"
 
 
 def test_what_holds_a_flow_back_in_its_own_host() -> None:
@@ -317,10 +323,10 @@ def test_packets_are_handed_on_after_the_card_s_work() -> None:
     ):
         nic = f"cores: {cores}, nic: {{offloads: [rx-checksum, gro, {words}]}}"
         model = build_model(loads(TEXT.format(profile=f"stock, {nic}")))
-        found = reach(model, "outside", "web:8080")
+        found = resolve_target(model, "outside", "web:8080")
         path = request_path(model, found, "outside", "web.2", "m-1", False)
         for node in ("m-1", "m-2"):
-            at = [s for s in path.stages if s.node == node and s.context == Context.SOFTIRQ]
+            at = [s for s in path.stages if s.node == node and s.context == StageContext.SOFTIRQ]
             assert (
                 [s.stage for s in at[:3]] == ["nic.rx", "rps", "rps.backlog"]
                 if steered

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from netsim.network.build import build_model
-from netsim.network.path.reachability import ReachError
-from netsim.network.path.routes import reach, reply_path, request_path
+from netsim.network.path.reachability import UnreachableError
+from netsim.network.path.routes import reply_path, request_path, resolve_target
 from netsim.scenario import ScenarioError
 from tests.helpers import run, scenario_from
 
@@ -47,7 +47,7 @@ def test_a_port_of_a_node_is_that_of_who_published_it(
     """The mesh is entered at the node that is asked, a port in host mode is translated there, and who leaves its own node from a
     container is masqueraded on the way."""
     model = build_model(scenario_from(TEXT, tmp_path))
-    found = reach(model, src, target)
+    found = resolve_target(model, src, target)
     assert found.candidates == (answers,)
     via = found.vias[0] if found.vias else None
     met: dict[str, list[str]] = {}
@@ -72,8 +72,8 @@ def test_a_port_of_a_node_is_that_of_who_published_it(
 
 @pytest.mark.parametrize("src", ["a", "vm-1", "outside"])
 def test_nothing_answers_where_nothing_is_published(src: str, tmp_path: Path) -> None:
-    with pytest.raises(ReachError, match=r"^nothing is published at port 81 of vm-3$"):
-        reach(build_model(scenario_from(TEXT, tmp_path)), src, "vm-3:81")
+    with pytest.raises(UnreachableError, match=r"^nothing is published at port 81 of vm-3$"):
+        resolve_target(build_model(scenario_from(TEXT, tmp_path)), src, "vm-3:81")
     with pytest.raises(ScenarioError, match=r"load\.x\.to: expected .*vm-3:81"):
         build_model(
             scenario_from(

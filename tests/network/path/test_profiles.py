@@ -13,7 +13,7 @@ from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.network.linux.host_profile import load_profile
 from netsim.network.linux.sysctl import numbers
-from netsim.network.path.routes import reach, request_path
+from netsim.network.path.routes import request_path, resolve_target
 from netsim.scenario import ScenarioError
 from tests.helpers import ROOT, scenario_from
 
@@ -136,7 +136,9 @@ def test_a_virtual_card_cuts_nothing_in_a_tunnel_unless_it_is_said_to(
     model = build_model(scenario_from(NODES.format(machines=machines, card=card), tmp_path))
     stages = {
         stage.stage
-        for stage in request_path(model, reach(model, "a", "b"), "a", "b", None, False).stages
+        for stage in request_path(
+            model, resolve_target(model, "a", "b"), "a", "b", None, False
+        ).stages
     }
     assert ("gso.segment" in stages) == cut
 

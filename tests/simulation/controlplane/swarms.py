@@ -12,7 +12,12 @@ import numpy as np
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.model.swarm_constants import Engine, SwarmTable, engine, swarm_table
+from netsim.network.model.swarm_constants import (
+    DockerdBehavior,
+    SwarmTable,
+    dockerd_behavior,
+    swarm_table,
+)
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.controlplane.simulate import build, simulate
 from netsim.simulation.controlplane.swarm import Swarm
@@ -67,8 +72,8 @@ class Lab:
         table = swarm_table()
         return table if self.other_work is None else replace(table, other_work=self.other_work)
 
-    def engine(self, release: str) -> Engine:
-        found = engine(release)
+    def engine(self, release: str) -> DockerdBehavior:
+        found = dockerd_behavior(release)
         return replace(found, start_work_ps=round(self.start_work * found.start_work_ps))
 
 

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.drivers.ipam import dotted
+from netsim.network.drivers.ipam import int_to_address
 from netsim.simulation.controlplane.managers.store import State
 from netsim.simulation.controlplane.simulate import build
 from netsim.simulation.controlplane.swarm import Swarm
@@ -38,13 +38,17 @@ def held_once(world: Swarm) -> None:
         if not plan.subnet:
             continue
         fixed = [plan.gateway, *plan.vips.values()]
-        of_tasks = [dotted(found[name]) for found in allocator.held.values() if name in found]
-        of_nodes = [dotted(a) for (network, _), a in allocator.balancers.items() if network == name]
+        of_tasks = [
+            int_to_address(found[name]) for found in allocator.held.values() if name in found
+        ]
+        of_nodes = [
+            int_to_address(a) for (network, _), a in allocator.balancers.items() if network == name
+        ]
         if plan.driver.scope == "swarm":
             all_of_them = [*fixed, *of_tasks, *of_nodes]
             assert len(set(all_of_them)) == len(all_of_them), name
             assert set(all_of_them) == {
-                dotted(number) for number in allocator._pool((name, "")).taken
+                int_to_address(number) for number in allocator._pool((name, "")).taken
             }
         for (network, node), count in allocator._tasks.items():
             mine = [
@@ -120,10 +124,10 @@ def test_the_tasks_of_a_node_that_is_down_keep_their_addresses_until_it_is_back(
     )
     gone = list(world.nodes[4].tasks)
     assert gone
-    addresses = {dotted(world.allocator.held[task]["shop"]) for task in gone}
+    addresses = {int_to_address(world.allocator.held[task]["shop"]) for task in gone}
     world.env.run(until=60 * S)
     assert world.nodes[4].state == "down"
-    assert addresses == {dotted(world.allocator.held[task]["shop"]) for task in gone}
+    assert addresses == {int_to_address(world.allocator.held[task]["shop"]) for task in gone}
     early = [new for new in world.journal.later if new.addresses["shop"] in addresses]
     assert not early
     assert len(world.journal.later) > 8

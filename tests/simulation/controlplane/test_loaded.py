@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from netsim.network.build import build_model, with_later
+from netsim.network.build import build_model, with_runtime_tasks
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.controlplane.faults.lb_health_checks import entry_checks
@@ -364,7 +364,7 @@ def test_addresses_of_tasks_that_come_and_go_do_not_run_out(tmp_path: Path) -> N
     swarm.env.run(until=50 * S)  # sixty starts on each node, beside other work
     assert len(swarm.journal.later) == 239
     plain = build_model(scenario)
-    model = with_later(plain, swarm.journal.later)
+    model = with_runtime_tasks(plain, swarm.journal.later)
     running = [name for name in model.tasks if name.count(".") == 2 or name == "web.1"]
     held = [model.tasks[name].addresses["shop"] for name in running]
     assert len(set(held)) == len(held) == 240

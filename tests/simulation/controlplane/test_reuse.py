@@ -14,7 +14,7 @@ import numpy as np
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.network.build import Later, build_model, with_later
+from netsim.network.build import RuntimeTask, build_model, with_runtime_tasks
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.coupling.address_reuse import given_again
@@ -134,14 +134,16 @@ def story(
     """web.1 on m-1 has ended at 2 s, and ``service``'s new task on ``node`` has its address from 5 s on."""
     scenario = loads(ROWS)
     old = build_model(scenario).tasks["web.1"]
-    later = Later(service, f"{service}.1.9", 1, node, scenario.services[service], old.addresses)
+    later = RuntimeTask(
+        service, f"{service}.1.9", 1, node, scenario.services[service], old.addresses
+    )
     changes = [
         Change(What.SANDBOX_GONE, "web.1", 2 * S),
         row(What.BACKEND_REMOVE, "web.1", *dropped),
         Change(What.TASK_LISTENS, later.name, 5 * S),
         row(What.BACKEND_ADD, later.name, *added),
     ]
-    return with_later(build_model(scenario), [later]), changes
+    return with_runtime_tasks(build_model(scenario), [later]), changes
 
 
 def told(
@@ -205,8 +207,8 @@ def test_who_keeps_what_dns_said_asks_for_the_address_when_the_row_has_gone() ->
     scenario = loads(text.replace("shop: {}", "shop: {attachable: true}"))
     _, changes = story("db", "m-2", (5.5, 5.2, 6), (2, 3, 4))
     old = build_model(scenario).tasks["web.1"].addresses
-    model = with_later(
-        build_model(scenario), [Later("db", "db.1.9", 1, "m-2", scenario.services["db"], old)]
+    model = with_runtime_tasks(
+        build_model(scenario), [RuntimeTask("db", "db.1.9", 1, "m-2", scenario.services["db"], old)]
     )
     assert told(list(given_again(model, changes, 0)), What.HOLDER) == [
         ("web.1", Holder.STRANGER, (), [5.5, 5.2, 6]),

@@ -15,7 +15,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.model.fabric import WAN, port
+from netsim.network.model.fabric import WAN, fabric_port_name
 from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.simulation.controlplane.gossip.traffic import at_rest, row_rates
@@ -92,8 +92,8 @@ def test_what_leaves_nodes_comes_to_others_and_a_part_of_it_crosses_the_sites() 
     assert found[:8] == pytest.approx(sends)
     assert found[8:16] == pytest.approx(receives)
     out = {names[0]: found[row] for row, names in enumerate(lines.stations) if row >= 16 and names}
-    assert out[port("a", WAN)] == pytest.approx((1 + 2 + 3) * 5 / 7)
-    assert out[port("b", WAN)] == pytest.approx((4 + 5 + 6 + 7 + 8) * 3 / 7)
+    assert out[fabric_port_name("a", WAN)] == pytest.approx((1 + 2 + 3) * 5 / 7)
+    assert out[fabric_port_name("b", WAN)] == pytest.approx((4 + 5 + 6 + 7 + 8) * 3 / 7)
 
 
 def test_links_have_so_much_less_for_the_load() -> None:

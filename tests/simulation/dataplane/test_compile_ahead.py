@@ -26,7 +26,7 @@ from netsim.simulation.dataplane.handlers import lazy_units as units
 from netsim.simulation.dataplane.handlers import link_faults as faults
 from netsim.simulation.dataplane.handlers import primitives as memory
 from netsim.simulation.runner.precompile import _job, warm_up
-from netsim.testing.minimal_scenario import SMALLEST
+from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 
 
 def netsim(folder: Path, *words: str) -> subprocess.Popen[str]:
@@ -70,8 +70,8 @@ def test_what_few_scenarios_need_is_compiled_for_them_alone(
 ) -> None:
     assert is_part(function, unit.job)
     assert not any(is_part(function, _job(one)) for one in (loop.advance, table._start))
-    assert units.needed(loads(SMALLEST)) == []
-    assert unit in units.needed(loads(SMALLEST.replace(before, after)))
+    assert units.needed(loads(MINIMAL_SCENARIO)) == []
+    assert unit in units.needed(loads(MINIMAL_SCENARIO.replace(before, after)))
     assert unit in units.ALL
 
 
@@ -156,7 +156,7 @@ def test_one_line_says_what_is_done_and_how_long_it_takes(
 def test_two_processes_start_at_once_on_nothing(writable: bool, tmp_path: Path) -> None:
     """Where nothing can be kept they cannot meet: one is enough."""
     scenario, folder = tmp_path / "smallest.yaml", tmp_path / "cache"
-    scenario.write_text(SMALLEST.replace("10ms", "1s"))
+    scenario.write_text(MINIMAL_SCENARIO.replace("10ms", "1s"))
     if not writable:
         folder.write_text("")
     both = [

@@ -13,7 +13,7 @@ from netsim.core.jit.compiled import entry
 from netsim.simulation.dataplane.events.queue import first, queue, take, tune
 from netsim.simulation.dataplane.memory import Memory
 from netsim.simulation.dataplane.tables import run_at
-from netsim.testing.star_benchmark import Setup
+from netsim.testing.star_benchmark import StarSetup
 
 QUEUE, TAKE, TUNE = range(3)
 STEPS = 6000
@@ -91,7 +91,7 @@ def steps(
 @pytest.mark.parametrize("seed", range(4))
 def test_events_come_in_the_order_of_a_sorted_list(gaps: list[int], alike: int, seed: int) -> None:
     what, times, orders, expected = steps(np.random.default_rng(seed), gaps, alike)
-    memory = Memory(Setup(2, 1000).world)
+    memory = Memory(StarSetup(2, 1000).world)
     memory.run.now = 0
     found = np.zeros((STEPS, 3), np.int64)
     play(memory.M, what, times, orders, found)

@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 import numpy as np
 
 from netsim.network.build import build_model
-from netsim.network.path.network_choices import choices
+from netsim.network.path.network_choices import candidate_networks
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate
 from netsim.simulation.dataplane.engine import DataPlane
@@ -97,10 +97,10 @@ def test_a_name_is_unknown_when_its_last_network_is_gone() -> None:
 def test_the_ways_of_a_pair_are_all_networks_that_it_ever_uses() -> None:
     with TemporaryDirectory() as folder:
         model = build_model(scenario_from(MOVING, Path(folder)))
-    assert choices(model, "box", "far") == ("ov", "ow")
-    assert choices(model, "box", "near") == ("kk", "mm")
-    assert choices(model, "box", "outside") == ("mm", "kk", "docker_gwbridge")
-    assert choices(model, "outside", "box:8080") == ("mm", "kk", "docker_gwbridge")
+    assert candidate_networks(model, "box", "far") == ("ov", "ow")
+    assert candidate_networks(model, "box", "near") == ("kk", "mm")
+    assert candidate_networks(model, "box", "outside") == ("mm", "kk", "docker_gwbridge")
+    assert candidate_networks(model, "outside", "box:8080") == ("mm", "kk", "docker_gwbridge")
 
 
 def test_a_network_that_is_joined_with_a_lower_gateway_priority_takes_no_default_route() -> None:
@@ -113,7 +113,7 @@ def test_a_network_that_is_joined_with_a_lower_gateway_priority_takes_no_default
     )
     with TemporaryDirectory() as folder:
         model = build_model(scenario_from(prior, Path(folder)))
-    assert choices(model, "outside", "box:8080") == ("mm", "docker_gwbridge")
+    assert candidate_networks(model, "outside", "box:8080") == ("mm", "docker_gwbridge")
 
 
 LAST = (

@@ -16,10 +16,10 @@ from netsim.scenario.schema.networks import NetworkSpec
 Stages = tuple[str, ...]
 
 #: What the engine takes where nothing is configured; it does not look at the card (daemon/config/config.go).
-DEFAULT_MTU = 1500
+DEFAULT_MTU_BYTES = 1500
 
 
-class Refusal(NamedTuple):
+class DriverProblem(NamedTuple):
     """What a driver does not accept of a network; ``key`` is the way below the network's name."""
 
     key: PathTuple
@@ -32,7 +32,7 @@ class Refusal(NamedTuple):
 MTU_OPTION = "com.docker.network.driver.mtu"
 
 
-def flag(network: NetworkSpec, key: str, default: bool = False) -> bool:
+def is_option_enabled(network: NetworkSpec, key: str, default: bool = False) -> bool:
     """An option that is true or false, however it is written; there without a value it is true."""
     value = network.options.get(key, default)
     return str(value).lower() not in ("false", "0", "no")
@@ -44,7 +44,7 @@ def mtu_option(network: NetworkSpec) -> int | None:
     return int(text) if text.isascii() and text.isdigit() and len(text) < 6 else None
 
 
-def conntrack(new: bool) -> str:
+def conntrack_stage(new: bool) -> str:
     """The conntrack stage of a packet."""
     return "conntrack.new" if new else "conntrack.hit"
 
@@ -82,7 +82,7 @@ class Driver(Protocol):
     #: Bytes that its stages add to (or take off) each packet.
     stage_bytes: Mapping[str, int] = {}
 
-    def refuses(self, network: NetworkSpec) -> Iterator[Refusal]:
+    def refuses(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         """What it does not accept of a network, besides words, options and modes that it does not have."""
         return iter(())
 
@@ -96,7 +96,7 @@ class Driver(Protocol):
 
     def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         """Largest IP packet of an endpoint (bytes), on a node whose card takes ``nic_mtu``."""
-        return network.mtu or mtu_option(network) or DEFAULT_MTU
+        return network.mtu or mtu_option(network) or DEFAULT_MTU_BYTES
 
     def tells(self, network: NetworkSpec) -> bool:
         """Whether a sender's TCP learns that its own node's card takes less than ``underlay_mtu``."""

@@ -8,36 +8,52 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.network.drivers.base import MTU_OPTION, Driver, Refusal, Stages, conntrack, flag
+from netsim.network.drivers.base import (
+    MTU_OPTION,
+    Driver,
+    DriverProblem,
+    Stages,
+    conntrack_stage,
+    is_option_enabled,
+)
 from netsim.scenario.schema.networks import NetworkSpec
 
 #: A bridge numbers its ports with 10 bits and keeps 0 for itself (Linux: net/bridge/br_private.h).
-MAX_PORTS = 1023
-ICC = "com.docker.network.bridge.enable_icc"
-MASQUERADE = "com.docker.network.bridge.enable_ip_masquerade"
-GATEWAY_MODE = "com.docker.network.bridge.gateway_mode_ipv4"
+MAX_BRIDGE_PORTS = 1023
+ICC_OPTION = "com.docker.network.bridge.enable_icc"
+MASQUERADE_OPTION = "com.docker.network.bridge.enable_ip_masquerade"
+GATEWAY_MODE_OPTION = "com.docker.network.bridge.gateway_mode_ipv4"
 GATEWAY_MODES = ("nat", "nat-unprotected", "routed", "isolated")
 
 
-class Bridge(Driver):
+class BridgeDriver(Driver):
     """A user-defined bridge."""
 
     name = "bridge"
     publishes = True
     words = frozenset({"icc"})
     options = frozenset(
-        {MTU_OPTION, ICC, MASQUERADE, GATEWAY_MODE, "com.docker.network.bridge.name"}
+        {
+            MTU_OPTION,
+            ICC_OPTION,
+            MASQUERADE_OPTION,
+            GATEWAY_MODE_OPTION,
+            "com.docker.network.bridge.name",
+        }
     )
 
-    def refuses(self, network: NetworkSpec) -> Iterator[Refusal]:
+    def refuses(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         mode = gateway_mode(network)
         if mode not in GATEWAY_MODES:
-            yield Refusal(
-                ("options", GATEWAY_MODE), "BAD_VALUE", f"one of {', '.join(GATEWAY_MODES)}", mode
+            yield DriverProblem(
+                ("options", GATEWAY_MODE_OPTION),
+                "BAD_VALUE",
+                f"one of {', '.join(GATEWAY_MODES)}",
+                mode,
             )
         if mode == "isolated" and not network.internal:
-            yield Refusal(
-                ("options", GATEWAY_MODE),
+            yield DriverProblem(
+                ("options", GATEWAY_MODE_OPTION),
                 "BAD_VALUE",
                 "internal: true with the mode isolated",
                 mode,
@@ -49,7 +65,7 @@ class Bridge(Driver):
     def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         if not same_node:
             return "is a bridge of one node"
-        open_ = network.icc and flag(network, ICC, True)
+        open_ = network.icc and is_option_enabled(network, ICC_OPTION, True)
         return None if open_ else "has icc: false, which drops what its containers send each other"
 
     def host_barrier(self, network: NetworkSpec) -> str | None:
@@ -59,31 +75,47 @@ class Bridge(Driver):
         return ("veth", "bridge", "veth")
 
     def egress(self, network: NetworkSpec, new: bool) -> Stages:
-        return ("veth", "bridge", conntrack(new), *self._nat(network, "nat.snat"), "ip.forward")
+        return (
+            "veth",
+            "bridge",
+            conntrack_stage(new),
+            *self._nat(network, "nat.snat"),
+            "ip.forward",
+        )
 
     def egress_reply(self, network: NetworkSpec) -> Stages:
         return ("conntrack.hit", *self._nat(network, "nat.snat"), "ip.forward", "bridge", "veth")
 
     def publish(self, network: NetworkSpec, new: bool) -> Stages:
-        return (conntrack(new), *self._nat(network, "nat.dnat"), "ip.forward", "bridge", "veth")
+        return (
+            conntrack_stage(new),
+            *self._nat(network, "nat.dnat"),
+            "ip.forward",
+            "bridge",
+            "veth",
+        )
 
     def publish_reply(self, network: NetworkSpec) -> Stages:
         return ("veth", "bridge", "conntrack.hit", *self._nat(network, "nat.dnat"), "ip.forward")
 
     def to_host(self, network: NetworkSpec, new: bool) -> Stages:
-        return ("veth", "bridge", conntrack(new))
+        return ("veth", "bridge", conntrack_stage(new))
 
     def from_host(self, network: NetworkSpec, new: bool) -> Stages:
-        return (conntrack(new), "bridge", "veth")
+        return (conntrack_stage(new), "bridge", "veth")
 
     def _nat(self, network: NetworkSpec, stage: str) -> Stages:
         """The rewriting, unless addresses are routed as they are."""
         if gateway_mode(network) == "routed":
             return ()
-        return () if stage == "nat.snat" and not flag(network, MASQUERADE, True) else (stage,)
+        return (
+            ()
+            if stage == "nat.snat" and not is_option_enabled(network, MASQUERADE_OPTION, True)
+            else (stage,)
+        )
 
 
-class DefaultBridge(Bridge):
+class DefaultBridgeDriver(BridgeDriver):
     """docker0. Its containers have addresses but no names, except those that legacy links write down. A swarm lets services
     attach to it, as it is on every node under one name."""
 
@@ -93,4 +125,4 @@ class DefaultBridge(Bridge):
 
 def gateway_mode(network: NetworkSpec) -> str:
     """How the bridge passes packets to and from the outside: nat, nat-unprotected, routed or isolated."""
-    return str(network.options.get(GATEWAY_MODE, "nat"))
+    return str(network.options.get(GATEWAY_MODE_OPTION, "nat"))

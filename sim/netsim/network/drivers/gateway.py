@@ -24,7 +24,7 @@ def gateway_network(attachments: Iterable[tuple[str, NetworkSpec, int]]) -> str 
     return None
 
 
-def name_order(attachments: Iterable[tuple[str, NetworkSpec, int]], swarm: bool) -> list[str]:
+def dns_search_order(attachments: Iterable[tuple[str, NetworkSpec, int]], swarm: bool) -> list[str]:
     """The networks of a container (name, description, gateway priority) in the order in which its resolver asks them for
     a name: that of ``Endpoint.Less`` in daemon/libnetwork/sandbox.go (priority, not internal, with a gateway, name).
     ``swarm``: on a node of a swarm those that the swarm extends over the nodes come first (``ResolveName`` there)."""

@@ -5,15 +5,15 @@ It is a bridge with icc off that the engine makes on every node of a swarm.
 
 from __future__ import annotations
 
-from netsim.network.drivers.bridge import Bridge
+from netsim.network.drivers.bridge import BridgeDriver
 from netsim.scenario.schema.networks import NetworkSpec
 
 SUBNET = "172.18.0.0/16"
 #: As the engine makes it (daemon/libnetwork/default_gateway_linux.go).
-NETWORK = NetworkSpec(driver="bridge", subnet=SUBNET, icc=False)
+GWBRIDGE_NETWORK = NetworkSpec(driver="bridge", subnet=SUBNET, icc=False)
 
 
-class GatewayBridge(Bridge):
+class GatewayBridgeDriver(BridgeDriver):
     """The bridge that Docker makes itself; nobody attaches to it by name."""
 
     name = "docker_gwbridge"

@@ -6,7 +6,7 @@ from netsim.network.drivers.base import Driver
 from netsim.scenario.schema.networks import NetworkSpec
 
 
-class Host(Driver):
+class HostDriver(Driver):
     """Processes of the node, whether in a container or not."""
 
     name = "host"

@@ -6,19 +6,19 @@ the published to the target port. Answers come back through the same node.
 
 from __future__ import annotations
 
-from netsim.network.drivers.base import Stages, conntrack
-from netsim.network.drivers.overlay import Overlay
+from netsim.network.drivers.base import Stages, conntrack_stage
+from netsim.network.drivers.overlay import OverlayDriver
 from netsim.scenario.schema.networks import NetworkSpec
 
 
-class Ingress(Overlay):
+class IngressDriver(OverlayDriver):
     """The overlay of the mesh: an overlay with a door on every node."""
 
     name = "ingress"
 
     def door(self, network: NetworkSpec, new: bool) -> Stages:
         """From the entry node's card to IPVS's choice and out of the sandbox again."""
-        to_sandbox = (conntrack(new), "nat.dnat", "ip.forward", "bridge", "veth")
+        to_sandbox = (conntrack_stage(new), "nat.dnat", "ip.forward", "bridge", "veth")
         return (*to_sandbox, *self.choose(network, new))
 
     def door_reply(self, network: NetworkSpec) -> Stages:
@@ -27,7 +27,7 @@ class Ingress(Overlay):
 
     def to_task(self, new: bool) -> Stages:
         """In the task's namespace: published port to target port."""
-        return (conntrack(new), "nat.redirect")
+        return (conntrack_stage(new), "nat.redirect")
 
     def from_task(self) -> Stages:
         """In the task's namespace, on the way back."""

@@ -9,18 +9,18 @@ from socket import inet_aton, inet_ntoa
 
 
 @lru_cache(maxsize=1 << 16)
-def dotted(number: int) -> str:
+def int_to_address(number: int) -> str:
     """An address as text; ten times as fast as ipaddress, for 20,000 containers. Bridges of all nodes give the same ones."""
     return inet_ntoa(number.to_bytes(4, "big"))
 
 
 @lru_cache(maxsize=1 << 16)
-def as_number(address: str) -> int:
-    """What `dotted` is given."""
+def address_to_int(address: str) -> int:
+    """What `int_to_address` is given."""
     return int.from_bytes(inet_aton(address), "big")
 
 
-def usable(subnet: IPv4Network) -> tuple[int, int]:
+def usable_address_range(subnet: IPv4Network) -> tuple[int, int]:
     """The first and the last address that somebody may have, as numbers: both of a /31 (RFC 3021), else all but the first and the last
     one. The gateway's is the first."""
     ends = 0 if subnet.prefixlen == 31 else 1
@@ -28,17 +28,17 @@ def usable(subnet: IPv4Network) -> tuple[int, int]:
 
 
 @lru_cache(maxsize=256)
-def _ends(subnet: str) -> tuple[int, int]:
-    return usable(IPv4Network(subnet))
+def _cached_address_range(subnet: str) -> tuple[int, int]:
+    return usable_address_range(IPv4Network(subnet))
 
 
-def room(subnet: str) -> int:
+def usable_address_count(subnet: str) -> int:
     """How many addresses somebody may have, with the gateway's."""
-    first, last = _ends(subnet)
+    first, last = _cached_address_range(subnet)
     return max(0, last - first + 1)
 
 
-class Pool:
+class AddressPool:
     """The addresses of one subnet as numbers, without those of the network and of its broadcast.
 
     Of a network of the swarm they are given serially: the first free one behind the last that was given, and from the
@@ -51,7 +51,7 @@ class Pool:
 
     def __init__(self, subnet: str, taken: Iterable[int] = (), serial: bool = True) -> None:
         """``taken``: addresses that are kept free for somebody who asks for them."""
-        self.first, self.last = _ends(subnet)
+        self.first, self.last = _cached_address_range(subnet)
         self.next = self.first
         self.serial = serial
         self.taken = set(taken)
@@ -62,9 +62,9 @@ class Pool:
             - sum(self.first <= number <= self.last for number in self.taken)
         )
 
-    def copy(self) -> Pool:
+    def copy(self) -> AddressPool:
         """One that goes on from here by itself."""
-        pool: Pool = object.__new__(Pool)
+        pool: AddressPool = object.__new__(AddressPool)
         pool.first, pool.last, pool.next = self.first, self.last, self.next
         pool.serial, pool.taken, pool.left = self.serial, set(self.taken), self.left
         return pool

@@ -7,14 +7,14 @@ each other: ``bridge`` (the default), ``private`` (never) or ``vepa`` (by way of
 
 from __future__ import annotations
 
-from netsim.network.drivers.base import Stages, conntrack
-from netsim.network.drivers.subinterface import OnParent
+from netsim.network.drivers.base import Stages, conntrack_stage
+from netsim.network.drivers.subinterface import SubinterfaceDriver
 from netsim.scenario.schema.networks import NetworkSpec
 
 _MODES = ("l2", "l3", "l3s")
 
 
-class Ipvlan(OnParent):
+class IpvlanDriver(SubinterfaceDriver):
     """An IP address for each container."""
 
     name = "ipvlan"
@@ -35,5 +35,5 @@ class Ipvlan(OnParent):
         return (
             ("ipvlan", "ipvlan.route")
             if mode == "l3"
-            else ("ipvlan", "ipvlan.route", conntrack(False))
+            else ("ipvlan", "ipvlan.route", conntrack_stage(False))
         )

@@ -6,11 +6,11 @@ of the switch, if it sends frames back where they came from; ``passthru``: one c
 
 from __future__ import annotations
 
-from netsim.network.drivers.subinterface import OnParent
+from netsim.network.drivers.subinterface import SubinterfaceDriver
 from netsim.scenario.schema.networks import NetworkSpec
 
 
-class Macvlan(OnParent):
+class MacvlanDriver(SubinterfaceDriver):
     """A MAC address for each container."""
 
     name = "macvlan"

@@ -6,7 +6,7 @@ from netsim.network.drivers.base import Driver
 from netsim.scenario.schema.networks import NetworkSpec
 
 
-class Nothing(Driver):
+class NullDriver(Driver):
     """No way in, no way out."""
 
     name = "none"

@@ -2,7 +2,7 @@
 
 A VIP is balanced where the client is: its packets go into the node's sandbox, IPVS picks a task and the
 source becomes the sandbox, so that the answer comes back through it. With the option ``dsr`` the source stays
-and the answer goes straight to the client. ``encrypted`` puts ESP around the VXLAN packets between nodes.
+and the answer goes straight to the client. ``is_encrypted`` puts ESP around the VXLAN packets between nodes.
 """
 
 from __future__ import annotations
@@ -10,13 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.network.drivers.base import (
-    DEFAULT_MTU,
+    DEFAULT_MTU_BYTES,
     MTU_OPTION,
     Driver,
-    Refusal,
+    DriverProblem,
     Stages,
-    conntrack,
-    flag,
+    conntrack_stage,
+    is_option_enabled,
     mtu_option,
 )
 from netsim.scenario.schema.networks import NetworkSpec
@@ -25,13 +25,13 @@ from netsim.scenario.schema.networks import NetworkSpec
 ENCAP_BYTES = 50
 #: Bytes that ESP adds: SPI 4, sequence 4, IV 8, pad length 1, next header 1, check value 8; the sum is then padded.
 ESP_BYTES = 26
-ESP_ALIGNMENT = 4
-ENCAPSULATION = "encapsulation"
+ESP_ALIGNMENT_BYTES = 4
+ENCAPSULATION_OPTION = "encapsulation"
 ENCAPSULATIONS = ("vxlan", "geneve")
-DSR = "dsr"
+DSR_OPTION = "dsr"
 
 
-class Overlay(Driver):
+class OverlayDriver(Driver):
     """A network over all nodes of the swarm that have an endpoint on it."""
 
     name = "overlay"
@@ -40,7 +40,7 @@ class Overlay(Driver):
     per_node = False
     balanced = True
     words = frozenset({"encrypted", "attachable", "ingress"})
-    options = frozenset({MTU_OPTION, ENCAPSULATION, DSR, "encrypted"})
+    options = frozenset({MTU_OPTION, ENCAPSULATION_OPTION, DSR_OPTION, "encrypted"})
     stage_bytes = {
         "vxlan.encap": ENCAP_BYTES,
         "vxlan.decap": -ENCAP_BYTES,
@@ -50,30 +50,30 @@ class Overlay(Driver):
         "esp.decrypt": -ESP_BYTES,
     }
 
-    def refuses(self, network: NetworkSpec) -> Iterator[Refusal]:
+    def refuses(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         kind = encapsulation(network)
         if kind not in ENCAPSULATIONS:
-            yield Refusal(
-                ("options", ENCAPSULATION), "BAD_VALUE", " or ".join(ENCAPSULATIONS), kind
+            yield DriverProblem(
+                ("options", ENCAPSULATION_OPTION), "BAD_VALUE", " or ".join(ENCAPSULATIONS), kind
             )
         if network.ingress and network.internal:
-            yield Refusal(
+            yield DriverProblem(
                 ("internal",),
                 "BAD_VALUE",
                 "an ingress network with a way to the outside",
                 "internal: true",
             )
         if network.ingress and network.attachable:
-            yield Refusal(
+            yield DriverProblem(
                 ("attachable",),
                 "BAD_VALUE",
                 "an ingress network that is not attachable",
                 "attachable: true",
             )
 
-        if network.ingress and flag(network, DSR):
+        if network.ingress and is_option_enabled(network, DSR_OPTION):
             expected = "an ingress network whose answers pass the node that was asked, which alone has the port"
-            yield Refusal(("options", DSR), "BAD_VALUE", expected, "dsr")
+            yield DriverProblem(("options", DSR_OPTION), "BAD_VALUE", expected, "dsr")
 
     def wants_gateway(self, network: NetworkSpec) -> bool:
         return not network.internal
@@ -83,11 +83,11 @@ class Overlay(Driver):
         option says something else, less what is put around (``maxMTU`` in drivers/overlay/encryption.go)."""
         if network.mtu is not None:
             return network.mtu
-        inner = (mtu_option(network) or DEFAULT_MTU) - ENCAP_BYTES
-        if not encrypted(network):
+        inner = (mtu_option(network) or DEFAULT_MTU_BYTES) - ENCAP_BYTES
+        if not is_encrypted(network):
             return inner
         inner -= ESP_BYTES
-        return inner - inner % ESP_ALIGNMENT
+        return inner - inner % ESP_ALIGNMENT_BYTES
 
     def tells(self, network: NetworkSpec) -> bool:
         """``skb_tunnel_check_pmtu`` (Linux from 5.9 on: net/ipv4/ip_tunnel_core.c), seen with VXLAN in docs/validation.md."""
@@ -105,15 +105,15 @@ class Overlay(Driver):
 
     def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         inner = self.mtu(network, nic_mtu)
-        if not encrypted(network):
+        if not is_encrypted(network):
             return inner + ENCAP_BYTES
         # What ESP encrypts and pads is the inner frame with VXLAN and UDP headers and ESP's own two last bytes.
-        padded = -(-(inner + ENCAP_BYTES - 20 + 2) // ESP_ALIGNMENT) * ESP_ALIGNMENT
+        padded = -(-(inner + ENCAP_BYTES - 20 + 2) // ESP_ALIGNMENT_BYTES) * ESP_ALIGNMENT_BYTES
         return padded + ESP_BYTES - 2 + 20
 
     def hides_flows(self, network: NetworkSpec) -> bool:
         """ESP has no ports, so one receive queue, and its core, gets all that a node sends to another."""
-        return encrypted(network)
+        return is_encrypted(network)
 
     def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
         return None
@@ -123,34 +123,42 @@ class Overlay(Driver):
         return ("veth", "bridge", "veth")
 
     def leave(self, network: NetworkSpec) -> Stages:
-        esp = ("gso.segment", "esp.encrypt") if encrypted(network) else ()
+        esp = ("gso.segment", "esp.encrypt") if is_encrypted(network) else ()
         return ("veth", "bridge", f"{encapsulation(network)}.encap", *esp)
 
     def enter(self, network: NetworkSpec) -> Stages:
-        esp = ("esp.decrypt",) if encrypted(network) else ()
+        esp = ("esp.decrypt",) if is_encrypted(network) else ()
         return (*esp, f"{encapsulation(network)}.decap", "bridge", "veth")
 
     def balance(self, network: NetworkSpec, new: bool) -> Stages:
         return (*self.local(network), *self.choose(network, new))
 
     def balance_reply(self, network: NetworkSpec) -> Stages:
-        return () if flag(network, DSR) else (*self.undo(network), *self.local(network))
+        return (
+            ()
+            if is_option_enabled(network, DSR_OPTION)
+            else (*self.undo(network), *self.local(network))
+        )
 
     def choose(self, network: NetworkSpec, new: bool) -> Stages:
         """In the sandbox: IPVS picks the task for a new connection, or knows it."""
         ipvs = "ipvs.new" if new else "ipvs.hit"
-        return (conntrack(new), ipvs) if flag(network, DSR) else (conntrack(new), ipvs, "nat.snat")
+        return (
+            (conntrack_stage(new), ipvs)
+            if is_option_enabled(network, DSR_OPTION)
+            else (conntrack_stage(new), ipvs, "nat.snat")
+        )
 
     def undo(self, network: NetworkSpec) -> Stages:
         """In the sandbox, on the way back: both rewritings undone."""
         return ("conntrack.hit", "ipvs.hit", "nat.snat")
 
 
-def encrypted(network: NetworkSpec) -> bool:
+def is_encrypted(network: NetworkSpec) -> bool:
     """Whether packets between nodes are encrypted, by the word or by Docker's option."""
-    return network.encrypted or flag(network, "encrypted")
+    return network.encrypted or is_option_enabled(network, "encrypted")
 
 
 def encapsulation(network: NetworkSpec) -> str:
     """What is put around packets between nodes."""
-    return str(network.options.get(ENCAPSULATION, "vxlan"))
+    return str(network.options.get(ENCAPSULATION_OPTION, "vxlan"))

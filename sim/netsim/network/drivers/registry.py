@@ -15,45 +15,53 @@ from importlib.metadata import entry_points
 
 from netsim.network.drivers import gwbridge
 from netsim.network.drivers.base import Driver
-from netsim.network.drivers.bridge import Bridge, DefaultBridge
-from netsim.network.drivers.gwbridge import GatewayBridge
-from netsim.network.drivers.host import Host
-from netsim.network.drivers.ingress import Ingress
-from netsim.network.drivers.ipvlan import Ipvlan
-from netsim.network.drivers.macvlan import Macvlan
-from netsim.network.drivers.none import Nothing
-from netsim.network.drivers.overlay import Overlay
+from netsim.network.drivers.bridge import BridgeDriver, DefaultBridgeDriver
+from netsim.network.drivers.gwbridge import GatewayBridgeDriver
+from netsim.network.drivers.host import HostDriver
+from netsim.network.drivers.ingress import IngressDriver
+from netsim.network.drivers.ipvlan import IpvlanDriver
+from netsim.network.drivers.macvlan import MacvlanDriver
+from netsim.network.drivers.none import NullDriver
+from netsim.network.drivers.overlay import OverlayDriver
 from netsim.scenario.schema.networks import NetworkSpec
 
-GROUP = "netsim.drivers"
+ENTRY_POINT_GROUP = "netsim.drivers"
 DEFAULT_BRIDGE = "bridge"
 GWBRIDGE = "docker_gwbridge"
 INGRESS = "ingress"
 
 #: By the word that a network's ``driver`` says.
-BUILT_IN: dict[str, Driver] = {
-    d.name: d for d in (Overlay(), Bridge(), Macvlan(), Ipvlan(), Host(), Nothing())
+BUILT_IN_DRIVERS: dict[str, Driver] = {
+    d.name: d
+    for d in (
+        OverlayDriver(),
+        BridgeDriver(),
+        MacvlanDriver(),
+        IpvlanDriver(),
+        HostDriver(),
+        NullDriver(),
+    )
 }
 #: Networks that Docker makes itself, by their names.
-_OWN: dict[str, Driver] = {
-    DEFAULT_BRIDGE: DefaultBridge(),
-    GWBRIDGE: GatewayBridge(),
-    "host": BUILT_IN["host"],
-    "none": BUILT_IN["none"],
+_PREDEFINED_NETWORK_DRIVERS: dict[str, Driver] = {
+    DEFAULT_BRIDGE: DefaultBridgeDriver(),
+    GWBRIDGE: GatewayBridgeDriver(),
+    "host": BUILT_IN_DRIVERS["host"],
+    "none": BUILT_IN_DRIVERS["none"],
 }
-_MESH = Ingress()
+_INGRESS_DRIVER = IngressDriver()
 #: How Docker makes them, in the order in which they get their subnets.
-OWN_NETWORKS: dict[str, NetworkSpec] = {
+PREDEFINED_NETWORKS: dict[str, NetworkSpec] = {
     INGRESS: NetworkSpec(driver="overlay", ingress=True),
     DEFAULT_BRIDGE: NetworkSpec(driver="bridge", subnet="172.17.0.0/16"),
-    GWBRIDGE: gwbridge.NETWORK,
+    GWBRIDGE: gwbridge.GWBRIDGE_NETWORK,
     "host": NetworkSpec(driver="host"),
     "none": NetworkSpec(driver="none"),
 }
 
 
 #: Drivers that are there for a while, as in tests; see `netsim.testing.installed`.
-EXTRA: dict[str, Driver] = {}
+TEMPORARY_DRIVERS: dict[str, Driver] = {}
 
 
 class DriverError(RuntimeError):
@@ -61,9 +69,9 @@ class DriverError(RuntimeError):
 
 
 @cache
-def _installed() -> dict[str, Driver]:
+def _load_plugin_drivers() -> dict[str, Driver]:
     by_name: dict[str, Driver] = {}
-    for point in entry_points(group=GROUP):
+    for point in entry_points(group=ENTRY_POINT_GROUP):
         try:
             made = point.load()
             driver = made() if isinstance(made, type) else made
@@ -79,28 +87,31 @@ def _installed() -> dict[str, Driver]:
     return by_name
 
 
-def drivers() -> dict[str, Driver]:
+def available_drivers() -> dict[str, Driver]:
     """All drivers that a network may name. A built-in one cannot be replaced."""
-    return _installed() | EXTRA | BUILT_IN
+    return _load_plugin_drivers() | TEMPORARY_DRIVERS | BUILT_IN_DRIVERS
 
 
 def driver_of(name: str, network: NetworkSpec) -> Driver:
     """The driver of a network. Raises ``KeyError`` for a driver that is not there."""
-    if name in _OWN:
-        return _OWN[name]
+    if name in _PREDEFINED_NETWORK_DRIVERS:
+        return _PREDEFINED_NETWORK_DRIVERS[name]
     if network.ingress:
-        return _MESH
-    return BUILT_IN.get(network.driver) or drivers()[network.driver]
+        return _INGRESS_DRIVER
+    return BUILT_IN_DRIVERS.get(network.driver) or available_drivers()[network.driver]
 
 
-def every_driver() -> list[Driver]:
+def all_drivers() -> list[Driver]:
     """All of them once, with those of the networks that Docker makes itself."""
-    return [*drivers().values(), _OWN[DEFAULT_BRIDGE], _OWN[GWBRIDGE], _MESH]
+    return [
+        *available_drivers().values(),
+        _PREDEFINED_NETWORK_DRIVERS[DEFAULT_BRIDGE],
+        _PREDEFINED_NETWORK_DRIVERS[GWBRIDGE],
+        _INGRESS_DRIVER,
+    ]
 
 
 @cache
-def stage_bytes() -> dict[str, int]:
+def header_bytes_by_stage() -> dict[str, int]:
     """Bytes per packet that the drivers' stages add (or take off)."""
-    return {
-        stage: count for driver in every_driver() for stage, count in driver.stage_bytes.items()
-    }
+    return {stage: count for driver in all_drivers() for stage, count in driver.stage_bytes.items()}

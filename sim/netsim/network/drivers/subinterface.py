@@ -10,30 +10,30 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from netsim.network.drivers.base import MTU_OPTION, Driver, Refusal, Stages, mtu_option
+from netsim.network.drivers.base import MTU_OPTION, Driver, DriverProblem, Stages, mtu_option
 from netsim.scenario.schema.networks import NetworkSpec
 
-VLAN_BYTES = 4
-_PARENT = re.compile(r"([A-Za-z][A-Za-z0-9_-]*)(?:\.([1-9][0-9]{0,3}))?")
+VLAN_TAG_BYTES = 4
+_PARENT_PATTERN = re.compile(r"([A-Za-z][A-Za-z0-9_-]*)(?:\.([1-9][0-9]{0,3}))?")
 
 
-class OnParent(Driver):
+class SubinterfaceDriver(Driver):
     """Containers with addresses of the underlay, on an interface of the node."""
 
     for_services = True
     per_node = False
     on_parent = True
     exposed = True
-    stage_bytes = {"vlan.tag": VLAN_BYTES, "vlan.untag": -VLAN_BYTES}
+    stage_bytes = {"vlan.tag": VLAN_TAG_BYTES, "vlan.untag": -VLAN_TAG_BYTES}
     options = frozenset({MTU_OPTION})
     words = frozenset({"parent", "mode"})
 
-    def refuses(self, network: NetworkSpec) -> Iterator[Refusal]:
+    def refuses(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         parent = network.parent
         if parent is None:
             if not network.internal:
                 help = "Docker would make an isolated one on a dummy interface: write internal: true if that is meant"
-                yield Refusal(
+                yield DriverProblem(
                     ("parent",),
                     "MISSING",
                     "a parent interface, like eth0 or eth0.50",
@@ -41,23 +41,23 @@ class OnParent(Driver):
                     help,
                 )
             return
-        match = _PARENT.fullmatch(parent)
+        match = _PARENT_PATTERN.fullmatch(parent)
         if match is None or int(match[2] or 1) > 4094:
-            yield Refusal(
+            yield DriverProblem(
                 ("parent",), "BAD_VALUE", "an interface, like eth0, or eth0.50 for VLAN 50", parent
             )
 
     def gives_gateway(self, network: NetworkSpec) -> bool:
-        return not isolated(network)
+        return not is_isolated(network)
 
     def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return network.mtu or mtu_option(network) or nic_mtu
 
     def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
-        return 0 if isolated(network) else self.mtu(network, nic_mtu)
+        return 0 if is_isolated(network) else self.mtu(network, nic_mtu)
 
     def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
-        if not same_node and isolated(network):
+        if not same_node and is_isolated(network):
             return "stands on a dummy interface of each node"
         return None
 
@@ -71,7 +71,7 @@ class OnParent(Driver):
         return (*(("vlan.untag",) if self.vlan(network) else ()), *self.inner(network))
 
     def vlan(self, network: NetworkSpec) -> int | None:
-        match = _PARENT.fullmatch(network.parent or "")
+        match = _PARENT_PATTERN.fullmatch(network.parent or "")
         return int(match[2]) if match and match[2] and not network.internal else None
 
     def inner(self, network: NetworkSpec) -> Stages:
@@ -94,12 +94,12 @@ class OnParent(Driver):
         return self.leave(network)
 
 
-def isolated(network: NetworkSpec) -> bool:
+def is_isolated(network: NetworkSpec) -> bool:
     """Whether it stands on a dummy interface: internal, or without a parent."""
     return network.internal or network.parent is None
 
 
-def interface(network: NetworkSpec) -> str | None:
+def parent_nic_name(network: NetworkSpec) -> str | None:
     """The node's card below its parent."""
-    match = _PARENT.fullmatch(network.parent or "")
+    match = _PARENT_PATTERN.fullmatch(network.parent or "")
     return match[1] if match else None

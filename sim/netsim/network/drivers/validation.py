@@ -9,21 +9,21 @@ from typing import Any
 
 from netsim.network.drivers.attach_checks import check_members
 from netsim.network.drivers.base import MTU_OPTION, Driver, mtu_option
-from netsim.network.drivers.bridge import ICC, MASQUERADE
-from netsim.network.drivers.ipam import usable
-from netsim.network.drivers.ipvlan import Ipvlan
-from netsim.network.drivers.macvlan import Macvlan
-from netsim.network.drivers.overlay import DSR
+from netsim.network.drivers.bridge import ICC_OPTION, MASQUERADE_OPTION
+from netsim.network.drivers.ipam import usable_address_range
+from netsim.network.drivers.ipvlan import IpvlanDriver
+from netsim.network.drivers.macvlan import MacvlanDriver
+from netsim.network.drivers.overlay import DSR_OPTION
 from netsim.network.drivers.port_checks import check_publishing
 from netsim.network.drivers.registry import (
     DEFAULT_BRIDGE,
     GWBRIDGE,
-    OWN_NETWORKS,
+    PREDEFINED_NETWORKS,
+    available_drivers,
     driver_of,
-    drivers,
 )
 from netsim.network.drivers.scheduler_checks import check_schedulers
-from netsim.network.drivers.subinterface import interface
+from netsim.network.drivers.subinterface import parent_nic_name
 from netsim.scenario.engine_versions import get_engine_value
 from netsim.scenario.problems import PathTuple, suggest
 from netsim.scenario.schema.attachments import get_static_address
@@ -31,8 +31,8 @@ from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.validation.collector import ProblemCollector
 
 #: Options that are true or false; those that Docker takes as true where they are there without a value.
-FLAGS = {ICC, MASQUERADE, DSR, "encrypted"}
-BARE = {DSR, "encrypted"}
+FLAGS = {ICC_OPTION, MASQUERADE_OPTION, DSR_OPTION, "encrypted"}
+BARE = {DSR_OPTION, "encrypted"}
 #: Docker's options that are words of a network here, by driver, and how they are written.
 AS_WORDS = {
     "parent": "parent: eth0",
@@ -49,8 +49,8 @@ class DriverFacts:
 
     def __init__(self, finder: ProblemCollector) -> None:
         self.finder = finder
-        self.networks = {**OWN_NETWORKS, **finder.scenario.networks}
-        self.known = drivers()
+        self.networks = {**PREDEFINED_NETWORKS, **finder.scenario.networks}
+        self.known = available_drivers()
 
     def driver(self, name: str) -> Driver | None:
         """The driver of a network."""
@@ -194,7 +194,7 @@ class DriverFacts:
             DEFAULT_BRIDGE,
             *((GWBRIDGE,) if self.finder.scenario.cluster_store is None else ()),
         ):
-            theirs = OWN_NETWORKS[own].subnet
+            theirs = PREDEFINED_NETWORKS[own].subnet
             if theirs is not None and IPv4Network(theirs).overlaps(IPv4Network(network.subnet)):
                 expected = f"a subnet apart from {theirs}, which Docker gives to {own}"
                 self.finder.report_mismatch(
@@ -222,11 +222,11 @@ class DriverFacts:
                 driver is None
                 or not driver.on_parent
                 or network.parent is None
-                or interface(network) is None
+                or parent_nic_name(network) is None
             ):
                 continue
             path: PathTuple = ("networks", name, "parent")
-            if interface(network) not in cards:
+            if parent_nic_name(network) not in cards:
                 self.finder.report_mismatch(
                     path,
                     "UNKNOWN_INTERFACE",
@@ -238,7 +238,11 @@ class DriverFacts:
             if other[0] == name:
                 continue
             # ipvlan's driver refuses any second network (createNetwork in drivers/ipvlan/ipvlan_network.go), macvlan's did.
-            kinds = {Ipvlan.name} if self._least("macvlan_shares") else {Ipvlan.name, Macvlan.name}
+            kinds = (
+                {IpvlanDriver.name}
+                if self._least("macvlan_shares")
+                else {IpvlanDriver.name, MacvlanDriver.name}
+            )
             alone = "passthru" in (network.mode, other[1].mode) or (
                 network.driver == other[1].driver and network.driver in kinds
             )
@@ -372,12 +376,12 @@ class DriverFacts:
         subnet, wanted = IPv4Network(network.subnet), IPv4Address(address)
         if wanted not in subnet:
             return f"an address in the subnet {subnet} of {name}"
-        gateway, last = (IPv4Address(number) for number in usable(subnet))
+        gateway, last = (IPv4Address(number) for number in usable_address_range(subnet))
         if not gateway < wanted <= last:
             return f"an address from {gateway + 1} to {last}, since {gateway} is the gateway"
         return None
 
 
-def passthru(network: NetworkSpec) -> bool:
+def is_passthru(network: NetworkSpec) -> bool:
     """Whether one endpoint has the parent to itself."""
-    return network.driver == Macvlan.name and network.mode == "passthru"
+    return network.driver == MacvlanDriver.name and network.mode == "passthru"

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.core.messages import Message, message
-from netsim.network.drivers.ipam import room
+from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.base import Limit, limit_rule, make_limit, network_key_path
 from netsim.network.model.entities import Model, NetworkPlan, Task
-from netsim.network.model.fabric import aimed_at
+from netsim.network.model.fabric import resolve_fault_target
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.services import ServiceSpec
@@ -27,7 +27,7 @@ def check_addresses(model: Model) -> Iterator[Limit]:
             "addresses",
             where,
             used,
-            room(plan.subnet),
+            usable_address_count(plan.subnet),
             ("networks", plan.name, "subnet")
             if network is not None and network.subnet
             else network_key_path(model, plan.name),
@@ -36,7 +36,7 @@ def check_addresses(model: Model) -> Iterator[Limit]:
                 network=plan.name,
                 node=node,
                 used=used,
-                max=room(plan.subnet),
+                max=usable_address_count(plan.subnet),
                 vips=len(plan.vips),
                 load_balancers=len(plan.balancers),
             ),
@@ -60,13 +60,13 @@ def check_addresses_during_updates(model: Model) -> Iterator[Limit]:
                 "addresses.update",
                 plan.name,
                 used,
-                room(plan.subnet),
+                usable_address_count(plan.subnet),
                 ("services", next(iter(extra)), "update_config"),
                 message(
                     "limit.addresses_update",
                     network=plan.name,
                     used=used,
-                    max=room(plan.subnet),
+                    max=usable_address_count(plan.subnet),
                     services=list(extra),
                 ),
                 suggest_subnet(model, plan, used),
@@ -107,19 +107,19 @@ def check_addresses_after_scaling(model: Model) -> Iterator[Limit]:
                 "addresses.scale",
                 plan.name,
                 used,
-                room(plan.subnet),
+                usable_address_count(plan.subnet),
                 _scaling_key_path(model, services[0]),
                 message(
                     "limit.addresses_scale",
                     network=plan.name,
                     used=used,
-                    max=room(plan.subnet),
+                    max=usable_address_count(plan.subnet),
                     services=services,
                     extra_tasks=tasks,
                     extra_load_balancers=balancers,
                 ),
                 suggest_subnet(model, plan, used),
-                is_hard=plan.wanted.get("", 0) + scheduled > room(plan.subnet),
+                is_hard=plan.wanted.get("", 0) + scheduled > usable_address_count(plan.subnet),
                 allows_start=True,
             )
 
@@ -148,13 +148,13 @@ def check_addresses_after_faults(model: Model) -> Iterator[Limit]:
                 "addresses.lost",
                 plan.name,
                 used,
-                room(plan.subnet),
+                usable_address_count(plan.subnet),
                 ("faults", next(iter(fault_by_node.values()))),
                 message(
                     "limit.addresses_node_down",
                     network=plan.name,
                     used=used,
-                    max=room(plan.subnet),
+                    max=usable_address_count(plan.subnet),
                     nodes=list(fault_by_node),
                     extra_tasks=extra,
                 ),
@@ -166,7 +166,7 @@ def check_addresses_after_faults(model: Model) -> Iterator[Limit]:
 
 def suggest_subnet(model: Model, plan: NetworkPlan, address_count: int) -> Message | None:
     """Suggest a prefix length that fits the addresses, or return None if they already fit."""
-    if address_count <= room(plan.subnet):
+    if address_count <= usable_address_count(plan.subnet):
         return None
     prefix_length = 32 - (address_count + 1).bit_length()
     if plan.name in model.scenario.networks:
@@ -192,7 +192,7 @@ def _find_failed_nodes(model: Model) -> tuple[dict[str, int], bool]:
         target = fault.kind.away
         if target is None or (fault.for_ is not None and fault.for_ <= grace_ps):
             continue
-        nodes = aimed_at(model, target)
+        nodes = resolve_fault_target(model, target)
         fault_by_node = {node.name: index for node in nodes} | fault_by_node
         is_permanent = is_permanent and (fault.for_ is None or not nodes)
     return fault_by_node, is_permanent

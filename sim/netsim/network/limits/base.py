@@ -8,7 +8,7 @@ from typing import Literal, get_args
 from pydantic import BaseModel, ConfigDict, Field
 
 from netsim.core.messages import Message, message
-from netsim.network.model.entities import Model, Node, once_per_model
+from netsim.network.model.entities import Model, SwarmNode, cached_per_model
 from netsim.scenario.problems import PathTuple, format_key_path
 
 #: Default fraction of the maximum above which a limit has the status "near".
@@ -113,7 +113,7 @@ def limit_rule(function: LimitRule) -> LimitRule:
     return function
 
 
-@once_per_model
+@cached_per_model
 def check_limits(model: Model) -> Sequence[Limit]:
     """Run every limit rule on a model.
 
@@ -156,9 +156,9 @@ def network_key_path(model: Model, network: str) -> PathTuple:
 
 def busiest_node_per_group(
     model: Model, usage_by_node: Mapping[str, float]
-) -> Iterable[tuple[Node, float]]:
+) -> Iterable[tuple[SwarmNode, float]]:
     """Return the node with the highest non-zero usage in each node group, with that usage."""
-    busiest: dict[str, tuple[Node, float]] = {}
+    busiest: dict[str, tuple[SwarmNode, float]] = {}
     for name, usage in sorted(usage_by_node.items(), key=lambda item: -item[1]):
         if usage:
             busiest.setdefault(model.nodes[name].group, (model.nodes[name], usage))

@@ -17,7 +17,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.base import Limit, endpoint_key_path, limit_rule, make_limit
 from netsim.network.linux.sysctl import entry_bytes, settings, timeouts_ps
 from netsim.network.model.entities import OUTSIDE, Model
-from netsim.network.path.reachability import ReachError, reach
+from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.load import WorkloadSpec
@@ -279,8 +279,8 @@ def check_masquerade_ports(model: Model) -> Iterator[Limit]:
 def is_masqueraded(model: Model, task: str, destination: str) -> bool:
     """Return whether a task reaches a destination through source NAT to its node's address."""
     try:
-        return reach(model, task, destination).kind == "nat"
-    except ReachError:
+        return resolve_target(model, task, destination).kind == "nat"
+    except UnreachableError:
         return False
 
 

@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Iterator
 
 from netsim.core.messages import Message, message
-from netsim.network.drivers.bridge import MAX_PORTS
+from netsim.network.drivers.bridge import MAX_BRIDGE_PORTS
 from netsim.network.drivers.registry import GWBRIDGE
-from netsim.network.drivers.validation import passthru
+from netsim.network.drivers.validation import is_passthru
 from netsim.network.limits.base import (
     NEAR_LIMIT_FRACTION,
     Limit,
@@ -19,11 +19,11 @@ from netsim.network.limits.base import (
 from netsim.network.linux.sysctl import cuts_no_tunnel
 from netsim.network.model.entities import Model
 from netsim.network.model.mtu_checks import (
-    Sent,
-    cut_by_kernels,
-    fitting_mtu,
-    largest_sent,
-    told_in_vain,
+    LargestPacket,
+    fragmented_packets,
+    largest_fitting_mtu,
+    largest_packets,
+    pmtu_black_hole_bytes,
 )
 
 #: The gc_thresh3 that the overlay driver sets (drivers/overlay/ostweaks_linux.go).
@@ -53,9 +53,11 @@ def check_bridge_ports(model: Model) -> Iterator[Limit]:
                 "bridge-ports",
                 f"{name} on {node}",
                 used,
-                MAX_PORTS,
+                MAX_BRIDGE_PORTS,
                 network_key_path(model, name),
-                message("limit.bridge_ports", network=name, node=node, used=used, max=MAX_PORTS),
+                message(
+                    "limit.bridge_ports", network=name, node=node, used=used, max=MAX_BRIDGE_PORTS
+                ),
                 message("limit.fix_bridge_ports"),
                 is_hard=True,
             )
@@ -150,7 +152,7 @@ def check_vxlan_tables(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_mtu(model: Model) -> Iterator[Limit]:
     """Compare each network's largest packet between nodes with the MTU of the underlay."""
-    for packet in largest_sent(model):
+    for packet in largest_packets(model):
         network, node = packet.plan.name, packet.node
         yield make_limit(
             "mtu",
@@ -174,7 +176,7 @@ def check_mtu(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_fragmentation(model: Model) -> Iterator[Limit]:
     """Find networks whose full-size packets the sender's kernel has to fragment."""
-    for packet in cut_by_kernels(model):
+    for packet in fragmented_packets(model):
         network, node = packet.plan.name, packet.node
         yield make_limit(
             "fragments",
@@ -194,12 +196,12 @@ def check_fragmentation(model: Model) -> Iterator[Limit]:
         )
 
 
-def _suggest_mtu(packet: Sent) -> Message:
-    has_bug = told_in_vain(packet.plan, packet.node) is not None
+def _suggest_mtu(packet: LargestPacket) -> Message:
+    has_bug = pmtu_black_hole_bytes(packet.plan, packet.node) is not None
     return message(
         "limit.fix_mtu",
         network=packet.plan.name,
-        mtu_bytes=fitting_mtu(packet),
+        mtu_bytes=largest_fitting_mtu(packet),
         buggy_kernel=str(packet.node.profile.kernel["version"]) if has_bug else None,
     )
 
@@ -208,7 +210,7 @@ def _suggest_mtu(packet: Sent) -> Message:
 def check_passthru_endpoints(model: Model) -> Iterator[Limit]:
     """Check that a macvlan network in passthru mode has only one endpoint per node."""
     for name, by_node in _count_endpoints(model).items():
-        if passthru(model.addresses[name].spec):
+        if is_passthru(model.addresses[name].spec):
             node, used = by_node.most_common(1)[0]
             yield make_limit(
                 "passthru",

@@ -14,8 +14,8 @@ from netsim.network.limits.connections import (
 )
 from netsim.network.linux.sysctl import refuses_late
 from netsim.network.model.entities import OUTSIDE, Model
-from netsim.network.path.dns import asking, dns_table
-from netsim.network.path.reachability import reach
+from netsim.network.path.dns import dns_table, plan_lookup
+from netsim.network.path.reachability import resolve_target
 from netsim.scenario.call_graph import format_target
 
 #: A response of this size has enough packets that some are likely to arrive late.
@@ -33,7 +33,9 @@ def check_dns_lookups(model: Model) -> Iterator[Limit]:
         tasks = model.party_tasks(demand.source)
         if demand.destination != OUTSIDE or not tasks or demand.new_per_s == 0:
             continue
-        lookup = asking(model, reach(model, tasks[0].name, OUTSIDE), tasks[0].name, OUTSIDE)
+        lookup = plan_lookup(
+            model, resolve_target(model, tasks[0].name, OUTSIDE), tasks[0].name, OUTSIDE
+        )
         if lookup is not None and lookup.engine:
             used = round(demand.new_per_s * rtt_s / demand.client_count)
             yield make_limit(

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from netsim.core.messages import message
-from netsim.network.drivers.registry import BUILT_IN
+from netsim.network.drivers.registry import BUILT_IN_DRIVERS
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.connections import (
     active_entry_nodes,
@@ -15,14 +15,18 @@ from netsim.network.limits.connections import (
     routing_mesh_service,
 )
 from netsim.network.model.entities import OUTSIDE, Model
-from netsim.network.path.builder import ETHERNET_BYTES, TCP_BYTES
+from netsim.network.path.builder import ETHERNET_OVERHEAD_BYTES, TCP_IP_HEADER_BYTES
 from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
 
 BPS_PER_MBPS = 1e6
 #: Header and payload sizes of a full overlay packet at an MTU of 1500. ACKs and retransmissions
 #: are not counted, so the estimated traffic is a lower bound.
-OVERLAY_HEADER_BYTES = ETHERNET_BYTES + TCP_BYTES + BUILT_IN["overlay"].stage_bytes["vxlan.encap"]
-OVERLAY_PAYLOAD_BYTES = 1500 + ETHERNET_BYTES - OVERLAY_HEADER_BYTES
+OVERLAY_HEADER_BYTES = (
+    ETHERNET_OVERHEAD_BYTES
+    + TCP_IP_HEADER_BYTES
+    + BUILT_IN_DRIVERS["overlay"].stage_bytes["vxlan.encap"]
+)
+OVERLAY_PAYLOAD_BYTES = 1500 + ETHERNET_OVERHEAD_BYTES - OVERLAY_HEADER_BYTES
 
 #: The fraction of an endpoint's traffic that each node handles, by node name.
 NodeFractions = dict[str, float]

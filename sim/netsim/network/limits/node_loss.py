@@ -7,11 +7,11 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from netsim.core.messages import message
-from netsim.network.drivers.ipam import room
+from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.addresses import is_rescheduled, suggest_subnet
 from netsim.network.limits.base import Limit, limit_rule, make_limit, network_key_path
-from netsim.network.model.entities import Model, Node, Task, endpoints
-from netsim.network.model.ranking import Ranking
+from netsim.network.model.entities import Model, SwarmNode, Task, count_endpoints
+from netsim.network.model.ranking import NodeRanking
 
 #: To bound the run time, only this many classes of equivalent nodes are checked.
 MAX_NODE_CLASSES = 50
@@ -72,12 +72,12 @@ def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
     """Find networks that have too few free addresses to replace the tasks of one node."""
     if any(fault.kind.away for fault in model.scenario.faults):
         return  # `check_addresses_after_faults` covers the nodes that the faults name.
-    counts = endpoints(_rescheduled_tasks(model))
+    counts = count_endpoints(_rescheduled_tasks(model))
     for plan in model.addresses.values():
         if plan.name not in counts or not plan.subnet or plan.driver.scope != "swarm":
             continue
         node, extra = counts[plan.name].most_common(1)[0]
-        used, maximum = plan.wanted.get("", 0) + extra, room(plan.subnet)
+        used, maximum = plan.wanted.get("", 0) + extra, usable_address_count(plan.subnet)
         if used - extra <= maximum < used:
             yield make_limit(
                 "single-point.addresses",
@@ -105,7 +105,7 @@ def _rescheduled_tasks(model: Model) -> Iterator[Task]:
             yield from (task for task in tasks if managers > 2 or task.node.role != "manager")
 
 
-def _group_equivalent_nodes(model: Model) -> list[list[Node]]:
+def _group_equivalent_nodes(model: Model) -> list[list[SwarmNode]]:
     """Group nodes that differ only in name. The groups with the most tasks per node come first."""
     tasks: dict[str, Counter[str]] = defaultdict(Counter)
     for task in _rescheduled_tasks(model):
@@ -117,7 +117,7 @@ def _group_equivalent_nodes(model: Model) -> list[list[Node]]:
         if constraint.startswith("node.hostname")
         for token in constraint.split()
     }
-    groups: dict[object, list[Node]] = defaultdict(list)
+    groups: dict[object, list[SwarmNode]] = defaultdict(list)
     for name, counts in tasks.items():
         node = model.nodes[name]
         identity = name if (node.hostname or name) in pinned_hostnames else ""
@@ -126,7 +126,7 @@ def _group_equivalent_nodes(model: Model) -> list[list[Node]]:
     return sorted(groups.values(), key=lambda nodes: -tasks[nodes[0].name].total())
 
 
-def _find_stranded_tasks(model: Model) -> Iterator[tuple[list[Node], StrandedTasks]]:
+def _find_stranded_tasks(model: Model) -> Iterator[tuple[list[SwarmNode], StrandedTasks]]:
     """Yield groups of equivalent nodes with the tasks that the failure of one would strand."""
     placement = {
         name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()
@@ -136,7 +136,7 @@ def _find_stranded_tasks(model: Model) -> Iterator[tuple[list[Node], StrandedTas
 
 
 def _reschedule(
-    model: Model, placement: Mapping[str, Counter[str]], failed: Node
+    model: Model, placement: Mapping[str, Counter[str]], failed: SwarmNode
 ) -> Iterator[StrandedTasks]:
     """Move a failed node's tasks to the other nodes and yield those that do not fit.
 
@@ -145,7 +145,7 @@ def _reschedule(
         placement: The number of tasks by service and node.
         failed: The node that fails.
     """
-    ranking = Ranking(node for node in model.nodes.values() if node is not failed)
+    ranking = NodeRanking(node for node in model.nodes.values() if node is not failed)
     running: dict[str, Counter[str]] = defaultdict(Counter)
     displaced: dict[str, int] = {}
     for name, counts in placement.items():

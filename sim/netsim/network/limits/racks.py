@@ -8,15 +8,15 @@ from collections.abc import Callable, Iterator
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.hypervisors import BPS_PER_GBPS
-from netsim.network.model.entities import Model, Node
-from netsim.network.model.fabric import rack_of, racks, site_of
+from netsim.network.model.entities import Model, SwarmNode
+from netsim.network.model.fabric import nodes_by_rack, rack_of, site_of
 
 
 @limit_rule
 def check_oversubscription(model: Model) -> Iterator[Limit]:
     """Compare the total NIC rate of each rack with the rate of its uplinks, in Gbit/s."""
     leaf_spine = model.fabric.leaf_spine
-    for rack, nodes in racks(model).items():
+    for rack, nodes in nodes_by_rack(model).items():
         assert leaf_spine is not None
         nic_bps = sum(node.nic.rate for node in nodes)
         uplink_bps = leaf_spine.spines * leaf_spine.uplink
@@ -99,7 +99,7 @@ def check_replicas_per_domain(model: Model) -> Iterator[Limit]:
                 )
 
 
-def _fabric_domains(model: Model) -> Iterator[tuple[str, Callable[[Model, Node], str]]]:
+def _fabric_domains(model: Model) -> Iterator[tuple[str, Callable[[Model, SwarmNode], str]]]:
     """Yield each kind of failure domain in the fabric, with a function that locates a node."""
     if model.fabric.leaf_spine is not None:
         yield "rack", rack_of

@@ -24,24 +24,26 @@ from netsim.scenario.problems import (
 )
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
-PS_PER = {"ps": 1, "ns": 1000, "us": 10**6, "ms": 10**9, "s": 10**12}
+PS_PER_UNIT = {"ps": 1, "ns": 1000, "us": 10**6, "ms": 10**9, "s": 10**12}
 FS_PER_PS = 1000
-DEFAULT_QUANTUM_PS = 3 * PS_PER["ms"]
+DEFAULT_QUANTUM_PS = 3 * PS_PER_UNIT["ms"]
 
-SHIPPED = ("stock", "tuned", "lab")
-BASES = (*SHIPPED, "zero")
+BUILT_IN_PROFILES = ("stock", "tuned", "lab")
+BASE_PROFILES = (*BUILT_IN_PROFILES, "zero")
 #: Those that hold for the processors that ``data/generations.yaml`` calls 1; others were measured where they hold.
-MEASURED_ON_SERVERS = ("stock", "tuned")
-CONFIDENCES = ("high", "medium", "low")
+CPU_SCALED_PROFILES = ("stock", "tuned")
+CONFIDENCE_LEVELS = ("high", "medium", "low")
 
-_TABLE = table("stages.yaml")
+_STAGE_TABLE = table("stages.yaml")
 #: Every stage that has a cost in a profile, and what happens in it.
-STAGES: dict[str, str] = {name: row["what"] for name, row in _TABLE.items()}
+STAGE_DESCRIPTIONS: dict[str, str] = {name: row["what"] for name, row in _STAGE_TABLE.items()}
 #: Stages that a profile without base need not name: stock's then hold.
-OPTIONAL = tuple(name for name, row in _TABLE.items() if row.get("optional"))
+OPTIONAL_STAGES = tuple(name for name, row in _STAGE_TABLE.items() if row.get("optional"))
 #: Stages that stand beside others, whatever the network: after which, and whether only on virtual machines that share a card.
-BESIDE: dict[str, tuple[list[str], bool]] = {
-    name: (row["after"], row.get("guests", False)) for name, row in _TABLE.items() if "after" in row
+COMPANION_STAGES: dict[str, tuple[list[str], bool]] = {
+    name: (row["after"], row.get("guests", False))
+    for name, row in _STAGE_TABLE.items()
+    if "after" in row
 }
 
 
@@ -93,11 +95,11 @@ def load_profile(name: str, base_dir: str | os.PathLike[str] = ".") -> HostProfi
 
     Raises `ScenarioError` with every problem of the file.
     """
-    if name in SHIPPED:
-        return _shipped(name)
+    if name in BUILT_IN_PROFILES:
+        return _load_built_in(name)
     path = os.path.join(os.fspath(base_dir), name)
     if not name.endswith((".yaml", ".yml")) and "/" not in name and not os.path.exists(path):
-        help = suggest(name, SHIPPED, "profiles")
+        help = suggest(name, BUILT_IN_PROFILES, "profiles")
         raise ScenarioError(
             [
                 Problem(
@@ -111,33 +113,36 @@ def load_profile(name: str, base_dir: str | os.PathLike[str] = ".") -> HostProfi
                 )
             ]
         )
-    return _read(read_text(path), path)
+    return _parse_profile(read_text(path), path)
 
 
 @cache
-def _shipped(name: str) -> HostProfile:
+def _load_built_in(name: str) -> HostProfile:
     text = resources.files("netsim").joinpath("data", "profiles", f"{name}.yaml").read_text("utf-8")
-    return _read(text, f"{name}.yaml")
+    return _parse_profile(text, f"{name}.yaml")
 
 
 def zero_profile() -> HostProfile:
     """Nothing costs anything: what is left is links, queues and application work."""
     nothing = StageCost(source="by definition", confidence="high")
     return HostProfile(
-        "zero", "Nothing costs anything", DEFAULT_QUANTUM_PS, dict.fromkeys(STAGES, nothing)
+        "zero",
+        "Nothing costs anything",
+        DEFAULT_QUANTUM_PS,
+        dict.fromkeys(STAGE_DESCRIPTIONS, nothing),
     )
 
 
-def _read(text: str, file: str) -> HostProfile:
+def _parse_profile(text: str, file: str) -> HostProfile:
     problems: list[Problem] = []
-    reader = _Reader(file, parse_yaml(text, file, problems), problems)
+    reader = _ProfileParser(file, parse_yaml(text, file, problems), problems)
     profile = reader.profile()
     if problems:
         raise ScenarioError(problems)
     return profile
 
 
-class _Reader:
+class _ProfileParser:
     """Turns the tree of a profile file into a profile; what is wrong goes to ``problems``."""
 
     def __init__(self, file: str, tree: YamlNode, problems: list[Problem]) -> None:
@@ -191,20 +196,30 @@ class _Reader:
             return base
         assert isinstance(data, dict)
         base_name = data.get("base")
-        if base_name in SHIPPED:
-            base = _shipped(str(base_name))
+        if base_name in BUILT_IN_PROFILES:
+            base = _load_built_in(str(base_name))
         elif base_name not in (None, "zero"):
-            help = suggest(base_name, BASES)
-            self.wrong(("base",), "BAD_VALUE", f"one of {', '.join(BASES)}", base_name, help)
+            help = suggest(base_name, BASE_PROFILES)
+            self.wrong(
+                ("base",), "BAD_VALUE", f"one of {', '.join(BASE_PROFILES)}", base_name, help
+            )
         stages = dict(base.stages)
         given = data.get("stages", {})
-        if self.known(("stages",), given, tuple(STAGES)):
+        if self.known(("stages",), given, tuple(STAGE_DESCRIPTIONS)):
             for name, value in given.items():
-                if name in STAGES:
+                if name in STAGE_DESCRIPTIONS:
                     stages[name] = self.stage(name, value)
-            missing = [name for name in STAGES if name not in given] if "base" not in data else []
-            stages |= {name: _shipped("stock").stages[name] for name in missing if name in OPTIONAL}
-            needed = [name for name in missing if name not in OPTIONAL]
+            missing = (
+                [name for name in STAGE_DESCRIPTIONS if name not in given]
+                if "base" not in data
+                else []
+            )
+            stages |= {
+                name: _load_built_in("stock").stages[name]
+                for name in missing
+                if name in OPTIONAL_STAGES
+            }
+            needed = [name for name in missing if name not in OPTIONAL_STAGES]
             if needed:
                 help = "or say which profile it is based on, like base: stock"
                 self.wrong(("stages",), "MISSING", f"the stage {needed[0]}", "nothing", help)
@@ -276,8 +291,8 @@ class _Reader:
         assert isinstance(value, dict)
         unit = self.unit(path, value)
         confidence = value.get("confidence", "low")
-        if confidence not in CONFIDENCES:
-            expected = f"one of {', '.join(CONFIDENCES)}"
+        if confidence not in CONFIDENCE_LEVELS:
+            expected = f"one of {', '.join(CONFIDENCE_LEVELS)}"
             self.wrong((*path, "confidence"), "BAD_VALUE", expected, confidence)
         fixed, packet, byte, chain, poll, held = (
             self.number((*path, key), value.get(key, 0), 1e15 / unit) * unit for key in times
@@ -294,10 +309,10 @@ class _Reader:
     def unit(self, path: tuple[str, ...], value: dict[str, object]) -> int:
         """Picoseconds of the unit that a value names; ns without one."""
         unit = value.get("unit", "ns")
-        if not isinstance(unit, str) or unit not in PS_PER:
-            self.wrong((*path, "unit"), "UNIT", f"one of {', '.join(PS_PER)}", unit)
-            return PS_PER["ns"]
-        return PS_PER[unit]
+        if not isinstance(unit, str) or unit not in PS_PER_UNIT:
+            self.wrong((*path, "unit"), "UNIT", f"one of {', '.join(PS_PER_UNIT)}", unit)
+            return PS_PER_UNIT["ns"]
+        return PS_PER_UNIT[unit]
 
     def number(self, path: tuple[str, ...], value: object, most: float) -> float:
         if isinstance(value, bool) or not isinstance(value, (int, float)):

@@ -10,25 +10,31 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 from ipaddress import IPv4Network, collapse_addresses
 
-from netsim.network.drivers.ipam import Pool, as_number, dotted, room, usable
-from netsim.network.drivers.registry import OWN_NETWORKS
-from netsim.network.model.entities import GWBRIDGE, INGRESS, NetworkPlan, Node, Task
-from netsim.network.model.problems import Problems
+from netsim.network.drivers.ipam import (
+    AddressPool,
+    address_to_int,
+    int_to_address,
+    usable_address_count,
+    usable_address_range,
+)
+from netsim.network.drivers.registry import PREDEFINED_NETWORKS
+from netsim.network.model.entities import GWBRIDGE, INGRESS, NetworkPlan, SwarmNode, Task
+from netsim.network.model.problems import ModelProblems
 from netsim.scenario.schema.attachments import get_static_address
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
 
 #: Docker's local pools behind docker0's and docker_gwbridge's: 172.19 to 172.31 as /16, 192.168 as /20.
-LOCAL_POOLS = (
+LOCAL_SUBNETS = (
     *(IPv4Network(f"172.{i}.0.0/16") for i in range(19, 32)),
     *IPv4Network("192.168.0.0/16").subnets(new_prefix=20),
 )
 
 
-def plan_networks(scenario: Scenario, problems: Problems) -> dict[str, NetworkPlan]:
+def plan_networks(scenario: Scenario, problems: ModelProblems) -> dict[str, NetworkPlan]:
     """All networks with their subnets and gateways; no other address is given out yet."""
-    mesh = mesh_network(scenario)
-    known = {**OWN_NETWORKS, **scenario.networks}
+    mesh = ingress_network_name(scenario)
+    known = {**PREDEFINED_NETWORKS, **scenario.networks}
     plans = {
         name: NetworkPlan(name, network, str(network.subnet) if network.subnet else "")
         for name, network in known.items()
@@ -37,8 +43,10 @@ def plan_networks(scenario: Scenario, problems: Problems) -> dict[str, NetworkPl
     taken = [IPv4Network(plan.subnet) for plan in plans.values() if plan.subnet]
     swarm = scenario.swarm
     pools = {
-        "swarm": _free(_cut(swarm.default_addr_pool, swarm.default_addr_pool_mask_length), taken),
-        "node": _free(iter(LOCAL_POOLS), taken),
+        "swarm": _unused_subnets(
+            _split_pools(swarm.default_addr_pool, swarm.default_addr_pool_mask_length), taken
+        ),
+        "node": _unused_subnets(iter(LOCAL_SUBNETS), taken),
     }
     # Without swarm mode there is no network of the mesh, which would take the first subnet.
     last = INGRESS if scenario.cluster_store is not None else ""
@@ -59,32 +67,34 @@ def plan_networks(scenario: Scenario, problems: Problems) -> dict[str, NetworkPl
                 )
                 continue
             plan.subnet = str(subnet_found)
-        plan.gateway = dotted(usable(IPv4Network(plan.subnet))[0])
+        plan.gateway = int_to_address(usable_address_range(IPv4Network(plan.subnet))[0])
     return plans
 
 
-def mesh_network(scenario: Scenario) -> str:
+def ingress_network_name(scenario: Scenario) -> str:
     """The network of the routing mesh: the scenario's own, or the one that Docker makes."""
     return next((name for name, network in scenario.networks.items() if network.ingress), INGRESS)
 
 
-def _cut(pools: Iterable[str], mask: int) -> Iterator[IPv4Network]:
+def _split_pools(pools: Iterable[str], mask: int) -> Iterator[IPv4Network]:
     for pool in collapse_addresses(IPv4Network(pool) for pool in pools):
         if pool.prefixlen <= mask:
             yield from pool.subnets(new_prefix=mask)
 
 
-def _free(subnets: Iterator[IPv4Network], taken: list[IPv4Network]) -> Iterator[IPv4Network]:
+def _unused_subnets(
+    subnets: Iterator[IPv4Network], taken: list[IPv4Network]
+) -> Iterator[IPv4Network]:
     return (subnet for subnet in subnets if not any(subnet.overlaps(other) for other in taken))
 
 
-def pool_of(plan: NetworkPlan, fixed: Iterable[str] = ()) -> Pool:
+def create_address_pool(plan: NetworkPlan, fixed: Iterable[str] = ()) -> AddressPool:
     """A network's addresses, or those of its part on one node, without the gateway's and those in ``fixed``."""
-    taken = {as_number(plan.gateway), *map(as_number, fixed)}
-    return Pool(plan.subnet, taken, serial=plan.driver.scope == "swarm")
+    taken = {address_to_int(plan.gateway), *map(address_to_int, fixed)}
+    return AddressPool(plan.subnet, taken, serial=plan.driver.scope == "swarm")
 
 
-class Giver:
+class SubnetAllocator:
     """Gives out the addresses of one network, or of its part on one node, upwards; fixed ones are kept free."""
 
     def __init__(self, plan: NetworkPlan, members: Iterable[Task], node: str = "") -> None:
@@ -94,25 +104,25 @@ class Giver:
         self.fixed = {
             task.name: address
             for task in members
-            if task.service is None and (address := _fixed(task, plan.name))
+            if task.service is None and (address := _static_address(task, plan.name))
         }
-        self.pool = plan.pools[node] = pool_of(plan, self.fixed.values())
+        self.pool = plan.pools[node] = create_address_pool(plan, self.fixed.values())
         plan.wanted[node] = 1 + len(self.fixed)  # with the gateway's
 
     def give(self, count: int) -> list[str | None]:
         """The next addresses; None for each that is wanted when the subnet is used up."""
         self.plan.wanted[self.node] += count
         numbers = self.pool.take_many(count)
-        return [*map(dotted, numbers), *[None] * (count - len(numbers))]
+        return [*map(int_to_address, numbers), *[None] * (count - len(numbers))]
 
 
-class AddressPlan:
+class AddressAssigner:
     """Who gets which address. ``starved``: tasks that get none, since their subnet is used up."""
 
     def __init__(
         self,
         plans: dict[str, NetworkPlan],
-        nodes: dict[str, Node],
+        nodes: dict[str, SwarmNode],
         meshed: set[str],
         mesh: str,
         balanced: bool = True,
@@ -133,7 +143,9 @@ class AddressPlan:
         for task in tasks:
             key = (task.networks, task.egress, task.service in self.meshed)
             if key not in alike:
-                alike[key] = attachments(task.networks, task.egress, self.mesh if key[2] else None)
+                alike[key] = attached_networks(
+                    task.networks, task.egress, self.mesh if key[2] else None
+                )
             for name in alike[key]:
                 members[name].append(task)
         for plan in self.plans.values():
@@ -142,7 +154,7 @@ class AddressPlan:
             elif plan.subnet:
                 self._shared(plan, members[plan.name])
 
-    def tell(self, problems: Problems) -> None:
+    def tell(self, problems: ModelProblems) -> None:
         """One problem for each subnet that is used up."""
         for name, where in self.full.items():
             own = name in problems.scenario.networks
@@ -152,7 +164,7 @@ class AddressPlan:
                 if own
                 else "set swarm.default_addr_pool_mask_length: 20"
             )
-            space = f"room for {room(self.plans[name].subnet)}"
+            space = f"room for {usable_address_count(self.plans[name].subnet)}"
             problems.add(path, "SUBNET_FULL", f"room for all addresses of {where}", space, help)
 
     def _by_node(self, plan: NetworkPlan, members: list[Task]) -> None:
@@ -160,13 +172,13 @@ class AddressPlan:
         for task in members:
             by_node.setdefault(task.node.name, []).append(task)
         for node, here in by_node.items():
-            giver = Giver(plan, here, node)
+            giver = SubnetAllocator(plan, here, node)
             if plan.name == GWBRIDGE:
                 giver.give(1)  # the ingress sandbox takes the first address after the gateway
             self._tasks(giver, here, f"{plan.name} on {node}")
 
     def _shared(self, plan: NetworkPlan, members: list[Task]) -> None:
-        giver = Giver(plan, members)
+        giver = SubnetAllocator(plan, members)
         without: set[str] = set()
         wanting = list(self._infrastructure(plan, members))
         for (into, key), address in zip(wanting, giver.give(len(wanting)), strict=True):
@@ -189,7 +201,7 @@ class AddressPlan:
         if not plan.driver.balanced or not self.balanced:
             return
         for service in dict.fromkeys(
-            task.service for task in members if task.service and _virtual(task)
+            task.service for task in members if task.service and _has_vip(task)
         ):
             yield plan.vips, service
         present = {task.node.name for task in members}
@@ -198,7 +210,7 @@ class AddressPlan:
             if node in present or (plan.name == self.mesh and self.meshed):
                 yield plan.balancers, node
 
-    def _tasks(self, giver: Giver, tasks: list[Task], where: str) -> None:
+    def _tasks(self, giver: SubnetAllocator, tasks: list[Task], where: str) -> None:
         network, fixed = giver.plan.name, giver.fixed
         given = iter(giver.give(sum(task.name not in fixed for task in tasks)))
         for task in tasks:
@@ -210,12 +222,12 @@ class AddressPlan:
                 task.addresses[network] = address
 
 
-def attachments(networks: Iterable[str], egress: str | None, mesh: str | None) -> set[str]:
+def attached_networks(networks: Iterable[str], egress: str | None, mesh: str | None) -> set[str]:
     """All networks of a task: its own, the mesh's if it publishes there, and the one of its default route."""
     return {*networks, *(name for name in (mesh, egress) if name is not None)}
 
 
-def _fixed(container: Task, network: str) -> str | None:
+def _static_address(container: Task, network: str) -> str | None:
     """The address that a container asks for on a network, as tasks of services cannot."""
     return next(
         filter(None, (get_static_address(name) for name in container.networks if name == network)),
@@ -223,5 +235,5 @@ def _fixed(container: Task, network: str) -> str | None:
     )
 
 
-def _virtual(task: Task) -> bool:
+def _has_vip(task: Task) -> bool:
     return isinstance(task.spec, ServiceSpec) and task.spec.endpoint_mode == "vip"

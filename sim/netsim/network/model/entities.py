@@ -9,7 +9,7 @@ from functools import wraps
 from typing import Any, TypeVar
 
 from netsim.network.drivers.base import Driver
-from netsim.network.drivers.ipam import Pool
+from netsim.network.drivers.ipam import AddressPool
 from netsim.network.drivers.registry import DEFAULT_BRIDGE, GWBRIDGE, INGRESS, driver_of
 from netsim.network.linux.host_profile import HostProfile
 from netsim.scenario.schema.networks import NetworkSpec
@@ -24,27 +24,27 @@ __all__ = [
     "OUTSIDE",
     "Model",
     "NetworkPlan",
-    "Node",
+    "SwarmNode",
     "PublishedPort",
     "Task",
 ]
 
 OUTSIDE = "outside"
-Derived = TypeVar("Derived")
+CachedValue = TypeVar("Derived")
 
 
-def side_by_side(station: str, count: int) -> tuple[str, ...]:
+def parallel_link_names(station: str, count: int) -> tuple[str, ...]:
     """The names of so many transmitters side by side; of one, its own."""
     return (station,) if count == 1 else tuple(f"{station}{k}" for k in range(1, count + 1))
 
 
-def card_station(machine: str, nic: NicSpec) -> str:
+def nic_tx_resource(machine: str, nic: NicSpec) -> str:
     """Name of a card's transmit queue."""
     return f"{machine}/{nic.name}.tx"
 
 
 @dataclass(frozen=True, slots=True)
-class Node:
+class SwarmNode:
     """One machine of the swarm. ``index`` counts over all nodes, ``group_index`` within the group, both from 0.
 
     ``machine`` is whose cores it runs on, ``machine_cores`` of them: its own, or those of a hypervisor that it shares.
@@ -85,7 +85,7 @@ class Node:
     @property
     def tx_station(self) -> str:
         """Name of the card's transmit queue, like ``worker-1/eth0.tx``; of a bond, without the cable's number."""
-        return card_station(self.name, self.nic)
+        return nic_tx_resource(self.name, self.nic)
 
     @property
     def takes_bytes(self) -> int:
@@ -100,12 +100,12 @@ class Node:
     @property
     def tx_stations(self) -> tuple[str, ...]:
         """The transmit queues of all its cables."""
-        return side_by_side(self.tx_station, self.cables)
+        return parallel_link_names(self.tx_station, self.cables)
 
     @property
     def switch_stations(self) -> tuple[str, ...]:
         """The switch ports towards all its cables."""
-        return side_by_side(self.switch_station, self.cables)
+        return parallel_link_names(self.switch_station, self.cables)
 
     @property
     def cpu_station(self) -> str:
@@ -130,7 +130,7 @@ class Task:
     name: str
     service: str | None
     slot: int
-    node: Node
+    node: SwarmNode
     spec: ServiceSpec | ContainerSpec
     networks: tuple[str, ...]
     egress: str | None = None
@@ -142,7 +142,7 @@ class Task:
         return self.service or self.name
 
 
-def endpoints(tasks: Iterable[Task]) -> dict[str, Counter[str]]:
+def count_endpoints(tasks: Iterable[Task]) -> dict[str, Counter[str]]:
     """How many of some tasks have an address on each network, by node; networks and nodes in the order in which tasks name them."""
     alike = Counter((task.node.name, *task.addresses) for task in tasks)
     counts: dict[str, Counter[str]] = defaultdict(Counter)
@@ -170,7 +170,7 @@ class NetworkPlan:
     vips: dict[str, str] = field(default_factory=dict)
     balancers: dict[str, str] = field(default_factory=dict)
     wanted: dict[str, int] = field(default_factory=dict)
-    pools: dict[str, Pool] = field(default_factory=dict)
+    pools: dict[str, AddressPool] = field(default_factory=dict)
     driver: Driver = field(init=False)
 
     def __post_init__(self) -> None:
@@ -195,13 +195,13 @@ class Model:
     ``tasks``: by name, tasks of services and standalone containers; ``services``: tasks by service, in slot
     order; ``containers``: the standalone ones; ``addresses``: networks by name; ``ports``: all published;
     ``mesh``: the network of the routing mesh. ``starved``: tasks that get no address and so never run; they are
-    in none of the other tables. ``derived``: see `once_per_model`.
+    in none of the other tables. ``derived``: see `cached_per_model`.
     """
 
     scenario: Scenario
     fabric: FabricSpec
     outside: OutsideSpec
-    nodes: dict[str, Node]
+    nodes: dict[str, SwarmNode]
     tasks: dict[str, Task]
     services: dict[str, list[Task]]
     containers: dict[str, Task]
@@ -213,8 +213,8 @@ class Model:
 
     @property
     def endpoints(self) -> dict[str, Counter[str]]:
-        """`endpoints` of the tasks that the scenario places."""
-        return _placed_endpoints(self)
+        """`count_endpoints` of the tasks that the scenario places."""
+        return _count_initial_endpoints(self)
 
     def party_tasks(self, name: str) -> list[Task]:
         """The tasks of a service, or the one container of that name; empty for other names."""
@@ -238,20 +238,20 @@ class Model:
         )
 
 
-def once_per_model(derive: Callable[[Model], Derived]) -> Callable[[Model], Derived]:
+def cached_per_model(derive: Callable[[Model], CachedValue]) -> Callable[[Model], CachedValue]:
     """For what follows from a model alone and takes a walk over all its nodes or tasks. All who ask get the same object."""
     name = f"{derive.__module__}.{derive.__qualname__}"
 
     @wraps(derive)
-    def kept(model: Model) -> Derived:
+    def kept(model: Model) -> CachedValue:
         if name not in model.derived:
             model.derived[name] = derive(model)
-        derived: Derived = model.derived[name]
+        derived: CachedValue = model.derived[name]
         return derived
 
     return kept
 
 
-@once_per_model
-def _placed_endpoints(model: Model) -> dict[str, Counter[str]]:
-    return endpoints(model.tasks.values())
+@cached_per_model
+def _count_initial_endpoints(model: Model) -> dict[str, Counter[str]]:
+    return count_endpoints(model.tasks.values())

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.network.model.entities import Model, Node
-from netsim.network.model.problems import Problems
+from netsim.network.model.entities import Model, SwarmNode
+from netsim.network.model.problems import ModelProblems
 from netsim.scenario.schema.root import Scenario
 
 UP, DOWN, WAN = "up", "down", "wan"
@@ -18,32 +18,32 @@ BACKPLANE = "switch/fabric"
 THOUSAND = 1000
 
 
-def port(place: str, kind: str) -> str:
+def fabric_port_name(place: str, kind: str) -> str:
     """The station of a port of a rack or site; of several side by side, without the number at its end."""
     return f"switch/{place}.{kind}"
 
 
-def rack_of(model: Model, node: Node) -> str:
+def rack_of(model: Model, node: SwarmNode) -> str:
     """The rack that a node stands in; empty where one switch joins all."""
     spec = model.fabric.leaf_spine
     return node.labels[spec.label] if spec is not None else ""
 
 
-def site_of(model: Model, node: Node) -> str:
+def site_of(model: Model, node: SwarmNode) -> str:
     """The site that a node stands in; empty where there is one."""
     spec = model.fabric.wan
     return node.labels[spec.label] if spec is not None else ""
 
 
-def racks(model: Model) -> dict[str, list[Node]]:
+def nodes_by_rack(model: Model) -> dict[str, list[SwarmNode]]:
     """The nodes of each rack; empty where one switch joins all."""
-    by_rack: dict[str, list[Node]] = {}
+    by_rack: dict[str, list[SwarmNode]] = {}
     for node in model.nodes.values() if model.fabric.leaf_spine is not None else ():
         by_rack.setdefault(rack_of(model, node), []).append(node)
     return by_rack
 
 
-def aimed_at(model: Model, target: str) -> list[Node]:
+def resolve_fault_target(model: Model, target: str) -> list[SwarmNode]:
     """The nodes that a fault's target always means: all on a hypervisor or with a label (``rack=a``), or the one of that name.
     Empty for what is found out only when it happens, like ``leader``."""
     if target in model.scenario.hypervisors:
@@ -60,13 +60,13 @@ def fabric_ports(model: Model) -> Iterator[tuple[str, int, int]]:
     if model.fabric.rate is not None:
         yield BACKPLANE, model.fabric.rate, model.fabric.buffer
     if leaves is not None:
-        for rack in racks(model):
+        for rack in nodes_by_rack(model):
             for kind in (UP, DOWN):
                 for spine in range(1, leaves.spines + 1):
-                    yield f"{port(rack, kind)}{spine}", leaves.uplink, leaves.buffer
+                    yield f"{fabric_port_name(rack, kind)}{spine}", leaves.uplink, leaves.buffer
     if wan is not None:
         for site in dict.fromkeys(site_of(model, node) for node in model.nodes.values()):
-            yield port(site, WAN), wan.rate, wan.buffer
+            yield fabric_port_name(site, WAN), wan.rate, wan.buffer
 
 
 def shared_buffers(model: Model) -> dict[str, tuple[int, int, list[str]]]:
@@ -83,24 +83,26 @@ def shared_buffers(model: Model) -> dict[str, tuple[int, int, list[str]]]:
     taken: set[str] = set()
     for node in model.nodes.values():
         here = ports.setdefault(rack_of(model, node) or site_of(model, node), [])
-        here += [name for name in _ports_to(node) if name not in taken]
+        here += [name for name in _switch_ports_of(node) if name not in taken]
         taken.update(here)
     buffers = {place: (fabric.buffer, alpha, names) for place, names in ports.items()}
     if leaves is not None:
         for rack, (_, _, names) in buffers.items():
-            names += [f"{port(rack, UP)}{spine}" for spine in range(1, leaves.spines + 1)]
+            names += [
+                f"{fabric_port_name(rack, UP)}{spine}" for spine in range(1, leaves.spines + 1)
+            ]
         for spine in range(1, leaves.spines + 1):
-            down = [f"{port(rack, DOWN)}{spine}" for rack in ports]
+            down = [f"{fabric_port_name(rack, DOWN)}{spine}" for rack in ports]
             buffers[f"spine{spine}"] = (leaves.buffer, alpha, down)
     return buffers
 
 
-def _ports_to(node: Node) -> tuple[str, ...]:
+def _switch_ports_of(node: SwarmNode) -> tuple[str, ...]:
     """The ports of the fabric that a node stands behind: its own, or its hypervisor's."""
     return node.switch_stations if node.uplink is None else (f"switch/{node.machine}",)
 
 
-def lane_groups(model: Model) -> Iterator[tuple[str, int, bool]]:
+def parallel_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:
     """Transmitters side by side: their name without the number, how many, and whether connections are spread over all of
     them (otherwise the first takes all)."""
     for node in model.nodes.values():
@@ -108,12 +110,12 @@ def lane_groups(model: Model) -> Iterator[tuple[str, int, bool]]:
             for station in (node.tx_station, node.switch_station):
                 yield station, node.cables, node.nic.bond.mode == "balance"
     if model.fabric.leaf_spine is not None and model.fabric.leaf_spine.spines > 1:
-        for rack in racks(model):
+        for rack in nodes_by_rack(model):
             for kind in (UP, DOWN):
-                yield port(rack, kind), model.fabric.leaf_spine.spines, True
+                yield fabric_port_name(rack, kind), model.fabric.leaf_spine.spines, True
 
 
-def check_labels(scenario: Scenario, problems: Problems) -> None:
+def check_fabric_labels(scenario: Scenario, problems: ModelProblems) -> None:
     """Every node says where it stands, and no rack is on two sites."""
     leaves, wan = scenario.fabric.leaf_spine, scenario.fabric.wan
     for spec in (leaves, wan):

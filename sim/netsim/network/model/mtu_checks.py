@@ -11,18 +11,18 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from netsim.network.linux.sysctl import RIGHT_CHECKSUM, tells_in_vain, tunnels_tell
-from netsim.network.model.entities import Model, NetworkPlan, Node
-from netsim.network.model.problems import Problems
+from netsim.network.model.entities import Model, NetworkPlan, SwarmNode
+from netsim.network.model.problems import ModelProblems
 
 
-class Sent(NamedTuple):
+class LargestPacket(NamedTuple):
     """The largest packet (bytes) that a network sends between nodes, and the node whose card takes least of it.
 
     Where senders are told or their kernel cuts, this is what the largest card of a sender lets pass, and where they are told in vain
     what it does not."""
 
     plan: NetworkPlan
-    node: Node
+    node: SwarmNode
     bytes: int
 
     @property
@@ -31,7 +31,7 @@ class Sent(NamedTuple):
         return self.bytes > self.node.takes_bytes
 
 
-def told_in_vain(plan: NetworkPlan, node: Node) -> int | None:
+def pmtu_black_hole_bytes(plan: NetworkPlan, node: SwarmNode) -> int | None:
     """Where a node's kernel tells TCP of too large packets in vain: the largest packet (bytes) that its tunnel takes. More vanishes there."""
     driver, network = plan.driver, plan.spec
     told = driver.tells(network) and driver.fragments(network)
@@ -41,9 +41,9 @@ def told_in_vain(plan: NetworkPlan, node: Node) -> int | None:
     return most if driver.mtu(network, node.nic.mtu) > most else None
 
 
-def cut_by_kernels(model: Model) -> Iterator[Sent]:
+def fragmented_packets(model: Model) -> Iterator[LargestPacket]:
     """Full packets (bytes) that a sender's kernel cuts into fragments for its own card: of each network, the worst node."""
-    for plan, nodes in _senders(model):
+    for plan, nodes in _sending_nodes(model):
         driver, network, cuts = plan.driver, plan.spec, []
         if not driver.fragments(network):
             continue
@@ -53,12 +53,12 @@ def cut_by_kernels(model: Model) -> Iterator[Sent]:
             if driver.tells(network) and tunnels_tell(node.profile.kernel["version"]):
                 inner = min(inner, driver.told_mtu(network, card))
             if inner + more > card:
-                cuts.append(Sent(plan, node, inner + more))
+                cuts.append(LargestPacket(plan, node, inner + more))
         if cuts:
             yield max(cuts, key=lambda sent: sent.bytes - sent.node.nic.mtu)
 
 
-def _senders(model: Model) -> Iterator[tuple[NetworkPlan, list[Node]]]:
+def _sending_nodes(model: Model) -> Iterator[tuple[NetworkPlan, list[SwarmNode]]]:
     """Networks that have endpoints on more than one node, or whose endpoints stand in the underlay, with the first of their nodes of each
     kind: the others have the same card."""
     for name, plan in model.addresses.items():
@@ -66,33 +66,33 @@ def _senders(model: Model) -> Iterator[tuple[NetworkPlan, list[Node]]]:
         if name == model.mesh and nodes:
             nodes = list(model.nodes.values())
         if len(nodes) >= 2 or plan.driver.exposed:
-            kinds: dict[tuple[str, bool], Node] = {}
+            kinds: dict[tuple[str, bool], SwarmNode] = {}
             for node in nodes:
                 kinds.setdefault((node.group, node.shared), node)
             yield plan, list(kinds.values())
 
 
-def largest_sent(model: Model) -> Iterator[Sent]:
+def largest_packets(model: Model) -> Iterator[LargestPacket]:
     """Of every network that sends packets between nodes."""
-    for plan, nodes in _senders(model):
+    for plan, nodes in _sending_nodes(model):
         sizes = [(plan.driver.underlay_mtu(plan.spec, node.nic.mtu), node) for node in nodes]
         if sizes and (plan.driver.tells(plan.spec) or plan.driver.fragments(plan.spec)):
             most = max(
-                size if told_in_vain(plan, node) else min(size, node.nic.mtu)
+                size if pmtu_black_hole_bytes(plan, node) else min(size, node.nic.mtu)
                 for size, node in sizes
             )
             sizes = [(most, node) for _, node in sizes]
-        sent = [Sent(plan, node, size) for size, node in sizes if size]
+        sent = [LargestPacket(plan, node, size) for size, node in sizes if size]
         if sent:
             yield max(sent, key=lambda one: one.bytes - one.node.takes_bytes)
 
 
-def check_sizes(model: Model, problems: Problems) -> None:
+def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
     """One problem for each network whose full packets are too large for a card.
 
     A scenario that was told to `Scenario.tolerate` runs all the same: its packets are dropped at that card.
     """
-    for sent in largest_sent(model):
+    for sent in largest_packets(model):
         if sent.oversize and not model.scenario.tolerant:
             name = sent.plan.name
             most = f"packets between nodes of at most {sent.node.takes_bytes} bytes, the MTU of {_whose(sent.node)}"
@@ -101,11 +101,11 @@ def check_sizes(model: Model, problems: Problems) -> None:
             problems.add(path, "PACKET_TOO_LARGE", most, f"{sent.bytes} bytes", mtu_help(sent))
 
 
-def _whose(node: Node) -> str:
+def _whose(node: SwarmNode) -> str:
     return node.name if node.takes_bytes == node.nic.mtu else "the fabric"
 
 
-def fitting_mtu(sent: Sent) -> int:
+def largest_fitting_mtu(sent: LargestPacket) -> int:
     """The MTU of the network with which its packets fit (bytes)."""
     driver, network, most = sent.plan.driver, sent.plan.spec, sent.node.takes_bytes
     fits = driver.mtu(network, most) - (sent.bytes - most)
@@ -114,10 +114,10 @@ def fitting_mtu(sent: Sent) -> int:
     return fits
 
 
-def mtu_help(sent: Sent) -> str:
+def mtu_help(sent: LargestPacket) -> str:
     """What to write so that its packets fit."""
-    help = f"set networks.{sent.plan.name}.mtu: {fitting_mtu(sent)}"
-    if told_in_vain(sent.plan, sent.node) is None:
+    help = f"set networks.{sent.plan.name}.mtu: {largest_fitting_mtu(sent)}"
+    if pmtu_black_hole_bytes(sent.plan, sent.node) is None:
         return help
     mended = ", ".join(
         f"{major}.{minor}.{release}" for (major, minor), release in RIGHT_CHECKSUM.items()

@@ -6,11 +6,11 @@ import os
 from dataclasses import replace
 
 from netsim.network.linux.cpu_speed import of_generation, on_sockets
-from netsim.network.linux.host_profile import MEASURED_ON_SERVERS, HostProfile, load_profile
+from netsim.network.linux.host_profile import CPU_SCALED_PROFILES, HostProfile, load_profile
 from netsim.network.linux.sysctl import Version, in_version
-from netsim.network.model.entities import Node
-from netsim.network.model.fabric import check_labels
-from netsim.network.model.problems import Problems
+from netsim.network.model.entities import SwarmNode
+from netsim.network.model.fabric import check_fabric_labels
+from netsim.network.model.problems import ModelProblems
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
 from netsim.scenario.schema.nodes import NicSpec
 from netsim.scenario.schema.root import Scenario
@@ -18,20 +18,22 @@ from netsim.scenario.schema.root import Scenario
 TUNNEL_TSO = "udp-tunnel-tso"
 
 
-def build_nodes(scenario: Scenario, problems: Problems) -> dict[str, Node]:
+def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmNode]:
     """All machines, by name, in the order of the file."""
     base_dir = os.path.dirname(scenario.source) if scenario.source else ""
     profiles: dict[str, HostProfile | None] = {}
-    nodes: dict[str, Node] = {}
+    nodes: dict[str, SwarmNode] = {}
     placed = scenario.hypervisor_of()
-    check_labels(scenario, problems)
+    check_fabric_labels(scenario, problems)
     for group, spec in scenario.nodes.items():
         if spec.profile not in profiles:
-            profiles[spec.profile] = _profile(spec.profile, base_dir or ".", group, problems)
+            profiles[spec.profile] = _load_group_profile(
+                spec.profile, base_dir or ".", group, problems
+            )
         profile = profiles[spec.profile]
         if profile is None:
             continue
-        if spec.cpu_model is not None and spec.profile in MEASURED_ON_SERVERS:
+        if spec.cpu_model is not None and spec.profile in CPU_SCALED_PROFILES:
             profile = of_generation(profile, spec.cpu_model)
         if spec.kernel is not None:
             profile = replace(profile, kernel=in_version(profile.kernel, Version(spec.kernel)))
@@ -41,7 +43,7 @@ def build_nodes(scenario: Scenario, problems: Problems) -> dict[str, Node]:
             }
             name = f"{group}-{i + 1}"
             machine = placed.get(name, name)
-            node = Node(
+            node = SwarmNode(
                 name=name,
                 index=len(nodes),
                 group=group,
@@ -49,7 +51,7 @@ def build_nodes(scenario: Scenario, problems: Problems) -> dict[str, Node]:
                 role=spec.role,
                 cores=spec.cores,
                 profile=on_sockets(profile, spec.sockets),
-                nic=_virtual(spec.nic) if name in placed else spec.nic,
+                nic=_as_virtual_nic(spec.nic) if name in placed else spec.nic,
                 rx_queues=spec.rx_queues(),
                 labels=labels,
                 machine=machine,
@@ -65,7 +67,7 @@ def build_nodes(scenario: Scenario, problems: Problems) -> dict[str, Node]:
     return nodes
 
 
-def _virtual(nic: NicSpec) -> NicSpec:
+def _as_virtual_nic(nic: NicSpec) -> NicSpec:
     """The card of a virtual machine. One whose offloads nobody wrote cuts no units under a tunnel's header: virtio_net cannot before
     Linux 6.17 and without its host (VIRTIO_NET_F_HOST_UDP_TUNNEL_GSO), and moby#37214 measured 3.25 of 19.3 Gbit/s over an overlay."""
     if "offloads" in nic.model_fields_set:
@@ -75,7 +77,9 @@ def _virtual(nic: NicSpec) -> NicSpec:
     )
 
 
-def _profile(name: str, base_dir: str, group: str, problems: Problems) -> HostProfile | None:
+def _load_group_profile(
+    name: str, base_dir: str, group: str, problems: ModelProblems
+) -> HostProfile | None:
     """The group's profile; None, and problems, if it cannot be used.
 
     What is wrong with the name is shown at the name, what is wrong inside the file at its own lines.

@@ -5,24 +5,24 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable
 
-from netsim.network.model.entities import Node
-from netsim.network.model.problems import Problems
-from netsim.network.model.ranking import Ranking
+from netsim.network.model.entities import SwarmNode
+from netsim.network.model.problems import ModelProblems
+from netsim.network.model.ranking import NodeRanking
 from netsim.scenario.schema.services import ServiceSpec
 
 
-class Placer(Ranking):
+class InitialPlacer(NodeRanking):
     """Places services one after the other; what is placed counts for the next."""
 
-    def __init__(self, nodes: Iterable[Node], problems: Problems) -> None:
+    def __init__(self, nodes: Iterable[SwarmNode], problems: ModelProblems) -> None:
         super().__init__(nodes)
         self.problems = problems
 
-    def place(self, name: str, service: ServiceSpec) -> list[Node]:
+    def place(self, name: str, service: ServiceSpec) -> list[SwarmNode]:
         """A node for each task of the service, by slot; shorter, and a problem, if some fit nowhere."""
         allowed = self.allowed(service)
         here: Counter[str] = Counter()
-        placed: list[Node] = []
+        placed: list[SwarmNode] = []
         if service.is_global:
             for node in allowed:
                 if self.refusal(node, service, here) is None:
@@ -40,7 +40,12 @@ class Placer(Ranking):
         return placed
 
     def _tell(
-        self, name: str, service: ServiceSpec, slot: int, candidates: list[Node], here: Counter[str]
+        self,
+        name: str,
+        service: ServiceSpec,
+        slot: int,
+        candidates: list[SwarmNode],
+        here: Counter[str],
     ) -> None:
         """One problem in the swarm's own words: how many nodes, and why not."""
         told = self.explained(

@@ -16,7 +16,7 @@ class ModelError(ScenarioError):
     """The scenario is well formed but cannot be set up: a task fits nowhere, a subnet is full, ..."""
 
 
-class Problems:
+class ModelProblems:
     """Collects problems of a scenario, each with its place in the file."""
 
     def __init__(self, scenario: Scenario) -> None:

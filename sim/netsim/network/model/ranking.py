@@ -15,16 +15,16 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import StrEnum
 from typing import NamedTuple, TypeVar
 
-from netsim.network.model.entities import Node
+from netsim.network.model.entities import SwarmNode
 from netsim.scenario.schema.services import ServiceSpec
 
 # The swarm adds reservations up in whole nano-CPUs.
-NANO = 10**9
+NANO_CPUS_PER_CPU = 10**9
 
 Item = TypeVar("Item")
 
 
-class Refusal(StrEnum):
+class FilterReason(StrEnum):
     """Why a node cannot take a task, in the words of the swarm and the order in which it looks (swarmkit's
     manager/scheduler/pipeline.go)."""
 
@@ -37,12 +37,12 @@ class Refusal(StrEnum):
     def on(self, nodes: int) -> str:
         """What is said of so many nodes."""
         many = f"{nodes} node{'' if nodes == 1 else 's'}"
-        if self is Refusal.READY:
+        if self is FilterReason.READY:
             return f"{many} {self}"
-        return str(self) if self is Refusal.REPLICAS else f"{self} on {many}"
+        return str(self) if self is FilterReason.REPLICAS else f"{self} on {many}"
 
 
-ORDER = {reason: k for k, reason in enumerate(Refusal)}
+FILTER_ORDER = {reason: k for k, reason in enumerate(FilterReason)}
 
 
 def first(alike: Sequence[Item]) -> Item:
@@ -50,7 +50,7 @@ def first(alike: Sequence[Item]) -> Item:
     return alike[0]
 
 
-class Wanted(NamedTuple):
+class TaskRequirements(NamedTuple):
     """What a task of a service takes of its node: processors (nano-CPUs), memory (bytes) and ports."""
 
     cpus: int
@@ -58,26 +58,26 @@ class Wanted(NamedTuple):
     ports: set[tuple[int, str]]
 
 
-class Ranking:
+class NodeRanking:
     """What is placed where, and where the next task fits best. ``total``: tasks by node."""
 
-    def __init__(self, nodes: Iterable[Node]) -> None:
+    def __init__(self, nodes: Iterable[SwarmNode]) -> None:
         self.nodes = list(nodes)
         self.total: Counter[str] = Counter()
         self.reserved: Counter[str] = Counter()  # nano-CPUs
         self.reserved_bytes: Counter[str] = Counter()
         self.host_ports: Counter[tuple[str, int, str]] = Counter()
         self._wants: dict[
-            int, tuple[ServiceSpec, Wanted]
+            int, tuple[ServiceSpec, TaskRequirements]
         ] = {}  # by the identity of a service's words
 
-    def allowed(self, service: ServiceSpec) -> list[Node]:
+    def allowed(self, service: ServiceSpec) -> list[SwarmNode]:
         """The nodes that meet the constraints of the service."""
-        return [node for node in self.nodes if meets(node, service)]
+        return [node for node in self.nodes if meets_constraints(node, service)]
 
     def fitting(
-        self, nodes: list[Node], service: ServiceSpec, here: Mapping[str, int]
-    ) -> list[Node]:
+        self, nodes: list[SwarmNode], service: ServiceSpec, here: Mapping[str, int]
+    ) -> list[SwarmNode]:
         """Which of some nodes that meet the constraints can take one more task of the service now."""
         if self._fits_anywhere(service):
             return nodes
@@ -87,31 +87,33 @@ class Ranking:
         """Whether no node that meets the constraints ever refuses a task of the service."""
         return not any(self._wanted(service)) and not service.placement.max_replicas_per_node
 
-    def refusal(self, node: Node, service: ServiceSpec, here: Mapping[str, int]) -> Refusal | None:
+    def refusal(
+        self, node: SwarmNode, service: ServiceSpec, here: Mapping[str, int]
+    ) -> FilterReason | None:
         """Why a node that meets the constraints cannot take one more task of the service now; None if it can. ``here``: its
         tasks by node."""
         if self.lacks(node, service):
-            return Refusal.ROOM
+            return FilterReason.ROOM
         if any(self.host_ports[(node.name, *port)] for port in self._wanted(service).ports):
-            return Refusal.PORT
+            return FilterReason.PORT
         most = service.placement.max_replicas_per_node
-        return Refusal.REPLICAS if most and here[node.name] >= most else None
+        return FilterReason.REPLICAS if most and here[node.name] >= most else None
 
-    def _wanted(self, service: ServiceSpec) -> Wanted:
+    def _wanted(self, service: ServiceSpec) -> TaskRequirements:
         wants = self._wants.get(id(service))
         if wants is None:
             memory = service.resources.reservations.memory or 0
             wants = self._wants[id(service)] = (
                 service,
-                Wanted(reservation(service), memory, host_ports(service)),
+                TaskRequirements(reservation(service), memory, host_mode_ports(service)),
             )
         return wants[1]
 
-    def lacks(self, node: Node, service: ServiceSpec) -> str | None:
+    def lacks(self, node: SwarmNode, service: ServiceSpec) -> str | None:
         """Of what a node has less free than a task reserves, ``cpus`` or ``memory``; None if there is enough of both. A service
         that reserves nothing fits everywhere."""
         cpus, memory, _ = self._wanted(service)
-        if cpus and self.reserved[node.name] + cpus > node.cores * NANO:
+        if cpus and self.reserved[node.name] + cpus > node.cores * NANO_CPUS_PER_CPU:
             return "cpus"
         if (
             memory
@@ -125,28 +127,30 @@ class Ranking:
         self,
         service: ServiceSpec,
         here: Mapping[str, int],
-        nodes: Iterable[Node] | None = None,
-        ready: Callable[[Node], bool] = lambda node: True,
+        nodes: Iterable[SwarmNode] | None = None,
+        ready: Callable[[SwarmNode], bool] = lambda node: True,
     ) -> str:
         """Why none of the nodes (all without ``nodes``) takes a task, as ``docker service ps`` says it: how many nodes fail at
         which filter first, most first."""
-        refusals: Counter[Refusal] = Counter()
+        refusals: Counter[FilterReason] = Counter()
         for node in self.nodes if nodes is None else nodes:
-            reason = Refusal.READY if not ready(node) else self.refusal(node, service, here)
-            if reason not in (Refusal.READY, Refusal.ROOM) and not meets(node, service):
-                reason = Refusal.CONSTRAINTS
+            reason = FilterReason.READY if not ready(node) else self.refusal(node, service, here)
+            if reason not in (FilterReason.READY, FilterReason.ROOM) and not meets_constraints(
+                node, service
+            ):
+                reason = FilterReason.CONSTRAINTS
             if reason is not None:
                 refusals[reason] += 1
         told = "; ".join(
             reason.on(refusals[reason])
-            for reason in sorted(refusals, key=lambda r: (-refusals[r], ORDER[r]))
+            for reason in sorted(refusals, key=lambda r: (-refusals[r], FILTER_ORDER[r]))
         )
         return f"no suitable node ({told})" if told else "no suitable node"
 
-    def spread(self, service: ServiceSpec, here: Counter[str], count: int) -> list[Node]:
+    def spread(self, service: ServiceSpec, here: Counter[str], count: int) -> list[SwarmNode]:
         """Places so many more tasks of a service that is not global, one after the other: their nodes; fewer if some fit nowhere."""
         allowed = self.allowed(service)
-        placed: list[Node] = []
+        placed: list[SwarmNode] = []
         if service.placement.preferences:
             while len(placed) < count:
                 fitting = self.fitting(allowed, service, here)
@@ -175,17 +179,19 @@ class Ranking:
                 self.take(node, service, here, more[node.name])
         return placed
 
-    def take(self, node: Node, service: ServiceSpec, here: Counter[str], count: int = 1) -> None:
+    def take(
+        self, node: SwarmNode, service: ServiceSpec, here: Counter[str], count: int = 1
+    ) -> None:
         """So many more tasks of the service on the node."""
         self.count(node, here, count)
         self.hold(node, service, count)
 
-    def count(self, node: Node, here: Counter[str], count: int) -> None:
+    def count(self, node: SwarmNode, here: Counter[str], count: int) -> None:
         """So many more tasks that are wanted there; -1: one less."""
         here[node.name] += count
         self.total[node.name] += count
 
-    def hold(self, node: Node, service: ServiceSpec, count: int) -> None:
+    def hold(self, node: SwarmNode, service: ServiceSpec, count: int) -> None:
         """So many more tasks of the service have their processors, memory and ports there, which they keep until they have ended
         (addTask and removeTask in swarmkit's manager/scheduler/nodeinfo.go); -1: one less."""
         cpus, memory, ports = self._wanted(service)
@@ -196,38 +202,38 @@ class Ranking:
 
     def best(
         self,
-        fitting: list[Node],
-        allowed: list[Node],
+        fitting: list[SwarmNode],
+        allowed: list[SwarmNode],
         service: ServiceSpec,
         here: Mapping[str, int],
         failures: Mapping[str, int] | None = None,
         pick: Callable[[Sequence[int]], int] = first,
-    ) -> list[Node]:
+    ) -> list[SwarmNode]:
         """Those among ``fitting`` that the ranking puts first. ``failures``: many recent ones, by node. ``pick``: which of the branches
         that are alike."""
         for depth, preference in enumerate(service.placement.preferences):
             # A branch is a value of each label so far; nodes without the label are a branch of their own.
             keys = service.placement.preferences[:depth]
-            chosen = {tuple(label(node, key) for key in keys) for node in fitting}
+            chosen = {tuple(label_value(node, key) for key in keys) for node in fitting}
             load: Counter[str] = Counter()
             for node in allowed:
-                if tuple(label(node, key) for key in keys) in chosen:
-                    load[label(node, preference)] += here[node.name]
-            least = min(load[label(node, preference)] for node in fitting)
+                if tuple(label_value(node, key) for key in keys) in chosen:
+                    load[label_value(node, preference)] += here[node.name]
+            least = min(load[label_value(node, preference)] for node in fitting)
             branches = [
                 value
-                for value in dict.fromkeys(label(n, preference) for n in fitting)
+                for value in dict.fromkeys(label_value(n, preference) for n in fitting)
                 if load[value] == least
             ]
             branch = branches[pick(range(len(branches)))]
-            fitting = [node for node in fitting if label(node, preference) == branch]
+            fitting = [node for node in fitting if label_value(node, preference) == branch]
         failed = failures or {}
         ranks = [(failed.get(n.name, 0), here[n.name], self.total[n.name]) for n in fitting]
         best = min(ranks)
         return [node for node, rank in zip(fitting, ranks, strict=True) if rank == best]
 
 
-def matches(node: Node, constraint: str) -> bool:
+def matches_constraint(node: SwarmNode, constraint: str) -> bool:
     """Whether a node meets ``KEY == VALUE`` or ``KEY != VALUE``. Case does not count; a missing label is empty. All nodes run Linux on
     x86_64, as Docker calls it (amd64 is another word, and no node has it)."""
     key, _, rest = constraint.partition(" ")
@@ -241,16 +247,16 @@ def matches(node: Node, constraint: str) -> bool:
     }
     actual = known.get(key)
     if actual is None:
-        actual = label(node, key)
+        actual = label_value(node, key)
     return (actual.casefold() == value.casefold()) == (operator == "==")
 
 
-def meets(node: Node, service: ServiceSpec) -> bool:
+def meets_constraints(node: SwarmNode, service: ServiceSpec) -> bool:
     """Whether a node meets all constraints of a service."""
-    return all(matches(node, constraint) for constraint in service.placement.constraints)
+    return all(matches_constraint(node, constraint) for constraint in service.placement.constraints)
 
 
-def label(node: Node, key: str) -> str:
+def label_value(node: SwarmNode, key: str) -> str:
     """The value of ``node.labels.NAME`` or ``engine.labels.NAME`` on a node; empty without it."""
     if key.startswith("engine.labels."):
         return node.engine_labels.get(key.removeprefix("engine.labels."), "")
@@ -259,10 +265,10 @@ def label(node: Node, key: str) -> str:
 
 def reservation(service: ServiceSpec) -> int:
     """Reserved processors of one task (nano-CPUs)."""
-    return round((service.resources.reservations.cpus or 0) * NANO)
+    return round((service.resources.reservations.cpus or 0) * NANO_CPUS_PER_CPU)
 
 
-def host_ports(service: ServiceSpec) -> set[tuple[int, str]]:
+def host_mode_ports(service: ServiceSpec) -> set[tuple[int, str]]:
     """Ports that a task takes on its node."""
     return {
         (port.published, port.protocol)

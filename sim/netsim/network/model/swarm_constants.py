@@ -116,7 +116,7 @@ class SwarmTable:
 
 
 @dataclass(frozen=True, slots=True)
-class Engine:
+class DockerdBehavior:
     """What a release of Docker Engine does in its own way (`netsim.scenario.engine_versions`). ``start_work_ps``: processor time that starting
     a container takes; ``network_work_ps``: what bringing an overlay network to a node takes; ``service_work_ps``: what the rules of a service with a virtual
     address take on each network of a node; ``start_interval``: whether health checks come more often in the start period; ``remembers_failed``:
@@ -132,14 +132,14 @@ class Engine:
 
 
 @cache
-def engine(release: str) -> Engine:
+def dockerd_behavior(release: str) -> DockerdBehavior:
     """That of a release."""
     work = [
         round(get_engine_value(f"{name}_work_s", release) * PS_PER_S)
         for name in ("start", "network", "service")
     ]
     rest = ("start_interval", "remembers_failed", "cuts_at_stop")
-    return Engine(*work, *(bool(get_engine_value(name, release)) for name in rest))
+    return DockerdBehavior(*work, *(bool(get_engine_value(name, release)) for name in rest))
 
 
 @cache

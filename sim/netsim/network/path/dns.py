@@ -13,14 +13,14 @@ from typing import NamedTuple
 
 from netsim.core.data_files import table, values
 from netsim.network.model.entities import OUTSIDE, Model, Task
-from netsim.network.path.reachability import Reach
+from netsim.network.path.reachability import Reachability
 from netsim.scenario.engine_versions import get_engine_value
 from netsim.scenario.schema.work import NODE_SEPARATOR
 
 #: More records than any name has.
-MANY = 1 << 62
+UNLIMITED_RECORDS = 1 << 62
 #: Ways to a target of which no name is asked.
-UNNAMED = ("loopback", "host", "node", "own", "proxy")
+KINDS_WITHOUT_LOOKUP = ("loopback", "host", "node", "own", "proxy")
 
 
 class DnsTable(NamedTuple):
@@ -42,7 +42,7 @@ class DnsTable(NamedTuple):
         return max(0, room // self.record_bytes)
 
 
-def looks_up(reached: Reach) -> bool:
+def is_resolved_by_name(reached: Reachability) -> bool:
     """Whether the address that a client asks is found by a name on the network that it goes by."""
     return reached.kind in ("vip", "direct")
 
@@ -54,9 +54,9 @@ def dns_table() -> DnsTable:
 
 
 @dataclass(frozen=True, slots=True)
-class Asking:
+class DnsLookup:
     """How a client looks up one name. ``node``: where it runs; ``engine``: whether the node's engine is asked;
-    ``upstream_ps``: time until the world outside has answered, 0 if it is not asked; ``absent_ps``: the same of a name
+    ``upstream_ps``: time until the world outside has answered, 0 if it is not asked; ``_unknown_name_delay_ps``: the same of a name
     that the engine does not have (at the moment), and so asks for outside; ``over_udp``: the most records that come
     without a second query; ``records``: how many there are when the clock starts, of which the client takes one."""
 
@@ -87,10 +87,15 @@ class LookupCost(NamedTuple):
     race_ppb: int = 0
 
 
-def asking(model: Model, reached: Reach, src: str, target: str) -> Asking | None:
+def plan_lookup(model: Model, reached: Reachability, src: str, target: str) -> DnsLookup | None:
     """How ``src`` looks up ``target``; None if it needs no name: it asks an address or knows it from a file."""
     name = target.partition(":")[0]
-    if src == OUTSIDE or name in model.nodes or NODE_SEPARATOR in target or reached.kind in UNNAMED:
+    if (
+        src == OUTSIDE
+        or name in model.nodes
+        or NODE_SEPARATOR in target
+        or reached.kind in KINDS_WITHOUT_LOOKUP
+    ):
         return None
     if (
         reached.kind in ("nat", "routed") and name != OUTSIDE
@@ -98,18 +103,20 @@ def asking(model: Model, reached: Reach, src: str, target: str) -> Asking | None
         return None
     upstream = model.outside.rtt if name == OUTSIDE else 0
     if src not in model.tasks:
-        return Asking(src, False, upstream, 1, 1) if upstream else None
+        return DnsLookup(src, False, upstream, 1, 1) if upstream else None
     source = model.tasks[src]
     named = any(model.addresses[network].driver.named for network in source.networks)
     if name == OUTSIDE:
-        return Asking(source.node.name, named, upstream, dns_table().records(name), 1)
+        return DnsLookup(source.node.name, named, upstream, dns_table().records(name), 1)
     if not model.addresses[reached.network].driver.named:
         return None
     over_udp, records = dns_table().records(name), records_of(reached)
-    return Asking(source.node.name, True, upstream, over_udp, records, absent_ps(model, source))
+    return DnsLookup(
+        source.node.name, True, upstream, over_udp, records, _unknown_name_delay_ps(model, source)
+    )
 
 
-def absent_ps(model: Model, source: Task) -> int:
+def _unknown_name_delay_ps(model: Model, source: Task) -> int:
     """How long a container waits to hear that nobody has a name. Its engine asks the resolvers outside, or has no way there:
     then it says so at once, or nothing, and the client gives up after its last try."""
     if source.egress is not None:
@@ -120,12 +127,12 @@ def absent_ps(model: Model, source: Task) -> int:
     return dns_table().tries * dns_table().retry_ps if silent else 0
 
 
-def records_of(reached: Reach) -> int:
+def records_of(reached: Reachability) -> int:
     """How many addresses a name has if all of its tasks are there."""
     return len(reached.candidates) if reached.balancer is None else min(1, len(reached.candidates))
 
 
-def lookup_cost(model: Model, asked: Asking, records: int | None = None) -> LookupCost:
+def lookup_cost(model: Model, asked: DnsLookup, records: int | None = None) -> LookupCost:
     """What a query and its answer of so many records cost; without a number, of those that there are at first."""
     records = asked.records if records is None else records
     profile = model.nodes[asked.node].profile

@@ -1,6 +1,6 @@
 """By which networks a source can reach a target while containers join and leave networks, and updates give services others.
 
-What decides depends on what is asked for (`Deciding`): a name is answered with the address on the first network of the
+What decides depends on what is asked for (`NetworkSelector`): a name is answered with the address on the first network of the
 source that knows it; a way out is the source's default route; a published port is where its container's default route is.
 """
 
@@ -11,11 +11,17 @@ from enum import Enum
 
 from netsim.network.drivers.gateway import gateway_network
 from netsim.network.model.entities import OUTSIDE, Model
-from netsim.network.path.reachability import ReachError, hosted, party_of, reach, shared_networks
+from netsim.network.path.reachability import (
+    UnreachableError,
+    is_on_host_network,
+    resolve_target,
+    shared_networks,
+    strip_tasks_prefix,
+)
 from netsim.scenario.schema.attachments import get_gateway_priority
 
 
-class Deciding(Enum):
+class NetworkSelector(Enum):
     """What decides by which network a source reaches a target."""
 
     FIXED = 0  # nothing that changes
@@ -24,48 +30,59 @@ class Deciding(Enum):
     PORT = 3  # the target's default route, since its published ports are there
 
 
-def deciding(model: Model, src: str, target: str) -> Deciding:
+def network_selector(model: Model, src: str, target: str) -> NetworkSelector:
     """What decides for this pair."""
     name = target.partition(":")[0]
     if src == OUTSIDE:
         return (
-            Deciding.PORT if name in model.containers and model.ports_of(name) else Deciding.FIXED
+            NetworkSelector.PORT
+            if name in model.containers and model.ports_of(name)
+            else NetworkSelector.FIXED
         )
     if src not in model.tasks or name == src:
-        return Deciding.FIXED
-    party = party_of(model, name)
-    if name == OUTSIDE or name in model.nodes or hosted(model, model.tasks[src], party):
-        return Deciding.ROUTE if src in model.containers else Deciding.FIXED
-    return Deciding.NAME
+        return NetworkSelector.FIXED
+    party = strip_tasks_prefix(model, name)
+    if name == OUTSIDE or name in model.nodes or is_on_host_network(model, model.tasks[src], party):
+        return NetworkSelector.ROUTE if src in model.containers else NetworkSelector.FIXED
+    return NetworkSelector.NAME
 
 
-def choices(model: Model, src: str, target: str) -> tuple[str, ...]:
+def candidate_networks(model: Model, src: str, target: str) -> tuple[str, ...]:
     """The networks by which ``src`` reaches ``target`` at some time: of names the one that is looked at first stands first,
     of routes and ports the one that is used from the start. Raises `ReachError` if there is no way at all."""
-    first = reach(model, src, target).network
+    first = resolve_target(model, src, target).network
     if not any(o.connect or o.disconnect or o.new_networks() for o in model.scenario.operations):
         return (first,)
-    what = deciding(model, src, target)
-    if what == Deciding.NAME:
+    what = network_selector(model, src, target)
+    if what == NetworkSelector.NAME:
         networks: Iterable[str] = shared_networks(
-            model, model.tasks[src], party_of(model, target.partition(":")[0])
+            model, model.tasks[src], strip_tasks_prefix(model, target.partition(":")[0])
         )
-    elif what == Deciding.ROUTE:
+    elif what == NetworkSelector.ROUTE:
         networks = _default_routes(model, src)
-    elif what == Deciding.PORT and model.addresses[first].driver.publishes:
+    elif what == NetworkSelector.PORT and model.addresses[first].driver.publishes:
         networks = (
-            n for n in _default_routes(model, target.partition(":")[0]) if carries_ports(model, n)
+            n
+            for n in _default_routes(model, target.partition(":")[0])
+            if can_publish_ports(model, n)
         )
     else:
         return (first,)
     return tuple(
         dict.fromkeys(
-            (first, *(network for network in networks if _leads(model, src, target, network)))
+            (
+                first,
+                *(
+                    network
+                    for network in networks
+                    if _is_reachable_through(model, src, target, network)
+                ),
+            )
         )
     )
 
 
-def carries_ports(model: Model, network: str) -> bool:
+def can_publish_ports(model: Model, network: str) -> bool:
     """Whether ports that a container publishes are there, if its default route is."""
     plan = model.addresses[network]
     return plan.driver.publishes and not plan.spec.internal
@@ -80,7 +97,7 @@ def default_route(model: Model, container: str, networks: Iterable[str]) -> str 
     return gateway_network((n, model.addresses[n].spec, get_gateway_priority(n)) for n in known)
 
 
-def at_first(model: Model, container: str) -> set[str]:
+def initial_networks(model: Model, container: str) -> set[str]:
     """The networks that a container is on when the clock starts."""
     task = model.tasks[container]
     return set(task.spec.networks or task.networks[:1] if task.service is None else task.networks)
@@ -88,7 +105,7 @@ def at_first(model: Model, container: str) -> set[str]:
 
 def _default_routes(model: Model, container: str) -> list[str]:
     """All that a container has, one after the other."""
-    on = at_first(model, container)
+    on = initial_networks(model, container)
     routes = [default_route(model, container, on)]
     for operation in sorted(model.scenario.operations, key=lambda o: o.at):
         on |= {network for name, network in (operation.connect or {}).items() if name == container}
@@ -99,8 +116,8 @@ def _default_routes(model: Model, container: str) -> list[str]:
     return [network for network in dict.fromkeys(routes) if network is not None]
 
 
-def _leads(model: Model, src: str, target: str, network: str) -> bool:
+def _is_reachable_through(model: Model, src: str, target: str, network: str) -> bool:
     try:
-        return reach(model, src, target, network).network == network
-    except ReachError:
+        return resolve_target(model, src, target, network).network == network
+    except UnreachableError:
         return False

@@ -5,29 +5,29 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.network.model.entities import Model, Task
-from netsim.network.model.problems import Problems
-from netsim.network.path.reachability import ReachError, reach
+from netsim.network.model.problems import ModelProblems
+from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.scenario.call_graph import format_target, iter_calls
 from netsim.scenario.problems import PathTuple
 
 
-def check_ways(model: Model, problems: Problems) -> None:
+def check_reachability(model: Model, problems: ModelProblems) -> None:
     """One problem for each call or load that has no way.
 
     Between overlays with virtual addresses there is always a way, so only the rest is looked at.
     """
-    for path, source, target in _asked(model):
-        for name in _representatives(model, source):
+    for path, source, target in _connections_to_check(model):
+        for name in _representative_sources(model, source):
             try:
-                reach(model, name, target)
-            except ReachError as error:
+                resolve_target(model, name, target)
+            except UnreachableError as error:
                 problems.add(
                     path, "NO_WAY", f"a way from {source} to {format_target(target)}", str(error)
                 )
                 break
 
 
-def _asked(model: Model) -> Iterator[tuple[PathTuple, str, str]]:
+def _connections_to_check(model: Model) -> Iterator[tuple[PathTuple, str, str]]:
     for name, load in model.scenario.load.items():
         yield ("load", name, "to"), load.from_, load.to
     for room, parties in (
@@ -36,11 +36,14 @@ def _asked(model: Model) -> Iterator[tuple[PathTuple, str, str]]:
     ):
         for name, party in parties.items():
             for way, call in iter_calls(party):
-                if not (_balanced(model, name) and _balanced(model, call.to.partition(":")[0])):
+                if not (
+                    _is_overlay_vip_service(model, name)
+                    and _is_overlay_vip_service(model, call.to.partition(":")[0])
+                ):
                     yield (room, name, *way, "to"), name, call.to
 
 
-def _balanced(model: Model, party: str) -> bool:
+def _is_overlay_vip_service(model: Model, party: str) -> bool:
     """Whether it is a service with a virtual address on overlays alone."""
     spec = model.scenario.services.get(party)
     if spec is None or spec.endpoint_mode != "vip":
@@ -48,9 +51,9 @@ def _balanced(model: Model, party: str) -> bool:
     return all(model.addresses[name].driver.balanced for name in spec.networks)
 
 
-def _representatives(model: Model, source: str) -> list[str]:
+def _representative_sources(model: Model, source: str) -> list[str]:
     """One task on each node: what can be reached depends on the node."""
-    if source in model.services and _balanced(model, source):
+    if source in model.services and _is_overlay_vip_service(model, source):
         return [task.name for task in model.services[source][:1]]
     if source in model.services:
         by_node: dict[str, Task] = {}

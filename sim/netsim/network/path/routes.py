@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
-from netsim.network.drivers.ingress import Ingress
+from netsim.network.drivers.ingress import IngressDriver
 from netsim.network.linux.qdisc import queues
 from netsim.network.linux.sysctl import tunnels_tell
 from netsim.network.linux.tcp import tcp_table
@@ -13,34 +13,47 @@ from netsim.network.model.entities import (
     OUTSIDE,
     Model,
     NetworkPlan,
-    Node,
-    card_station,
-    once_per_model,
+    SwarmNode,
+    cached_per_model,
+    nic_tx_resource,
 )
 from netsim.network.model.fabric import fabric_ports
-from netsim.network.model.mtu_checks import told_in_vain
-from netsim.network.path.builder import TCP_BYTES, Walk
-from netsim.network.path.reachability import HOST, Reach, ReachError, reach
-from netsim.network.path.stage import Context, LinkSpec, Path
+from netsim.network.model.mtu_checks import pmtu_black_hole_bytes
+from netsim.network.path.builder import TCP_IP_HEADER_BYTES, PathBuilder
+from netsim.network.path.reachability import HOST, Reachability, UnreachableError, resolve_target
+from netsim.network.path.stage import LinkSpec, PacketPath, StageContext
 from netsim.scenario.schema.nodes import NicSpec
 
-__all__ = ["Reach", "ReachError", "link_specs", "reach", "reply_path", "request_path"]
+__all__ = [
+    "Reachability",
+    "UnreachableError",
+    "link_specs",
+    "resolve_target",
+    "reply_path",
+    "request_path",
+]
 
-OUTSIDE_MTU = 1500  # the internet's
+INTERNET_MTU_BYTES = 1500  # the internet's
 #: fq_codel's limit, the qdisc in front of the transmit ring (Linux: net/sched/sch_fq_codel.c)
-QDISC_PACKETS = 10_240
+QDISC_LIMIT_PACKETS = 10_240
 
 
 def request_path(
-    model: Model, reached: Reach, src: str, dst: str, via: str | None, new: bool, udp: bool = False
-) -> Path:
+    model: Model,
+    reached: Reachability,
+    src: str,
+    dst: str,
+    via: str | None,
+    new: bool,
+    udp: bool = False,
+) -> PacketPath:
     """The way of a message from ``src`` to the chosen ``dst``; ``new``: the first packet of a connection; ``udp``: of a
     datagram."""
     source, target = _node(model, src), _node(model, dst)
     plan = model.addresses[reached.network]
     driver, network = plan.driver, plan.spec
     mtu = _mtu(model, reached, plan, source, target, model.nodes[via] if via else None, udp)
-    walk = Walk(model, mtu, plan, udp, new)
+    walk = PathBuilder(model, mtu, plan, udp, new)
     if reached.kind == "ingress":
         assert via is not None
         assert target is not None
@@ -51,7 +64,7 @@ def request_path(
         _across(
             walk, source, target, _leaving(model, reached, False, new), driver.publish(network, new)
         )
-    elif reached.kind == "vip" and isinstance(driver, Ingress):
+    elif reached.kind == "vip" and isinstance(driver, IngressDriver):
         assert source is not None
         assert target is not None
         _own_mesh_request(walk, plan, source, _leaving(model, reached, True, new), target, new)
@@ -70,20 +83,22 @@ def request_path(
     return walk.path(walk.mss_bytes)
 
 
-def reply_path(model: Model, reached: Reach, src: str, dst: str, via: str | None) -> Path:
+def reply_path(
+    model: Model, reached: Reachability, src: str, dst: str, via: str | None
+) -> PacketPath:
     """The way of the answer from ``dst`` back to ``src``."""
     source, target = _node(model, src), _node(model, dst)
     plan = model.addresses[reached.network]
     driver, network = plan.driver, plan.spec
     mtu = _mtu(model, reached, plan, target, source, model.nodes[via] if via else None)
-    walk = Walk(model, mtu, plan)
+    walk = PathBuilder(model, mtu, plan)
     if reached.kind == "ingress":
         assert via is not None
         assert target is not None
         _mesh_reply(walk, plan, source, _back(model, reached, False), model.nodes[via], target)
     elif reached.kind == "host":
         _across(walk, target, source, driver.publish_reply(network), _back(model, reached, False))
-    elif reached.kind == "vip" and isinstance(driver, Ingress):
+    elif reached.kind == "vip" and isinstance(driver, IngressDriver):
         assert source is not None
         assert target is not None
         _own_mesh_reply(walk, plan, source, _back(model, reached, True), target)
@@ -99,13 +114,13 @@ def reply_path(model: Model, reached: Reach, src: str, dst: str, via: str | None
     return walk.path(walk.mss_bytes)
 
 
-def _leaving(model: Model, reached: Reach, own: bool, new: bool) -> tuple[str, ...]:
+def _leaving(model: Model, reached: Reachability, own: bool, new: bool) -> tuple[str, ...]:
     """From a container to the port of a node, which is its ``own`` or behind the card: nothing from a node or the outside."""
     plan = model.addresses[reached.leaves]
     return plan.driver.to_host(plan.spec, new) if own else plan.driver.egress(plan.spec, new)
 
 
-def _back(model: Model, reached: Reach, own: bool) -> tuple[str, ...]:
+def _back(model: Model, reached: Reachability, own: bool) -> tuple[str, ...]:
     """The same on the way back."""
     plan = model.addresses[reached.leaves]
     return plan.driver.from_host(plan.spec, False) if own else plan.driver.egress_reply(plan.spec)
@@ -141,11 +156,16 @@ def _unrouted(stages: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def _own_mesh_request(
-    walk: Walk, plan: NetworkPlan, source: Node, leaving: tuple[str, ...], target: Node, new: bool
+    walk: PathBuilder,
+    plan: NetworkPlan,
+    source: SwarmNode,
+    leaving: tuple[str, ...],
+    target: SwarmNode,
+    new: bool,
 ) -> None:
     """A process on a node asks the mesh there: the sandbox is passed in the sender's context."""
     driver, network = plan.driver, plan.spec
-    assert isinstance(driver, Ingress)
+    assert isinstance(driver, IngressDriver)
     before, after = (*leaving, *_unrouted(driver.door(network, new))), driver.to_task(new)
     if source is target:
         walk.send(source, *before, *driver.local(network), *after, "ip.recv").deliver(target)
@@ -160,10 +180,14 @@ def _own_mesh_request(
 
 
 def _own_mesh_reply(
-    walk: Walk, plan: NetworkPlan, source: Node, back: tuple[str, ...], target: Node
+    walk: PathBuilder,
+    plan: NetworkPlan,
+    source: SwarmNode,
+    back: tuple[str, ...],
+    target: SwarmNode,
 ) -> None:
     driver, network = plan.driver, plan.spec
-    assert isinstance(driver, Ingress)
+    assert isinstance(driver, IngressDriver)
     before, after = driver.from_task(), (*_unrouted(driver.door_reply(network)), *back)
     if source is target:
         walk.send(target, *before, *driver.local(network), *after, "ip.recv").deliver(source)
@@ -178,10 +202,10 @@ def _own_mesh_reply(
 
 
 def _inside(
-    walk: Walk,
+    walk: PathBuilder,
     plan: NetworkPlan,
-    sender: Node | None,
-    receiver: Node | None,
+    sender: SwarmNode | None,
+    receiver: SwarmNode | None,
     before: tuple[str, ...],
     after: tuple[str, ...],
 ) -> None:
@@ -202,9 +226,9 @@ def _inside(
 
 
 def _across(
-    walk: Walk,
-    sender: Node | None,
-    receiver: Node | None,
+    walk: PathBuilder,
+    sender: SwarmNode | None,
+    receiver: SwarmNode | None,
     before: tuple[str, ...],
     after: tuple[str, ...],
 ) -> None:
@@ -222,53 +246,53 @@ def _across(
 
 
 def _mesh_request(
-    walk: Walk,
+    walk: PathBuilder,
     plan: NetworkPlan,
-    source: Node | None,
+    source: SwarmNode | None,
     leaving: tuple[str, ...],
-    via: Node,
-    target: Node,
+    via: SwarmNode,
+    target: SwarmNode,
     new: bool,
 ) -> None:
     driver, network = plan.driver, plan.spec
-    assert isinstance(driver, Ingress)
+    assert isinstance(driver, IngressDriver)
     if source is None:
         walk.from_outside(via)
     else:
         walk.send(source, *leaving, "nic.xmit").hop(source, via)
     walk.run(
-        via, Context.SOFTIRQ, "nic.rx", *driver.door(network, new)
+        via, StageContext.SOFTIRQ, "nic.rx", *driver.door(network, new)
     )  # who reads is not chosen yet
     if via is target:
         walk.receive(target, *driver.local(network), *driver.to_task(new)).deliver(target)
         return
-    walk.run(via, Context.SOFTIRQ, *driver.leave(network), "nic.xmit").hop(via, target)
+    walk.run(via, StageContext.SOFTIRQ, *driver.leave(network), "nic.xmit").hop(via, target)
     walk.receive(target, "nic.rx", *driver.enter(network), *driver.to_task(new)).deliver(target)
 
 
 def _mesh_reply(
-    walk: Walk,
+    walk: PathBuilder,
     plan: NetworkPlan,
-    source: Node | None,
+    source: SwarmNode | None,
     back: tuple[str, ...],
-    via: Node,
-    target: Node,
+    via: SwarmNode,
+    target: SwarmNode,
 ) -> None:
     driver, network = plan.driver, plan.spec
-    assert isinstance(driver, Ingress)
+    assert isinstance(driver, IngressDriver)
     door = driver.door_reply(network)
     if via is target:
         walk.send(target, *driver.from_task(), *driver.local(network), *door, "nic.xmit")
     else:
         walk.send(target, *driver.from_task(), *driver.leave(network), "nic.xmit").hop(target, via)
-        walk.run(via, Context.SOFTIRQ, "nic.rx", *driver.enter(network), *door, "nic.xmit")
+        walk.run(via, StageContext.SOFTIRQ, "nic.rx", *driver.enter(network), *door, "nic.xmit")
     if source is None:
         walk.to_outside(via)
     else:
         walk.hop(via, source).receive(source, "nic.rx", *back).deliver(source)
 
 
-def _node(model: Model, name: str) -> Node | None:
+def _node(model: Model, name: str) -> SwarmNode | None:
     """The node of an endpoint; None for the outside."""
     if name == OUTSIDE:
         return None
@@ -277,11 +301,11 @@ def _node(model: Model, name: str) -> Node | None:
 
 def _mtu(
     model: Model,
-    reached: Reach,
+    reached: Reachability,
     plan: NetworkPlan,
-    sender: Node | None,
-    receiver: Node | None,
-    via: Node | None,
+    sender: SwarmNode | None,
+    receiver: SwarmNode | None,
+    via: SwarmNode | None,
     udp: bool = False,
 ) -> int:
     """The largest packet: both ends of a connection announce theirs, the smaller one counts (RFC 9293, 3.7.1).
@@ -293,7 +317,7 @@ def _mtu(
     if (
         reached.kind == "loopback" or own
     ):  # lo takes 65,536 bytes, which is more than a unit of TCP has
-        return tcp_table().unit_bytes + TCP_BYTES
+        return tcp_table().unit_bytes + TCP_IP_HEADER_BYTES
     driver, network = plan.driver, plan.spec
     nodes = [node for node in (sender, receiver, via) if node is not None]
     mtus = [driver.mtu(network, node.nic.mtu) for node in nodes]
@@ -307,14 +331,14 @@ def _mtu(
         sender, receiver = (sender or via), (receiver or via)
     if sender is not None and sender is not receiver and driver.tells(network):
         hears = not driver.fragments(network) or tunnels_tell(sender.profile.kernel["version"])
-        hears &= udp or told_in_vain(plan, sender) is None
+        hears &= udp or pmtu_black_hole_bytes(plan, sender) is None
         mtus += [driver.told_mtu(network, sender.nic.mtu)] if hears else []
     if len(nodes) < (2 if via is None else 3):
-        mtus.append(OUTSIDE_MTU)
+        mtus.append(INTERNET_MTU_BYTES)
     return min(mtus)
 
 
-@once_per_model
+@cached_per_model
 def link_specs(model: Model) -> Mapping[str, LinkSpec]:
     """Every LINK station. A cloud's caps hold for each direction of a card by itself."""
     specs: dict[str, LinkSpec] = {}
@@ -336,7 +360,7 @@ def link_specs(model: Model) -> Mapping[str, LinkSpec]:
             }
     for name, spec in model.scenario.hypervisors.items():
         if spec.nic is not None:
-            specs[card_station(name, spec.nic)] = _sending(spec.nic)
+            specs[nic_tx_resource(name, spec.nic)] = _sending(spec.nic)
             specs[f"switch/{name}"] = replace(_capped(spec.nic), buffer_bytes=model.fabric.buffer)
     specs |= {name: LinkSpec(rate, buffer) for name, rate, buffer in fabric_ports(model)}
     specs[f"switch/{OUTSIDE}"] = LinkSpec(None)
@@ -352,4 +376,6 @@ def _capped(nic: NicSpec) -> LinkSpec:
 
 
 def _sending(nic: NicSpec) -> LinkSpec:
-    return replace(_capped(nic), ring_packets=nic.ring + QDISC_PACKETS, queues=queues(nic.qdisc))
+    return replace(
+        _capped(nic), ring_packets=nic.ring + QDISC_LIMIT_PACKETS, queues=queues(nic.qdisc)
+    )

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from netsim.core.time_units import PS_PER_S
 
 
-class Context(IntEnum):
+class StageContext(IntEnum):
     """Where a stage's time is spent, and so what it queues for."""
 
     DELAY = 0  # nothing contends: propagation, moderation, a sleeping core's wake-up
@@ -22,12 +22,12 @@ class Context(IntEnum):
     LINK = 3  # a transmitter: NIC.tx or a switch port; costs wire bytes / rate
 
 
-def lane(flow: int, lanes: int) -> int:
+def select_link(flow: int, lanes: int) -> int:
     """Which of ``lanes`` a flow takes, by its hash (ECMP, RFC 2992). Other bits than those that choose a receive queue."""
     return (flow >> 16) % lanes
 
 
-def backlog_of(flow: int, cores: int) -> int:
+def select_rps_core(flow: int, cores: int) -> int:
     """To which of ``cores`` a flow is handed on by its hash (RPS). Again other bits."""
     return (flow >> 8) % cores
 
@@ -53,7 +53,7 @@ class LinkSpec:
 
 
 @dataclass(frozen=True, slots=True)
-class PathStage:
+class PacketStage:
     """One stage of one path.
 
     ``station`` is what the stage queues at: ``worker-1/eth0.tx``, ``switch/worker-1`` for links,
@@ -62,7 +62,7 @@ class PathStage:
 
     stage: str
     node: str
-    context: Context
+    context: StageContext
     station: str | None
     fixed_ps: int = 0
     per_packet_ps: int = 0
@@ -91,7 +91,7 @@ class PathStage:
         return bool(self.per_core_ppt or self.chain_ps)
 
 
-class Path(NamedTuple):
+class PacketPath(NamedTuple):
     """The way of one message between two endpoints, in order.
 
     ``mss_bytes``: TCP payload per wire packet; ``frame_overhead_bytes``: every byte of a full frame
@@ -100,7 +100,7 @@ class Path(NamedTuple):
     ``queue_bytes``: what a flow may have in its own host's queues (``tcp_limit_output_bytes``); 0: nothing holds it back there.
     """
 
-    stages: tuple[PathStage, ...]
+    stages: tuple[PacketStage, ...]
     mss_bytes: int
     pieces: int = 0
     queue_bytes: int = 0

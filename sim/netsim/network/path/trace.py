@@ -6,23 +6,25 @@ from collections.abc import Mapping
 from typing import Any
 
 from netsim.network.model.entities import Model
-from netsim.network.path.dns import asking, lookup_cost
+from netsim.network.path.dns import lookup_cost, plan_lookup
 from netsim.network.path.routes import (
-    Reach,
-    ReachError,
+    Reachability,
+    UnreachableError,
     link_specs,
-    reach,
     reply_path,
     request_path,
+    resolve_target,
 )
-from netsim.network.path.stage import Context, LinkSpec, Path
+from netsim.network.path.stage import LinkSpec, PacketPath, StageContext
 
-PAYLOAD_BYTES = 100
+DEFAULT_PAYLOAD_BYTES = 100
 MIN_FRAME_BYTES = 84
 PS_PER_NS = 1000
 
 
-def trace(model: Model, src: str, dst: str, payload_bytes: int = PAYLOAD_BYTES) -> dict[str, Any]:
+def trace(
+    model: Model, src: str, dst: str, payload_bytes: int = DEFAULT_PAYLOAD_BYTES
+) -> dict[str, Any]:
     """Request and reply of one packet on idle stations and an open connection, to the first back end.
 
     ``src``: outside, a task, a service (its first task), a container or a node; ``dst``: those,
@@ -31,16 +33,18 @@ def trace(model: Model, src: str, dst: str, payload_bytes: int = PAYLOAD_BYTES) 
     if src in model.services:
         tasks = model.services[src]
         if not tasks:
-            raise ReachError(f"{src} has no task")
+            raise UnreachableError(f"{src} has no task")
         src = tasks[0].name
-    reached = reach(model, src, dst)
+    reached = resolve_target(model, src, dst)
     if not reached.candidates:
-        raise ReachError(f"{dst} has no task that could answer")
+        raise UnreachableError(f"{dst} has no task that could answer")
     via = reached.vias[0] if reached.vias else None
     target = reached.candidates[0]
     links = link_specs(model)
-    request = _lines(links, request_path(model, reached, src, target, via, False), payload_bytes)
-    reply = _lines(links, reply_path(model, reached, src, target, via), payload_bytes)
+    request = _stage_rows(
+        links, request_path(model, reached, src, target, via, False), payload_bytes
+    )
+    reply = _stage_rows(links, reply_path(model, reached, src, target, via), payload_bytes)
     return {
         "from": src,
         "to": dst,
@@ -48,16 +52,16 @@ def trace(model: Model, src: str, dst: str, payload_bytes: int = PAYLOAD_BYTES) 
         "entered_by": via,
         "kind": reached.kind,
         "payload_bytes": payload_bytes,
-        "lookup": _lookup(model, reached, src, dst),
+        "lookup": _lookup_rows(model, reached, src, dst),
         "request": request,
         "reply": reply,
         "total_ns": round(sum(line["ns"] for line in request + reply), 3),
     }
 
 
-def _lookup(model: Model, reached: Reach, src: str, dst: str) -> list[dict[str, Any]]:
+def _lookup_rows(model: Model, reached: Reachability, src: str, dst: str) -> list[dict[str, Any]]:
     """What a new connection waits for before it knows the address; not part of the total."""
-    asked = asking(model, reached, src, dst)
+    asked = plan_lookup(model, reached, src, dst)
     if asked is None:
         return []
     cost = lookup_cost(model, asked)
@@ -82,7 +86,9 @@ def _lookup(model: Model, reached: Reach, src: str, dst: str) -> list[dict[str, 
     ]
 
 
-def _lines(links: Mapping[str, LinkSpec], path: Path, payload_bytes: int) -> list[dict[str, Any]]:
+def _stage_rows(
+    links: Mapping[str, LinkSpec], path: PacketPath, payload_bytes: int
+) -> list[dict[str, Any]]:
     overhead, lines = 0, []
     packets = max(1, -(-payload_bytes // path.mss_bytes))
     for stage in path.stages:
@@ -95,7 +101,7 @@ def _lines(links: Mapping[str, LinkSpec], path: Path, payload_bytes: int) -> lis
             + stage.per_packet_ps * packets
             + stage.per_byte_fs * payload_bytes // 1000
         )
-        if stage.context == Context.LINK and stage.station is not None:
+        if stage.context == StageContext.LINK and stage.station is not None:
             rate = links[stage.station if stage.lanes == 1 else f"{stage.station}1"].rate_bps
             wire = max(payload_bytes + packets * overhead, packets * MIN_FRAME_BYTES)
             ps = wire * 8 * 10**12 // rate if rate else 0

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from netsim.network.model.entities import Model
-from netsim.network.model.problems import Problems
-from netsim.network.path.reachability import ReachError, reach
+from netsim.network.model.problems import ModelProblems
+from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.network.path.routes import request_path
 
 
-def check_datagrams(model: Model, problems: Problems) -> None:
+def check_datagram_sizes(model: Model, problems: ModelProblems) -> None:
     """One problem for each stream whose datagrams do not fit into one packet between any two of its ends."""
     for name, load in model.scenario.load.items():
         if load.datagram is None:
             continue
-        room = largest_datagram(model, load.from_, load.to)
+        room = largest_datagram_bytes(model, load.from_, load.to)
         if room is not None and load.datagram > room:
             problems.add(
                 ("load", name, "datagram"),
@@ -24,7 +24,7 @@ def check_datagrams(model: Model, problems: Problems) -> None:
             )
 
 
-def largest_datagram(model: Model, source: str, target: str) -> int | None:
+def largest_datagram_bytes(model: Model, source: str, target: str) -> int | None:
     """Bytes of the largest datagram that is one packet on every way between two parties (B); None without any way."""
     paths: list[int] = []
     sources = (
@@ -33,8 +33,8 @@ def largest_datagram(model: Model, source: str, target: str) -> int | None:
     met = set()
     for src in sources:
         try:
-            ways = reach(model, src, target)
-        except ReachError:
+            ways = resolve_target(model, src, target)
+        except UnreachableError:
             continue  # told elsewhere
         for via in ways.vias or (None,):
             for dst in ways.candidates:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.network.linux.host_profile import STAGES
+from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
 
 _MORE_STAGES = {
     "app.work": "the application's own processor time",
@@ -44,7 +44,7 @@ def stage_text(stage: str) -> str:
         return _MORE_STAGES[stage]
     if stage.startswith("queue:"):
         return f"waiting for {stage.removeprefix('queue:')}"
-    return STAGES.get(stage, "")
+    return STAGE_DESCRIPTIONS.get(stage, "")
 
 
 def error_text(cause: str) -> str:

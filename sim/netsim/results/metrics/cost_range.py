@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 
 from netsim.core.data_files import table, values
 from netsim.core.units import format_exact_duration
-from netsim.network.linux.host_profile import CONFIDENCES, STAGES
+from netsim.network.linux.host_profile import CONFIDENCE_LEVELS, STAGE_DESCRIPTIONS
 from netsim.network.model.entities import Model
 from netsim.results.metrics.workloads import WorkloadNumbers
 
@@ -45,12 +45,12 @@ def _factors(model: Model) -> dict[str, float]:
     profiles = {node.profile.name: node.profile for node in model.nodes.values()}.values()
     return {
         stage: ratios[_least(profile.cost(stage).confidence for profile in profiles)]
-        for stage in STAGES
+        for stage in STAGE_DESCRIPTIONS
     }
 
 
 def _least(confidences: Iterable[str]) -> str:
-    return max(confidences, key=CONFIDENCES.index)
+    return max(confidences, key=CONFIDENCE_LEVELS.index)
 
 
 def _text(seconds: float) -> str:

@@ -7,8 +7,8 @@ from functools import partial
 from typing import Any
 
 from netsim.core.stats.intervals import across
-from netsim.network.model.entities import Model, Node, card_station
-from netsim.network.model.fabric import DOWN, UP, WAN, port, racks, site_of
+from netsim.network.model.entities import Model, SwarmNode, nic_tx_resource
+from netsim.network.model.fabric import DOWN, UP, WAN, fabric_port_name, nodes_by_rack, site_of
 from netsim.results.metrics.resources import StationNumbers
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
@@ -45,15 +45,16 @@ def place_rows(
     return rows
 
 
-def _places(model: Model) -> Iterator[tuple[str, str, list[Node]]]:
-    places: dict[tuple[str, str], list[Node]] = {}
+def _places(model: Model) -> Iterator[tuple[str, str, list[SwarmNode]]]:
+    places: dict[tuple[str, str], list[SwarmNode]] = {}
     wan = model.fabric.wan
     for node in model.nodes.values():
         if wan is not None:
             places.setdefault((wan.label, site_of(model, node)), []).append(node)
     if model.fabric.leaf_spine is not None:
         places |= {
-            (model.fabric.leaf_spine.label, rack): nodes for rack, nodes in racks(model).items()
+            (model.fabric.leaf_spine.label, rack): nodes
+            for rack, nodes in nodes_by_rack(model).items()
         }
     for node in model.nodes.values():
         if node.shared:
@@ -65,16 +66,20 @@ def _places(model: Model) -> Iterator[tuple[str, str, list[Node]]]:
 def _links(model: Model, kind: str, name: str, known: Mapping[str, object]) -> list[str]:
     if kind == "hypervisor":
         nic = model.scenario.hypervisors[name].nic
-        names = [] if nic is None else [card_station(name, nic), f"switch/{name}"]
+        names = [] if nic is None else [nic_tx_resource(name, nic), f"switch/{name}"]
     elif model.fabric.wan is not None and kind == model.fabric.wan.label:
-        names = [port(name, WAN)]
+        names = [fabric_port_name(name, WAN)]
     else:
         spines = 1 + (model.fabric.leaf_spine.spines if model.fabric.leaf_spine is not None else 0)
-        names = [f"{port(name, way)}{spine}" for way in (UP, DOWN) for spine in range(1, spines)]
+        names = [
+            f"{fabric_port_name(name, way)}{spine}"
+            for way in (UP, DOWN)
+            for spine in range(1, spines)
+        ]
     return [one for one in names if one in known]
 
 
-def _cores(nodes: Sequence[Node], record: RunRecord, busy: Mapping[str, int]) -> float:
+def _cores(nodes: Sequence[SwarmNode], record: RunRecord, busy: Mapping[str, int]) -> float:
     machines = {node.machine: node.machine_cores for node in nodes}
     return sum(busy.get(machine, 0) for machine in machines) / (
         record.duration_ps * sum(machines.values())

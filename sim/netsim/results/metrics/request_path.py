@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from netsim.network.model.entities import Model
-from netsim.network.path.routes import ReachError
+from netsim.network.path.routes import UnreachableError
 from netsim.network.path.trace import trace
 from netsim.scenario.call_graph import RequestFanOut
 
@@ -24,7 +24,7 @@ def request_ways(model: Model) -> list[dict[str, Any]]:
         seen.add((source, target))
         try:
             told = trace(model, source, target, size)
-        except ReachError:
+        except UnreachableError:
             continue
         ways = {way: [_stage(line) for line in told[way]] for way in ("request", "reply")}
         paths.append({"workload": workload, **told, **ways})

@@ -18,7 +18,7 @@ from netsim.core.stats.vectorized import batch_means as batch_means_columns
 from netsim.core.stats.vectorized import unknown as unknown_columns
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import threads_give
-from netsim.network.model.entities import Model, Node
+from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.path.routes import link_specs
 from netsim.results.metrics.resource_columns import ResourceColumns
 from netsim.results.records.histogram import compute_sparse_quantile
@@ -411,7 +411,7 @@ def node_numbers(
     def busiest(names: Sequence[str]) -> Estimate:
         return stations.estimate(max(names, key=stations.use))
 
-    def one(node: Node) -> NodeNumbers:
+    def one(node: SwarmNode) -> NodeNumbers:
         peak = max((record.conntrack_peak.get(node.name, 0) for record in records), default=0)
         return NodeNumbers(
             name=node.name,

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from types import SimpleNamespace
 
-from netsim.network.linux.host_profile import STAGES
+from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
 
 LATENCY_COMPONENTS = (
-    *STAGES,
+    *STAGE_DESCRIPTIONS,
     "outside",
     "switch",
     "wire",

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.congestion.steps import LARGEST, TICK_PS
-from netsim.network.path.stage import Context, backlog_of
+from netsim.network.path.stage import StageContext, select_rps_core
 from netsim.simulation.analytic.connections import BulkFlow
 from netsim.simulation.dataplane.setup.route import (
     FRAGMENT_BYTES,
@@ -139,10 +139,10 @@ class FlowCostCalculator:
         """Charge one skb, or one ACK if the payload is 0, and return its latency in ps."""
         latency_ps, packets = 0.0, route.packets(payload_bytes)
         for hop in route.visits:
-            cost.events += hop.context != Context.DELAY
-            if hop.context == Context.DELAY:
+            cost.events += hop.context != StageContext.DELAY
+            if hop.context == StageContext.DELAY:
                 latency_ps += _total_ps(hop.costs(payload_bytes, packets))
-            elif hop.context == Context.LINK:
+            elif hop.context == StageContext.LINK:
                 link, wire_bytes, busy_ps = self._link_cost(hop, payload_bytes, packets, flow_hash)
                 usage_s[link] += busy_ps / cost.skb_bytes / PS_PER_S
                 cost.wire_bytes[link] += wire_bytes / cost.skb_bytes
@@ -182,7 +182,7 @@ class FlowCostCalculator:
         stations = self._world.stations
         rings, queues = stations.rings[hop.node], stations.queues[hop.node]
         ring_index = (
-            queues + backlog_of(flow_hash, len(rings) - queues)
+            queues + select_rps_core(flow_hash, len(rings) - queues)
             if hop.steered
             else flow_hash % queues
         )

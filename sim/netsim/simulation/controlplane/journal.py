@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from netsim.core.arrays import Ints
-from netsim.network.build import Later
+from netsim.network.build import RuntimeTask
 from netsim.scenario.call_graph import has_task_discovery
 from netsim.simulation.controlplane.backend_views import forget, learn, task_rows
 from netsim.simulation.controlplane.gossip.traffic import taken
@@ -34,7 +34,7 @@ class Journal:
     def __init__(self, swarm: Swarm) -> None:
         self.swarm = swarm
         self.changes: list[Change] = []
-        self.later: list[Later] = []
+        self.later: list[RuntimeTask] = []
         self._names: dict[TaskRow, str] = {}
         self._rows: dict[int, TaskRow] = {}
         self.rows = task_rows(2 * len(swarm.model.tasks), len(swarm.underlay.names))
@@ -86,7 +86,7 @@ class Journal:
         name = f"{self.swarm.label(task)}.{task.number}"
         self._enter([task], [name])
         node, addresses = self.swarm.underlay.names[task.node], self.swarm.allocator.addresses(task)
-        self.later.append(Later(task.service, name, task.slot, node, task.spec, addresses))
+        self.later.append(RuntimeTask(task.service, name, task.slot, node, task.spec, addresses))
         self.changes.append(Change(What.TASK_LISTENS, name, at_ps))
 
     def _enter(self, tasks: Sequence[TaskRow], names: Iterable[str]) -> None:

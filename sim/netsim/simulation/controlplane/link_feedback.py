@@ -12,8 +12,16 @@ import numpy.typing as npt
 
 from netsim.core.arrays import Ints
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.entities import Model, card_station
-from netsim.network.model.fabric import DOWN, UP, WAN, port, rack_of, racks, site_of
+from netsim.network.model.entities import Model, nic_tx_resource
+from netsim.network.model.fabric import (
+    DOWN,
+    UP,
+    WAN,
+    fabric_port_name,
+    nodes_by_rack,
+    rack_of,
+    site_of,
+)
 from netsim.network.model.swarm_constants import SwarmTable
 from netsim.network.path.routes import link_specs
 from netsim.simulation.dataplane.engine import DataPlane, advance_to
@@ -49,7 +57,9 @@ class ControlLinks:
         each = np.arange(count)
         self.layers: list[tuple[Ints, Ints, Ints]] = [(each, each, count + each)]
         cards = [
-            (node.machine, card_station(node.machine, node.uplink)) for node in nodes if node.uplink
+            (node.machine, nic_tx_resource(node.machine, node.uplink))
+            for node in nodes
+            if node.uplink
         ]
         if cards:
             out = {machine: (card,) for machine, card in cards}
@@ -58,15 +68,17 @@ class ControlLinks:
         if leaves is not None:
             ups, downs = (
                 {
-                    rack: tuple(f"{port(rack, kind)}{k}" for k in range(1, leaves.spines + 1))
-                    for rack in racks(model)
+                    rack: tuple(
+                        f"{fabric_port_name(rack, kind)}{k}" for k in range(1, leaves.spines + 1)
+                    )
+                    for rack in nodes_by_rack(model)
                 }
                 for kind in (UP, DOWN)
             )
             self._layer([rack_of(model, node) for node in nodes], ups, downs)
         if model.fabric.wan is not None:
             sites = [site_of(model, node) for node in nodes]
-            self._layer(sites, {site: (port(site, WAN),) for site in sites}, {})
+            self._layer(sites, {site: (fabric_port_name(site, WAN),) for site in sites}, {})
         #: Of what a node sends to all others alike, the share that leaves its place in each layer.
         self.leaves = [
             (count - np.bincount(place)[place]) / max(1, count - 1) for place, *_ in self.layers

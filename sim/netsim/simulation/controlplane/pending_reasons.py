@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_memory
-from netsim.network.model.ranking import Refusal, host_ports
+from netsim.network.model.ranking import FilterReason, host_mode_ports
 from netsim.simulation.controlplane.managers.store import ServiceRow, State, TaskRow
 
 if TYPE_CHECKING:
@@ -220,13 +220,17 @@ class Obstacles:
 
 
 #: Codes of the scheduler's refusals.
-CODES = {Refusal.ROOM: "no_room", Refusal.PORT: "port_taken", Refusal.REPLICAS: "no_suitable_node"}
+CODES = {
+    FilterReason.ROOM: "no_room",
+    FilterReason.PORT: "port_taken",
+    FilterReason.REPLICAS: "no_suitable_node",
+}
 
 
-def _wanted(reason: Refusal, task: TaskRow, lacking: Collection[str | None]) -> str:
+def _wanted(reason: FilterReason, task: TaskRow, lacking: Collection[str | None]) -> str:
     """What a node would have to have. ``lacking``: of which resources nodes have too little."""
     spec = task.spec
-    if reason == Refusal.ROOM:
+    if reason == FilterReason.ROOM:
         wanted = spec.resources.reservations
         cores, memory = wanted.cpus or 0, wanted.memory or 0
         texts = {
@@ -234,8 +238,8 @@ def _wanted(reason: Refusal, task: TaskRow, lacking: Collection[str | None]) -> 
             "memory": f"{format_memory(memory)} of free memory",
         }
         return " and ".join(text for what, text in texts.items() if what in lacking)
-    if reason == Refusal.PORT:
-        ports = sorted(number for number, _ in host_ports(spec))
+    if reason == FilterReason.PORT:
+        ports = sorted(number for number, _ in host_mode_ports(spec))
         return f"port{'s' if len(ports) > 1 else ''} {', '.join(map(str, ports))} free"
     most = spec.placement.max_replicas_per_node
     return (

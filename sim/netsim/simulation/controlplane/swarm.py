@@ -9,7 +9,7 @@ import simpy
 from netsim.core.arrays import Ints
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.network.model.swarm_constants import SwarmTable, engine, swarm_table
+from netsim.network.model.swarm_constants import SwarmTable, dockerd_behavior, swarm_table
 from netsim.simulation.controlplane.agents.agent import Agents, has_rows
 from netsim.simulation.controlplane.agents.service_bindings import Bindings
 from netsim.simulation.controlplane.agents.standalone import Alone, Containers
@@ -50,7 +50,9 @@ class Swarm:
         self.underlay = Underlay(model)
         self.streams = Streams(self.underlay, self.chance)
         self.nodes = [NodeRow() for _ in model.nodes]
-        self.engines = [engine(self.scenario.release(node.group)) for node in model.nodes.values()]
+        self.engines = [
+            dockerd_behavior(self.scenario.release(node.group)) for node in model.nodes.values()
+        ]
         self.timeline: list[dict[str, object]] = []
         self.voters, self.apart = (
             "managers",

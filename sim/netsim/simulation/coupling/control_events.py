@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from netsim.network.build import Later, with_later
+from netsim.network.build import RuntimeTask, with_runtime_tasks
 from netsim.network.model.entities import DEFAULT_BRIDGE, Model
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
@@ -40,7 +40,7 @@ class Managed:
     that start and stop and jobs had; ``processes``: those that take memory."""
 
     model: Model
-    later: list[Later]
+    later: list[RuntimeTask]
     changes: list[Change]
     timeline: list[dict[str, object]]
     failovers: list[dict[str, str | float | None]]
@@ -88,7 +88,7 @@ def managed(
     services, ended = counted(swarm, reactions), outcomes(swarm)
     swarm.env.run(scenario.duration + DRAIN_PS)
     journal = swarm.journal
-    whole = with_later(model, journal.later)
+    whole = with_runtime_tasks(model, journal.later)
     changes = [
         *absent(journal, start_ps, len(model.nodes)),
         *outside(model, start_ps),
@@ -136,7 +136,7 @@ class SameSwarm:
             return self._first
         services = model.scenario.services
         later = [new._replace(spec=services[new.service]) for new in first.later]
-        return replace(first, model=with_later(model, later), later=later)
+        return replace(first, model=with_runtime_tasks(model, later), later=later)
 
 
 def absent(journal: Journal, now_ps: int, nodes: int) -> Iterator[Change]:

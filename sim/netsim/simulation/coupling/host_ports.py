@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from netsim.network.model.entities import OUTSIDE, Model
-from netsim.network.path.reachability import Reach, reach, stands_for_node
+from netsim.network.path.reachability import Reachability, resolve_target, uses_node_address
 from netsim.scenario.schema.work import LOCALHOST
 from netsim.simulation.controlplane.faults.lb_health_checks import Checked, Spans, verdicts
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, What
@@ -46,7 +46,7 @@ def port_rows(
     """Rows of the entry's lists, for what the control plane's ``changes`` do to tasks. ``later``: tasks that begin while the
     clock runs; ``away``: when the outside does not reach a node."""
     targets = {
-        load.to: reach(model, OUTSIDE, load.to)
+        load.to: resolve_target(model, OUTSIDE, load.to)
         for load in model.scenario.load.values()
         if load.from_ == OUTSIDE
     }
@@ -70,7 +70,7 @@ def port_rows(
 
 def places(
     model: Model,
-    reached: Reach,
+    reached: Reachability,
     later: Collection[str],
     changes: Sequence[Change],
     away: Mapping[str, Spans],
@@ -84,7 +84,7 @@ def places(
     for change in changes:
         if change.what in ENDS:
             ends.setdefault(change.subject, change.at_ps)
-    by_node = stands_for_node(model, reached)
+    by_node = uses_node_address(model, reached)
     result: dict[str, Place] = {}
     for name in reached.candidates:
         node = model.tasks[name].node.name
@@ -127,7 +127,7 @@ def local_rows(
         if load.from_ in model.nodes and load.to.partition(":")[0] == LOCALHOST
     }
     for node, target in sorted(asking):
-        reached = reach(model, node, target)
+        reached = resolve_target(model, node, target)
         if reached.kind != "proxy":
             continue
         (place,) = places(model, reached, later, changes, {}, start_ps)

@@ -11,14 +11,14 @@ from operator import itemgetter
 
 from netsim.network.model.entities import Model
 from netsim.network.path.network_choices import (
-    Deciding,
-    at_first,
-    carries_ports,
-    choices,
-    deciding,
+    NetworkSelector,
+    can_publish_ports,
+    candidate_networks,
     default_route,
+    initial_networks,
+    network_selector,
 )
-from netsim.network.path.reachability import party_of
+from netsim.network.path.reachability import strip_tasks_prefix
 from netsim.scenario.call_graph import iter_calls
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
 
@@ -33,10 +33,10 @@ def moves(model: Model, changes: Sequence[Change], now_ps: int) -> Iterator[Chan
         return
     changing = Moves(model, changes, now_ps)
     for src, target in dict.fromkeys(_pairs(model)):
-        what = deciding(model, src, target)
-        if what == Deciding.NAME:
+        what = network_selector(model, src, target)
+        if what == NetworkSelector.NAME:
             yield from changing.by_name(src, target)
-        elif what != Deciding.FIXED:
+        elif what != NetworkSelector.FIXED:
             yield from changing.by_default_route(src, target, what)
 
 
@@ -66,18 +66,18 @@ class Moves:
             elif change.what in (What.BACKEND_ADD, What.BACKEND_REMOVE):
                 self._rows.setdefault(change.subject, []).append(change)
 
-    def by_default_route(self, src: str, target: str, what: Deciding) -> Iterator[Change]:
+    def by_default_route(self, src: str, target: str, what: NetworkSelector) -> Iterator[Change]:
         """Of a way out, or of published ports: where the default route is. Ports that are nowhere have the network \"\"."""
-        ports = what == Deciding.PORT
+        ports = what == NetworkSelector.PORT
         mover = target.partition(":")[0] if ports else src
-        options = choices(self.model, src, target)
-        on, by = at_first(self.model, mover), options[0]
+        options = candidate_networks(self.model, src, target)
+        on, by = initial_networks(self.model, mover), options[0]
         for at, network, more in sorted(self._endpoints.get(mover, ()), key=itemgetter(0)):
             on = on | {network} if more > 0 else on - {network}
             route = default_route(self.model, mover, on)
             now = (
                 route
-                if route in options and (not ports or carries_ports(self.model, route))
+                if route in options and (not ports or can_publish_ports(self.model, route))
                 else ""
             )
             if now != by and (now or ports):
@@ -86,10 +86,10 @@ class Moves:
 
     def by_name(self, src: str, target: str) -> Iterator[Change]:
         """Of a name: the first network of the source's on which its node's engine knows it."""
-        options = choices(self.model, src, target)
+        options = candidate_networks(self.model, src, target)
         if len(options) < 2:
             return
-        party = party_of(self.model, target.partition(":")[0])
+        party = strip_tasks_prefix(self.model, target.partition(":")[0])
         count = {(network, what): 0 for network in options for what in (OWN, KNOWN)}
         steps = sorted(
             (*self._own(src, options), *self._known(src, party, options)), key=itemgetter(0)
@@ -109,7 +109,7 @@ class Moves:
 
     def _own(self, src: str, options: tuple[str, ...]) -> Iterator[Step]:
         task = self.model.tasks[src]
-        there = at_first(self.model, src) if task.service is None else set(task.networks)
+        there = initial_networks(self.model, src) if task.service is None else set(task.networks)
         yield from ((self.now_ps, network, OWN, 1) for network in options if network in there)
         yield from (
             (at, network, OWN, more)
@@ -121,7 +121,7 @@ class Moves:
         """When a name becomes known on a network, or is forgotten there: of a service, its tasks' rows in that network."""
         model, node = self.model, self.model.tasks[src].node.index
         if party in model.containers:
-            there = at_first(model, party)
+            there = initial_networks(model, party)
             yield from ((self.now_ps, network, KNOWN, 1) for network in options if network in there)
             for change in self._names.get(party, ()):
                 at = change.at_ps if change.times_ps is None else int(change.times_ps[node])

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.network.linux.shaping import first_of, last_of
-from netsim.network.path.builder import TCP_BYTES, Walk
-from netsim.network.path.stage import Context
+from netsim.network.path.builder import TCP_IP_HEADER_BYTES, PathBuilder
+from netsim.network.path.stage import StageContext
 from netsim.simulation.dataplane.commands import Message, Outcome
 from netsim.simulation.dataplane.handlers import primitives as rows
 from netsim.simulation.dataplane.handlers.control import begin_message
@@ -46,9 +46,9 @@ class ControlMessages:
             source, target = model.nodes[src], model.nodes[dst]
             if source is target:
                 raise ValueError(f"expected two nodes, got {src} twice")
-            walk = Walk(model).send(source, "nic.xmit").hop(source, target)
+            walk = PathBuilder(model).send(source, "nic.xmit").hop(source, target)
             mtu = min(source.nic.mtu, target.nic.mtu)
-            path = walk.receive(target, "nic.rx").deliver(target).path(mtu - TCP_BYTES)
+            path = walk.receive(target, "nic.rx").deliver(target).path(mtu - TCP_IP_HEADER_BYTES)
             self._routes[src, dst] = Route(taken_by_kernel(sent_by_kernel(path)))
         return self._routes[src, dst]
 
@@ -85,9 +85,9 @@ class ControlMessages:
         first = last = int(run.now)
         for visit in route.visits:
             cost = sum(ps for _, ps in visit.costs(size_bytes, packets))
-            if visit.context == Context.DELAY:
+            if visit.context == StageContext.DELAY:
                 first, last = first + cost, last + cost
-            elif visit.context == Context.SOFTIRQ:
+            elif visit.context == StageContext.SOFTIRQ:
                 node_id = memory.builder.node_index[visit.node]
                 node = run.nodes[node_id]
                 core = core_row(run, node_id, run.rings[node.first_ring + flow % node.queues].core)

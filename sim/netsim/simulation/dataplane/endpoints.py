@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from netsim.network.path.dns import looks_up
-from netsim.network.path.reachability import stands_for_node
+from netsim.network.path.dns import is_resolved_by_name
+from netsim.network.path.reachability import uses_node_address
 from netsim.simulation.dataplane.commands import HANDLERS, Change, What
 from netsim.simulation.dataplane.handlers.changes import silence_cut
 from netsim.simulation.dataplane.handlers.opcodes import Cut
@@ -58,7 +58,7 @@ def _over(plane: DataPlane, change: Change) -> Iterator[tuple[Client, Any, int]]
 
 def _theirs(client: Client, network: str) -> int:
     """What a client misses when its target's endpoint is gone. Of a port that is published on the node the node is there."""
-    return Cut.PORT if stands_for_node(client.world.model, client.reach(network)) else Cut.TARGET
+    return Cut.PORT if uses_node_address(client.world.model, client.reach(network)) else Cut.TARGET
 
 
 @HANDLERS.takes(What.ATTACH, What.DETACH)
@@ -84,7 +84,7 @@ def _moved(plane: DataPlane, change: Change) -> None:
         if new:
             _row(plane, client, new).cut &= ~port
             row.answer = builder.network_rows[client, new]
-            if not looks_up(client.reach(new)):
+            if not is_resolved_by_name(client.reach(new)):
                 row.by = row.answer
     plane.memory.call(silence_cut)
 

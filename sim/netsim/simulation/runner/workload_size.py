@@ -15,8 +15,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import find_exhausted_table
 from netsim.network.linux.sysctl import timeouts_ps
 from netsim.network.linux.tcp import tcp_table
-from netsim.network.model.fabric import aimed_at
-from netsim.network.path.routes import ReachError, reach, request_path
+from netsim.network.model.fabric import resolve_fault_target
+from netsim.network.path.routes import UnreachableError, request_path, resolve_target
 from netsim.network.path.trace import trace
 from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
 from netsim.scenario.schema.work import ConnectionPolicy
@@ -158,7 +158,7 @@ def _started(model: Model) -> Demand:
     scenario, started, emptied = model.scenario, defaultdict[str, float](float), 0
     for fault in scenario.faults:
         if away := fault.down_target:
-            emptied += len(aimed_at(model, away)) or 1
+            emptied += len(resolve_fault_target(model, away)) or 1
         else:
             started[""] += 1
     for operation in scenario.operations:
@@ -189,7 +189,7 @@ def rate_per_s(scenario: Scenario, model: Model, name: str) -> float:
         return mean_rate(load.rate, -scenario.warmup_ps, scenario.duration)
     try:
         traced = trace(model, load.from_, load.to, max(load.request_size, load.response_size))
-    except ReachError:
+    except UnreachableError:
         return 0.0
     idle_s = (_work_ps(scenario, load) + load.think_time.mean) / PS_PER_S + traced[
         "total_ns"
@@ -216,10 +216,10 @@ def _unit_bytes(model: Model, load: WorkloadSpec) -> float:
 
     source = model.services[load.from_][0].name if model.services.get(load.from_) else load.from_
     try:
-        reached = reach(model, source, load.to)
+        reached = resolve_target(model, source, load.to)
         via = reached.vias[0] if reached.vias else None
         path = request_path(model, reached, source, reached.candidates[0], via, False)
-    except (ReachError, IndexError):
+    except (UnreachableError, IndexError):
         return tcp_table().unit_bytes
     return float(path.pieces * path.mss_bytes or tcp_table().unit_bytes)
 
@@ -237,7 +237,7 @@ def _message(model: Model, calls: _Calls) -> float:
 
     try:
         traced = trace(model, src, dst)
-    except ReachError:
+    except UnreachableError:
         return 0.0
     ways = [_stations(traced["request"]), _stations(traced["reply"])]
     whole = [bytes_ / tcp_table().unit_bytes for bytes_ in size]

@@ -13,7 +13,7 @@ from netsim.scenario.problems import PathTuple, format_key_path
 
 if TYPE_CHECKING:
     from netsim.analysis.advice.trial import Trial
-    from netsim.network.model.entities import Node, Task
+    from netsim.network.model.entities import SwarmNode, Task
 
 #: How much more of something its relief gives: far more than any load of an experiment asks for.
 FAR_MORE = 8
@@ -30,7 +30,7 @@ MAX_CORES = 4096
 @suspects
 def cores(trial: Trial) -> Iterator[Suspect]:
     """All cores of a node together: the fullest node stands for its group."""
-    fullest: dict[PathTuple, tuple[float, Node]] = {}
+    fullest: dict[PathTuple, tuple[float, SwarmNode]] = {}
     for node in trial.model.nodes.values():
         use = trial.numbers.stations.use(node.cpu_station)
         kind = (node.machine_cores, node.smt or 1.0)
@@ -42,7 +42,7 @@ def cores(trial: Trial) -> Iterator[Suspect]:
         yield _cores(trial, path, share, node)
 
 
-def _cores(trial: Trial, path: PathTuple, share: float, node: Node) -> Suspect:
+def _cores(trial: Trial, path: PathTuple, share: float, node: SwarmNode) -> Suspect:
     scenario, group = trial.scenario, str(path[1])
     if path[0] == "hypervisors":
         have = scenario.hypervisors[group].cores
@@ -68,7 +68,7 @@ def _cores(trial: Trial, path: PathTuple, share: float, node: Node) -> Suspect:
     return Suspect("cpu", group, text, share, relief, tuple(changes))
 
 
-def _max_work(trial: Trial, node: Node) -> tuple[str | None, str | None]:
+def _max_work(trial: Trial, node: SwarmNode) -> tuple[str | None, str | None]:
     """The service whose requests take most of a node's processors, and the one whose threads always compute there if they take more; None if
     none does."""
     work, computing = dict[str, float](), dict[str, float]()
@@ -90,11 +90,11 @@ def _max_work(trial: Trial, node: Node) -> tuple[str | None, str | None]:
     )
 
 
-def _tasks(trial: Trial, service: str, node: Node) -> list[Task]:
+def _tasks(trial: Trial, service: str, node: SwarmNode) -> list[Task]:
     return [task for task in trial.model.services.get(service, ()) if task.node.name == node.name]
 
 
-def _limited(trial: Trial, node: Node, computes: str | None) -> Iterator[Change]:
+def _limited(trial: Trial, node: SwarmNode, computes: str | None) -> Iterator[Change]:
     """A limit for a service whose threads always compute, so that requests have the cores that they need."""
     if computes is None:
         return

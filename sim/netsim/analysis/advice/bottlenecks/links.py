@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from netsim.analysis.advice.bottlenecks.base import Change, Suspect, a_node, suspects
 from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE, TARGET
-from netsim.network.model.entities import Node, Task
+from netsim.network.model.entities import SwarmNode, Task
 from netsim.results.metrics.burst_credit import compute_burst_credit
 from netsim.scenario.problems import PathTuple
 
@@ -25,7 +25,7 @@ ALONE = 4.0
 @suspects
 def links(trial: Trial) -> Iterator[Suspect]:
     """Cards and the switch ports towards them, by node group: the fullest stands for its group."""
-    stations, fullest = trial.numbers.stations, dict[str, tuple[float, str, Node]]()
+    stations, fullest = trial.numbers.stations, dict[str, tuple[float, str, SwarmNode]]()
     for node in trial.model.nodes.values():
         for name in (*node.tx_stations, *node.switch_stations):
             share = stations.use(name)
@@ -35,7 +35,7 @@ def links(trial: Trial) -> Iterator[Suspect]:
         yield _link(trial, group, share, name, node)
 
 
-def _link(trial: Trial, group: str, share: float, name: str, node: Node) -> Suspect:
+def _link(trial: Trial, group: str, share: float, name: str, node: SwarmNode) -> Suspect:
     path: PathTuple = ("nodes", group, "nic", "rate")
     wanted = node.nic.rate * max(share * trial.short / TARGET, 1.5)
     more = next((rate for rate in RATES if rate >= wanted), RATES[-1])
@@ -138,7 +138,7 @@ def receive_queues(trial: Trial) -> Iterator[Suspect]:
         )
 
 
-def _receiving(trial: Trial, node: Node, tasks: Sequence[Task]) -> float:
+def _receiving(trial: Trial, node: SwarmNode, tasks: Sequence[Task]) -> float:
     """How busy the busiest core that serves a receive queue is, if the node's others rest and no thread on it explains that; 0
     where receive work is no matter. 1 where a queue overflowed."""
     stations = trial.numbers.stations

@@ -9,7 +9,7 @@ from netsim.analysis.advice.bottlenecks.base import Change, Suspect, suspects
 from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE
 from netsim.core.old_formatting import duration
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.mtu_checks import fitting_mtu, largest_sent
+from netsim.network.model.mtu_checks import largest_fitting_mtu, largest_packets
 from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.problems import PathTuple, format_key_path
@@ -114,7 +114,7 @@ def lookups(trial: Trial) -> Iterator[Suspect]:
 def packets(trial: Trial) -> Iterator[Suspect]:
     """Full packets that a card or the fabric between does not take."""
     scenario = trial.scenario
-    for sent in largest_sent(trial.model):
+    for sent in largest_packets(trial.model):
         if not sent.oversize:
             continue
         takes, name = sent.node.takes_bytes, sent.plan.name
@@ -125,7 +125,7 @@ def packets(trial: Trial) -> Iterator[Suspect]:
         relief["fabric", "mtu"] = None
         changes = []
         if name in scenario.networks:
-            fits = fitting_mtu(sent)
+            fits = largest_fitting_mtu(sent)
             path: PathTuple = ("networks", name, "mtu")
             changes.append(Change.to(path, fits, f"an MTU of {fits} for the network {name}"))
         whose = max(scenario.load, key=lambda load: _failed(trial, load, "mtu", "timeout"))

@@ -17,7 +17,7 @@ import numpy as np
 import simpy
 
 from netsim.core.arrays import Floats
-from netsim.network.model.entities import Node
+from netsim.network.model.entities import SwarmNode
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.agents.dockerd_cpu import SharedCores
 from netsim.simulation.controlplane.agents.fair_share import Job, level
@@ -133,7 +133,7 @@ class Computing(SharedCores):
         self.beside(total, 1.0 if self.left is None else self.left.got(self.env.now, total))
 
 
-def machines(env: Environment, nodes: Iterable[Node]) -> list[Computing]:
+def machines(env: Environment, nodes: Iterable[SwarmNode]) -> list[Computing]:
     """For each node, the cores of its machine."""
     nodes = list(nodes)
     guests: dict[str, dict[int, int]] = {}

@@ -6,7 +6,7 @@ from collections.abc import Callable, Generator, Iterable
 
 import simpy
 
-from netsim.network.model.fabric import racks
+from netsim.network.model.fabric import nodes_by_rack
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.validation.targets import RANDOM_TARGET
 from netsim.simulation.controlplane.failover_timeline import Mark
@@ -133,7 +133,7 @@ class FaultInjector:
 
     def switch_down(self, fault: FaultSpec) -> Steps:
         """Take down the leaf switch of a rack, or all switches."""
-        if rack := racks(self.swarm.model).get(str(fault.target)):
+        if rack := nodes_by_rack(self.swarm.model).get(str(fault.target)):
             yield from self.link_down(fault, [node.index for node in rack])
             return
         self._start_failover(fault.verb, range(len(self.underlay.names)))

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.network.model.fabric import aimed_at
+from netsim.network.model.fabric import resolve_fault_target
 from netsim.scenario.validation.targets import RANDOM_TARGET
 from netsim.simulation.controlplane.managers.store import State, TaskRow
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 def nodes_of(swarm: Swarm, target: str) -> list[int]:
     """All nodes on a hypervisor or with a label (``rack=a``), or the one that a target means now."""
     if target in swarm.scenario.hypervisors or "=" in target:
-        return [node.index for node in aimed_at(swarm.model, target)]
+        return [node.index for node in resolve_fault_target(swarm.model, target)]
     one = node_of(swarm, target)
     return [] if one is None else [one]
 

@@ -12,10 +12,10 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from netsim.network.build import joined
-from netsim.network.drivers.ipam import Pool, as_number, dotted
+from netsim.network.build import task_networks
+from netsim.network.drivers.ipam import AddressPool, address_to_int, int_to_address
 from netsim.network.drivers.registry import GWBRIDGE
-from netsim.network.model.addresses import pool_of
+from netsim.network.model.addresses import create_address_pool
 from netsim.network.model.entities import NetworkPlan
 from netsim.simulation.controlplane.managers.store import TaskRow
 
@@ -37,7 +37,7 @@ class Allocator:
         self.here: dict[TaskRow, dict[Place, int]] = {}
         self.waiting: list[TaskRow] = []
         self.balancers: dict[tuple[str, int], int] = {}
-        self._pools: dict[Place, Pool] = {}
+        self._pools: dict[Place, AddressPool] = {}
         self._tasks: Counter[tuple[str, int]] = Counter()  # on a network and a node
         self._placed: set[TaskRow] = set()
         self._lacking: dict[tuple[str, int], None] = {}  # balancers that found no address
@@ -45,7 +45,7 @@ class Allocator:
         for name, plan in self.model.addresses.items():
             if plan.driver.balanced:
                 for node, address in plan.balancers.items():
-                    self.balancers[name, self.model.nodes[node].index] = as_number(address)
+                    self.balancers[name, self.model.nodes[node].index] = address_to_int(address)
         for task in self.model.containers.values():
             self._tasks.update((name, task.node.index) for name in task.addresses)
         if any(port.mode == "ingress" for port in self.model.ports):
@@ -58,9 +58,11 @@ class Allocator:
         own = [plan for plan in plans if plan.driver.scope != "swarm"]
         for task, name in zip(tasks, names, strict=True):
             given = self.model.tasks[name].addresses
-            self.held[task] = {name: as_number(given[name]) for name in shared if name in given}
+            self.held[task] = {
+                name: address_to_int(given[name]) for name in shared if name in given
+            }
             self.here[task] = {
-                self._place(p, task): as_number(given[p.name]) for p in own if p.name in given
+                self._place(p, task): address_to_int(given[p.name]) for p in own if p.name in given
             }
         here = Counter(task.node for task in tasks if task.node is not None)
         for plan in plans:
@@ -134,8 +136,10 @@ class Allocator:
 
     def addresses(self, task: TaskRow) -> dict[str, str]:
         """Those of a container that is being started, by network."""
-        shared = {name: dotted(number) for name, number in self.held[task].items()}
-        return shared | {place[0]: dotted(number) for place, number in self.here[task].items()}
+        shared = {name: int_to_address(number) for name, number in self.held[task].items()}
+        return shared | {
+            place[0]: int_to_address(number) for place, number in self.here[task].items()
+        }
 
     def _retry(self) -> None:
         waiting, self.waiting = self.waiting, []
@@ -161,12 +165,12 @@ class Allocator:
         self.held[task] = addresses
         return True
 
-    def _pool(self, place: Place) -> Pool:
+    def _pool(self, place: Place) -> AddressPool:
         """What is left of a network, or of its part on a node, in this replication."""
         if place not in self._pools:
             plan = self.model.addresses[place[0]]
             given = plan.pools.get(place[1])
-            pool = self._pools[place] = pool_of(plan) if given is None else given.copy()
+            pool = self._pools[place] = create_address_pool(plan) if given is None else given.copy()
             if given is None and plan.name == GWBRIDGE:
                 pool.take()  # the mesh's sandbox has the first one on each node
         return self._pools[place]
@@ -198,6 +202,6 @@ class Allocator:
     def _networks(self, task: TaskRow) -> tuple[NetworkPlan, ...]:
         key = task.service, task.version
         if key not in self._joined:
-            names, _ = joined(self.model, task.service, task.spec)
+            names, _ = task_networks(self.model, task.service, task.spec)
             self._joined[key] = tuple(self.model.addresses[name] for name in names)
         return self._joined[key]

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import simpy
 
-from netsim.network.model.entities import Node
-from netsim.network.model.ranking import Ranking
+from netsim.network.model.entities import SwarmNode
+from netsim.network.model.ranking import NodeRanking
 from netsim.simulation.controlplane.managers.store import ServiceRow, State, TaskRow
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ class Scheduler:
         self.swarm = swarm
         self.env = swarm.env
         self.table = swarm.table
-        self.ranking = Ranking(swarm.model.nodes.values())
+        self.ranking = NodeRanking(swarm.model.nodes.values())
         self.here: dict[str, Counter[str]] = defaultdict(Counter)
         self.pending: list[TaskRow] = []
         self._counted: set[TaskRow] = set()
@@ -83,8 +83,8 @@ class Scheduler:
 
     def _run(self) -> None:
         waiting, self.pending = self.pending, []
-        allowed: dict[tuple[str, int], list[Node]] = {}
-        best: list[Node] = []
+        allowed: dict[tuple[str, int], list[SwarmNode]] = {}
+        best: list[SwarmNode] = []
         before = None
         for task in waiting:
             if task.desired > State.RUNNING:
@@ -104,7 +104,7 @@ class Scheduler:
         for task in {task.service: task for task in reversed(self.pending)}.values():
             self.swarm.obstacles.refused(task)
 
-    def _best(self, task: TaskRow, allowed: list[Node]) -> list[Node]:
+    def _best(self, task: TaskRow, allowed: list[SwarmNode]) -> list[SwarmNode]:
         """The nodes that are as good as any for a task; none if it fits nowhere."""
         rows, here = self.swarm.nodes, self.here[task.service]
         candidates = allowed if task.node is None else [self.ranking.nodes[task.node]]

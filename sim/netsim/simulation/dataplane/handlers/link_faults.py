@@ -1,7 +1,7 @@
 """Links in trouble, nodes without power, tasks that end: what skbs meet there."""
 
 from netsim.network.linux.conntrack.layout import flow_at, tables_at
-from netsim.network.path.stage import Context
+from netsim.network.path.stage import StageContext
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.nic_tx import link, link_of, settle_link
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Op
@@ -24,9 +24,9 @@ def origin_of(run, skb_id):
     skb = run.skbs[skb_id]
     for place in range(skb.at - 1, -1, -1):
         visit = visit_row(run, run.routes[skb.route], place)
-        if visit.context == Context.SOFTIRQ:
+        if visit.context == StageContext.SOFTIRQ:
             return -1
-        if visit.context == Context.LINK:
+        if visit.context == StageContext.LINK:
             link = run.links[link_of(run, skb_id, visit)]
             if not link.port and link.node >= 0:
                 return link.node
@@ -54,9 +54,9 @@ def from_outside(run, skb_id):
         return False
     for place in range(skb.at):
         visit = visit_row(run, run.routes[skb.route], place)
-        if visit.context == Context.SOFTIRQ:
+        if visit.context == StageContext.SOFTIRQ:
             return False
-        if visit.context == Context.LINK and not run.links[link_of(run, skb_id, visit)].port:
+        if visit.context == StageContext.LINK and not run.links[link_of(run, skb_id, visit)].port:
             return False
     return True
 
@@ -141,7 +141,7 @@ def stands_in(run, skb_id, node_id):
     arrived = place == route.visits
     if not arrived:
         visit = visit_row(run, route, place)
-        if visit.context == Context.SOFTIRQ:
+        if visit.context == StageContext.SOFTIRQ:
             return visit.where == node_id
         link = run.links[link_of(run, skb_id, visit)]
         if not link.port:
@@ -149,6 +149,6 @@ def stands_in(run, skb_id, node_id):
     if place == 0:
         return False
     visit = visit_row(run, route, place - 1)
-    if visit.context == Context.LINK:
+    if visit.context == StageContext.LINK:
         return run.links[link_of(run, skb_id, visit)].node == node_id
     return arrived and visit.where == node_id

@@ -1,7 +1,7 @@
 """Receive queues: skbs in a card's ring, or the backlog of a core, until softirq takes them off."""
 
 from netsim.network.linux.gro import merged_packets, turn_of
-from netsim.network.path.stage import backlog_of
+from netsim.network.path.stage import select_rps_core
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers.cpu import softirq, stretched
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Content
@@ -116,7 +116,7 @@ def receive(run, skb_id, visit):
     node = run.nodes[node_id]
     ring = run.rings[node.first_ring + skb.flow % node.queues]
     if visit.steered:
-        ring = run.rings[node.first_ring + node.queues + backlog_of(skb.flow, node.cores)]
+        ring = run.rings[node.first_ring + node.queues + select_rps_core(skb.flow, node.cores)]
         taken = 1 if visit.steered == 1 else packets
     station_id = ring.station
     came(run, station_id)

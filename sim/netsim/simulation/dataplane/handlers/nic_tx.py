@@ -8,7 +8,7 @@ from netsim.core.jit.records import memory_of
 from netsim.network.linux import shaping
 from netsim.network.linux.gro import TURNS, turn_of
 from netsim.network.linux.qdisc import queue_of
-from netsim.network.path.stage import lane
+from netsim.network.path.stage import select_link
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.opcodes import Carried
@@ -32,7 +32,7 @@ def link_of(run, skb_id, visit):
     first = visit.where
     if visit.lanes == 1:
         return first
-    place = lane(run.skbs[skb_id].flow, run.links[first].lanes)
+    place = select_link(run.skbs[skb_id].flow, run.links[first].lanes)
     return first + run.links[first + place].lane
 
 

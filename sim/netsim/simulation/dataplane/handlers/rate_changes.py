@@ -4,7 +4,7 @@ Work and skbs know when they end as they begin, so these times are moved: what i
 """
 
 from netsim.core.jit.compiled import entry
-from netsim.network.path.stage import Context
+from netsim.network.path.stage import StageContext
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.simulation.dataplane.events.queue import queue
 from netsim.simulation.dataplane.handlers.cpu import give_way, next_thread
@@ -103,7 +103,7 @@ def change_rate(run, link_id, share):
 def leaves_by(run, transfer_id, link_id):
     """Whether a transfer's sender has this card."""
     visit = visit_row(run, route_row(run, transfer_id), 0)
-    return visit.context == Context.LINK and visit.where <= link_id < visit.where + visit.lanes
+    return visit.context == StageContext.LINK and visit.where <= link_id < visit.where + visit.lanes
 
 
 def move_units(run, node_id, link_id, share):
@@ -133,9 +133,9 @@ def since_station(run, skb_id, node_id, link_id):
     route = run.routes[skb.route]
     for place in range(skb.at - 1, -1, -1):
         visit = visit_row(run, route, place)
-        if visit.context == Context.SOFTIRQ:
+        if visit.context == StageContext.SOFTIRQ:
             return delay if visit.where == node_id else -1
-        if visit.context == Context.LINK:
+        if visit.context == StageContext.LINK:
             if link_id < 0 or link_of(run, skb_id, visit) != link_id:
                 return -1
             return delay + run.links[link_id].delay

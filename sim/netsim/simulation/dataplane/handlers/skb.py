@@ -6,7 +6,7 @@ from netsim.core.jit.records import behind
 from netsim.network.linux.conntrack.layout import node_at as tracked_at
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.contention import crowded_ps
-from netsim.network.path.stage import Context
+from netsim.network.path.stage import StageContext
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Op
 from netsim.simulation.dataplane.handlers.primitives import (
     at,
@@ -170,9 +170,9 @@ def onward(run, skb_id, first_in):
         visit_id = behind(route)[skb.at]
         visit = run.visit_rows[visit_id]
         context = visit.context
-        if context != Context.DELAY:
+        if context != StageContext.DELAY:
             key = fold(skb.key, Tag.VISIT, skb.at)
-            if context == Context.LINK:
+            if context == StageContext.LINK:
                 at(run, first_in, Phase.ARRIVAL, key, Op.LINK, skb_id, visit_id)
             else:
                 at(run, skb.last_in, Phase.ARRIVAL, key, Op.SOFTIRQ, skb_id, visit_id)

@@ -21,7 +21,7 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.network.linux.conntrack.names import has_name, is_offered
 from netsim.network.linux.udp import takes
-from netsim.network.path.stage import Context
+from netsim.network.path.stage import StageContext
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.connect import connect, not_out
@@ -267,7 +267,7 @@ def lost(run, skb_id):
         fate = hindered(run.connections[run.attempts[attempt_id].connection])
     else:
         visit = next_visit(run, skb)
-        if visit.context == Context.LINK:
+        if visit.context == StageContext.LINK:
             fate = RequestOutcome.QUEUE_FULL
         elif skb.payload > visit.max_bytes:
             fate = RequestOutcome.MTU

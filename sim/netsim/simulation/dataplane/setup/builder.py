@@ -11,8 +11,8 @@ from weakref import proxy
 from netsim.network.linux.congestion.registry import number as congestion_number
 from netsim.network.linux.udp import has_to_fit
 from netsim.network.model.entities import OUTSIDE
-from netsim.network.path.dns import MANY, Asking, dns_table, lookup_cost
-from netsim.network.path.reachability import stands_for_node
+from netsim.network.path.dns import UNLIMITED_RECORDS, DnsLookup, dns_table, lookup_cost
+from netsim.network.path.reachability import uses_node_address
 from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.scenario.call_graph import (
     RouteHandler,
@@ -391,7 +391,7 @@ class Builder:
             "address": state.address(client.source, reach.network),
             "host": reach.kind == "host" and not balanced,
             "names": names,
-            "at_node": stands_for_node(world.model, reach),
+            "at_node": uses_node_address(world.model, reach),
         }
 
     def target(self, name: str) -> int:
@@ -410,12 +410,12 @@ class Builder:
             first = self._lists_of[key] = self.listed(map(number_of, names))
         return first
 
-    def _lookup(self, asked: Asking) -> int:
+    def _lookup(self, asked: DnsLookup) -> int:
         """The row of what it costs to look up a name."""
         none, one, two = (
             lookup_cost(self.world.model, replace(asked, over_udp=1), n) for n in range(3)
         )
-        over = asked.over_udp if asked.engine else MANY
+        over = asked.over_udp if asked.engine else UNLIMITED_RECORDS
         key = (none, one, two, over)
         if key not in self.lookup_cache:
             self.lookup_cache[key] = self.lookups.add(

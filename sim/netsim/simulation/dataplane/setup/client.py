@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 from weakref import proxy
 
-from netsim.network.path.dns import Asking, asking
-from netsim.network.path.network_choices import choices
-from netsim.network.path.reachability import Reach
+from netsim.network.path.dns import DnsLookup, plan_lookup
+from netsim.network.path.network_choices import candidate_networks
+from netsim.network.path.reachability import Reachability
 from netsim.scenario.schema.work import DnsSpec
 
 if TYPE_CHECKING:
@@ -60,15 +60,15 @@ class Client:
         self.taker = False  # whether it stands for one of the addresses that its caller knows
         self.takes_from: str | None = None  # the queue whose messages it takes to its target
         self.hash_key = world.stream(name, "flow")
-        self.asked: Asking | None = None
+        self.asked: DnsLookup | None = None
         if ask.discovery is None:
-            self.asked = asking(
+            self.asked = plan_lookup(
                 world.model, world.reach(source, ask.target, None), source, ask.target
             )
-        self.networks = choices(world.model, source, ask.target)
+        self.networks = candidate_networks(world.model, source, ask.target)
         world.clients.append(self)
 
-    def reach(self, network: str) -> Reach:
+    def reach(self, network: str) -> Reachability:
         """How it reaches its target by one of its networks."""
         by = None if network == self.networks[0] else network
         return self.world.reach(self.source, self.ask.target, by)

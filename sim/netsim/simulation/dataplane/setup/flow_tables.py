@@ -8,23 +8,23 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Ints
-from netsim.network.drivers.ipam import as_number
+from netsim.network.drivers.ipam import address_to_int
 from netsim.network.linux import sysctl as sysctls
 from netsim.network.linux.conntrack import layout as y
 from netsim.network.linux.conntrack.table import FlowTable, Persistence
 from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
 from netsim.network.linux.ipvs.plugin_abi import plugged_warnings
 from netsim.network.model.entities import OUTSIDE, Model
-from netsim.network.path.reachability import party_of
-from netsim.network.path.routes import Reach
-from netsim.network.path.stage import Path
+from netsim.network.path.reachability import strip_tasks_prefix
+from netsim.network.path.routes import Reachability
+from netsim.network.path.stage import PacketPath
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.schema.work import DISCOVER_ONCE
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
 from netsim.simulation.dataplane.keys import name_key
 
 #: Addresses of clients outside (RFC 2544).
-FIRST_OUTSIDE = as_number("198.18.0.0")
+FIRST_OUTSIDE = address_to_int("198.18.0.0")
 HOST, SANDBOX, TASK = "host", "sandbox", "task"
 WHATS = {
     What.BACKEND_ADD: y.ADD,
@@ -44,7 +44,7 @@ _FLAGS = {"fallback": FALLBACK, "port": BY_PORT}
 Virtual = tuple[str, str, str]
 
 
-def _virtual(where: str, target: str, reach: Reach) -> str:
+def _virtual(where: str, target: str, reach: Reachability) -> str:
     return f"{where}|{target}" + (f"|{reach.by}" if reach.by else "")
 
 
@@ -56,7 +56,7 @@ class Passed(NamedTuple):
     snat: str | None
 
 
-def passed(path: Path) -> Passed:
+def passed(path: PacketPath) -> Passed:
     """The host's conntrack, the balancing sandbox's, or the task's own, where its published port is rewritten."""
     entries, stages = [], path.stages
     for stage, after in zip(stages, (*stages[1:], None), strict=True):
@@ -75,12 +75,12 @@ class Lists:
     """The lists of one target that nodes keep: equal but for the times at which they hear of changes. ``places``: of tasks in them;
     ``rows`` and ``nodes``: where each stands in the tables, and the number of its node."""
 
-    reach: Reach
+    reach: Reachability
     places: dict[str, int]
     rows: list[int]
     nodes: list[int]
 
-    def are_of(self, reach: Reach) -> bool:
+    def are_of(self, reach: Reachability) -> bool:
         """Whether they have these candidates."""
         own = self.reach
         return own is reach or (own.network == reach.network and own.candidates == reach.candidates)
@@ -121,13 +121,13 @@ class NetState:
             return FIRST_OUTSIDE
         task = self.model.tasks.get(source)
         address = task.addresses.get(network, "") if task is not None else ""
-        return as_number(address) if address else 0
+        return address_to_int(address) if address else 0
 
-    def at(self, where: str, target: str, reach: Reach, dst: str) -> int:
+    def at(self, where: str, target: str, reach: Reachability, dst: str) -> int:
         """Towards whom a client's ports are unique: the virtual address on a node, or who answers."""
         return name_key(_virtual(where, target, reach) if reach.balancer is not None else dst)
 
-    def balancer(self, where: str, target: str, reach: Reach) -> int:
+    def balancer(self, where: str, target: str, reach: Reachability) -> int:
         """The IPVS service for a target on a node, with its own list and pointer; -1 without one."""
         if reach.balancer is None:
             return -1
@@ -142,7 +142,7 @@ class NetState:
                 name_key(_virtual(where, target, reach)),
                 scheduler,
                 flags,
-                as_number(vip) if vip else 0,
+                address_to_int(vip) if vip else 0,
                 len(reach.candidates) if scheduler == "rr" else self._list(reach),
                 reuse_mode=int(self.setting(where, "conn_reuse_mode")),
                 drops=sysctls.drops_reused_syn(self.setting(where, "version")),
@@ -155,7 +155,7 @@ class NetState:
             self._keep(key, row, reach)
         return self._balancers[key]
 
-    def names(self, where: str, target: str, reach: Reach) -> int:
+    def names(self, where: str, target: str, reach: Reachability) -> int:
         """The list by which a node's engine answers a service's name: the balancer's if it has a virtual address, else one of
         its own; -1 of names that have no list, since they are a container's or no engine's."""
         if reach.kind == "vip":
@@ -164,24 +164,26 @@ class NetState:
         service = (
             self.model.tasks[name].service
             if name in self.model.tasks
-            else party_of(self.model, name)
+            else strip_tasks_prefix(self.model, name)
         )
         if reach.kind != "direct" or service not in self.model.services or where not in self.nodes:
             return -1
         return self._addresses(where, target, reach)
 
-    def entries(self, target: str, reach: Reach) -> int:
+    def entries(self, target: str, reach: Reachability) -> int:
         """The entry's list for a port of a service in mode host; -1 of others."""
         if reach.kind != "host" or target.partition(":")[0] not in self.model.services:
             return -1
         return self._addresses(OUTSIDE, target, reach)
 
-    def shown(self, source: str, target: str, reach: Reach, every_ps: int, first_ps: int) -> int:
+    def shown(
+        self, source: str, target: str, reach: Reachability, every_ps: int, first_ps: int
+    ) -> int:
         """The list of running tasks that a task keeps, which asks a manager so often, or once as it begins; ``first_ps``: at one of these times."""
         self._asked[source, target, reach.by] = every_ps, first_ps
         return self._addresses(source, target, reach)
 
-    def _addresses(self, where: str, target: str, reach: Reach) -> int:
+    def _addresses(self, where: str, target: str, reach: Reachability) -> int:
         key = (where, target, reach.by)
         if key not in self._balancers:
             row = self.table.balancer(
@@ -198,7 +200,7 @@ class NetState:
             self._keep(key, row, reach)
         return self._balancers[key]
 
-    def _keep(self, key: Virtual, row: int, reach: Reach) -> None:
+    def _keep(self, key: Virtual, row: int, reach: Reachability) -> None:
         """A list that is made when it is first used has the changes that were told before."""
         where, target, by = key
         alike = where if key in self._asked or where not in self.nodes else "", target, by
@@ -216,7 +218,7 @@ class NetState:
         group.rows.append(row)
         group.nodes.append(index)
 
-    def _list(self, reach: Reach) -> Ints:
+    def _list(self, reach: Reachability) -> Ints:
         """Who may be chosen, as `FlowTable.balancer` takes it: the same on every node."""
         key = (reach.network, reach.candidates)
         if key not in self._lists:

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from netsim.network.linux.gro import TURNS
 from netsim.network.linux.shaping import MILLION
 from netsim.network.linux.sysctl import refuses_late
-from netsim.network.model.entities import side_by_side
-from netsim.network.model.fabric import lane_groups
+from netsim.network.model.entities import parallel_link_names
+from netsim.network.model.fabric import parallel_link_groups
 from netsim.network.path.stage import LinkSpec
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.keys import name_key
@@ -45,10 +45,10 @@ def add_links(builder: Builder) -> None:
             port=station.kind == "switch",
             **_limits(builder, station, spec, shared.get(name, -1), merges),
         )
-    for group, count, spread in lane_groups(model):
+    for group, count, spread in parallel_link_groups(model):
         first = builder.link_index[f"{group}1"]
         builder.links.set(first, lanes=count if spread else 1)
-        for place, name in enumerate(side_by_side(group, count)):
+        for place, name in enumerate(parallel_link_names(group, count)):
             assert builder.link_index[name] == first + place  # one after the other
             builder.links.set(first + place, lane=place)
     for memory in stations.shared:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from netsim.network.path.stage import Context, Path, PathStage, lane
+from netsim.network.path.stage import PacketPath, PacketStage, StageContext, select_link
 
 FS_PER_PS = 1000
 PS_BITS = 8 * 10**12  # of a byte at 1 bit/s
@@ -16,7 +16,7 @@ MIN_FRAME_BYTES = 84  # 64 B frame + preamble 8 + gap 12 (IEEE 802.3)
 Cost = list[tuple[str, int]]
 
 
-def stage_cost_ps(stage: PathStage, payload_bytes: int, packets: int) -> int:
+def stage_cost_ps(stage: PacketStage, payload_bytes: int, packets: int) -> int:
     """Picoseconds of one stage for one skb."""
     if payload_bytes <= stage.over_bytes:
         return 0
@@ -46,7 +46,7 @@ class Visit:
         "_costs",
     )
 
-    def __init__(self, first: PathStage, overhead_bytes: int, mss_bytes: int) -> None:
+    def __init__(self, first: PacketStage, overhead_bytes: int, mss_bytes: int) -> None:
         self.context = first.context
         self.station = first.station
         lanes = range(1, first.lanes + 1) if first.lanes > 1 else ("",)
@@ -65,10 +65,10 @@ class Visit:
         self.steered = first.steered
         self._costs: dict[int, Cost] = {}
 
-    def takes(self, stage: PathStage, overhead_bytes: int) -> bool:
+    def takes(self, stage: PacketStage, overhead_bytes: int) -> bool:
         """Make the next stage a part of it, if that goes on on the same core; whether it does."""
         same = stage.context == self.context and stage.node == self.node and not stage.steered
-        if not same or stage.context in (Context.LINK, Context.DELAY):
+        if not same or stage.context in (StageContext.LINK, StageContext.DELAY):
             return False
         self.stages.append(stage)
         self.poll_ps += stage.poll_ps
@@ -98,8 +98,8 @@ class Visit:
     def station_of(self, flow: int, used: Sequence[int] | None = None) -> str:
         """The transmitter that a flow with this hash takes; ``used``: the places of those that are, if not all are."""
         if used is None:
-            return self.stations[lane(flow, len(self.stations))]
-        return self.stations[used[lane(flow, len(used))]]
+            return self.stations[select_link(flow, len(self.stations))]
+        return self.stations[used[select_link(flow, len(used))]]
 
 
 class Route:
@@ -107,14 +107,14 @@ class Route:
 
     __slots__ = ("send", "recv", "visits", "mss_bytes", "pieces", "queue_bytes")
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: PacketPath) -> None:
         self.mss_bytes = path.mss_bytes
         self.queue_bytes = path.queue_bytes
         stages = path.stages
         first, last = 0, len(stages)
-        while first < last and stages[first].context == Context.THREAD:
+        while first < last and stages[first].context == StageContext.THREAD:
             first += 1
-        while last > first and stages[last - 1].context == Context.THREAD:
+        while last > first and stages[last - 1].context == StageContext.THREAD:
             last -= 1
         self.send = stages[:first]
         self.recv = stages[last:]
@@ -140,7 +140,7 @@ class Route:
         """What the receiving thread does, by stage; ``goes_on``: within the same system call."""
         return self._ends(self.recv, payload_bytes, goes_on)
 
-    def _ends(self, stages: tuple[PathStage, ...], payload_bytes: int, goes_on: bool) -> Cost:
+    def _ends(self, stages: tuple[PacketStage, ...], payload_bytes: int, goes_on: bool) -> Cost:
         packets = self.packets(payload_bytes)
         return [
             (s.stage, stage_cost_ps(s, payload_bytes, packets) - (s.fixed_ps if goes_on else 0))

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from netsim.network.model.entities import OUTSIDE, Node, card_station
-from netsim.network.model.fabric import BACKPLANE, DOWN, UP, WAN, port, rack_of, site_of
-from netsim.network.path.routes import Reach
-from netsim.network.path.stage import Context
+from netsim.network.model.entities import OUTSIDE, SwarmNode, nic_tx_resource
+from netsim.network.model.fabric import BACKPLANE, DOWN, UP, WAN, fabric_port_name, rack_of, site_of
+from netsim.network.path.routes import Reachability
+from netsim.network.path.stage import StageContext
 from netsim.simulation.dataplane.handlers import route_cache
 from netsim.simulation.dataplane.setup.client import Client
 from netsim.simulation.dataplane.setup.connection_routes import Ways
@@ -53,13 +53,13 @@ class Patterns:
             what = node.group, node.uplink is not None, site
         return self._likes.setdefault(what, len(self._likes) + 1)
 
-    def alike(self, source: str, reach: Reach, udp: bool) -> int:
+    def alike(self, source: str, reach: Reachability, udp: bool) -> int:
         """The number of all clients whose ways are the same from the same node."""
         return self._alike.setdefault(
             (self.like(source), reach.kind, reach.network, reach.leaves, udp), len(self._alike) + 1
         )
 
-    def columns(self, node: Node) -> dict[str, int]:
+    def columns(self, node: SwarmNode) -> dict[str, int]:
         """What a node's row says of what it has in common with others, and of its links."""
         model, links = self.builder.world.model, self.builder.link_index
         place, machine = (
@@ -76,7 +76,7 @@ class Patterns:
             for field, names in zip(LINKS, self._links(node), strict=True)
         }
 
-    def _links(self, node: Node) -> tuple[tuple[str, ...], ...]:
+    def _links(self, node: SwarmNode) -> tuple[tuple[str, ...], ...]:
         """By which names visits may know a node's links; of several side by side, that of the first one, too."""
         model = self.builder.world.model
         ports = (
@@ -86,16 +86,19 @@ class Patterns:
         )
         above: tuple[tuple[str, ...], ...] = ((), ())
         if node.uplink is not None:
-            above = (card_station(node.machine, node.uplink),), (f"switch/{node.machine}",)
+            above = (nic_tx_resource(node.machine, node.uplink),), (f"switch/{node.machine}",)
         return (
             (node.tx_station, node.tx_stations[0]),
             (node.switch_station, node.switch_stations[0]),
-            *((port(place, kind), f"{port(place, kind)}1") for place, kind in ports),
+            *(
+                (fabric_port_name(place, kind), f"{fabric_port_name(place, kind)}1")
+                for place, kind in ports
+            ),
             *above,
         )
 
     def learn(
-        self, client: Client, reach: Reach, entry: str | None, target: str
+        self, client: Client, reach: Reachability, entry: str | None, target: str
     ) -> tuple[int, bool]:
         """The row of the pattern of a client's ways to a target, and whether it holds for these nodes alone, since the way passes others."""
         world, rows = self.builder.world, self.builder.routes
@@ -119,7 +122,7 @@ class Patterns:
             self.rows.rows[row][first : first + 2] = numbers(pair)
         return row, alone or (ways.passed.snat is not None and ways.passed.snat not in nodes)
 
-    def _hides(self, reach: Reach) -> bool:
+    def _hides(self, reach: Reachability) -> bool:
         """Whether cards see only between which nodes packets go. Through the mesh the first part of the way is open."""
         plan = self.builder.world.model.addresses[reach.network]
         return not reach.vias and plan.driver.hides_flows(plan.spec)
@@ -139,7 +142,7 @@ class Patterns:
             else route_cache.ROLES + self.builder.node_index[node]
         )
 
-    def _space(self, met: Passed, reach: Reach, nodes: Nodes) -> int:
+    def _space(self, met: Passed, reach: Reachability, nodes: Nodes) -> int:
         """The tuples that a translated source is one of; none without translation, as by direct routing."""
         if reach.balancer is not None:
             return BY_DESTINATION if met.snat is not None or reach.kind == "ingress" else NO_SPACE
@@ -181,4 +184,4 @@ class Patterns:
 
     @staticmethod
     def _name(visit: Visit) -> str:
-        return str(visit.station) if visit.context == Context.LINK else visit.node
+        return str(visit.station) if visit.context == StageContext.LINK else visit.node

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from netsim.network.path.stage import Context, PathStage
+from netsim.network.path.stage import PacketStage, StageContext
 from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.setup.route import Route, Visit
@@ -61,7 +61,7 @@ class RouteTables:
     def fields(self, visit: Visit) -> tuple[int, ...]:
         """The fields of `netsim.simulation.dataplane.tables.Visit` up to ``again``."""
         where = self.node_index.get(visit.node, -1)
-        if visit.context == Context.LINK:
+        if visit.context == StageContext.LINK:
             where = self.link_index[visit.stations[0]]  # the others stand behind it
         return (int(visit.context), where, len(visit.stations), *self.anywhere(visit))
 
@@ -76,10 +76,10 @@ class RouteTables:
             visit.poll_ps,
             visit.fragments,
             visit.steered,
-            visit.again_ps if visit.context == Context.SOFTIRQ else 0,
+            visit.again_ps if visit.context == StageContext.SOFTIRQ else 0,
         )
 
-    def stage_rows(self, stages: Sequence[PathStage]) -> tuple[int, int]:
+    def stage_rows(self, stages: Sequence[PacketStage]) -> tuple[int, int]:
         """Where equal stages in a row stand (`netsim.simulation.dataplane.tables.Stage`), and how many they are."""
         key = tuple(
             (
@@ -90,7 +90,7 @@ class RouteTables:
                 s.per_core_ppt,
                 s.chain_ps,
                 s.over_bytes,
-                s.poll_ps if s.context == Context.THREAD else 0,
+                s.poll_ps if s.context == StageContext.THREAD else 0,
                 s.held_ps,
             )
             for s in stages

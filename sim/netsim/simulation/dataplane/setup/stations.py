@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from netsim.network.model.entities import Model, Node
-from netsim.network.model.fabric import lane_groups, shared_buffers
+from netsim.network.model.entities import Model, SwarmNode
+from netsim.network.model.fabric import parallel_link_groups, shared_buffers
 from netsim.network.path.routes import link_specs
 
 
@@ -67,14 +67,16 @@ class Stations:
             self.add(name, "switch" if port else "nic_tx", name.split("/")[port])
         self.shared = [SharedBuffer(*what) for what in shared_buffers(model).values()]
         #: Places of the transmitters side by side that are used, by the name before their numbers, where not all are.
-        self.lanes = {station: [0] for station, _, spread in lane_groups(model) if not spread}
+        self.lanes = {
+            station: [0] for station, _, spread in parallel_link_groups(model) if not spread
+        }
 
     def add(self, name: str, kind: str, node: str, servers: int = 1) -> Station:
         """One more station."""
         station = self.all[name] = Station(name, kind, node, servers, len(self.all))
         return station
 
-    def _node(self, node: Node, taken: dict[str, int]) -> None:
+    def _node(self, node: SwarmNode, taken: dict[str, int]) -> None:
         """A node's cores and rings. Nodes of one hypervisor are held on its cores one after the other, in the order of the
         file; ``taken``: how many cores of each are."""
         name, count, first, cores = node.name, node.cores, 0, node.cores

@@ -7,7 +7,7 @@ from functools import cache, partial
 
 from netsim.network.linux.tcp import tcp_table
 from netsim.network.model.entities import Model, Task
-from netsim.network.path.reachability import reach
+from netsim.network.path.reachability import resolve_target
 from netsim.scenario.call_graph import iter_calls, list_workload_routes
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, RetrySpec
@@ -48,7 +48,7 @@ class World:
         self.tcp = tcp_table()
         self.seed, self.replication = seed, replication
         #: How a target is reached from a source, by a network where there are several: asked once for each.
-        self.reach = cache(partial(reach, model))
+        self.reach = cache(partial(resolve_target, model))
         #: All clients, in the order in which they were made.
         self.clients: list[Client] = []
         self.state = NetState(model)
