@@ -12,9 +12,9 @@ import pytest
 from tests.helpers import INSTALLED
 
 CODE = """
-from netsim.network.drivers.overlay import Overlay
+from netsim.network.drivers.overlay import OverlayDriver
 
-class Weave(Overlay):
+class Weave(OverlayDriver):
     name = "weave"
     scope = "node"
     balanced = False
