@@ -21,9 +21,9 @@ from rich.table import Table
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
-from netsim.simulation.runner.cost_model import forecast
-from netsim.simulation.runner.precompile import warm_up
-from netsim.simulation.runner.workload_size import demand
+from netsim.simulation.runner.cost_model import estimate_cost
+from netsim.simulation.runner.precompile import precompile_engine
+from netsim.simulation.runner.workload_size import estimate_workload_size
 
 SCENARIOS = Path(__file__).parents[1] / "scenarios"
 MB = 1 << 20
@@ -82,17 +82,17 @@ def main() -> int:
     parser.add_argument("--only", default="", help="cases whose name begins so")
     parser.add_argument("--json", type=Path)
     options = parser.parse_args()
-    warm_up(everything=True)
+    precompile_engine(everything=True)
     table, kept, wrong = Table("run", "s", "foretold", "times", "MB", "foretold", "times"), {}, 0
     chosen = [case for case in cases() if case[0].startswith(options.only)]
     for name, source, replications in track(chosen, "measuring", console=Console(stderr=True)):
         scenario = load(source) if isinstance(source, Path) else loads(source)
-        count, asked = replications or scenario.runs, demand(build_model(scenario))
+        count, asked = replications or scenario.runs, estimate_workload_size(build_model(scenario))
         took = swarms.measure(swarms.SIM, source, count)
-        foretold = forecast(asked, str(took["engine"]))
+        foretold = estimate_cost(asked, str(took["engine"]))
         pairs = (
-            (took["cpu_s"], foretold.seconds(count)),
-            (took["peak_mb"], foretold.memory_bytes(count) / MB),
+            (took["cpu_s"], foretold.total_time_s(count)),
+            (took["peak_mb"], foretold.total_memory_bytes(count) / MB),
         )
         table.add_row(
             name,

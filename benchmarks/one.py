@@ -15,9 +15,9 @@ from transfers import star as transfers
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
 from netsim.scenario import Scenario
-from netsim.simulation.runner.precompile import warm_up
-from netsim.simulation.runner.run import simulator
 from netsim.testing.star_benchmark import StarSetup
+from netsim.simulation.runner.precompile import precompile_engine
+from netsim.simulation.runner.run import get_simulator
 
 HERE = Path(__file__).parent
 STAR_HOSTS = 32
@@ -35,9 +35,9 @@ def star() -> dict[str, float]:
 
 def requests(scenario: Scenario, engine: str) -> dict[str, float]:
     """Completed requests of a scenario, model and set-up included."""
-    warm_up()
+    precompile_engine()
     began = time.perf_counter()
-    record = simulator(engine)(scenario, build_model(scenario), 1, 0)
+    record = get_simulator(engine)(scenario, build_model(scenario), 1, 0)
     wall = time.perf_counter() - began
     done = sum(workload.completed_in_period for workload in record.workloads.values())
     return {"work": done, "visits": record.visits, "wall_s": wall}

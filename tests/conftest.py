@@ -18,9 +18,9 @@ settings.load_profile("netsim")
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_setupnodes() -> None:
     """All processes of tests need compiled code: it is made on all cores before they begin, and not by each of them."""
-    from netsim.simulation.runner.precompile import warm_up
+    from netsim.simulation.runner.precompile import precompile_engine
 
-    warm_up(everything=True)
+    precompile_engine(everything=True)
 
 
 def pytest_collection_finish() -> None:

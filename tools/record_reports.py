@@ -16,7 +16,7 @@ from typing import Any
 
 from netsim.analysis.loading import load
 from netsim.analysis.run import Execution, run
-from netsim.core.process_pool import usable_cores
+from netsim.core.process_pool import count_usable_cores
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.report.html.pages import write_report
@@ -62,7 +62,7 @@ def record(scenarios: Path, reports: Path, names: Sequence[str] = ()) -> list[st
             limit.blocks_simulation for limit in check_limits(build_model(scenario, audit=True))
         ):
             continue  # what it shows is that it cannot work
-        result = run(scenario, execution=Execution(jobs=usable_cores()))
+        result = run(scenario, execution=Execution(jobs=count_usable_cores()))
         folder = reports / file.stem
         folder.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory() as scratch:

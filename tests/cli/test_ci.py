@@ -24,7 +24,9 @@ FIRST_LINE = TEXT.count("\n") + 2
 @pytest.fixture(autouse=True)
 def place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A folder with tiny.yaml, an engine that answers at once, and no build server around."""
-    monkeypatch.setattr(runner, "simulator", lambda name: lambda s, m, seed, k, *rest: record(k))
+    monkeypatch.setattr(
+        runner, "get_simulator", lambda name: lambda s, m, seed, k, *rest: record(k)
+    )
     for name in ("GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.chdir(tmp_path)

@@ -53,7 +53,7 @@ def engine(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
             found.complete = False
         return found
 
-    monkeypatch.setattr(runner, "simulator", lambda name: simulate)
+    monkeypatch.setattr(runner, "get_simulator", lambda name: simulate)
     return asked
 
 

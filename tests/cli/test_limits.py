@@ -70,7 +70,7 @@ def test_check_within_limits(full: str) -> None:
 
 
 def test_run_refuses_before_any_work(full: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(runner, "simulator", lambda name: pytest.fail("it was simulated"))
+    monkeypatch.setattr(runner, "get_simulator", lambda name: pytest.fail("it was simulated"))
     done = RUN.invoke(cli.app, ["run", full])
     assert done.exit_code == 4
     assert "1 hard limit is exceeded: this cannot work\nnetsim run --ignore-limits" in done.stderr

@@ -48,7 +48,7 @@ class Fake:
 @pytest.fixture
 def engine(monkeypatch: pytest.MonkeyPatch) -> Fake:
     fake = Fake()
-    monkeypatch.setattr(runner, "simulator", lambda name, same=None: fake)
+    monkeypatch.setattr(runner, "get_simulator", lambda name, same=None: fake)
     return fake
 
 
@@ -76,7 +76,7 @@ def test_engines(engine: Fake) -> None:
 
 def test_ctrl_c_keeps_what_is_complete(monkeypatch: pytest.MonkeyPatch) -> None:
     fake = Fake(interrupt_at=1)
-    monkeypatch.setattr(runner, "simulator", lambda name, same=None: fake)
+    monkeypatch.setattr(runner, "get_simulator", lambda name, same=None: fake)
     before = signal.getsignal(signal.SIGINT)
     found = netsim.run(scenario())
     assert len(fake.calls) == 2
@@ -87,7 +87,7 @@ def test_ctrl_c_keeps_what_is_complete(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_ctrl_c_before_the_first_is_complete(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(runner, "simulator", lambda name: Fake(interrupt_at=0))
+    monkeypatch.setattr(runner, "get_simulator", lambda name: Fake(interrupt_at=0))
     with pytest.raises(Interrupted):
         netsim.run(scenario())
 
@@ -104,7 +104,7 @@ def test_ctrl_c_while_other_loads_are_tried_keeps_all_numbers(
         found.complete = not args[-1]()  # stop
         return found
 
-    monkeypatch.setattr(runner, "simulator", lambda name, same=None: simulate)
+    monkeypatch.setattr(runner, "get_simulator", lambda name, same=None: simulate)
     found = netsim.run(scenario(), advice="quick")
     assert found.data["manifest"]["replications"] == 3
     assert not found.interrupted

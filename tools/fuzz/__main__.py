@@ -14,8 +14,8 @@ import typer
 
 from netsim.results.io import write_texts
 from netsim.scenario.yaml_tree import parse_yaml
-from netsim.simulation.runner.precompile import warm_up
 from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
+from netsim.simulation.runner.precompile import precompile_engine
 from tools.fuzz.judging import KINDS, Verdict, judge
 from tools.fuzz.mutations import mutated
 from tools.fuzz.shrinking import shrunk
@@ -53,7 +53,7 @@ def main(
     for file in files:
         tree = parse_yaml(file.read_text("utf-8"), str(file), []).plain()
         kinds.setdefault(kind_of(tree), []).append((file, tree))
-    warm_up(everything=True)
+    precompile_engine(everything=True)
     KINDS["scenario"](
         MINIMAL_SCENARIO, Path.cwd()
     )  # processes begin with what this and the next have imported

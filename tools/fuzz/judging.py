@@ -120,11 +120,11 @@ def scenario(text: str, folder: Path) -> Verdict:
     """Read, checked, and run on all engines that take it."""
     from netsim.analysis.run import run
     from netsim.simulation.analytic.supported_keys import find_unsupported_key
-    from netsim.simulation.runner.workload_size import demand
+    from netsim.simulation.runner.workload_size import estimate_workload_size
 
     parsed, model = _set_up(text, folder)
     unfit = find_unsupported_key(parsed)
-    visits = demand(model)["visit"]
+    visits = estimate_workload_size(model)["event"]
     if visits > MAX_VISITS:
         return Verdict("too large")
     plain = ("reference",) if visits <= MAX_PLAIN_VISITS else ()

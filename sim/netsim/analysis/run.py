@@ -20,7 +20,7 @@ from netsim.results.metrics.resources import list_resource_names
 from netsim.results.result import Result
 from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import prepare_runs, run_replications, stop_flag
+from netsim.simulation.runner.run import catch_interrupt, prepare_runs, run_replications
 from netsim.simulation.runner.stopping import rounds
 
 #: The fraction of the total time that the runs take if advice trials follow them.
@@ -124,12 +124,11 @@ def run(
     run_fraction = 1.0 if level == "none" else RUN_TIME_FRACTION
     on_progress = progress.on_progress or (lambda fraction: None)
     if progress.on_forecast is not None:
-        progress.on_forecast(cost.seconds(rule.total, execution.jobs) / run_fraction)
+        progress.on_forecast(cost.total_time_s(rule.total, execution.jobs) / run_fraction)
     records, interrupted = run_replications(
         work,
         rule,
         execution.dask_address or execution.jobs,
-        cost,
         progress.on_progress and (lambda fraction: on_progress(fraction * run_fraction)),
     )
     warnings = []
@@ -165,7 +164,7 @@ def _summarize(
     completed: Simulated, level: Level, on_trial: Callable[[int], None]
 ) -> tuple[dict[str, Any], bool]:
     """Return the summary and whether its trials finished. Ctrl-C discards the trials."""
-    with stop_flag() as flag:
+    with catch_interrupt() as flag:
         summary = answer(completed, level, flag.is_set, on_trial)
         is_complete = not flag.is_set()
     if not is_complete:

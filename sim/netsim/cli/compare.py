@@ -86,7 +86,7 @@ def command(
     from netsim.analysis.compare.run import compare
     from netsim.cli.ci import write_summary
     from netsim.cli.progress import Compiling, progress_bar
-    from netsim.core.process_pool import usable_cores
+    from netsim.core.process_pool import count_usable_cores
     from netsim.report.text.markdown import comparison_markdown
 
     if out is not None:
@@ -98,7 +98,7 @@ def command(
             seed,
             replications,
             engine,
-            jobs or usable_cores(),
+            jobs or count_usable_cores(),
             parse_overrides(overrides, additions),
             progress,
             None if quiet else Compiling().told,

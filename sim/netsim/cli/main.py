@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import os
 import sys
 from typing import Annotated
 
@@ -24,7 +25,7 @@ from netsim.cli import (
     warmup,
 )
 from netsim.cli.common import Code, explain, set_debug
-from netsim.core.gc_tuning import SELDOM
+from netsim.core.process_pool import GC_THRESHOLDS
 
 app = typer.Typer(
     name="netsim",
@@ -75,8 +76,10 @@ def options(
 
 def main(argv: list[str] | None = None) -> int:
     """Run the command line (``sys.argv`` without arguments) and return the exit code."""
-    if argv is None:
-        gc.set_threshold(*SELDOM)
+    if argv is None:  # The process belongs to the command, so it may change global settings.
+        gc.set_threshold(*GC_THRESHOLDS)
+        # OpenBLAS threads otherwise spin for a long time after NumPy is imported.
+        os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")
     for stream in (sys.stdout, sys.stderr):
         reconfigure = getattr(stream, "reconfigure", None)
         if reconfigure is not None:

@@ -95,7 +95,7 @@ def command(
     """
     from netsim.analysis.plan.search import plan
     from netsim.cli.progress import Compiling
-    from netsim.core.process_pool import usable_cores
+    from netsim.core.process_pool import count_usable_cores
 
     rate, share = read_growth(growth), read_tolerance(tolerance)
     if out is not None:
@@ -111,7 +111,7 @@ def command(
             overrides=parse_overrides(overrides, additions, load_factor),
             seed=seed,
             engine=engine,
-            jobs=jobs or usable_cores(),
+            jobs=jobs or count_usable_cores(),
             tolerance=share,
             max_replications=max_replications,
             on_point=told,

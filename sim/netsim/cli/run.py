@@ -30,7 +30,6 @@ from netsim.cli.common import (
     writing,
 )
 from netsim.cli.progress import Compiling, progress_bar
-from netsim.core.gc_tuning import all_stays
 
 if TYPE_CHECKING:
     from netsim.network.model.entities import Model
@@ -111,22 +110,21 @@ def command(
 
     What cannot work is refused first (exit code 4), as netsim check tells it.
     """
-    with all_stays():
-        from netsim.analysis.loading import load
-        from netsim.analysis.run import Execution, ProgressCallbacks, Stopping, resolve_advice
-        from netsim.api.run import run as run_scenario
-        from netsim.cli.ci import tell_servers
-        from netsim.core.process_pool import usable_cores
-        from netsim.results.io import load_result
-        from netsim.simulation.runner.run import resolve_engine
+    from netsim.analysis.loading import load
+    from netsim.analysis.run import Execution, ProgressCallbacks, Stopping, resolve_advice
+    from netsim.api.run import run as run_scenario
+    from netsim.cli.ci import tell_servers
+    from netsim.core.process_pool import count_usable_cores
+    from netsim.results.io import load_result
+    from netsim.simulation.runner.run import resolve_engine
 
-        resolve_engine(engine)
-        resolve_advice(advice)
-        stored = load_result(baseline) if baseline is not None else None
-        scenario = load(str(file), parse_overrides(overrides, additions, load_factor))
-        print_scenario_warnings(scenario)
-        budget = read_budget(scenario, precision, max_replications, max_time)
-        model = model_that_can_work(str(file), scenario, ignore_limits)
+    resolve_engine(engine)
+    resolve_advice(advice)
+    stored = load_result(baseline) if baseline is not None else None
+    scenario = load(str(file), parse_overrides(overrides, additions, load_factor))
+    print_scenario_warnings(scenario)
+    budget = read_budget(scenario, precision, max_replications, max_time)
+    model = model_that_can_work(str(file), scenario, ignore_limits)
     if out is not None:
         prepare_folder(out)
     with progress_bar(not quiet and terminal()) as progress:
@@ -138,7 +136,7 @@ def command(
             advice=advice,
             baseline=stored,
             stopping=Stopping(precision=budget[0], max_runs=budget[1], max_time_s=budget[2]),
-            execution=Execution(jobs=jobs or usable_cores(), dask_address=dask),
+            execution=Execution(jobs=jobs or count_usable_cores(), dask_address=dask),
             progress=ProgressCallbacks(
                 on_progress=progress,
                 on_compile=None if quiet else Compiling().told,

@@ -81,7 +81,7 @@ def command(
     """
     from netsim.analysis.sweep.run import sweep
     from netsim.analysis.sweep.sensitivity import sensitivity as explain
-    from netsim.core.process_pool import usable_cores
+    from netsim.core.process_pool import count_usable_cores
 
     if sensitivity is None and (of is not None or size is not None):
         raise UsageError("--of and --size go with --sensitivity morris or --sensitivity sobol")
@@ -100,7 +100,7 @@ def command(
             seed=seed,
             replications=replications,
             engine=engine,
-            jobs=jobs or usable_cores(),
+            jobs=jobs or count_usable_cores(),
             dask_address=dask,
             overrides=parse_overrides(overrides, additions),
             cache=not no_cache,

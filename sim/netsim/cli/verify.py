@@ -61,7 +61,7 @@ def command(
     from netsim.analysis.loading import load
     from netsim.analysis.run import run
     from netsim.analysis.verify import verify
-    from netsim.core.process_pool import usable_cores
+    from netsim.core.process_pool import count_usable_cores
     from netsim.core.units import UnitError, parse_fraction
     from netsim.importers.live.recording import read_recording
 
@@ -77,7 +77,7 @@ def command(
         seed=seed,
         replications=replications,
         engine=engine,
-        jobs=jobs or usable_cores(),
+        jobs=jobs or count_usable_cores(),
         advice="none",
     )
     verified = verify(scenario, recording, against.name or str(against), most, simulate)

@@ -12,9 +12,9 @@ def command(quiet: Quiet = False) -> None:
     """Compile the fast engine now, so that the first run need not."""
     from netsim.cli.progress import Compiling
     from netsim.core.jit.compiled import FOLDER
-    from netsim.simulation.runner.precompile import warm_up
+    from netsim.simulation.runner.precompile import precompile_engine
 
-    seconds = warm_up(None if quiet else Compiling().told, everything=True)
+    seconds = precompile_engine(None if quiet else Compiling().told, everything=True)
     if not quiet:
         where = f"kept in {FOLDER}" if FOLDER else "kept nowhere: no folder for it can be written"
         typer.echo(f"The fast engine is ready after {seconds:.1f} s; compiled code is {where}.")

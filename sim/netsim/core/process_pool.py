@@ -1,7 +1,8 @@
-"""Worker processes: deaf to Ctrl-C, which is their parent's to act on, and gone as soon as their parent is, however it ended."""
+"""Worker processes that ignore Ctrl-C and exit when their parent does."""
 
 from __future__ import annotations
 
+import gc
 import multiprocessing
 import os
 import signal
@@ -11,48 +12,62 @@ from concurrent.futures import ProcessPoolExecutor
 from multiprocessing.context import SpawnContext, SpawnProcess
 from typing import Any
 
+#: Arguments for `gc.set_threshold` in processes that netsim owns: the command and its workers. A
+#: large run allocates about a million long-lived objects, and with the default thresholds the
+#: garbage collector scans them again and again.
+GC_THRESHOLDS = (100_000, 20, 10)
 
-def usable_cores() -> int:
-    """Cores that this process may run on."""
+
+def count_usable_cores() -> int:
+    """Return the number of CPU cores that this process is allowed to run on."""
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
-class _Deaf(SpawnProcess):
-    """Ctrl-C goes to all processes of a terminal, also to one that is still importing and has said nothing of signals yet."""
+class _SigintBlockedProcess(SpawnProcess):
+    """A process that starts with SIGINT blocked.
+
+    Ctrl-C reaches every process of the terminal, including a worker that is still importing
+    modules and has not yet had a chance to ignore the signal.
+    """
 
     def start(self) -> None:
         if not hasattr(signal, "pthread_sigmask"):
             super().start()
             return
-        before = signal.pthread_sigmask(
-            signal.SIG_BLOCK, {signal.SIGINT}
-        )  # which a new process inherits
+        previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
         try:
-            super().start()
+            super().start()  # The child inherits the mask.
         finally:
-            signal.pthread_sigmask(signal.SIG_SETMASK, before)
+            signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
 
 
-class _Context(SpawnContext):
-    Process = _Deaf
+class _WorkerContext(SpawnContext):
+    Process = _SigintBlockedProcess
 
 
-def workers(
-    count: int, begin: Callable[..., object] | None = None, *args: Any
+def create_process_pool(
+    max_workers: int, initializer: Callable[..., object] | None = None, *args: Any
 ) -> ProcessPoolExecutor:
-    """So many processes, each of which calls ``begin(*args)`` first. They inherit no locks or threads of this process."""
-    return ProcessPoolExecutor(count, _Context(), _begin, (begin, args))
+    """Create a pool of spawned processes, which inherit no locks or threads from this one.
+
+    Args:
+        max_workers: The maximum number of processes. They are started on demand.
+        initializer: Called once in each new process.
+        *args: The arguments of `initializer`.
+    """
+    return ProcessPoolExecutor(max_workers, _WorkerContext(), _init_worker, (initializer, args))
 
 
-def _begin(begin: Callable[..., object] | None, args: tuple[Any, ...]) -> None:
+def _init_worker(initializer: Callable[..., object] | None, args: tuple[Any, ...]) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    threading.Thread(target=_end_with_the_parent, daemon=True).start()
-    if begin is not None:
-        begin(*args)
+    gc.set_threshold(*GC_THRESHOLDS)
+    threading.Thread(target=_exit_with_parent, daemon=True).start()
+    if initializer is not None:
+        initializer(*args)
 
 
-def _end_with_the_parent() -> None:
-    """A killed parent closes no pool, and a worker that waits for work keeps the pipe open at whose end it would notice."""
+def _exit_with_parent() -> None:
+    """Exit when the parent does. If it is killed, it cannot shut the pool down itself."""
     parent = multiprocessing.parent_process()
     if parent is not None:
         parent.join()

@@ -1,35 +1,39 @@
-# What runs cost, for --engine auto, the progress bar, and to refuse what does not fit into memory (results/forecast.py). NAME_s and NAME_bytes are for each NAME that
-# results/demand.py counts. Fitted: to whole processes of benchmarks/forecasts.py on one core of a virtual machine (docs/benchmarks.md); another machine shifts all times alike.
-start_s: {value: 1.5, unit: s, source: "fitted: a process that runs next to nothing, once code is compiled", confidence: medium}
-task_s: {value: 6.5e-5, unit: s, source: "fitted: placing it and giving it addresses, once", confidence: medium}
-dataplane_s: {value: 0.04, unit: s, source: "fitted: laying out a data plane and its books, however small", confidence: low}
-station_s: {value: 9.0e-6, unit: s, source: "fitted: a core, receive ring, link or task's workers: its rows and its numbers in the result", confidence: medium}
-client_s: {value: 2.0e-4, unit: s, source: "fitted: a task that calls, or a node by which a workload enters, with its list of back ends", confidence: low}
-backend_change_s: {value: 5.6e-6, unit: s, source: "fitted: a node's list of back ends is told of a task that is started while the clock runs, and of the one before it", confidence: low}
-second_s: {value: 1.5e-5, unit: s, source: "fitted: looks at links while nothing moves; scenarios/idle-900s.yaml", confidence: low}
-request_s: {value: 7.0e-7, unit: s, source: "fitted: what a request takes beside its visits", confidence: low}
-visit_s: {value: 4.7e-7, unit: s, source: "fitted: of a station, while rows are in the processor's cache", confidence: medium}
-cold_visit_s: {value: 5.8e-7, unit: s, source: "fitted: what it takes more where they are not, with making routes as they are first used", confidence: low}
-repeated_visit_s: {value: 9.0e-7, unit: s, source: "fitted: passes for the decisions of a service that scales itself; scenarios/autoscaling.yaml", confidence: low}
-port_search_s: {value: 4.0e-5, unit: s, source: "fitted: a request that may find all translated ports taken, after the kernel's search; scenarios/time-wait-ceiling.yaml", confidence: low}
-control_s: {value: 0.005, unit: s, source: "fitted: a control plane, however small", confidence: low}
-managed_task_s: {value: 1.0e-5, unit: s, source: "fitted: taking up a task that runs when the clock starts", confidence: low}
-member_second_s: {value: 1.3e-5, unit: s, source: "fitted: a node's heartbeats; benchmarks/hour.py", confidence: medium}
-news_s: {value: 2.2e-4, unit: s, source: "fitted: a node's gossip about one fault or operation", confidence: low}
-started_s: {value: 2.7e-3, unit: s, source: "fitted: a task that is started while the clock runs", confidence: low}
-row_s: {value: 3.5e-6, unit: s, source: "fitted: one node hears of such a task", confidence: low}
-interpreted_visit_s: {value: 3.0e-5, unit: s, source: "estimated: a visit as plain Python: the flow engine's probes, and --engine reference", confidence: low}
-start_bytes: {value: 1.4e+8, unit: B, source: "fitted: Python with its libraries", confidence: high}
-station_bytes: {value: 2900, unit: B, source: "fitted: its rows and what describes it", confidence: medium}
-station_record_bytes: {value: 750, unit: B, source: "fitted: its numbers in a replication's record and in the result", confidence: medium}
-managed_task_bytes: {value: 4200, unit: B, source: "fitted: with its node's share of the control plane", confidence: low}
-started_record_bytes: {value: 3800, unit: B, source: "fitted: lines of the timeline", confidence: low}
-row_bytes: {value: 17, unit: B, source: "counted: two times and a flag for each node", confidence: high}
-flow_bytes: {value: 400, unit: B, source: "fitted: entries of conntrack and IPVS or a connection that is kept, while tables double", confidence: low}
-backend_change_bytes: {value: 4000, unit: B, source: "fitted: such changes until the list is next used, with room for the rows that they may need, while tables double", confidence: low}
-route_bytes: {value: 1800, unit: B, source: "fitted: both directions between two tasks, while tables double", confidence: low}
-repeated_visit_bytes: {value: 40, unit: B, source: "fitted: data planes of earlier passes, until they are freed; scenarios/autoscaling.yaml", confidence: low}
-cached_stations: {value: 1000, unit: count, source: "measured: up to here rows stay in the processor's cache; benchmarks/visits.py", confidence: low}
-cold_stations: {value: 40000, unit: count, source: "measured: from here on hardly any is there; benchmarks/visits.py", confidence: low}
-replaced_in_s: {value: 5, unit: s, source: "assumed: a task of a rolling update", confidence: low}
-pieces: {value: 1.9, unit: ratio, source: "units of transfers of more than one unit, against the largest units: 2.6 counted in scenarios/encrypted-overlay.yaml, 1.4 in leaf-spine.yaml (TSO autosizing)", confidence: low}
+# Unit costs for estimating the run time and memory of a simulation (simulation/runner/cost_model.py).
+# ITEM_s and ITEM_bytes are the cost of one ITEM, as counted in simulation/runner/workload_size.py.
+# "fitted" values come from whole processes of benchmarks/forecasts.py on one core of a virtual
+# machine. A faster or slower machine scales all times alike.
+startup_s: {value: 1.5, unit: s, source: "fitted: a nearly empty run with the engine already compiled", confidence: medium}
+task_s: {value: 6.5e-5, unit: s, source: "fitted: placing a task and assigning its addresses", confidence: medium}
+dataplane_s: {value: 0.04, unit: s, source: "fitted: fixed cost of setting up a data plane", confidence: low}
+resource_s: {value: 9.0e-6, unit: s, source: "fitted: setting up and reporting a core, RX ring, link or worker pool", confidence: medium}
+client_s: {value: 2.0e-4, unit: s, source: "fitted: a calling task or an ingress node, with its backend list", confidence: low}
+backend_change_s: {value: 5.6e-6, unit: s, source: "fitted: replacing a task in one node's backend list", confidence: low}
+simulated_second_s: {value: 1.5e-5, unit: s, source: "fitted: sampling idle links (scenarios/idle-900s.yaml)", confidence: low}
+request_s: {value: 7.0e-7, unit: s, source: "fitted: overhead of a request apart from its events", confidence: low}
+event_s: {value: 4.7e-7, unit: s, source: "fitted: an event whose data is in the CPU cache", confidence: medium}
+cache_miss_event_s: {value: 5.8e-7, unit: s, source: "fitted: extra time of an event in a large model, for cache misses and new routes", confidence: low}
+repeated_event_s: {value: 9.0e-7, unit: s, source: "fitted: repeating the run for each autoscaling decision (scenarios/autoscaling.yaml)", confidence: low}
+port_search_s: {value: 4.0e-5, unit: s, source: "fitted: a NAT port search in a nearly full range (scenarios/time-wait-ceiling.yaml)", confidence: low}
+control_plane_s: {value: 0.005, unit: s, source: "fitted: fixed cost of setting up a control plane", confidence: low}
+managed_task_s: {value: 1.0e-5, unit: s, source: "fitted: registering a task that already runs at the start", confidence: low}
+node_second_s: {value: 1.3e-5, unit: s, source: "fitted: one simulated second of a node's heartbeats", confidence: medium}
+gossip_update_s: {value: 2.2e-4, unit: s, source: "fitted: one node's gossip about one fault or operation", confidence: low}
+started_task_s: {value: 2.7e-3, unit: s, source: "fitted: a task that starts during the run", confidence: low}
+task_notification_s: {value: 3.5e-6, unit: s, source: "fitted: one node learns of a new task", confidence: low}
+interpreted_event_s: {value: 3.0e-5, unit: s, source: "estimated: an event on the reference engine", confidence: low}
+startup_bytes: {value: 1.4e+8, unit: B, source: "fitted: Python and the libraries", confidence: high}
+resource_bytes: {value: 2900, unit: B, source: "fitted: the state and description of a resource", confidence: medium}
+resource_record_bytes: {value: 750, unit: B, source: "fitted: the metrics of a resource in one record and in the result", confidence: medium}
+managed_task_bytes: {value: 4200, unit: B, source: "fitted: control plane state per task, including part of its node's", confidence: low}
+started_task_record_bytes: {value: 3800, unit: B, source: "fitted: the timeline entries of a task", confidence: low}
+task_notification_bytes: {value: 17, unit: B, source: "counted: two timestamps and a flag", confidence: high}
+connection_bytes: {value: 400, unit: B, source: "fitted: conntrack and IPVS entries or a keep-alive connection, at the peak of table growth", confidence: low}
+backend_change_bytes: {value: 4000, unit: B, source: "fitted: a pending change of a backend list, at the peak of table growth", confidence: low}
+route_bytes: {value: 1800, unit: B, source: "fitted: both directions between two tasks, at the peak of table growth", confidence: low}
+repeated_event_bytes: {value: 40, unit: B, source: "fitted: data planes of earlier passes that are not yet freed (scenarios/autoscaling.yaml)", confidence: low}
+
+# Parameters of the counting itself.
+max_cached_resources: {value: 1000, unit: count, source: "measured: a model up to this size fits in the CPU cache (benchmarks/visits.py)", confidence: low}
+min_uncached_resources: {value: 40000, unit: count, source: "measured: from this size on nearly every event misses the cache (benchmarks/visits.py)", confidence: low}
+task_update_s: {value: 5, unit: s, source: "assumed: simulated time to replace one task in a rolling update", confidence: low}
+skbs_per_full_skb: {value: 1.9, unit: ratio, source: "counted: TSO autosizing sends 2.6 times the minimum number of skbs in scenarios/encrypted-overlay.yaml and 1.4 times in leaf-spine.yaml", confidence: low}

@@ -1,1 +1,10 @@
-"""The simulation package."""
+"""Simulates a network model and returns one record for each replication.
+
+The packages, from the caller down:
+
+- `runner` chooses the engine and runs the replications, in parallel if requested.
+- `coupling` runs the control plane and the data plane together.
+- `controlplane` models managers, agents, gossip and faults as SimPy processes.
+- `dataplane` simulates requests and packets event by event (the `fast` and `reference` engines).
+- `analytic` treats bulk transfers as fluids (the `flow` engine).
+"""

@@ -151,11 +151,11 @@ def test_what_an_interrupted_search_has_tried_is_no_answer() -> None:
     """Ctrl-C while other loads are tried: the run stands, and nothing is said of capacity."""
     from netsim.analysis.advice.advise import Simulated, answer
     from netsim.network.build import build_model
-    from netsim.simulation.runner.run import simulator
+    from netsim.simulation.runner.run import get_simulator
 
     scenario = loads(SMALL)
     model = build_model(scenario)
-    run = Simulated(scenario, model, [simulator("fast")(scenario, model, 1, 0)], "fast", [])
+    run = Simulated(scenario, model, [get_simulator("fast")(scenario, model, 1, 0)], "fast", [])
     for trials in range(4):
         count = iter(range(100))
         found = answer(run, "quick", lambda count=count, most=trials: next(count) >= most)

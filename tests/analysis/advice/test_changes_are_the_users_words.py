@@ -14,7 +14,7 @@ from netsim.analysis.loading import load
 from netsim.network.build import build_model
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.replace import replace_values
-from netsim.simulation.runner.run import simulator
+from netsim.simulation.runner.run import get_simulator
 
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 #: With pools, new connections, burst credit, racks, sites, hypervisors, processor limits, several groups and calls.
@@ -43,7 +43,7 @@ def test_changes_against_suspects(name: str) -> None:
         update={"duration": 10**12, "warmup": 10**11, "thresholds": ()}
     )
     model = build_model(short)
-    trial = Trial(short, model, [simulator("fast")(short, model, 1, 0)])
+    trial = Trial(short, model, [get_simulator("fast")(short, model, 1, 0)])
     changes = [change for suspect in trial.suspects for change in suspect.changes]
     assert changes
     for change in changes:

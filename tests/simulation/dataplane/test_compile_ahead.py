@@ -25,8 +25,8 @@ from netsim.simulation.dataplane.handlers import cpu as cores
 from netsim.simulation.dataplane.handlers import lazy_units as units
 from netsim.simulation.dataplane.handlers import link_faults as faults
 from netsim.simulation.dataplane.handlers import primitives as memory
-from netsim.simulation.runner.precompile import _job, warm_up
 from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
+from netsim.simulation.runner.precompile import _job, precompile_engine
 
 
 def netsim(folder: Path, *words: str) -> subprocess.Popen[str]:
@@ -110,7 +110,7 @@ def test_the_same_sources_in_another_folder_find_what_is_compiled(tmp_path: Path
         "warm_up(lambda *_: print('compiled'))\n"
         "print(netsim.__file__)"
     )
-    warm_up()  # where other tests have not done it
+    precompile_engine()  # where other tests have not done it
     ended = subprocess.run(
         [sys.executable, "-c", program],
         capture_output=True,
@@ -171,7 +171,7 @@ def test_two_processes_start_at_once_on_nothing(writable: bool, tmp_path: Path) 
     assert re.sub(r'"wall_s".*', "", told[0][0]) == re.sub(r'"wall_s".*', "", told[-1][0])
 
 
-@pytest.mark.skipif(workers.usable_cores() < 2, reason="one core compiles in its own process")
+@pytest.mark.skipif(workers.count_usable_cores() < 2, reason="one core compiles in its own process")
 def test_helpers_make_the_same_code_and_end_with_who_asked() -> None:
     texts = [
         f"define i64 @entry(i64 %a) {{\n%b = mul i64 %a, {n}\nret i64 %b\n}}\n" for n in range(3, 8)

@@ -19,7 +19,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.core.errors import EngineError
-from netsim.core.process_pool import workers
+from netsim.core.process_pool import create_process_pool
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.runner import executor
 from tests.helpers import ROOT, S
@@ -165,7 +165,7 @@ def test_ctrl_c_leaves_nobody_behind(tmp_path: Path) -> None:
 
 def test_a_worker_that_is_still_starting_does_not_hear_ctrl_c() -> None:
     others = set(multiprocessing.active_children())
-    with workers(1) as pool:
+    with create_process_pool(1) as pool:
         asked = pool.submit(abs, -7)
         (process,) = set(multiprocessing.active_children()) - others
         assert process.pid is not None

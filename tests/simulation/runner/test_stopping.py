@@ -27,7 +27,7 @@ def engine(monkeypatch: pytest.MonkeyPatch) -> list[int]:
         asked.append(k)
         return record(k)
 
-    monkeypatch.setattr(runner, "simulator", lambda name: simulate)
+    monkeypatch.setattr(runner, "get_simulator", lambda name: simulate)
     return asked
 
 

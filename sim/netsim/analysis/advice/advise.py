@@ -136,7 +136,7 @@ def leading(scenario: Scenario, records: Sequence[RunRecord]) -> str | None:
 @dataclass(frozen=True, slots=True)
 class Simulated:
     """A run that is over: the scenario with its model and complete replications, the engine that simulated them (as
-    `netsim.simulation.runner.run.simulator` knows it), and ``failovers`` of its result."""
+    `netsim.simulation.runner.run.get_simulator` knows it), and ``failovers`` of its result."""
 
     scenario: Scenario
     model: Model

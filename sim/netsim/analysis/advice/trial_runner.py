@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import math
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
@@ -11,17 +10,15 @@ from netsim.analysis.advice.bisection import LOOKS
 from netsim.analysis.advice.objectives import Kept
 from netsim.analysis.advice.sustainability import Outcome, carried
 from netsim.analysis.advice.trial import Trial
-from netsim.core.errors import EngineError
+from netsim.simulation.runner.executor import WorkerPool
+from netsim.simulation.runner.run import SimulationJob, simulate_batch
 
 if TYPE_CHECKING:
-    from concurrent.futures import ProcessPoolExecutor
-
     from netsim.network.model.entities import Model
     from netsim.results.records.run_record import RunRecord
     from netsim.scenario.schema.root import Scenario
     from netsim.simulation.coupling.control_events import SameSwarm
 
-LOOK_EVERY_S = 0.2
 FIRST = 5
 
 
@@ -30,19 +27,6 @@ def schedule(first: int, most: int) -> list[int]:
     first = min(first, most)
     ratio = (most / first) ** (1 / (LOOKS - 1))
     return sorted({max(first, round(first * ratio**k)) for k in range(LOOKS)})
-
-
-def _replicate(scenario: Scenario, engine: str, seed: int, replication: int) -> RunRecord:
-    from netsim.network.build import build_model
-    from netsim.simulation.runner.run import simulator
-
-    return simulator(engine)(scenario, build_model(scenario), seed, replication)
-
-
-def _workers(jobs: int) -> ProcessPoolExecutor:
-    from netsim.core.process_pool import workers  # loaded only where there are several
-
-    return workers(jobs)
 
 
 class Bench:
@@ -66,29 +50,26 @@ class Bench:
         self.budget = math.inf
         self.replications = 0
         self.visits = 0
-        self.pool = _workers(jobs) if jobs > 1 else None
+        self.pool = WorkerPool(jobs)
 
     def __enter__(self) -> Bench:
-        gc.freeze()  # what is there already is not searched for garbage after each trial, which takes as long as the trial
         return self
 
     def __exit__(self, *_: object) -> None:
-        gc.unfreeze()
-        if self.pool is not None:
-            self.pool.shutdown(cancel_futures=True)
+        self.pool.close()
 
     def outcome(self, scenario: Scenario, kept: Kept) -> Outcome:
         """Replicate until every expectation is decided. What cannot be set up is bad, with the reason."""
         from netsim.network.build import build_model
         from netsim.scenario.problems import ScenarioError
-        from netsim.simulation.runner.run import fitting_engine
+        from netsim.simulation.runner.run import check_engine
 
         try:
             model = build_model(scenario)
         except ScenarioError as error:
             first = error.problems[0]
             return Outcome("bad", reason=first.summary)
-        engine = fitting_engine(self.engine, scenario, model)
+        engine = check_engine(self.engine, scenario)
         records: list[RunRecord] = []
         judged = Outcome("open")
         for total in self.looks:
@@ -107,9 +88,9 @@ class Bench:
         """A replication with all that happens in it; None if it was stopped. ``same``: see `netsim.simulation.coupling.fixed_point.simulate`. Raises
         `ScenarioError`."""
         from netsim.network.build import build_model
-        from netsim.simulation.runner.run import simulator
+        from netsim.simulation.runner.run import get_simulator
 
-        record = simulator(engine, same)(
+        record = get_simulator(engine, same)(
             scenario, build_model(scenario), self.seed, number, None, self.stop
         )
         self._count([record])
@@ -117,11 +98,8 @@ class Bench:
 
     def _run(self, model: Model, engine: str, numbers: range) -> list[RunRecord]:
         """The replications of these numbers; fewer when stopped."""
-        records = (
-            self._side_by_side(model.scenario, engine, numbers)
-            if self.pool
-            else self._in_turn(model, engine, numbers)
-        )
+        job = SimulationJob(model, engine, self.seed)
+        records = simulate_batch(job, numbers, self.pool, self.stop)
         self._count(records)
         return records
 
@@ -135,35 +113,3 @@ class Bench:
         self.visits += sum(record.visits for record in records)
         if self.on_trial is not None:
             self.on_trial(self.replications)
-
-    def _in_turn(self, model: Model, engine: str, numbers: range) -> list[RunRecord]:
-        from netsim.simulation.runner.run import simulator
-
-        records: list[RunRecord] = []
-        for number in numbers:
-            record = simulator(engine)(model.scenario, model, self.seed, number, None, self.stop)
-            if not record.complete:
-                break
-            records.append(record)
-        return records
-
-    def _side_by_side(self, scenario: Scenario, engine: str, numbers: range) -> list[RunRecord]:
-        from concurrent.futures import FIRST_COMPLETED, wait
-        from concurrent.futures.process import BrokenProcessPool
-
-        assert self.pool is not None
-        try:
-            futures = [
-                self.pool.submit(_replicate, scenario, engine, self.seed, number)
-                for number in numbers
-            ]
-            waiting = set(futures)
-            while waiting and not self.stop():
-                _, waiting = wait(waiting, LOOK_EVERY_S, FIRST_COMPLETED)
-            for future in waiting:
-                future.cancel()
-            return [] if waiting else [future.result() for future in futures]
-        except BrokenProcessPool:
-            raise EngineError(
-                "a process that simulated died (out of memory?): try fewer --jobs"
-            ) from None

@@ -15,7 +15,7 @@ from netsim.results.io import load_result
 from netsim.results.result import Result
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import Progress
+from netsim.simulation.runner.run import ProgressCallback
 
 if TYPE_CHECKING:
     Side = Result | Scenario | str | os.PathLike[str]
@@ -29,7 +29,7 @@ def compare(
     engine: str | None = None,
     jobs: int = 1,
     overrides: Mapping[str, object] | Overrides | None = None,
-    on_progress: Progress | None = None,
+    on_progress: ProgressCallback | None = None,
     on_compile: Callable[[float, float], None] | None = None,
 ) -> Comparison:
     """How ``b`` differs from ``a``: each a result, a scenario, or the file or folder that holds one.

@@ -170,7 +170,7 @@ def plan(
     and period, like (0.03, "month"). ``tolerance``: the answer counts as found when both ends of its interval are
     this near (share). All points share their random numbers. Raises `ScenarioError` and `EngineError`.
     """
-    from netsim.simulation.runner.run import resolve_engine, stop_flag
+    from netsim.simulation.runner.run import catch_interrupt, resolve_engine
 
     if max_load is not None and min_nodes is not None:
         raise EngineError("expected one question, got --max-load and --min-nodes")
@@ -187,13 +187,13 @@ def plan(
     base = base.but({"thresholds": asked.texts})
     scenario = scenario.model_copy(update={"thresholds": tuple(asked.texts)})
     if resolved == "fast":
-        from netsim.simulation.runner.precompile import warm_up
+        from netsim.simulation.runner.precompile import precompile_engine
 
-        warm_up(on_compile, scenario)
+        precompile_engine(on_compile, scenario)
     used = scenario.seed if seed is None else seed
     began = time.perf_counter()
     with (
-        stop_flag() as flag,
+        catch_interrupt() as flag,
         Bench(resolved, used, schedule(FIRST, max_replications), jobs, flag.is_set) as bench,
     ):
         planner = _Planner(file, base, asked, bench, n_plus, on_point)

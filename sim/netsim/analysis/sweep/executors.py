@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from netsim.analysis.sweep.worker import FAILED, run_point
-from netsim.core.process_pool import workers
+from netsim.core.process_pool import create_process_pool
 from netsim.simulation.runner.executor import LOOK_EVERY_S, MAX_DEATHS, dask_client
 
 #: A job: its number, and the arguments of `run_point`.
@@ -19,7 +19,7 @@ Job = tuple[int, tuple[Any, ...]]
 @contextmanager
 def local(jobs: int) -> Iterator[Executor]:
     """Processes of this machine, each of which loads the compiled engine once."""
-    pool = workers(jobs)
+    pool = create_process_pool(jobs)
     try:
         yield pool
     finally:

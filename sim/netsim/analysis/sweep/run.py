@@ -16,7 +16,7 @@ from netsim.analysis.sweep.worker import OK
 from netsim.scenario.key_paths import filter_path_problems
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
-from netsim.simulation.runner.run import resolve_engine, stop_flag
+from netsim.simulation.runner.run import catch_interrupt, resolve_engine
 
 INVALID, NOT_RUN = "invalid", "not run"
 #: Called with points done, points in all, and how many of those were known.
@@ -68,7 +68,7 @@ def sweep(
 
     if on_progress is not None:
         on_progress(done, len(points), known)
-    with stop_flag() as stop:
+    with catch_interrupt() as stop:
         todo: list[Job] = [(number, arguments) for number, (arguments, _, _) in waiting.items()]
         if dask_address is not None:
             run_all(todo, lambda: dask(dask_address), max(4, 4 * jobs), stop.is_set, finished)

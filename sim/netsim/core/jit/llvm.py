@@ -79,10 +79,10 @@ _numbers = itertools.count()
 def shares(texts: Sequence[str]) -> list[list[int]]:
     """The places of the texts that each core gets, which has about as much to do as the others."""
     from netsim.core.process_pool import (
-        usable_cores,
+        count_usable_cores,
     )  # not above: the helpers' interpreter knows no package
 
-    found: list[list[int]] = [[] for _ in range(min(usable_cores(), len(texts)))]
+    found: list[list[int]] = [[] for _ in range(min(count_usable_cores(), len(texts)))]
     for place in sorted(range(len(texts)), key=lambda place: -len(texts[place])):
         min(found, key=lambda share: sum(len(texts[one]) for one in share)).append(place)
     return found

@@ -86,7 +86,7 @@ def _compared(
     error = math.sqrt(variance)
     if error <= 1e-12 * abs(mean) or error == 0:  # rounding, not spread
         return Estimate(mean, mean, mean), 1.0 if mean == 0 else 0.0
-    from netsim.core.stats.distributions import stdtr
+    from scipy.special import stdtr
 
     half = t_quantile((1 + LEVEL) / 2, degrees) * error
     return Estimate(mean, mean - half, mean + half), 2 * float(stdtr(degrees, -abs(mean) / error))

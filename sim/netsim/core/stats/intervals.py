@@ -72,7 +72,7 @@ class Estimate:
 
 def t_quantile(p: float, degrees: float) -> float:
     """The p-quantile of Student's t distribution."""
-    from netsim.core.stats.distributions import stdtrit
+    from scipy.special import stdtrit
 
     return float(stdtrit(degrees, p))
 
@@ -139,7 +139,7 @@ def fewest_steps(n: int) -> float:
     variance (n - 2) / (n^2 - 1) for independent normal numbers, and is close to normal from n = 8 on (Fishman,
     Management Science 24, 1978).
     """
-    from netsim.core.stats.distributions import ndtri
+    from scipy.special import ndtri
 
     return 2 - 2 * float(ndtri(1 - DEPENDENCE_LEVEL)) * math.sqrt((n - 2) / (n * n - 1))
 
@@ -162,7 +162,7 @@ def quantile_over(samples: Iterable[float | None], p: float) -> Estimate:
     spread = math.sqrt(math.fsum((x - mean) ** 2 for x in known) / (n - 1))
     if p >= 1 or spread == 0:
         return Estimate(value, value, value)
-    from netsim.core.stats.distributions import nctdtrit, ndtri
+    from scipy.special import nctdtrit, ndtri
 
     shift = float(ndtri(p)) * math.sqrt(n)
     tail = (1 - LEVEL) / 2

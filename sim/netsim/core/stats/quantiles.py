@@ -65,7 +65,7 @@ def quantile_levels(batches: Counts, p: float) -> tuple[float, float] | str:
             f"one replication of {int(batches.sum()):,} requests that tell as much as {usual:,.0f} independent ones; "
             f"its interval needs {needed:,}: run several, or longer"
         )
-    from netsim.core.stats.distributions import betaincinv
+    from scipy.special import betaincinv
 
     tail, hits = (1 + LEVEL) / 2, own * p
     low = betaincinv(hits, own - hits + 1, 1 - tail)

@@ -33,7 +33,7 @@ def regression(boxes: Sequence[Container], traffic: Traffic) -> Cost | None:
     """How processor time follows the number of requests, over the steps between looks: each container by its own looks, then all together.
     Where it is not sure that any is used without requests, all of it is shared among them, and the interval goes as low as it would be otherwise.
     None where that cannot be told: few looks, a load that hardly changed, or requests that are counted in longer steps."""
-    from netsim.core.stats.distributions import stdtrit
+    from scipy.special import stdtrit
 
     boxes = [box for box in boxes if len(box.looks) > FEWEST_STEPS]
     if not boxes:

@@ -17,7 +17,7 @@ from typing import Any, BinaryIO
 
 import numpy as np
 
-from netsim.core.process_pool import usable_cores, workers
+from netsim.core.process_pool import count_usable_cores, create_process_pool
 from netsim.importers.logs.columns import Columns, Reader
 from netsim.importers.logs.fast_reader import split
 from netsim.importers.logs.formats import Format, LogError, programs, read_format, usual_formats
@@ -65,7 +65,7 @@ def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
             first = next(blocks, b"")
             forms = _asked(form, first) if form else recognise(first, os.fspath(path))
             large = os.path.getsize(path) > LARGE
-            for part in _parts(chain([first], blocks), forms, usable_cores() if large else 1):
+            for part in _parts(chain([first], blocks), forms, count_usable_cores() if large else 1):
                 lines, matched = lines + part.lines, matched + part.matched
                 if part.columns is not None:
                     own = np.array(
@@ -92,7 +92,7 @@ def _parts(blocks: Iterable[bytes], form: Format, cores: int) -> Iterator[_Part]
             yield _part(block, form)
         return
     waiting: deque[Future[_Part]] = deque()
-    with workers(cores, gc.disable) as pool:
+    with create_process_pool(cores, gc.disable) as pool:
         for block in blocks:
             waiting.append(pool.submit(_part, block, form))
             if len(waiting) > 2 * cores:

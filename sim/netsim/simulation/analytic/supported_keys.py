@@ -27,7 +27,7 @@ SUPPORTED_FIELDS: dict[type, str] = {
         "cert_expiry autolock data_path_port default_addr_pool default_addr_pool_mask_length"
     ),
     nodes.NodeGroup: (
-        "count machine role cores memory sockets profile processor kernel nic hostnames labels "
+        "count machine role cores memory sockets profile cpu_model kernel nic hostnames labels "
         "engine_labels engine live_restore price"
     ),
     nodes.NicSpec: "name rate mtu rx_queues ring offloads qdisc bond pps",
@@ -38,8 +38,8 @@ SUPPORTED_FIELDS: dict[type, str] = {
     nodes.Vlan: "gateway",
     nodes.LeafSpine: "label spines uplink buffer",
     nodes.Wan: "label latency between rate buffer",
-    nodes.OutsideSpec: "clients rtt entry",
-    ingress.LoadBalancerSpec: "nodes choose",
+    nodes.OutsideSpec: "clients rtt load_balancer",
+    ingress.LoadBalancerSpec: "nodes algorithm",
     networks.NetworkSpec: (
         "driver encrypted attachable internal ingress subnet mtu parent mode icc options"
     ),

@@ -12,7 +12,6 @@ from heapq import heappop, heappush
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.gc_tuning import looking_seldom
 from netsim.core.jit.interpreted import Plain
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model, Task
@@ -129,8 +128,7 @@ class DataPlane:
         return int(self.memory.run.now)
 
     def _run(self, until_ps: int) -> bool:
-        with looking_seldom():
-            went_on = self.memory.advance(until_ps, self.progress)
+        went_on = self.memory.advance(until_ps, self.progress)
         self.halt = went_on and self.now_ps < until_ps
         return went_on
 

@@ -1,5 +1,8 @@
-"""What a run will take of time and memory: what it asks for (`netsim.simulation.runner.workload_size`) times what each of that costs (``data/run_costs.yaml``). Both are
-right within half to twice (``benchmarks/forecasts.py``)."""
+"""Estimates the run time and memory of a simulation.
+
+The estimate multiplies the counts from `workload_size` by the unit costs in
+`data/run_costs.yaml`. It is accurate to a factor of two (see `benchmarks/forecasts.py`).
+"""
 
 from __future__ import annotations
 
@@ -8,121 +11,163 @@ import os
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from netsim.core.errors import EngineError
-from netsim.core.units import UnitError, format_memory, parse_memory
-from netsim.simulation.runner.workload_size import Demand, costs
+from netsim.core.formatting import format_bytes, format_list, format_percent
+from netsim.core.units import UnitError, parse_memory
+from netsim.network.model.entities import Model
+from netsim.simulation.runner.workload_size import WorkloadSize, load_unit_costs
 
-if TYPE_CHECKING:
-    from netsim.network.model.entities import Model
+#: The cost items of setting up a data plane.
+SETUP_ITEMS = ("dataplane", "resource", "client", "backend_change")
+#: The cost items of the control plane. Under load it runs first, so it counts as setup.
+CONTROL_PLANE_ITEMS = (
+    "control_plane",
+    "managed_task",
+    "node_second",
+    "gossip_update",
+    "started_task",
+    "task_notification",
+)
+#: The cost items of simulating traffic event by event.
+TRAFFIC_ITEMS = (
+    "simulated_second",
+    "request",
+    "event",
+    "cache_miss_event",
+    "repeated_event",
+    "port_search",
+    "connection",
+    "route",
+)
+#: The files that hold a container's memory limit, for cgroup v2 and v1.
+CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
 
-#: What is done before a replication's clock begins to move; the control plane's is that clock where there is no load.
-SET_UP = ("dataplane", "station", "client", "backend_change")
-CONTROL = ("control", "managed_task", "member_second", "news", "started", "row")
-#: What each engine does while it moves.
-WORK = {
-    "fast": ("second", "request", "visit", "cold_visit", "repeated_visit", "port_search"),
-    "flow": (),
-    "swarm": CONTROL,
-}
-#: What a process holds during a replication, besides what it has set up.
-HELD = {"fast": ("flow", "route", "repeated_visit"), "flow": (), "swarm": ()}
-#: Where Linux says how much memory a container may have: cgroup v2, and v1.
-LIMITS = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
 
+class RunCost(NamedTuple):
+    """The estimated cost of simulating a scenario.
 
-class Forecast(NamedTuple):
-    """Of one process: what it takes once, to start and to make the model; for each replication until its clock moves, and from then on; the memory that it
-    needs while it simulates, and what stays of each replication."""
+    Attributes:
+        startup_s: Time to start a process and build the model, spent once.
+        setup_s: Time for each replication before its clock starts.
+        simulation_s: Time for each replication after that.
+        process_bytes: Memory of one process while it simulates.
+        record_bytes: Memory of the record that each replication leaves.
+    """
 
-    once_s: float
-    set_up_s: float
-    clock_s: float
+    startup_s: float
+    setup_s: float
+    simulation_s: float
     process_bytes: float
     record_bytes: float
 
-    def seconds(self, replications: int, jobs: int = 1) -> float:
-        """Of a run without advice, by so many processes."""
-        return self.once_s + math.ceil(replications / jobs) * (self.set_up_s + self.clock_s)
+    def total_time_s(self, replications: int, jobs: int = 1) -> float:
+        """Return the wall-clock time of these replications on `jobs` processes."""
+        return self.startup_s + math.ceil(replications / jobs) * (self.setup_s + self.simulation_s)
 
-    def memory_bytes(self, replications: int, jobs: int = 1) -> float:
-        """Of all its processes together; with 0 ``jobs`` other machines simulate."""
-        at_once = min(jobs, replications)
-        waiting = 0 if at_once == 1 else costs()["start_bytes"]
-        return waiting + at_once * self.process_bytes + replications * self.record_bytes
+    def total_memory_bytes(self, replications: int, jobs: int = 1) -> float:
+        """Return the memory of all local processes. `jobs` is 0 if Dask workers simulate."""
+        workers = min(jobs, replications)
+        parent_bytes = 0 if workers == 1 else load_unit_costs()["startup_bytes"]
+        return parent_bytes + workers * self.process_bytes + replications * self.record_bytes
 
     @property
-    def set_up_share(self) -> float:
-        """Of a replication's time."""
-        return self.set_up_s / (self.set_up_s + self.clock_s or 1)
+    def setup_fraction(self) -> float:
+        """The fraction of a replication's run time that is spent on setup."""
+        return self.setup_s / (self.setup_s + self.simulation_s or 1)
 
 
-def forecast(demand: Demand, engine: str) -> Forecast:
-    """On the engine ``fast``, ``reference`` or ``flow``, or with the control plane alone (``swarm``)."""
-    cost, kind = costs(), "fast" if engine == "reference" else engine
+def estimate_cost(size: WorkloadSize, engine: str) -> RunCost:
+    """Estimate the cost of a scenario.
 
-    def total(names: Iterable[str], unit: str) -> float:
-        return sum(demand[name] * cost.get(f"{name}_{unit}", 0.0) for name in names)
+    Args:
+        size: The counts from `estimate_workload_size`.
+        engine: `fast`, `reference`, `flow`, or `swarm` for the control plane alone.
+    """
+    unit_costs = load_unit_costs()
 
-    clock_s = (
-        total(WORK[kind], "s")
-        if engine != "reference"
-        else demand["visit"] * cost["interpreted_visit_s"]
+    def total(items: Iterable[str], unit: str) -> float:
+        return sum(size[item] * unit_costs.get(f"{item}_{unit}", 0.0) for item in items)
+
+    setup_items = (*SETUP_ITEMS, *CONTROL_PLANE_ITEMS)
+    traffic_items = TRAFFIC_ITEMS if engine in ("fast", "reference") else ()
+    setup_s, simulation_s = total(setup_items, "s"), total(traffic_items, "s")
+    if engine == "swarm":
+        setup_s, simulation_s = 0.0, total(CONTROL_PLANE_ITEMS, "s")
+    elif engine == "reference":
+        simulation_s = size["event"] * unit_costs["interpreted_event_s"]
+    return RunCost(
+        unit_costs["startup_s"] + total(["task"], "s"),
+        setup_s,
+        simulation_s,
+        unit_costs["startup_bytes"] + total((*setup_items, *traffic_items), "bytes"),
+        total(("resource", "started_task"), "record_bytes"),
     )
-    return Forecast(
-        cost["start_s"] + total(["task"], "s"),
-        0.0 if engine == "swarm" else total((*SET_UP, *CONTROL), "s"),
-        clock_s,
-        cost["start_bytes"] + total((*SET_UP, *CONTROL, *HELD[kind]), "bytes"),
-        demand["station"] * cost["station_record_bytes"]
-        + demand["started"] * cost["started_record_bytes"],
-    )
 
 
-def machine_memory() -> float:
-    """Bytes: what ``NETSIM_MEMORY`` says, else the machine's or its container's limit; infinite where nobody knows. Raises `EngineError`."""
-    if told := os.environ.get("NETSIM_MEMORY"):
+def get_memory_limit_bytes() -> float:
+    """Return `$NETSIM_MEMORY`, or else the memory of the machine or container, or else infinity.
+
+    Raises:
+        EngineError: `NETSIM_MEMORY` is not an amount of memory.
+    """
+    if override := os.environ.get("NETSIM_MEMORY"):
         try:
-            return parse_memory(told)
+            return parse_memory(override)
         except UnitError:
             raise EngineError(
-                f"expected an amount of memory like 64GiB in NETSIM_MEMORY, got {told}"
+                f'NETSIM_MEMORY must be an amount of memory such as 64GiB, not "{override}"'
             ) from None
     limits = [math.inf]
     with suppress(AttributeError, ValueError, OSError):
         limits.append(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"))
-    for file in LIMITS:
-        with suppress(OSError, ValueError):  # "max": there is none
+    for file in CGROUP_LIMIT_FILES:
+        with suppress(OSError, ValueError):  # Without a limit, the file contains "max".
             limits.append(int(Path(file).read_text(encoding="ascii")))
     return min(limit for limit in limits if limit > 0)
 
 
-def refuse_too_large(
-    model: Model, demand: Demand, engine: str, replications: int, jobs: int
-) -> None:
-    """Raises `EngineError` for a run that needs more memory than there is, and says what would fit."""
-    needs, there = forecast(demand, engine), machine_memory()
-    if needs.memory_bytes(replications, jobs) <= there:
+def check_memory(model: Model, cost: RunCost, replications: int, jobs: int) -> None:
+    """Check that a simulation fits in memory.
+
+    Args:
+        model: The model to simulate.
+        cost: Its estimated cost.
+        replications: The number of replications.
+        jobs: The number of local processes, or 0 if Dask workers simulate.
+
+    Raises:
+        EngineError: It does not fit. The message suggests settings that would.
+    """
+    needed_bytes, limit_bytes = (
+        cost.total_memory_bytes(replications, jobs),
+        get_memory_limit_bytes(),
+    )
+    if needed_bytes <= limit_bytes:
         return
-    fits, alone = [], min(1, jobs)
-    if fewer := next(
-        (k for k in range(jobs - 1, 0, -1) if needs.memory_bytes(replications, k) <= there), 0
-    ):
-        fits.append(f"--jobs {fewer}")
-    elif fewer := next(
-        (k for k in range(replications - 1, 0, -1) if needs.memory_bytes(k, alone) <= there), 0
-    ):
-        fits.append(f"--replications {fewer}" + " --jobs 1" * (jobs > 1))
-    start = costs()["start_bytes"]
-    share = (there - start) / max(1, needs.memory_bytes(replications, alone) - start)
-    if 1 <= share * len(model.nodes) < len(model.nodes):
+    one_job = min(1, jobs)
+    smaller_runs = [(f"--jobs {n}", replications, n) for n in range(jobs - 1, 0, -1)] + [
+        (f"--runs {n}" + " --jobs 1" * (jobs > 1), n, one_job)
+        for n in range(replications - 1, 0, -1)
+    ]
+    suggestions = [
+        flags for flags, *size in smaller_runs if cost.total_memory_bytes(*size) <= limit_bytes
+    ][:1]
+    startup_bytes = load_unit_costs()["startup_bytes"]
+    model_bytes = cost.total_memory_bytes(replications, one_job) - startup_bytes
+    scale = (limit_bytes - startup_bytes) / max(1, model_bytes)
+    if 1 <= scale * len(model.nodes) < len(model.nodes):
         nodes, tasks = (
-            int(float(f"{share * len(all_):.2g}")) for all_ in (model.nodes, model.tasks)
+            int(float(f"{scale * len(items):.2g}")) for items in (model.nodes, model.tasks)
         )
-        fits.append(f"about {nodes:,} nodes with {tasks:,} tasks and {share:.0%} of the load")
+        suggestions.append(
+            f"a model of about {nodes:,} nodes with {tasks:,} tasks and "
+            f"{format_percent(scale, 2)} of the load"
+        )
+    advice = f"Use {format_list(suggestions, 'or')}." if suggestions else "No smaller run fits."
     raise EngineError(
-        f"this run needs about {format_memory(needs.memory_bytes(replications, jobs))} of memory (a forecast, right within half to twice), and there "
-        f"is {format_memory(there)}\n  {'what would fit: ' + ', or '.join(fits) if fits else 'no smaller run would fit'}\n"
-        "  to try it all the same, say that there is more: NETSIM_MEMORY=1TiB"
+        f"the simulation needs about {format_bytes(needed_bytes)} of memory, but the limit is "
+        f"{format_bytes(limit_bytes)}\n  {advice}\n"
+        "  The estimate can be off by a factor of two. To try anyway, set NETSIM_MEMORY=1TiB."
     )

@@ -1,188 +1,176 @@
-"""Replications side by side, in processes of this machine or on the workers of a Dask cluster. Each process makes the model once; the records, whose stations are
-columns, come back in the order of their numbers."""
+"""Runs tasks in parallel, in local processes or on a Dask cluster.
+
+Replications, sweep points and the trials behind recommendations all go through `WorkerPool`.
+"""
 
 # mypy: disable-error-code="no-untyped-call"
 from __future__ import annotations
 
+import ctypes
 import logging
-import multiprocessing
-from collections.abc import Callable, Iterator
-from concurrent.futures import FIRST_COMPLETED, Future, wait
+from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import Executor, Future
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import AbstractContextManager, contextmanager
-from dataclasses import dataclass
-from functools import cached_property, partial
-from multiprocessing.synchronize import Event
-from typing import TYPE_CHECKING, Any
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, field
+from multiprocessing.sharedctypes import RawArray, RawValue
+from queue import Empty, SimpleQueue
+from typing import Any, Self, TypeVar
 
 from netsim.core.errors import EngineError
-from netsim.core.gc_tuning import free_cycles
-from netsim.core.process_pool import workers
+from netsim.core.process_pool import create_process_pool
 
-if TYPE_CHECKING:
-    from netsim.network.model.entities import Model
-    from netsim.results.records.run_record import RunRecord
-    from netsim.scenario.schema.root import Scenario
+POLL_INTERVAL_S = 0.2
+#: A task is given up after this many workers died while running it.
+MAX_WORKER_DEATHS = 3
+#: Long enough for a TCP handshake whose first packets are lost.
+DASK_CONNECT_TIMEOUT_S = 5.0
+#: Tasks whose number is below this can report their progress.
+PROGRESS_SLOTS = 10_000
 
-LOOK_EVERY_S = 0.2
-#: Work in whose company processes died this often is given up.
-MAX_DEATHS = 3
-#: A Dask scheduler that is there answers within so many seconds, even if the first packets are lost.
-ANSWERS_WITHIN_S = 5.0
+TaskResult = TypeVar("TaskResult")
+
+
+class WorkerDiedError(EngineError):
+    """A worker process was killed, usually because the machine ran out of memory."""
 
 
 @dataclass
-class Sent:
-    """What a process is sent once for all its replications."""
+class WorkerChannel:
+    """Memory that a pool shares with its local workers. On Dask, each side has its own copy.
 
-    scenario: Scenario
-    engine: str
-    seed: int
+    It has no lock, because a worker that is killed could never release it.
 
-    @cached_property
-    def model(self) -> Model:
-        """Made where it is needed: that takes less than to send it."""
-        from netsim.network.build import build_model
+    Attributes:
+        stop_flag: Its `value` is True if the running tasks should end early.
+        progress: The progress of each task by its number, from 0 to 1.
+    """
 
-        return build_model(self.scenario)
+    stop_flag: Any = field(default_factory=ctypes.c_bool)
+    progress: Any = field(default_factory=ctypes.c_double * PROGRESS_SLOTS)
 
-    def replicate(
+    def should_stop(self) -> bool:
+        """Return whether the running tasks should end early."""
+        return bool(self.stop_flag.value)
+
+
+#: In a worker process, the channel to its pool.
+worker_channel = WorkerChannel()
+
+
+def _attach_channel(channel: WorkerChannel) -> None:
+    vars(worker_channel).update(vars(channel))
+
+
+class WorkerPool:
+    """Local processes or the workers of a Dask cluster. Use it as a context manager.
+
+    The workers are started on first use and are kept until the pool is closed.
+
+    Attributes:
+        workers: The number of local processes, or the address of a Dask scheduler. Dask workers
+            need netsim, and any profile files of the scenario at the same paths.
+        channel: The pool's side of `worker_channel`.
+    """
+
+    def __init__(self, workers: int | str) -> None:
+        self.workers = workers
+        self.channel = WorkerChannel()
+        self._executor: Executor | None = None
+        self._death_error: type[Exception] = BrokenProcessPool
+        self._cleanup = ExitStack()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Stop the workers. If the pool is used again, it starts new ones."""
+        self.channel.stop_flag.value = True
+        self._cleanup.close()
+        self._executor = None
+
+    def run_tasks(
         self,
-        replication: int,
-        on_clock: Callable[[int], None] | None = None,
-        stop: Callable[[], bool] | None = None,
-    ) -> RunRecord:
-        """One replication."""
-        from netsim.simulation.runner.run import simulator
-
-        free_cycles()
-        return simulator(self.engine)(
-            self.scenario, self.model, self.seed, replication, on_clock, stop
-        )
-
-
-# What a process of this machine was given when it started: with the shared flag, and the clocks of all replications.
-_sent: Sent
-_stop: Event
-_clocks: Any
-
-
-def _begin(sent: Sent, stop: Event, clocks: Any) -> None:
-    global _sent, _stop, _clocks
-    _sent, _stop, _clocks = sent, stop, clocks
-
-
-def _replicate(replication: int) -> RunRecord:
-    return _sent.replicate(replication, partial(_clocks.__setitem__, replication), _stop.is_set)
-
-
-@dataclass(frozen=True)
-class Pool:
-    """Who simulates, from the first round to the last. ``submit(number)`` begins a replication; ``clocks``: of each, as far as it is known (ps); ``end_ps``: that of one
-    which is over; ``halt()`` ends those under way, where that can be done."""
-
-    submit: Callable[[int], Future[RunRecord]]
-    clocks: Any
-    end_ps: int
-    halt: Callable[[], None] = lambda: None
-
-    def run(
-        self,
-        numbers: range,
+        function: Callable[..., TaskResult],
+        arguments: Mapping[int, tuple[Any, ...]],
         stop: Callable[[], bool],
-        on_clocks: Callable[[list[int]], None] | None,
-    ) -> list[RunRecord]:
-        """The replications of these numbers, in their order; fewer if ``stop()`` said so. ``on_clocks`` gets the clock of every replication from 0 on now and then."""
-        numbered = {self.submit(number): number for number in numbers}
-        waiting = set(numbered)
-        while waiting:
-            over, waiting = wait(waiting, LOOK_EVERY_S, FIRST_COMPLETED)
-            for future in over:
-                if future.cancelled():  # not by us: those are not waited for
-                    raise EngineError(
-                        "the Dask scheduler has gone, or has cancelled a replication: is it still running?"
-                    )
-                future.result()  # what went wrong is told now, not after all others
-                self.clocks[numbered[future]] = self.end_ps
-            if on_clocks is not None:
-                on_clocks(self.clocks[: numbers.stop])
-            if stop():
-                self.halt()
-                waiting = {future for future in waiting if not future.cancel()}
-        return [future.result() for future in numbered if not future.cancelled()]
+        on_poll: Callable[[], object] = lambda: None,
+    ) -> Iterator[tuple[int, TaskResult]]:
+        """Call a function once for each task, in parallel.
 
+        Args:
+            function: A module-level function.
+            arguments: The arguments of each task, by task number. Tasks start in this order.
+            stop: Polled regularly. Once it returns True, waiting tasks are canceled and running
+                tasks are asked to end through `worker_channel`.
+            on_poll: Called after each result, and at least every `POLL_INTERVAL_S`.
 
-def pool_at(
-    where: int | str, scenario: Scenario, engine: str, seed: int, most: int
-) -> AbstractContextManager[Pool]:
-    """At most so many processes, or the workers of the Dask scheduler at this address, for replications below the number ``most``. Raises `EngineError` where they
-    cannot be had, or die."""
-    sent, clocks = Sent(scenario, engine, seed), [-scenario.warmup_ps] * most
-    return (
-        _on_dask(where, sent, clocks)
-        if isinstance(where, str)
-        else _here(min(where, most), sent, clocks)
-    )
+        Yields:
+            The number and result of each task, in the order of completion.
 
-
-@contextmanager
-def _here(jobs: int, sent: Sent, clocks: list[int]) -> Iterator[Pool]:
-    context = multiprocessing.get_context("spawn")
-    flag, shared = context.Event(), context.Array("q", clocks)
-    executor = workers(jobs, _begin, sent, flag, shared)
-    try:
-        yield Pool(
-            lambda number: executor.submit(_replicate, number),
-            shared,
-            sent.scenario.duration,
-            flag.set,
-        )
-    except BrokenProcessPool:
-        raise EngineError(
-            "a process that simulated died (out of memory?): try fewer --jobs"
-        ) from None
-    finally:
-        flag.set()
-        executor.shutdown()
-
-
-@contextmanager
-def _on_dask(address: str, sent: Sent, clocks: list[int]) -> Iterator[Pool]:
-    """The scenario is a task of its own, which the scheduler keeps: so it is there again after all workers that had it have died."""
-    with dask_client(address) as client:
-        from distributed import KilledWorker
-
-        there = client.submit(Sent, sent.scenario, sent.engine, sent.seed, pure=False)
-        executor = client.get_executor(pure=False, retries=MAX_DEATHS)
+        Raises:
+            WorkerDiedError: A worker died. The pool is closed.
+            EngineError: Dask is not installed, or its scheduler cannot be reached.
+        """
+        executor = self._executor = self._executor or self._start_workers()
+        finished = SimpleQueue[Future[TaskResult]]()
         try:
-            yield Pool(
-                partial(executor.submit, Sent.replicate, there), clocks, sent.scenario.duration
-            )
-        except KilledWorker:
-            raise EngineError(
-                f"workers of {address} died again and again of one replication (out of memory?)"
+            pending = {executor.submit(function, *args): task for task, args in arguments.items()}
+            for future in pending:
+                future.add_done_callback(finished.put)
+            is_stopping = False
+            while pending:
+                with suppress(Empty):
+                    future = finished.get(timeout=POLL_INTERVAL_S)
+                    task = pending.pop(future)
+                    if not future.cancelled():
+                        yield task, future.result()
+                    elif not is_stopping:
+                        raise EngineError(
+                            "the Dask scheduler canceled a task: check that it is still running"
+                        )
+                on_poll()
+                if not is_stopping and stop():
+                    is_stopping = True
+                    self.channel.stop_flag.value = True
+                    for future in pending:
+                        future.cancel()
+        except self._death_error:
+            self.close()
+            raise WorkerDiedError(
+                "a worker process died, probably because it ran out of memory: "
+                "use fewer --jobs or give the workers more memory"
             ) from None
 
+    def _start_workers(self) -> Executor:
+        if isinstance(self.workers, str):
+            return self._connect_to_dask(self.workers)
+        self.channel = WorkerChannel(RawValue("b"), RawArray("d", PROGRESS_SLOTS))
+        executor = create_process_pool(self.workers, _attach_channel, self.channel)
+        self._cleanup.callback(executor.shutdown, cancel_futures=True)
+        return executor
 
-@contextmanager
-def dask_client(address: str) -> Iterator[Any]:
-    """That of a Dask cluster, whose workers need netsim, and the scenario's own profile files at the same place. Raises `EngineError` without Dask or a scheduler at
-    this address."""
-    try:
-        from distributed import Client
-    except ImportError:
-        raise EngineError("--dask needs Dask: pip install 'swarm-netsim[dask]'") from None
-    try:
-        client = Client(address, timeout=ANSWERS_WITHIN_S, set_as_default=False)
-    except (OSError, ValueError, TimeoutError) as error:
-        raise EngineError(f"no Dask scheduler at {address}: {str(error).splitlines()[0]}") from None
-    try:
-        if not client.nthreads():  # no error: a cluster may start them when there is work
+    def _connect_to_dask(self, address: str) -> Executor:
+        try:
+            from distributed import Client, KilledWorker
+        except ImportError:
+            raise EngineError(
+                "--dask needs the dask extra: pip install 'swarm-netsim[dask]'"
+            ) from None
+        try:
+            client = Client(address, timeout=DASK_CONNECT_TIMEOUT_S, set_as_default=False)
+        except (OSError, ValueError) as error:
+            reason = str(error).partition("\n")[0]
+            raise EngineError(f"cannot reach the Dask scheduler at {address}: {reason}") from None
+        self._cleanup.callback(client.close)
+        self._death_error = KilledWorker
+        if not client.nthreads():  # Not an error: an adaptive cluster starts workers on demand.
             logging.getLogger("netsim").warning(
-                "netsim: the Dask scheduler at %s has no workers yet; waiting for one (dask worker %s)",
-                address,
+                "netsim: the Dask scheduler has no workers yet. To start one, run: dask worker %s",
                 address,
             )
-        yield client
-    finally:
-        client.close()
+        executor: Executor = client.get_executor(pure=False, retries=MAX_WORKER_DEATHS)
+        return executor

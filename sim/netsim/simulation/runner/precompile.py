@@ -26,7 +26,7 @@ faults: [{at: 1s, crash: node-3}]
 OnCompile = Callable[[float, float], None]
 
 
-def warm_up(
+def precompile_engine(
     told: OnCompile | None = None, scenario: Scenario | None = None, everything: bool = False
 ) -> float:
     """Compile what is not on disk yet of what all scenarios need and ``scenario`` needs, or any (``everything``); seconds taken."""

@@ -1,44 +1,62 @@
-"""The run loop: replications one after the other, until they are done or the user stops them."""
+"""Chooses the simulation engine and runs replications until the stopping rule is satisfied."""
 
 from __future__ import annotations
 
+import gc
+import pickle
 import signal
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
-from functools import partial
-from typing import TYPE_CHECKING, NamedTuple, Protocol
+from contextlib import contextmanager
+from functools import lru_cache, partial
+from typing import NamedTuple, Protocol
 
 from netsim.core.errors import EngineError, Interrupted
-from netsim.core.gc_tuning import free_cycles
+from netsim.network.build import build_model
+from netsim.network.model.entities import Model
+from netsim.results.records.run_record import RunRecord
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.analytic.simulate import simulate as simulate_fluid
 from netsim.simulation.analytic.supported_keys import find_unsupported_key
+from netsim.simulation.controlplane.simulate import simulate as simulate_control_plane
+from netsim.simulation.coupling.control_events import SameSwarm
+from netsim.simulation.coupling.fixed_point import simulate as simulate_coupled
+from netsim.simulation.dataplane.engine import DataPlane, plain_plane, simulate
+from netsim.simulation.runner.cost_model import RunCost, check_memory, estimate_cost
+from netsim.simulation.runner.executor import WorkerPool, worker_channel
+from netsim.simulation.runner.precompile import precompile_engine
+from netsim.simulation.runner.stopping import Rounds
+from netsim.simulation.runner.workload_size import estimate_workload_size
 
-if TYPE_CHECKING:
-    from netsim.network.model.entities import Model
-    from netsim.results.records.run_record import RunRecord
-    from netsim.scenario.schema.root import Scenario
-    from netsim.simulation.coupling.control_events import SameSwarm
-    from netsim.simulation.runner.cost_model import Forecast
-    from netsim.simulation.runner.stopping import Rounds
-
-#: Called with the share of the whole run that is done (0 to 1).
-Progress = Callable[[float], None]
-#: Called with the number of all replications, of those that are over, and the clocks of others (ps).
-Clocks = Callable[[int, int, list[int]], None]
+#: Receives the fraction of the work that is done, from 0 to 1.
+ProgressCallback = Callable[[float], None]
 ENGINES = ("fast", "reference", "flow", "auto")
+#: `auto` prefers the exact engine unless its estimated run time exceeds this.
+MAX_FAST_ENGINE_TIME_S = 300
+#: Garbage collection between replications may take at most this fraction of the run time.
+MAX_GC_TIME_FRACTION = 0.02
 
 
-class Work(NamedTuple):
-    """What all replications of a run have in common; ``engine``: as `simulator` takes it."""
+class SimulationJob(NamedTuple):
+    """The inputs that all replications of a scenario share.
+
+    Attributes:
+        model: The network model, which includes the scenario.
+        engine: An engine name that `get_simulator` accepts.
+        seed: The random seed.
+        setup_fraction: The fraction of a replication's run time that passes before its clock
+            starts. It is used only to report progress.
+    """
 
     model: Model
     engine: str
     seed: int
+    setup_fraction: float = 0.0
 
 
 class Simulator(Protocol):
-    """One replication. ``on_progress`` gets the scenario's clock (ps); ``stop`` ends it early."""
+    """A function that simulates one replication."""
 
     def __call__(
         self,
@@ -48,39 +66,35 @@ class Simulator(Protocol):
         replication: int,
         on_progress: Callable[[int], None] | None = None,
         stop: Callable[[], bool] | None = None,
-    ) -> RunRecord: ...
+    ) -> RunRecord:
+        """Simulate the replication with this index and return its record.
+
+        `on_progress` receives the simulated time in picoseconds. If `stop` returns True, the
+        replication ends early and its record is marked as incomplete.
+        """
 
 
 def resolve_engine(name: str) -> str:
-    """The engine of that name; of ``auto`` the fast one, where `_chosen` finds nothing to choose by. Raises `EngineError`."""
-    if name in ENGINES:
-        return "fast" if name == "auto" else name
-    raise EngineError(f"expected an engine: fast, reference, flow or auto, got {name}")
+    """Validate an engine name, and replace `auto` with its usual choice, `fast`.
+
+    Raises:
+        EngineError: The name is not in `ENGINES`.
+    """
+    if name not in ENGINES:
+        raise EngineError(f'unknown engine "{name}": use auto, fast, reference or flow')
+    return "fast" if name == "auto" else name
 
 
-def simulator(engine: str, same: SameSwarm | None = None) -> Simulator:
-    """What simulates one replication with a resolved engine; ``swarm``: the control plane alone,
-    ``fast-swarm``, ``reference-swarm`` and ``flow-swarm``: with it; ``same``: see `netsim.simulation.coupling.fixed_point.simulate`."""
-    if engine == "swarm":
-        from netsim.simulation.controlplane.simulate import simulate as alone
+def check_engine(engine: str, scenario: Scenario) -> str:
+    """Check that an engine can run a scenario.
 
-        return alone
-    if engine == "flow":
-        from netsim.simulation.analytic.simulate import simulate as fluid
+    Returns:
+        `swarm`, the control plane alone, if the scenario has faults or operations but no load.
+        Otherwise `engine`.
 
-        return fluid
-    from netsim.simulation.dataplane.engine import DataPlane, plain_plane, simulate
-
-    kind = plain_plane if engine.startswith("reference") else DataPlane
-    if engine.endswith("-swarm"):
-        from netsim.simulation.coupling.fixed_point import simulate as in_passes
-
-        return partial(in_passes, kind, same=same)
-    return partial(simulate, kind=kind)
-
-
-def fitting_engine(engine: str, scenario: Scenario, model: Model) -> str:
-    """The engine that runs a scenario: without load, the control plane alone. Raises `EngineError`."""
+    Raises:
+        EngineError: The flow engine was requested and does not support the scenario.
+    """
     if not scenario.load and scenario.changes:
         return "swarm"
     if engine == "flow" and (key := find_unsupported_key(scenario)) is not None:
@@ -91,10 +105,22 @@ def fitting_engine(engine: str, scenario: Scenario, model: Model) -> str:
     return engine
 
 
-def _watched(scenario: Scenario, engine: str) -> bool:
-    """Whether links are looked at though nothing is to happen: full ones let a swarm take the living for dead."""
-    several = sum(group.count for group in scenario.nodes.values()) > 1
-    return several and bool(scenario.services) and engine in ("fast", "reference")
+def get_simulator(engine: str, control_plane_cache: SameSwarm | None = None) -> Simulator:
+    """Return the function that simulates one replication.
+
+    Args:
+        engine: `fast`, `reference` or `flow` for the data plane alone, `swarm` for the control
+            plane alone, or `fast-swarm` or `reference-swarm` for both together.
+        control_plane_cache: Shares one control plane run between similar scenarios.
+    """
+    if engine == "swarm":
+        return simulate_control_plane
+    if engine == "flow":
+        return simulate_fluid
+    create_plane = plain_plane if engine.startswith("reference") else DataPlane
+    if engine.endswith("-swarm"):
+        return partial(simulate_coupled, create_plane, same=control_plane_cache)
+    return partial(simulate, kind=create_plane)
 
 
 def prepare_runs(
@@ -104,7 +130,7 @@ def prepare_runs(
     runs: int,
     local_jobs: int,
     on_compile: Callable[[float, float], None] | None,
-) -> tuple[Work, Forecast]:
+) -> tuple[SimulationJob, RunCost]:
     """Choose the engine, check that the runs fit in memory, and compile the engine if needed.
 
     Args:
@@ -112,41 +138,41 @@ def prepare_runs(
         engine: The requested engine, one of `ENGINES`.
         seed: The random seed.
         runs: The number of runs that are planned.
-        local_jobs: The number of processes on this machine; 0 if Dask is used.
+        local_jobs: The number of processes on this machine, or 0 if Dask is used.
         on_compile: Receives the compiled fraction and the estimated seconds left.
 
     Returns:
-        The work to pass to `run_replications`, and its estimated cost.
+        The job to pass to `run_replications`, and its estimated cost.
 
     Raises:
         EngineError: The engine is unknown, cannot run the scenario or needs too much memory.
     """
-    from netsim.simulation.runner.cost_model import forecast, refuse_too_large
-    from netsim.simulation.runner.workload_size import demand
-
-    scenario, resolved, size = model.scenario, resolve_engine(engine), demand(model)
-    if engine == "auto" and forecast(size, "fast").seconds(runs) > 300:
-        resolved = "fast" if find_unsupported_key(scenario) else "flow"
-    resolved = fitting_engine(resolved, scenario, model)
-    refuse_too_large(model, size, resolved, runs, local_jobs)
-    if resolved == "fast":
-        from netsim.simulation.runner.precompile import warm_up
-
-        warm_up(on_compile, scenario)
-    managed = scenario.load and (scenario.changes or _watched(scenario, resolved))
-    return Work(model, f"{resolved}-swarm" if managed else resolved, seed), forecast(size, resolved)
+    scenario, size = model.scenario, estimate_workload_size(model)
+    is_slow = estimate_cost(size, "fast").total_time_s(runs) > MAX_FAST_ENGINE_TIME_S
+    if engine == "auto" and is_slow and find_unsupported_key(scenario) is None:
+        engine = "flow"
+    engine = check_engine(resolve_engine(engine), scenario)
+    cost = estimate_cost(size, engine)
+    check_memory(model, cost, runs, local_jobs)
+    if engine == "fast":
+        precompile_engine(on_compile, scenario)
+    # Even without faults, a saturated link can delay heartbeats until a healthy node is marked
+    # Down. Any swarm of several nodes therefore runs with its control plane.
+    is_cluster = sum(group.count for group in scenario.nodes.values()) > 1 and scenario.services
+    if scenario.load and engine != "flow" and (scenario.changes or is_cluster):
+        engine += "-swarm"
+    return SimulationJob(model, engine, seed, cost.setup_fraction), cost
 
 
 def run_replications(
-    work: Work, rule: Rounds, where: int | str, cost: Forecast, on_progress: Progress | None
+    job: SimulationJob, rule: Rounds, workers: int | str, on_progress: ProgressCallback | None
 ) -> tuple[list[RunRecord], bool]:
     """Simulate replications until the stopping rule is satisfied or the user presses Ctrl-C.
 
     Args:
-        work: The first value returned by `prepare_runs`.
+        job: The job returned by `prepare_runs`.
         rule: Decides how many replications are needed. Its clock is started here.
-        where: The number of local processes, or the address of a Dask scheduler.
-        cost: The second value returned by `prepare_runs`.
+        workers: The number of local processes, or the address of a Dask scheduler.
         on_progress: Receives the fraction of the replications that is done, from 0 to 1.
 
     Returns:
@@ -154,112 +180,149 @@ def run_replications(
 
     Raises:
         Interrupted: The user interrupted the first replication.
+        EngineError: A worker died, or the Dask cluster cannot be used.
     """
     rule.began = time.perf_counter()
-    clocks = _clocks(work.model.scenario, cost.set_up_share, on_progress)
-    with stop_flag() as flag:
-        records, interrupted = _replicate(work, rule, where, clocks, flag.is_set)
+    scenario = job.model.scenario
+    records: list[RunRecord] = []
+    if rule.total == 1 and isinstance(workers, int):
+        workers = 1
+
+    def report_progress(replications_done: float) -> None:
+        if on_progress is not None:
+            on_progress((len(records) + replications_done) / rule.total)
+
+    with catch_interrupt() as interrupt, WorkerPool(workers) as pool:
+        while True:
+            records += simulate_batch(
+                job,
+                range(len(records), rule.total),
+                pool,
+                lambda: interrupt.is_set() or rule.over(),
+                report_progress,
+            )
+            if len(records) < rule.total:
+                break
+            if not rule.more(scenario, records):
+                return records, False
     if not records:
         raise Interrupted
-    return records, interrupted
+    if not interrupt.is_set():
+        # The time budget ran out. Keeping replications after a gap would favor the quick ones.
+        records = [record for k, record in enumerate(records) if record.replication == k]
+        rule.cut(scenario, records)
+    return records, interrupt.is_set()
 
 
-def _replicate(
-    work: Work,
-    plan: Rounds,
-    where: int | str,
-    clocks: Clocks | None,
-    interrupted: Callable[[], bool],
-) -> tuple[list[RunRecord], bool]:
-    """The complete replications of all rounds, and whether the user stopped them. ``where``: in so many processes, or on the Dask cluster at this address."""
-    scenario = work.model.scenario
-
-    def stop() -> bool:
-        return interrupted() or plan.over()
-
-    records: list[RunRecord] = []
-    with ExitStack() as ending:
-        pool = None
-        if isinstance(where, str) or (where > 1 and plan.total > 1):
-            from netsim.simulation.runner.executor import pool_at
-
-            most = plan.total if plan.precision is None else plan.most
-            pool = ending.enter_context(pool_at(where, scenario, work.engine, work.seed, most))
-        while True:
-            numbers = range(len(records), plan.total)
-            if pool is not None:
-                records += pool.run(
-                    numbers, stop, None if clocks is None else partial(clocks, plan.total, 0)
-                )
-            else:
-                records += _one_by_one(work, numbers, clocks, stop)
-            complete = [record for record in records if record.complete]
-            if len(complete) < plan.total and interrupted():
-                return complete, True
-            if len(complete) < plan.total:
-                complete = _unbroken(complete)
-                plan.cut(scenario, complete)
-                return complete, False
-            if not plan.more(scenario, complete):
-                return complete, False
-
-
-def _one_by_one(
-    work: Work, numbers: range, clocks: Clocks | None, stop: Callable[[], bool]
+def simulate_batch(
+    job: SimulationJob,
+    replications: range,
+    pool: WorkerPool,
+    stop: Callable[[], bool],
+    on_progress: Callable[[float], object] = lambda done: None,
 ) -> list[RunRecord]:
-    """Replications in this process, until one is stopped."""
-    simulate = simulator(work.engine)
-    records: list[RunRecord] = []
+    """Simulate a range of replications. The results do not depend on the pool.
 
-    def watch(told: Clocks, now_ps: int) -> None:
-        told(numbers.stop, numbers.start + len(records), [now_ps])
+    Args:
+        job: The model, engine and seed.
+        replications: The indices of the replications.
+        pool: The workers. With a pool of one worker, the calling process does the work itself.
+        stop: Polled regularly. The batch ends early when it returns True.
+        on_progress: Receives the number of replications that are done, including fractions.
 
-    watching = None if clocks is None else partial(watch, clocks)
-    for number in numbers:
-        if number:
-            free_cycles()
-        records.append(simulate(work.model.scenario, work.model, work.seed, number, watching, stop))
-        if not records[-1].complete or stop():
-            break
-    return records
+    Returns:
+        The complete records, sorted by replication. Some are missing if the batch was stopped.
+
+    Raises:
+        EngineError: A worker died, or the Dask cluster cannot be used.
+    """
+    records: dict[int, RunRecord] = {}
+    if pool.workers == 1:
+        for index in replications:
+            records[index] = _simulate_replication(
+                job, index, lambda fraction: on_progress(len(records) + fraction), stop
+            )
+            if not records[index].complete or stop():
+                break
+    else:
+
+        def report_progress() -> None:
+            running = (pool.channel.progress[k] for k in replications if k not in records)
+            on_progress(len(records) + sum(running))
+
+        shared = (pickle.dumps(job.model.scenario), job.engine, job.seed, job.setup_fraction)
+        arguments = {index: (*shared, index) for index in replications}
+        for index, record in pool.run_tasks(_simulate_in_worker, arguments, stop, report_progress):
+            records[index] = record
+    return [records[index] for index in sorted(records) if records[index].complete]
 
 
-def _unbroken(complete: list[RunRecord]) -> list[RunRecord]:
-    """The replications from number 0 up to the first that is missing."""
-    return [record for k, record in enumerate(complete) if record.replication == k]
+@lru_cache(maxsize=1)
+def _build_model_once(pickled_scenario: bytes) -> Model:
+    """Build the model once per worker, which is faster than sending it."""
+    return build_model(pickle.loads(pickled_scenario))
 
 
-def _clocks(scenario: Scenario, set_up_share: float, on_progress: Progress | None) -> Clocks | None:
-    """A replication whose clock has begun to move (from -warm-up to the end) has its set-up behind it."""
-    if on_progress is None:
-        return None
-    warmup, span = scenario.warmup_ps, scenario.warmup_ps + scenario.duration
+def _simulate_in_worker(
+    pickled_scenario: bytes, engine: str, seed: int, setup_fraction: float, index: int
+) -> RunRecord:
+    job = SimulationJob(_build_model_once(pickled_scenario), engine, seed, setup_fraction)
+    report_progress = partial(worker_channel.progress.__setitem__, index)
+    return _simulate_replication(job, index, report_progress, worker_channel.should_stop)
 
-    def told(count: int, over: int, clocks: list[int]) -> None:
-        moved = [min((now + warmup) / span, 1.0) for now in clocks if now > -warmup]
-        on_progress(
-            min(1.0, (over + set_up_share * len(moved) + (1 - set_up_share) * sum(moved)) / count)
-        )
 
-    return told
+def _simulate_replication(
+    job: SimulationJob, index: int, on_progress: Callable[[float], object], stop: Callable[[], bool]
+) -> RunRecord:
+    """Simulate one replication, and report its progress from 0 to 1."""
+    scenario = job.model.scenario
+    warmup_ps, span_ps = scenario.warmup_ps, scenario.warmup_ps + scenario.duration
+
+    def report_clock(now_ps: int) -> None:
+        if now_ps > -warmup_ps:
+            simulated = min((now_ps + warmup_ps) / span_ps, 1.0)
+            on_progress(job.setup_fraction + (1 - job.setup_fraction) * simulated)
+
+    if index and job.engine.endswith("swarm"):
+        _free_previous_control_plane()
+    return get_simulator(job.engine)(scenario, job.model, job.seed, index, report_clock, stop)
+
+
+_next_collection_s = 0.0
+
+
+def _free_previous_control_plane() -> None:
+    """Collect garbage, within a time budget.
+
+    SimPy processes form reference cycles that hold large arrays. Python's collector counts
+    objects and not bytes, so it would free them too late.
+    """
+    global _next_collection_s
+    start_s = time.perf_counter()
+    if start_s >= _next_collection_s:
+        gc.collect()
+        _next_collection_s = start_s + (time.perf_counter() - start_s) / MAX_GC_TIME_FRACTION
 
 
 @contextmanager
-def stop_flag() -> Iterator[threading.Event]:
-    """A flag that the first Ctrl-C sets; the second one interrupts at once."""
-    flag = threading.Event()
+def catch_interrupt() -> Iterator[threading.Event]:
+    """Turn the first Ctrl-C into an event. The second one raises `KeyboardInterrupt` as usual.
+
+    The previous signal handler is restored on exit. Outside the main thread, which cannot
+    handle signals, the event is never set.
+    """
+    interrupt = threading.Event()
     if threading.current_thread() is not threading.main_thread():
-        yield flag
+        yield interrupt
         return
-    before = signal.getsignal(signal.SIGINT)
 
-    def stop(number: int, frame: object) -> None:
-        if flag.is_set():
+    def handle_sigint(*_: object) -> None:
+        if interrupt.is_set():
             raise KeyboardInterrupt
-        flag.set()
+        interrupt.set()
 
-    signal.signal(signal.SIGINT, stop)
+    previous_handler = signal.signal(signal.SIGINT, handle_sigint)
     try:
-        yield flag
+        yield interrupt
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal.signal(signal.SIGINT, previous_handler)

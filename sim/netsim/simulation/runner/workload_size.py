@@ -30,10 +30,10 @@ NS_PER_S = 1_000_000_000
 PACKET_BYTES = 1448  # of data in a packet of 1500 B (IP and TCP with time stamps)
 
 #: How many there are of each thing that ``data/run_costs.yaml`` has a cost for; 0 of what is not named.
-Demand = dict[str, float]
+WorkloadSize = dict[str, float]
 
 
-def costs() -> dict[str, float]:
+def load_unit_costs() -> dict[str, float]:
     """The shipped costs of the engines, by name (seconds, bytes, or counts)."""
     return {name: float(row["value"]) for name, row in table("run_costs.yaml").items()}
 
@@ -49,14 +49,14 @@ class _Calls(NamedTuple):
     datagram: bool = False
 
 
-def demand(model: Model) -> Demand:
+def estimate_workload_size(model: Model) -> WorkloadSize:
     """Of the model's scenario."""
 
     scenario, started, clients = model.scenario, _started(model), defaultdict[str, float](float)
     counts = defaultdict(float, _control_plane(model, sum(started.values())), task=len(model.tasks))
     if scenario.load:
-        counts["dataplane"], counts["second"] = 1, _span_s(scenario)
-        counts["station"] = len(model.tasks) + sum(
+        counts["dataplane"], counts["simulated_second"] = 1, _span_s(scenario)
+        counts["resource"] = len(model.tasks) + sum(
             node.cores + node.rx_queues + 2 for node in model.nodes.values()
         )
     for name, load in scenario.load.items():
@@ -66,22 +66,25 @@ def demand(model: Model) -> Demand:
             visits += calls.requests * _message(model, calls)
             _add(counts, connections := _connections(model, calls))
             clients[resolve_endpoint(scenario, calls.target, calls.source)] += connections["client"]
-        _add(counts, {"request": requests, "visit": visits})
+        _add(counts, {"request": requests, "event": visits})
     # Each node on which somebody asks for a service has a list of its tasks, which keeps every change until it is next used.
     lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
     counts["backend_change"] = sum(count * started[name] for name, count in lists.items())
     # From where rows no longer fit the processor's cache to where hardly any is there, by the logarithm.
-    cached, cold = costs()["cached_stations"], costs()["cold_stations"]
-    missed = min(1.0, math.log(max(1.0, counts["station"] / cached)) / math.log(cold / cached))
-    counts["cold_visit"] = missed * counts["visit"]
+    cached, cold = (
+        load_unit_costs()["max_cached_resources"],
+        load_unit_costs()["min_uncached_resources"],
+    )
+    missed = min(1.0, math.log(max(1.0, counts["resource"] / cached)) / math.log(cold / cached))
+    counts["cache_miss_event"] = missed * counts["event"]
     if any(service.autoscale is not None for service in scenario.services.values()):
-        counts["repeated_visit"] = counts["visit"]  # each decision is a pass
+        counts["repeated_event"] = counts["event"]  # each decision is a pass
     if (full := find_exhausted_table(model)) is not None and full.id == "snat-ports":
         counts["port_search"] = counts["request"]
     return counts
 
 
-def _add(counts: Demand, more: Demand) -> None:
+def _add(counts: WorkloadSize, more: WorkloadSize) -> None:
     for name, count in more.items():
         counts[name] += count
 
@@ -111,7 +114,7 @@ def _calls(scenario: Scenario, load: WorkloadSpec, requests: float) -> Iterator[
         )
 
 
-def _connections(model: Model, calls: _Calls) -> Demand:
+def _connections(model: Model, calls: _Calls) -> WorkloadSize:
     """Clients with their lists of back ends, connections that the tables know at a time, and pairs between which a connection goes."""
     scenario = model.scenario
     tasks = len(model.services.get(calls.source, ())) or 1
@@ -132,28 +135,28 @@ def _connections(model: Model, calls: _Calls) -> Demand:
     )
     return {
         "client": ends,
-        "flow": tracked,
+        "connection": tracked,
         "route": min(opened, ends * backends),
     }
 
 
-def _control_plane(model: Model, started: float) -> Demand:
+def _control_plane(model: Model, started: float) -> WorkloadSize:
     """Where something happens to the swarm: its tasks, seconds of each node, news that each node hears, tasks that are started anew, and their rows at each node."""
     scenario, nodes = model.scenario, len(model.nodes)
     if not scenario.changes:
         return {}
     news = len(scenario.faults) + len(scenario.operations)
     return {
-        "control": 1,
+        "control_plane": 1,
         "managed_task": len(model.tasks),
-        "member_second": nodes * _span_s(scenario),
-        "news": nodes * news,
-        "started": started,
-        "row": nodes * started,
+        "node_second": nodes * _span_s(scenario),
+        "gossip_update": nodes * news,
+        "started_task": started,
+        "task_notification": nodes * started,
     }
 
 
-def _started(model: Model) -> Demand:
+def _started(model: Model) -> WorkloadSize:
     """Tasks that are started while the clock runs, by service or container; under the empty name one for each fault that takes no node away."""
     scenario, started, emptied = model.scenario, defaultdict[str, float](float), 0
     for fault in scenario.faults:
@@ -169,7 +172,8 @@ def _started(model: Model) -> Demand:
         for name in operation.update or ([operation.rollback] if operation.rollback else ()):
             at_once = scenario.services[name].update_config.parallelism or math.inf
             started[name] += min(
-                len(model.services.get(name, ())), at_once * (1 + left_s / costs()["replaced_in_s"])
+                len(model.services.get(name, ())),
+                at_once * (1 + left_s / load_unit_costs()["task_update_s"]),
             )
     for name in scenario.parties:
         started[name] += emptied * len(model.party_tasks(name)) / len(model.nodes)
@@ -241,7 +245,10 @@ def _message(model: Model, calls: _Calls) -> float:
         return 0.0
     ways = [_stations(traced["request"]), _stations(traced["reply"])]
     whole = [bytes_ / tcp_table().unit_bytes for bytes_ in size]
-    units = [1 if share <= 1 else math.ceil(share * costs()["pieces"]) for share in whole]
+    units = [
+        1 if share <= 1 else math.ceil(share * load_unit_costs()["skbs_per_full_skb"])
+        for share in whole
+    ]
     if connection.kind == "new":  # a window of its own each round trip, which doubles
         first = tcp_table().initial_window_packets * PACKET_BYTES
         units = [max(k, math.ceil(math.log2(size[i] / first + 1))) for i, k in enumerate(units)]
