@@ -15,9 +15,9 @@ from transfers import star as transfers
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
 from netsim.scenario import Scenario
-from netsim.testing.star_benchmark import StarSetup
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import get_simulator
+from netsim.testing.star_benchmark import StarSetup
 
 HERE = Path(__file__).parent
 STAR_HOSTS = 32

@@ -14,8 +14,8 @@ import typer
 
 from netsim.results.io import write_texts
 from netsim.scenario.yaml_tree import parse_yaml
-from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 from netsim.simulation.runner.precompile import precompile_engine
+from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 from tools.fuzz.judging import KINDS, Verdict, judge
 from tools.fuzz.mutations import mutated
 from tools.fuzz.shrinking import shrunk

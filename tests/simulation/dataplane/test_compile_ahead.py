@@ -25,8 +25,8 @@ from netsim.simulation.dataplane.handlers import cpu as cores
 from netsim.simulation.dataplane.handlers import lazy_units as units
 from netsim.simulation.dataplane.handlers import link_faults as faults
 from netsim.simulation.dataplane.handlers import primitives as memory
-from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 from netsim.simulation.runner.precompile import _job, precompile_engine
+from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 
 
 def netsim(folder: Path, *words: str) -> subprocess.Popen[str]:

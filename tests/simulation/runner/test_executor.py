@@ -1,4 +1,4 @@
-"""Replications in processes: the same numbers, a clean stop, and a word when a process dies."""
+"""Parallel execution: identical results, clean interruption and dying workers."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import suppress
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -20,14 +21,13 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.core.errors import EngineError
 from netsim.core.process_pool import create_process_pool
-from netsim.results.records.run_record import RunRecord
-from netsim.simulation.runner import executor
+from netsim.simulation.runner.executor import WorkerDiedError, WorkerPool
 from tests.helpers import ROOT, S
 
 SCENARIO = ROOT / "scenarios" / "single-host-bridge.yaml"
 
 
-def numbers(jobs: int, engine: str, told: Callable[[float], None]) -> str:
+def simulate_to_json(jobs: int, engine: str, on_progress: Callable[[float], None]) -> str:
     scenario = netsim.load(SCENARIO).model_copy(
         update={"duration": S // 4 if engine == "fast" else S // 20, "warmup": S // 20}
     )
@@ -36,76 +36,77 @@ def numbers(jobs: int, engine: str, told: Callable[[float], None]) -> str:
         runs=3,
         engine=engine,
         execution=netsim.Execution(jobs=jobs),
-        progress=netsim.ProgressCallbacks(on_progress=told),
+        progress=netsim.ProgressCallbacks(on_progress=on_progress),
     ).to_dict()
     data["manifest"].pop("wall_s")
     return json.dumps(data)
 
 
 @pytest.mark.parametrize("engine", ["fast", "reference"])
-def test_any_number_of_jobs_gives_the_same_bytes_and_the_progress_of_all(engine: str) -> None:
-    """Three replications by two processes: one has two of them."""
-    alone, together = list[float](), list[float]()
-    assert numbers(1, engine, alone.append) == numbers(2, engine, together.append)
-    for told in (alone, together):
-        assert told[-1] == 1.0
-        assert all(0 <= share <= 1 for share in told)
+def test_result_does_not_depend_on_number_of_jobs(engine: str) -> None:
+    """With three replications on two processes, one process simulates two of them."""
+    serial_progress, parallel_progress = list[float](), list[float]()
+    serial = simulate_to_json(1, engine, serial_progress.append)
+    assert serial == simulate_to_json(2, engine, parallel_progress.append)
+    for fractions in (serial_progress, parallel_progress):
+        assert fractions[-1] == 1.0
+        assert all(0 <= fraction <= 1 for fraction in fractions)
 
 
-def test_a_process_that_dies_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
-    scenario = netsim.load(SCENARIO)
-    monkeypatch.setattr(executor, "_replicate", _die)
-    with (
-        pytest.raises(EngineError, match="died"),
-        executor.pool_at(2, scenario, "fast", 1, 2) as pool,
-    ):
-        pool.run(range(2), lambda: False, lambda clocks: None)
+def test_pool_reports_killed_worker_and_can_be_used_again() -> None:
+    with WorkerPool(2) as pool:
+        with pytest.raises(WorkerDiedError):
+            list(pool.run_tasks(signal.raise_signal, {0: (signal.SIGKILL,)}, lambda: False))
+        assert dict(pool.run_tasks(abs, {4: (-7,)}, lambda: False)) == {4: 7}
 
 
-def test_a_replication_that_somebody_else_cancels_is_told() -> None:
-    """As Dask does with all when its scheduler has gone: it is not that time was over."""
-
-    def submit(_: int) -> Future[RunRecord]:
-        future = Future[RunRecord]()
-        future.cancel()
-        future.set_running_or_notify_cancel()
-        return future
-
-    with pytest.raises(EngineError, match="the Dask scheduler has gone"):
-        executor.Pool(submit, [0, 0], S).run(range(2), lambda: False, lambda clocks: None)
+def test_stop_cancels_waiting_tasks() -> None:
+    with WorkerPool(1) as pool:
+        results = list(pool.run_tasks(time.sleep, dict.fromkeys(range(100), (0.01,)), lambda: True))
+    assert len(results) < 10
 
 
-def test_who_waits_for_a_first_dask_worker_is_told_so(caplog: pytest.LogCaptureFixture) -> None:
+def test_task_canceled_by_scheduler_raises_engine_error(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Dask cancels all tasks when its scheduler exits. That must not look like a normal stop."""
+    canceled = Future[int]()
+    canceled.cancel()
+    executor = SimpleNamespace(submit=lambda *_: canceled)
+    monkeypatch.setattr(WorkerPool, "_start_workers", lambda self: executor)
+    with pytest.raises(EngineError, match="Dask scheduler"):
+        list(WorkerPool("tcp://scheduler").run_tasks(abs, {0: (1,)}, lambda: False))
+
+
+def test_pool_warns_when_dask_cluster_has_no_workers(caplog: pytest.LogCaptureFixture) -> None:
     distributed = pytest.importorskip("distributed")
     with distributed.LocalCluster(
         n_workers=0, dashboard_address=None, processes=False, protocol="tcp://"
     ) as cluster:
         address = cluster.scheduler_address
-        with executor.dask_client(address) as client:
-            cluster.scale(1)
-            client.wait_for_workers(1)
-        with executor.dask_client(address):  # now there is one
-            pass
-    told = [record.getMessage() for record in caplog.records if record.name == "netsim"]
-    assert told == [
-        f"netsim: the Dask scheduler at {address} has no workers yet; waiting for one (dask worker {address})"
-    ]
-
-
-def _die(*_: object) -> None:
-    os.kill(os.getpid(), signal.SIGKILL)
+        for _ in range(2):  # Only the first pool finds the cluster empty.
+            with WorkerPool(address) as pool:
+                results = pool.run_tasks(abs, {0: (-7,)}, lambda: False, lambda: cluster.scale(1))
+                assert list(results) == [(0, 7)]
+    assert [record.args for record in caplog.records if record.name == "netsim"] == [(address,)]
 
 
 @pytest.mark.slow
-def test_a_dask_cluster_that_loses_a_worker_gives_the_same_bytes() -> None:
-    """A swarm of 200 nodes of which one dies, on two workers of which one is killed after the first replication."""
+def test_dask_result_is_unchanged_when_worker_is_killed() -> None:
+    """One of two Dask workers is killed after the first replication."""
     distributed = pytest.importorskip("distributed")
     scenario = loads(
-        "netsim: 1\nduration: 20s\nwarmup: 0s\nruns: 8\nswarm: {default_addr_pool_mask_length: 18}\n"
-        "nodes: {m: {role: manager}, w: {count: 199}}\nnetworks: {app: {}}\nservices: {web: {replicas: 2000, networks: [app], ports: ['80:80']}}\n"
-        "load: {users: {from: outside, to: 'web:80', rate: 500/s}}\nfaults: [{at: 1s, crash: w-7}]\n"
+        """netsim: 1
+duration: 20s
+warmup: 0s
+runs: 8
+swarm: {default_addr_pool_mask_length: 18}
+nodes: {m: {role: manager}, w: {count: 199}}
+networks: {app: {}}
+services: {web: {replicas: 2000, networks: [app], ports: ['80:80']}}
+load: {users: {from: outside, to: 'web:80', rate: 500/s}}
+faults: [{at: 1s, crash: w-7}]
+"""
     )
-    here, killed = netsim.run(scenario, advice="none").to_dict(), []
+    local, killed = netsim.run(scenario, advice="none").to_dict(), []
     with distributed.LocalCluster(
         n_workers=2, threads_per_worker=1, dashboard_address=None, host="127.0.0.1"
     ) as cluster:
@@ -115,18 +116,18 @@ def test_a_dask_cluster_that_loses_a_worker_gives_the_same_bytes() -> None:
                 killed.append(done)
                 os.kill(next(iter(cluster.workers.values())).process.pid, signal.SIGKILL)
 
-        there = netsim.run(
+        on_dask = netsim.run(
             scenario,
             advice="none",
             execution=netsim.Execution(dask_address=cluster.scheduler_address),
             progress=netsim.ProgressCallbacks(on_progress=progress),
         ).to_dict()
     assert killed[0] < 1
-    assert here["manifest"].pop("wall_s") != there["manifest"].pop("wall_s")
-    assert json.dumps(there) == json.dumps(here)
+    assert local["manifest"].pop("wall_s") != on_dask["manifest"].pop("wall_s")
+    assert json.dumps(on_dask) == json.dumps(local)
 
 
-def test_ctrl_c_leaves_nobody_behind(tmp_path: Path) -> None:
+def test_ctrl_c_exits_with_130_and_leaves_no_processes(tmp_path: Path) -> None:
     command = [
         sys.executable,
         "-m",
@@ -135,7 +136,7 @@ def test_ctrl_c_leaves_nobody_behind(tmp_path: Path) -> None:
         str(ROOT / "scenarios" / "quickstart.yaml"),
         "--engine",
         "reference",
-        "--replications",
+        "--runs",
         "40",
         "--jobs",
         "2",
@@ -147,44 +148,43 @@ def test_ctrl_c_leaves_nobody_behind(tmp_path: Path) -> None:
     process = subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
     )
-    until = time.monotonic() + 12
-    while (
-        running(process.pid) < 4 and time.monotonic() < until
-    ):  # two workers, and multiprocessing's own helper
+    deadline = time.monotonic() + 12
+    # The command, two workers and multiprocessing's resource tracker.
+    while count_processes(process.pid) < 4 and time.monotonic() < deadline:
         time.sleep(0.1)
-    time.sleep(2)  # they simulate
+    time.sleep(2)  # Let the workers start simulating.
     os.killpg(process.pid, signal.SIGINT)
-    _, told = process.communicate(timeout=60)
+    _, stderr = process.communicate(timeout=60)
     assert process.returncode == 130
-    assert "Traceback" not in told
-    until = time.monotonic() + 20
-    while alive(process.pid):  # the whole group goes, multiprocessing's own helper last
-        assert time.monotonic() < until
+    assert "Traceback" not in stderr
+    deadline = time.monotonic() + 20
+    while is_group_alive(process.pid):  # The resource tracker exits last.
+        assert time.monotonic() < deadline
         time.sleep(0.1)
 
 
-def test_a_worker_that_is_still_starting_does_not_hear_ctrl_c() -> None:
+def test_starting_worker_ignores_sigint() -> None:
     others = set(multiprocessing.active_children())
     with create_process_pool(1) as pool:
-        asked = pool.submit(abs, -7)
+        future = pool.submit(abs, -7)
         (process,) = set(multiprocessing.active_children()) - others
         assert process.pid is not None
         for _ in range(20):
             os.kill(process.pid, signal.SIGINT)
             time.sleep(0.02)
-        assert asked.result(60) == 7
+        assert future.result(60) == 7
 
 
-def running(group: int) -> int:
-    """Processes of a group."""
-    found = 0
+def count_processes(group: int) -> int:
+    """Count the processes of a process group."""
+    count = 0
     for folder in Path("/proc").glob("[0-9]*"):
         with suppress(ProcessLookupError):
-            found += os.getpgid(int(folder.name)) == group
-    return found
+            count += os.getpgid(int(folder.name)) == group
+    return count
 
 
-def alive(group: int) -> bool:
+def is_group_alive(group: int) -> bool:
     try:
         os.killpg(group, 0)
     except ProcessLookupError:

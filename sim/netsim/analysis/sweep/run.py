@@ -9,7 +9,7 @@ from typing import Any
 
 from netsim.analysis.loading import load
 from netsim.analysis.sweep import cache as store
-from netsim.analysis.sweep.executors import Job, dask, local, run_all
+from netsim.analysis.sweep.executors import Job, run_all
 from netsim.analysis.sweep.spec import SweepSpec, read
 from netsim.analysis.sweep.table import Point, Sweep
 from netsim.analysis.sweep.worker import OK
@@ -70,11 +70,7 @@ def sweep(
         on_progress(done, len(points), known)
     with catch_interrupt() as stop:
         todo: list[Job] = [(number, arguments) for number, (arguments, _, _) in waiting.items()]
-        if dask_address is not None:
-            run_all(todo, lambda: dask(dask_address), max(4, 4 * jobs), stop.is_set, finished)
-        else:
-            workers = max(1, min(jobs, len(todo)))
-            run_all(todo, lambda: local(workers), workers + 1, stop.is_set, finished)
+        run_all(todo, dask_address or jobs, stop.is_set, finished)
     return Sweep(
         str(Path(spec.scenario).name),
         list(spec.axes),
