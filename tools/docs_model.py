@@ -204,10 +204,10 @@ def _beside(cost: StageCost) -> str:
     more for the end of a write."""
     texts = (
         (cost.per_core_ppt, f"+{cost.per_core_ppt / 10:g} % a core"),
-        (cost.chain_ps, f"+{cost.chain_ps / 1e3:g} ns an entry a bucket"),
-        (cost.cross_ppt, f"+{cost.cross_ppt / 10:g} % across cores"),
-        (cost.poll_ps, f"+{cost.poll_ps / 1e3:g} ns on a quiet core"),
-        (cost.held_ps, f"+{cost.held_ps / 1e3:g} ns an end of a write that is cut in two"),
+        (cost.conntrack_chain_ps, f"+{cost.conntrack_chain_ps / 1e3:g} ns an entry a bucket"),
+        (cost.cross_core_ppt, f"+{cost.cross_core_ppt / 10:g} % across cores"),
+        (cost.cold_start_ps, f"+{cost.cold_start_ps / 1e3:g} ns on a quiet core"),
+        (cost.split_write_ps, f"+{cost.held_ps / 1e3:g} ns an end of a write that is cut in two"),
     )
     return ", ".join(text for value, text in texts if value)
 
@@ -275,19 +275,25 @@ def _networks() -> list[str]:
         cells = [
             title,
             str(driver.mtu(network, 1500)) if title != "none" else "-",
-            "yes" if driver.named else "no",
-            "yes" if driver.balanced else "no",
+            "yes" if driver.has_dns else "no",
+            "yes" if driver.has_load_balancer else "no",
             _route(driver, network),
-            "-" if driver.barrier(network, True) else _stages(driver.local(network)),
-            "-" if driver.barrier(network, False) else _stages(driver.leave(network)),
-            "-" if driver.barrier(network, False) else _stages(driver.enter(network)),
+            "-"
+            if driver.isolation_reason(network, True)
+            else _stages(driver.local_stages(network)),
+            "-"
+            if driver.isolation_reason(network, False)
+            else _stages(driver.transmit_stages(network)),
+            "-"
+            if driver.isolation_reason(network, False)
+            else _stages(driver.receive_stages(network)),
         ]
         lines.append("| " + " | ".join(cells) + " |")
     lines += ["", "To the outside:", "", "| network | request | answer |", "|---|---|---|"]
     for title, name, network in SHOWN:
         driver = driver_of(name, network)
-        if driver.gives_gateway(network):
-            ways = (driver.egress(network, False), driver.egress_reply(network))
+        if driver.provides_gateway(network):
+            ways = (driver.egress_stages(network, False), driver.egress_reply_stages(network))
             lines.append(f"| {title} | " + " | ".join(_stages(way) for way in ways) + " |")
     accepts = [
         "",
@@ -295,7 +301,7 @@ def _networks() -> list[str]:
         "|---|---|---|---|",
     ]
     for driver in BUILT_IN_DRIVERS.values():
-        columns = (sorted(driver.words), driver.modes, sorted(driver.options))
+        columns = (sorted(driver.scenario_keys), driver.modes, sorted(driver.options))
         accepts.append(
             f"| {driver.name} | " + " | ".join(", ".join(c) or "-" for c in columns) + " |"
         )
@@ -303,9 +309,9 @@ def _networks() -> list[str]:
 
 
 def _route(driver: Driver, network: NetworkSpec) -> str:
-    if driver.gives_gateway(network):
+    if driver.provides_gateway(network):
         return "its own"
-    return "by docker_gwbridge" if driver.wants_gateway(network) else "none"
+    return "by docker_gwbridge" if driver.needs_gwbridge(network) else "none"
 
 
 def _stages(stages: Stages) -> str:

@@ -127,7 +127,7 @@ class Simulation:
             clients = (
                 [OUTSIDE]
                 if load.from_ == OUTSIDE
-                else [task.name for task in model.party_tasks(load.from_)]
+                else [task.name for task in model.tasks_of(load.from_)]
             )
             for client in clients:
                 pool = connections(load, len(clients))
@@ -258,8 +258,10 @@ class Simulation:
             yield from self.compute(node, client.thread, cost.query_ps)
             yield from self.compute(node, Thread(), cost.answer_ps)
             yield cost.wake_ps
-        if found.vias:
-            connection.via = found.vias[next(self.turns[OUTSIDE, ""]) % len(found.vias)]
+        if found.entry_nodes:
+            connection.via = found.entry_nodes[
+                next(self.turns[OUTSIDE, ""]) % len(found.entry_nodes)
+            ]
         balancer = connection.via or (node.name if node else OUTSIDE)
         peer = self.model.tasks[
             found.candidates[next(self.turns[balancer, client.spec.to]) % len(found.candidates)]
@@ -396,18 +398,18 @@ class Simulation:
         for stage in path.stages:
             headers += stage.bytes_added
             cost = stage.fixed_ps + stage.per_packet_ps * packets + stage.per_byte_fs * size // 1000
-            cost = 0 if size <= stage.over_bytes else cost
+            cost = 0 if size <= stage.free_up_to_bytes else cost
             if stage.context == StageContext.LINK:
                 first, end = (
                     max(LEAST_FRAME_BYTES, part + headers)
                     for part in (min(size, path.mss_bytes), last)
                 )
                 visits.append(
-                    (self.links[stage.station], ((packets - 1) * first + end, first, end, packets))
+                    (self.links[stage.resource], ((packets - 1) * first + end, first, end, packets))
                 )
             elif stage.context == StageContext.SOFTIRQ:
                 node = self.model.nodes[stage.node]
-                anew = stage.poll_ps
+                anew = stage.cold_start_ps
                 if visits and isinstance(visits[-1], tuple) and visits[-1][0] is node:
                     before = visits.pop()[1]
                     cost, anew = cost + before[0], anew + before[1]
@@ -419,7 +421,7 @@ class Simulation:
             elif visits or wakes:
                 reads += cost
             else:
-                sends, alone = sends + cost, alone + stage.poll_ps
+                sends, alone = sends + cost, alone + stage.cold_start_ps
         return Way(sends, alone, tuple(visits), wakes, reads)
 
 

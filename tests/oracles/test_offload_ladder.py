@@ -117,7 +117,12 @@ def test_a_packet_costs_less_the_more_there_are(mpps: float) -> None:
     within 20 % of each measured share, over a factor of four in the cost of a packet."""
     text = "netsim: 1\nduration: 1s\nwarmup: 0s\nnodes: {n: {role: manager, cores: 1, profile: packets.yaml}}\n"
     stage = PacketStage(
-        "nic.rx", "n-1", StageContext.SOFTIRQ, "n-1/cpu", per_packet_ps=198_000, poll_ps=800_000
+        "nic.rx",
+        "n-1",
+        StageContext.SOFTIRQ,
+        "n-1/cpu",
+        per_packet_ps=198_000,
+        cold_start_ps=800_000,
     )
     found, gap, count = Packets(text, [stage], profile=MODERATION), round(1e6 / mpps), 5000
     for k in range(count):

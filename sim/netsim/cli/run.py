@@ -223,9 +223,13 @@ def model_that_can_work(file: str, scenario: Scenario, ignore: bool) -> Model:
         model, whole = build_model(scenario, audit=True), False
     if ignore:
         scenario.tolerate()
-        if model.starved:
-            names = ", ".join(model.starved[:3]) + (" ..." if len(model.starved) > 3 else "")
-            say(f"netsim: {len(model.starved)} tasks get no address and do not run: {names}")
+        if model.tasks_without_address:
+            names = ", ".join(model.tasks_without_address[:3]) + (
+                " ..." if len(model.tasks_without_address) > 3 else ""
+            )
+            say(
+                f"netsim: {len(model.tasks_without_address)} tasks get no address and do not run: {names}"
+            )
     elif tell_exceeded(
         file,
         [limit.model_dump(mode="json") for limit in check_limits(model) if limit.blocks_simulation],

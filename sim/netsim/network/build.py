@@ -71,15 +71,17 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
     plans = plan_networks(scenario, problems)
     problems.raise_if_any()
     ports, mesh = _publish_ports(scenario, problems), ingress_network_name(scenario)
-    meshed = {port.party for port in ports if port.mode == "ingress"}
+    meshed = {port.endpoint for port in ports if port.mode == "ingress"}
     gateways: dict[tuple[str, ...], str | None] = {}
     for task in tasks.values():
         key = (
-            (*task.networks, mesh) if task.party in meshed else task.spec.networks or task.networks
+            (*task.networks, mesh)
+            if task.endpoint in meshed
+            else task.spec.networks or task.networks
         )
         if key not in gateways or task.service is None:
             gateways[key] = _gateway_network(key, scenario)
-        task.egress = gateways[key]
+        task.gateway_network = gateways[key]
     addresses = AddressAssigner(plans, nodes, meshed, mesh, scenario.cluster_store is None)
     addresses.give(tasks.values())
     if not scenario.tolerant and not audit:
@@ -132,13 +134,13 @@ def task_networks(
 ) -> tuple[tuple[str, ...], str | None]:
     """All networks on which a task of a service in this form has an address: its own, the mesh's if it publishes there, and
     that of its default route, which is named once more."""
-    meshed = any(port.mode == "ingress" and port.party == service for port in model.ports)
+    meshed = any(port.mode == "ingress" and port.endpoint == service for port in model.ports)
     egress = _gateway_network(
-        (*spec.networks, model.mesh) if meshed else spec.networks, model.scenario
+        (*spec.networks, model.ingress_network) if meshed else spec.networks, model.scenario
     )
-    attached = attached_networks(spec.networks, egress, model.mesh if meshed else None)
+    attached = attached_networks(spec.networks, egress, model.ingress_network if meshed else None)
     return tuple(
-        name for name, plan in model.addresses.items() if plan.subnet and name in attached
+        name for name, plan in model.networks.items() if plan.subnet and name in attached
     ), egress
 
 

@@ -75,8 +75,8 @@ def _overlaid(scenario: Scenario, model: Model) -> bool:
     """Whether tasks on several nodes share an overlay."""
     return scenario.cluster_store is None and any(
         len({task.node.name for task in model.tasks.values() if name in task.addresses}) > 1
-        for name, plan in model.addresses.items()
-        if plan.driver.scope == "swarm" and name != model.mesh
+        for name, plan in model.networks.items()
+        if plan.driver.scope == "swarm" and name != model.ingress_network
     )
 
 

@@ -36,7 +36,7 @@ def setup(scenario: Scenario, model: Model, engine: str) -> dict[str, object]:
         "warmup_s": scenario.warmup_ps / PS_PER_S,
         "nodes": [_group(scenario, name) for name in scenario.nodes],
         "services": [_service(scenario, model, name) for name in scenario.services],
-        "networks": [_network(scenario, model, name) for name in model.addresses],
+        "networks": [_network(scenario, model, name) for name in model.networks],
         "loads": [{"name": name, "text": load_text(load)} for name, load in scenario.load.items()],
         "fabric": fabric_text(model),
         "docker": docker(scenario, model),
@@ -296,13 +296,13 @@ def _profiles(scenario: Scenario, model: Model) -> Iterator[str]:
 
 def _network(scenario: Scenario, model: Model, name: str) -> dict[str, object]:
     """A network with who is on it: services, containers and the node groups that their tasks run on."""
-    plan = model.addresses[name]
+    plan = model.networks[name]
     on = [task for task in model.tasks.values() if name in task.networks or name in task.addresses]
     return {
         "name": name,
         "driver": plan.spec.driver,
         "subnet": plan.subnet,
-        "parties": sorted({task.party for task in on}),
+        "parties": sorted({task.endpoint for task in on}),
         "groups": [
             group for group in scenario.nodes if any(task.node.group == group for task in on)
         ],

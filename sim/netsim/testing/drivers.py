@@ -82,9 +82,22 @@ class DriverContract:
         """Every list of stages that the driver may be asked for, with the question."""
         d = self.driver
         for new in (True, False):
-            for question in (d.balance, d.egress, d.publish, d.to_host, d.from_host):
+            for question in (
+                d.vip_stages,
+                d.egress_stages,
+                d.published_port_stages,
+                d.to_host_stages,
+                d.from_host_stages,
+            ):
                 yield f"{question.__name__}(new={new})", question(network, new)
-        for ask in (d.local, d.leave, d.enter, d.balance_reply, d.egress_reply, d.publish_reply):
+        for ask in (
+            d.local_stages,
+            d.transmit_stages,
+            d.receive_stages,
+            d.vip_reply_stages,
+            d.egress_reply_stages,
+            d.published_port_reply_stages,
+        ):
             yield ask.__name__, ask(network)
 
     def test_it_says_who_it_is(self) -> None:
@@ -93,7 +106,9 @@ class DriverContract:
         assert self.driver.name
         assert self.driver.name == self.driver.name.strip()
         assert self.driver.scope in ("swarm", "node")
-        assert self.driver.words <= set(NetworkSpec.model_fields), "words are those of a network"
+        assert self.driver.scenario_keys <= set(NetworkSpec.model_fields), (
+            "words are those of a network"
+        )
         own = registry.BUILT_IN_DRIVERS.get(self.driver.name)
         assert own is None or isinstance(self.driver, type(own)), (
             "a built-in driver cannot be replaced"
@@ -102,14 +117,14 @@ class DriverContract:
     def test_it_accepts_what_it_is_for(self) -> None:
         """The networks to try are accepted, and what they say is understood."""
         for network in self.specs():
-            assert list(self.driver.refuses(network)) == []
+            assert list(self.driver.validate(network)) == []
             assert network.mode is None or network.mode in self.driver.modes
             assert set(network.options) <= self.driver.options
 
     def test_it_refuses_with_a_place_and_a_reason(self) -> None:
         """What it refuses is told at a word that a network has, with what is expected instead."""
         for words in self.refused:
-            refusals = list(self.driver.refuses(self._spec(words)))
+            refusals = list(self.driver.validate(self._spec(words)))
             assert refusals, words
             for refusal in refusals:
                 assert refusal.key and refusal.key[0] in NetworkSpec.model_fields, words
@@ -118,20 +133,22 @@ class DriverContract:
     def test_it_says_what_fits_together(self) -> None:
         """What spans nodes shares its addresses over them; virtual addresses have names and services; a VLAN has its tag."""
         d = self.driver
-        assert d.scope != "swarm" or not d.per_node, (
+        assert d.scope != "swarm" or not d.has_subnet_per_node, (
             "the nodes of one network would give out the same addresses"
         )
-        assert not d.balanced or (d.named and not d.per_node)
+        assert not d.has_load_balancer or (d.has_dns and not d.has_subnet_per_node)
         for network in self.specs():
-            across = d.barrier(network, False) is None
-            assert not (across and d.per_node and d.addressed), (
+            across = d.isolation_reason(network, False) is None
+            assert not (across and d.has_subnet_per_node and d.has_addresses), (
                 "nodes would give out the same addresses"
             )
             assert not across or d.underlay_mtu(network, 1500) > 0, (
                 "what it sends between nodes has a size"
             )
             number = d.vlan(network)
-            assert number is None or (0 < number < 4095 and "vlan.tag" in d.leave(network))
+            assert number is None or (
+                0 < number < 4095 and "vlan.tag" in d.transmit_stages(network)
+            )
 
     def test_its_stages_have_a_cost(self) -> None:
         """Every stage is one that host profiles know, and none of those that paths have at their ends."""
@@ -144,10 +161,10 @@ class DriverContract:
         """Bytes that leaving a node adds are those that entering one removes; inside a node nothing is added."""
         added = self.driver.stage_bytes
         for network in self.specs():
-            out = sum(added.get(stage, 0) for stage in self.driver.leave(network))
-            back = sum(added.get(stage, 0) for stage in self.driver.enter(network))
+            out = sum(added.get(stage, 0) for stage in self.driver.transmit_stages(network))
+            back = sum(added.get(stage, 0) for stage in self.driver.receive_stages(network))
             assert out == -back >= 0
-            assert not any(added.get(stage, 0) for stage in self.driver.local(network))
+            assert not any(added.get(stage, 0) for stage in self.driver.local_stages(network))
 
     def test_a_full_packet_is_as_large_as_its_stages_make_it(self) -> None:
         """The underlay's packet is the endpoint's with what the stages add (VLAN tags are not part of an MTU)."""
@@ -161,7 +178,7 @@ class DriverContract:
                     added = self.driver.stage_bytes
                     put_on = sum(
                         added.get(s, 0)
-                        for s in self.driver.leave(network)
+                        for s in self.driver.transmit_stages(network)
                         if not s.startswith("vlan.")
                     )
                     assert 0 <= outer - inner - put_on <= MAX_PADDING
@@ -170,7 +187,7 @@ class DriverContract:
         """The word ``mtu`` is that of the endpoints, on any card."""
         for network in self.specs():
             asked = network.model_copy(update={"mtu": 1234})
-            if self.driver.addressed:
+            if self.driver.has_addresses:
                 assert {self.driver.mtu(asked, nic_mtu) for nic_mtu in NIC_MTUS} == {1234}
 
     def test_what_is_rewritten_is_rewritten_back(self) -> None:
@@ -178,22 +195,28 @@ class DriverContract:
         d = self.driver
         for network in self.specs():
             ways = [
-                (d.egress(network, False), d.egress_reply(network)),
-                (d.publish(network, False), d.publish_reply(network)),
-                (d.balance(network, False), d.balance_reply(network)),
-                (d.to_host(network, False), d.from_host(network, False)),
+                (d.egress_stages(network, False), d.egress_reply_stages(network)),
+                (d.published_port_stages(network, False), d.published_port_reply_stages(network)),
+                (d.vip_stages(network, False), d.vip_reply_stages(network)),
+                (d.to_host_stages(network, False), d.from_host_stages(network, False)),
             ]
             for there, back in ways:
                 assert _translations(there) == _translations(back)
-            if d.publishes:
-                assert d.publish(network, False)
-                assert d.publish_reply(network)
+            if d.publishes_ports:
+                assert d.published_port_stages(network, False)
+                assert d.published_port_reply_stages(network)
 
     def test_only_state_tells_new_from_known_connections(self) -> None:
         """The first packet of a connection takes the same way; only lookups become entries."""
         d = self.driver
         for network in self.specs():
-            for question in (d.balance, d.egress, d.publish, d.to_host, d.from_host):
+            for question in (
+                d.vip_stages,
+                d.egress_stages,
+                d.published_port_stages,
+                d.to_host_stages,
+                d.from_host_stages,
+            ):
                 first = [s.replace(".new", ".hit") for s in question(network, True)]
                 assert first == list(question(network, False))
                 assert not any(s.endswith(".new") for s in question(network, False))
@@ -208,30 +231,35 @@ class DriverContract:
     def test_one_balancer_chooses(self) -> None:
         """A driver with virtual addresses has exactly one stage that chooses; others have none."""
         for network in self.specs():
-            chooses = [s for s in self.driver.balance(network, True) if s == "ipvs.new"]
-            assert len(chooses) == (1 if self.driver.balanced else 0)
+            chooses = [s for s in self.driver.vip_stages(network, True) if s == "ipvs.new"]
+            assert len(chooses) == (1 if self.driver.has_load_balancer else 0)
 
     def test_a_default_route_is_given_or_asked_for(self) -> None:
         """Not both; and an internal network does neither."""
         for network in self.specs():
-            gives, wants = self.driver.gives_gateway(network), self.driver.wants_gateway(network)
+            gives, wants = (
+                self.driver.provides_gateway(network),
+                self.driver.needs_gwbridge(network),
+            )
             assert not (gives and wants)
             shut = network.model_copy(update={"internal": True})
-            assert self.driver.name == "host" or not self.driver.gives_gateway(shut)
-            assert not self.driver.wants_gateway(shut)
+            assert self.driver.name == "host" or not self.driver.provides_gateway(shut)
+            assert not self.driver.needs_gwbridge(shut)
 
     def test_it_answers_the_same_twice(self) -> None:
         """A driver keeps no state: paths are made once and kept."""
         for network in self.specs():
             assert list(self.ways(network)) == list(self.ways(network))
             for same in (True, False):
-                assert self.driver.barrier(network, same) == self.driver.barrier(network, same)
+                assert self.driver.isolation_reason(network, same) == self.driver.isolation_reason(
+                    network, same
+                )
 
     def test_reasons_can_be_read(self) -> None:
         """Why there is no way is a text that follows the network's name."""
         for network in self.specs():
-            reasons = [self.driver.barrier(network, same) for same in (True, False)]
-            for why in (*reasons, self.driver.host_barrier(network)):
+            reasons = [self.driver.isolation_reason(network, same) for same in (True, False)]
+            for why in (*reasons, self.driver.host_isolation_reason(network)):
                 assert why is None or (why and why[0].islower() and not why.endswith("."))
 
     def test_containers_reach_each_other_as_it_says(self) -> None:
@@ -240,8 +268,8 @@ class DriverContract:
             return
         for model, network in self._models():
             for target, same in (("near", True), ("far", False)):
-                why = self.driver.barrier(network, same)
-                if why is None and not (same and self.driver.hairpin(network)):
+                why = self.driver.isolation_reason(network, same)
+                if why is None and not (same and self.driver.needs_hairpin(network)):
                     for path in _both(model, "one", target):
                         _whole(path)
                 elif why is not None:
@@ -252,8 +280,8 @@ class DriverContract:
         if not self.attachable:
             return
         for model, network in self._models():
-            routed = self.driver.gives_gateway(network) or self.driver.wants_gateway(network)
-            assert (model.tasks["one"].egress is not None) == routed
+            routed = self.driver.provides_gateway(network) or self.driver.needs_gwbridge(network)
+            assert (model.tasks["one"].gateway_network is not None) == routed
             if routed:
                 there, back = _both(model, "one", "outside")
                 assert there.stages[0].stage == "tcp.send"
@@ -282,13 +310,13 @@ def _scenario(driver: Driver, words: Mapping[str, Any]) -> str:
 
     said = {
         "driver": driver.name,
-        **({"attachable": True} if "attachable" in driver.words else {}),
+        **({"attachable": True} if "attachable" in driver.scenario_keys else {}),
         **words,
     }
     own = (
         driver.name in ("host", "none", "bridge", "docker_gwbridge")
         and not words
-        and not driver.addressed
+        and not driver.has_addresses
     )
     name = driver.name if own else "net"
     networks = {} if own else {"net": said}

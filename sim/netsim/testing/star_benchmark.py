@@ -65,11 +65,11 @@ class StarSetup:
                     "nic.tx",
                     source.name,
                     StageContext.LINK,
-                    source.tx_station,
+                    source.tx_resource,
                     bytes_added=HEADERS_BYTES,
                 ),
                 wire,
-                PacketStage("switch", target.name, StageContext.LINK, target.switch_station),
+                PacketStage("switch", target.name, StageContext.LINK, target.switch_resource),
                 wire,
             )
             route = Route(PacketPath(stages, payload_bytes))

@@ -118,29 +118,29 @@ class Careless(Driver):
     stage_bytes = {"vxlan.encap": 50}
     calls = 0
 
-    def gives_gateway(self, network: NetworkSpec) -> bool:
+    def provides_gateway(self, network: NetworkSpec) -> bool:
         return True
 
-    def wants_gateway(self, network: NetworkSpec) -> bool:
+    def needs_gwbridge(self, network: NetworkSpec) -> bool:
         return True
 
     def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return nic_mtu + 9
 
-    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
         return None if same_node else "No."
 
-    def leave(self, network: NetworkSpec) -> Stages:
+    def transmit_stages(self, network: NetworkSpec) -> Stages:
         self.calls += 1
         return ("vxlan.encap", *("veth",) * self.calls, "teleport")
 
-    def egress(self, network: NetworkSpec, new: bool) -> Stages:
+    def egress_stages(self, network: NetworkSpec, new: bool) -> Stages:
         return ("conntrack.new", "ipvs.new") if new else ("conntrack.new",)
 
-    def egress_reply(self, network: NetworkSpec) -> Stages:
+    def egress_reply_stages(self, network: NetworkSpec) -> Stages:
         return ("conntrack.new",)
 
-    def balance(self, network: NetworkSpec, new: bool) -> Stages:
+    def vip_stages(self, network: NetworkSpec, new: bool) -> Stages:
         return ("ipvs.new",)
 
 
@@ -177,7 +177,7 @@ class Forgetful(OverlayDriver):
     def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return 1450
 
-    def undo(self, network: NetworkSpec) -> Stages:
+    def ipvs_reply_stages(self, network: NetworkSpec) -> Stages:
         return ("conntrack.hit", "ipvs.hit")
 
 
@@ -187,16 +187,16 @@ class Selfish(BridgeDriver):
     name = "selfish"
     scope = "swarm"
 
-    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
         return None
 
-    def leave(self, network: NetworkSpec) -> Stages:
+    def transmit_stages(self, network: NetworkSpec) -> Stages:
         return ("veth", "bridge", "nic.xmit")
 
-    def enter(self, network: NetworkSpec) -> Stages:
+    def receive_stages(self, network: NetworkSpec) -> Stages:
         return ("nic.rx", "bridge", "veth")
 
-    def publish_reply(self, network: NetworkSpec) -> Stages:
+    def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
         return ()
 
 
@@ -205,25 +205,25 @@ class Vague(MacvlanDriver):
 
     name = "vague"
 
-    def refuses(self, network: NetworkSpec) -> Iterator[DriverProblem]:
+    def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         if network.parent is None:
             yield DriverProblem((), "no", "", None)
 
-    def inner(self, network: NetworkSpec) -> Stages:
+    def device_stages(self, network: NetworkSpec) -> Stages:
         return ("macvlan",)
 
-    def leave(self, network: NetworkSpec) -> Stages:
+    def transmit_stages(self, network: NetworkSpec) -> Stages:
         return ("macvlan",)
 
-    def enter(self, network: NetworkSpec) -> Stages:
+    def receive_stages(self, network: NetworkSpec) -> Stages:
         return ("macvlan",)
 
 
 def broken(driver: Driver, networks: tuple[dict[str, Any], ...]) -> set[str]:
     """The rules that it does not keep."""
     case: Any = DriverContract()
-    case.driver, case.networks, case.refused = driver, networks, ({},) if driver.on_parent else ()
-    case.attachable = driver.scope == "node" or "attachable" in driver.words
+    case.driver, case.networks, case.refused = driver, networks, ({},) if driver.has_parent else ()
+    case.attachable = driver.scope == "node" or "attachable" in driver.scenario_keys
     found = set()
     for rule in (name for name in dir(DriverContract) if name.startswith("test_")):
         try:

@@ -18,10 +18,10 @@ class Sleeve(OverlayDriver):
 
     name = "sleeve"
 
-    def leave(self, network: NetworkSpec) -> Stages:
+    def transmit_stages(self, network: NetworkSpec) -> Stages:
         return ("veth", "bridge", "core.wake", "proxy", "vxlan.encap")
 
-    def enter(self, network: NetworkSpec) -> Stages:
+    def receive_stages(self, network: NetworkSpec) -> Stages:
         return ("vxlan.decap", "core.wake", "proxy", "bridge", "veth")
 
 
@@ -44,7 +44,7 @@ def test_a_process_of_a_driver_wakes_up_without_using_a_core() -> None:
         path = request_path(model, resolve_target(model, "a", "b"), "a", "b", None, False)
         log = simulate(scenario, model, 3, 1, keep_requests=True).workloads["x"].log
     wakes = [stage for stage in path.stages if stage.stage == "core.wake"]
-    assert [(stage.node, stage.context, stage.station) for stage in wakes] == [
+    assert [(stage.node, stage.context, stage.resource) for stage in wakes] == [
         ("m-1", StageContext.DELAY, None),
         ("m-2", StageContext.DELAY, None),
         ("m-2", StageContext.DELAY, None),

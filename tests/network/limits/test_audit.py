@@ -142,7 +142,7 @@ def test_the_last_address_of_a_24(replicas: int, fits: bool) -> None:
     assert limit.used == 128 + replicas
     assert limit.most == 254
     assert limit.status == ("near" if fits else "exceeded")
-    assert len(found.starved) == (0 if fits else 1)
+    assert len(found.tasks_without_address) == (0 if fits else 1)
     assert len(found.tasks) == 126
     if not fits:
         assert limit.help == "a /23 is large enough"

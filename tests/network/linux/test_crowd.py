@@ -29,7 +29,10 @@ def test_six_cores_lose_as_much_to_each_other_as_was_measured() -> None:
     """XDP bench01: with conntrack 1.82 Mpps on one core and 8.73 on six, without it 3.32 and 19.5."""
     cost = load_profile("stock").cost("conntrack.hit")
     alone, beside = 1000 / 1.82 - 1000 / 3.32, 6000 / 8.73 - 6000 / 19.5
-    found = crowded_ps(cost.fixed_ps, cost.per_core_ppt, 5, cost.chain_ps, 0, 1) / cost.fixed_ps
+    found = (
+        crowded_ps(cost.fixed_ps, cost.per_core_ppt, 5, cost.conntrack_chain_ps, 0, 1)
+        / cost.fixed_ps
+    )
     assert found == pytest.approx(beside / alone, rel=0.02)
 
 
@@ -52,5 +55,5 @@ def test_look_ups_take_longer_in_a_table_of_few_buckets(tmp_path: Path) -> None:
         times.append([split["conntrack.hit"] for split in log.split[-100:]])
     cost = load_profile("stock").cost("conntrack.hit")
     for plain, crowded in zip(*times, strict=True):
-        assert plain == 6 * cost.fixed_ps + 3 * cost.poll_ps
-        assert crowded == plain + 3 * cost.chain_ps * ENTRIES // 8
+        assert plain == 6 * cost.fixed_ps + 3 * cost.cold_start_ps
+        assert crowded == plain + 3 * cost.conntrack_chain_ps * ENTRIES // 8

@@ -50,7 +50,7 @@ class Tables:
         )
 
     def syn(self, row: int, now: int) -> int:
-        place = self.table.choose(row, now)
+        place = self.table.ipvs_stages(row, now)
         if place < 0:
             return place
         met = self.table.pass_tables(row, self.namespaces, 1, now)
@@ -340,7 +340,9 @@ def test_a_node_that_boots_has_forgotten_its_connections() -> None:
     assert tables.syn(asked, 0) >= 0
     tables.table.end(closed, S)
     waiting = tables.begin(4, S)
-    assert tables.table.choose(waiting, S) >= 0  # and its packet was dropped behind the balancer
+    assert (
+        tables.table.ipvs_stages(waiting, S) >= 0
+    )  # and its packet was dropped behind the balancer
     assert (
         tables.count(),
         sum(tables.counted("activeconns")),

@@ -60,7 +60,9 @@ def way(folder: Path, card: int, encrypted: bool = False, version: str = "5.4") 
 
 def wires(path: Way) -> set[tuple[int, int | None]]:
     """Into how many frames packets are cut on links, and what stays whole (TCP payload)."""
-    return {(s.fragments, s.most_bytes) for s in path.stages if s.context == StageContext.LINK}
+    return {
+        (s.fragments, s.max_payload_bytes) for s in path.stages if s.context == StageContext.LINK
+    }
 
 
 @pytest.mark.parametrize(
@@ -100,7 +102,7 @@ def test_what_leaves_a_tunnel_is_merged_again(folder: Path) -> None:
     names = [stage.stage for stage in path.stages]
     tunnel = names.index("vxlan.decap")
     before, after = path.stages[names.index("nic.rx") + 1 : tunnel + 1], path.stages[tunnel + 1 :]
-    assert path.pieces == 0
+    assert path.packets_per_rx_batch == 0
     assert {s.fixed_ps for s in before} == {0}
     assert all(s.per_packet_ps for s in before)
     assert {s.per_packet_ps for s in after if s.stage != "tcp.recv"} == {0}
@@ -149,7 +151,9 @@ def test_a_card_that_takes_less_than_the_senders_still_drops_fragments(folder: P
     found = resolve_target(model, "a", "b")
     there = request_path(model, found, "a", "b", None, False)
     back = reply_path(model, found, "a", "b", None)
-    most = [[s.most_bytes for s in path.stages if s.stage == "nic.rx"] for path in (there, back)]
+    most = [
+        [s.max_payload_bytes for s in path.stages if s.stage == "nic.rx"] for path in (there, back)
+    ]
     assert most == [[1400 - 102], [None]]
 
 

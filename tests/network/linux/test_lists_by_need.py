@@ -28,7 +28,9 @@ def chosen(count: int, by_need: bool, steps: list[tuple[str | int, int, int]]) -
     for now, (what, number, weight) in enumerate(steps, 1):
         if what == "choose":
             for _ in range(number):
-                found.append(table.choose(table.begin(1, 1, 1, balancer, (1024, 60000), now), now))
+                found.append(
+                    table.ipvs_stages(table.begin(1, 1, 1, balancer, (1024, 60000), now), now)
+                )
         else:
             assert isinstance(what, int)
             table.later(balancer, number % count, what, weight, now)

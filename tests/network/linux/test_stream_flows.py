@@ -49,7 +49,7 @@ class Lab:
         """Send a datagram: the place of the destination that it goes to, None if it is dropped."""
         met = self.table.meet(row, now)
         if met == y.UNKNOWN:
-            place = self.table.choose(row, now) if balanced else 0
+            place = self.table.ipvs_stages(row, now) if balanced else 0
             if place < 0 or self.table.pass_datagram(row, self.set, int(balanced), now) != y.FINE:
                 return None
             return place

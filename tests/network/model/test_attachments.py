@@ -49,7 +49,7 @@ def model(text: str) -> Model:
 )
 def test_default_route(networks: str, egress: str | None) -> None:
     found = model(f"containers: {{c: {{node: m-1, networks: {networks}}}}}\n")
-    assert found.tasks["c"].egress == egress
+    assert found.tasks["c"].gateway_network == egress
     assert ("docker_gwbridge" in found.tasks["c"].addresses) == (egress == "docker_gwbridge")
 
 
@@ -58,7 +58,7 @@ def test_a_task_in_the_mesh_has_docker_gwbridge_even_with_internal_networks_only
         "services:\n  a: {networks: [shut], ports: ['80:80']}\n  b: {networks: [shut]}\n  c: {ports: ['81:80']}\n"
         "  d: {ports: [{published: 82, target: 80, mode: host}]}\n"
     )
-    egress = {name: found.tasks[f"{name}.1"].egress for name in "abcd"}
+    egress = {name: found.tasks[f"{name}.1"].gateway_network for name in "abcd"}
     assert egress == {"a": "docker_gwbridge", "b": None, "c": "docker_gwbridge", "d": "bridge"}
     assert set(found.tasks["c.1"].addresses) == {"ingress", "docker_gwbridge"}
 
@@ -66,10 +66,10 @@ def test_a_task_in_the_mesh_has_docker_gwbridge_even_with_internal_networks_only
 def test_an_ingress_network_of_ones_own_takes_the_place_of_dockers() -> None:
     text = HEAD + "  door: {ingress: true, subnet: 10.77.0.0/16, mtu: 1300}\n"
     found = build_model(loads(text + "services: {a: {networks: [ov], ports: ['80:80']}}\n"))
-    assert found.mesh == "door"
-    assert "ingress" not in found.addresses
+    assert found.ingress_network == "door"
+    assert "ingress" not in found.networks
     assert found.tasks["a.1"].addresses["door"].startswith("10.77.0.")
-    assert set(found.addresses["door"].balancers) == {"m-1", "m-2"}
+    assert set(found.networks["door"].load_balancer_ips) == {"m-1", "m-2"}
 
 
 def test_fixed_addresses_are_kept_and_nobody_else_gets_them() -> None:
@@ -100,16 +100,16 @@ def test_services_without_virtual_addresses() -> None:
     found = model(
         "services:\n  a: {networks: [ov], endpoint_mode: dnsrr}\n  b: {networks: [lan]}\n  c: {networks: [ov]}\n"
     )
-    assert set(found.addresses["ov"].vips) == {"c"}
-    assert not found.addresses["lan"].vips
-    assert not found.addresses["lan"].balancers
+    assert set(found.networks["ov"].vips) == {"c"}
+    assert not found.networks["lan"].vips
+    assert not found.networks["lan"].load_balancer_ips
 
 
 def test_ports_of_containers_are_published_on_their_node() -> None:
     found = model(
         "containers:\n  a: {node: m-1, ports: ['8080:80', '81']}\n  b: {node: m-2, ports: ['8080:80', '81', '82']}\n"
     )
-    assert [(p.party, p.published, p.mode) for p in found.ports] == [
+    assert [(p.endpoint, p.published, p.mode) for p in found.ports] == [
         ("a", 8080, "host"),
         ("a", 32768, "host"),
         ("b", 8080, "host"),

@@ -30,7 +30,7 @@ class Replay:
         self.balancers: dict[str, int] = {}
 
     def take(self) -> str:
-        found = self.pool.take()
+        found = self.pool.allocate()
         assert found is not None
         return int_to_address(found)
 
@@ -76,7 +76,7 @@ def test_a_real_swarm_gives_its_addresses_out_serially_and_again_after_the_end_o
     assert swarm.told() == said["b deployed"]["balancers"]
     more = [row for row in said["b scaled to 6"]["tasks"] if row[0] in ("b.3", "b.4", "b.5", "b.6")]
     assert [row[4] for row in more] == [swarm.take(), swarm.take(), swarm.take(), None]
-    assert swarm.pool.take() is None
+    assert swarm.pool.allocate() is None
     for row in more[:3]:
         swarm.placed(row[1])
     # a is scaled to 1, and the first of its tasks that ends lets b.6 run.
@@ -108,13 +108,13 @@ def test_a_real_swarm_gives_its_addresses_out_serially_and_again_after_the_end_o
 def test_a_node_gives_the_lowest_free_address() -> None:
     row = next(row for row in ROWS if row["what"] == "on_a_node")
     pool = AddressPool("10.60.0.0/28", [number("10.60.0.1")], serial=False)
-    first = [pool.take() for _ in row["first"]]
+    first = [pool.allocate() for _ in row["first"]]
     assert [int_to_address(found) for found in first if found] == row["first"]
     pool.release(number(row["first"][0]))
-    assert pool.take() == number(row["after_x"])
+    assert pool.allocate() == number(row["after_x"])
     for address in row["first"]:
         pool.release(number(address))
-    assert pool.take() == number(row["after_all"])
+    assert pool.allocate() == number(row["after_all"])
 
 
 @given(st.lists(st.integers(0, 13), max_size=60), st.booleans())
@@ -126,7 +126,7 @@ def test_nobody_gets_what_another_has(acts: list[int], serial: bool) -> None:
         if act < 10:
             free = [a for a in every if a not in held]
             behind = [a for a in free if a > last] if serial else []
-            found = pool.take()
+            found = pool.allocate()
             assert found == (behind or free or [None])[0]
             if found is not None:
                 held.append(found)
@@ -147,13 +147,13 @@ def test_many_at_once_are_those_that_come_one_by_one(
         AddressPool("10.50.0.0/28", [number("10.50.0.0") + k for k in fixed], serial) for _ in "ab"
     )
     for count, back in steps:
-        taken = [single.take() for _ in range(count)]
-        assert at_once.take_many(count) == [one for one in taken if one is not None]
+        taken = [single.allocate() for _ in range(count)]
+        assert at_once.allocate_many(count) == [one for one in taken if one is not None]
         for one in sorted(single.taken)[::2][:back]:
             at_once.release(one)
             single.release(one)
-        assert (at_once.left, at_once.taken, at_once.next) == (
-            single.left,
+        assert (at_once.free_count, at_once.taken, at_once.next) == (
+            single.free_count,
             single.taken,
             single.next,
         )

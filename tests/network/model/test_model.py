@@ -83,22 +83,22 @@ def test_subnets_vips_and_balancers() -> None:
     found = model(
         "  a: {replicas: 2, networks: [shop], ports: ['80:80']}\n  b: {networks: [shop, back]}\n"
     )
-    plans = found.addresses
+    plans = found.networks
     assert plans["ingress"].subnet == "10.0.0.0/24"
     assert [plans[n].subnet for n in ("shop", "back")] == ["10.0.1.0/24", "10.0.2.0/24"]
     assert plans["shop"].gateway == "10.0.1.1"
     assert set(plans["shop"].vips) == {"a", "b"}
     assert set(plans["back"].vips) == {"b"}
-    assert set(plans["shop"].balancers) == {"m-1", "w-1", "w-2"}  # only where tasks are
-    assert set(plans["ingress"].balancers) == set(found.nodes)  # the mesh is everywhere
+    assert set(plans["shop"].load_balancer_ips) == {"m-1", "w-1", "w-2"}  # only where tasks are
+    assert set(plans["ingress"].load_balancer_ips) == set(found.nodes)  # the mesh is everywhere
     for plan in plans.values():
         tasks = [
             task.addresses[plan.name]
             for task in found.tasks.values()
             if plan.name in task.addresses
         ]
-        given = [plan.gateway, *plan.vips.values(), *plan.balancers.values(), *tasks]
-        assert plan.driver.per_node or len(given) == len(set(given))
+        given = [plan.gateway, *plan.vips.values(), *plan.load_balancer_ips.values(), *tasks]
+        assert plan.driver.has_subnet_per_node or len(given) == len(set(given))
     assert found.tasks["a.1"].addresses.keys() == {"shop", "ingress", "docker_gwbridge"}
     assert found.tasks["b.1"].addresses.keys() == {"shop", "back", "docker_gwbridge"}
 
@@ -107,7 +107,7 @@ def test_internal_networks_have_no_way_out() -> None:
     text = (
         HEAD.replace("shop: {}", "shop: {internal: true}") + "services: {a: {networks: [shop]}}\n"
     )
-    assert build_model(loads(text)).tasks["a.1"].egress is None
+    assert build_model(loads(text)).tasks["a.1"].gateway_network is None
 
 
 def test_dynamic_ports_start_at_30000() -> None:

@@ -41,7 +41,7 @@ def model() -> Model:
 def test_how_many_addresses_a_datagram_holds(name: str, records: int) -> None:
     """512 bytes less header 12 and question (name + 2 length bytes, type 2, class 2); 16 for each address."""
     assert 12 + len(name) + 6 + 16 * records <= 512 < 12 + len(name) + 6 + 16 * (records + 1)
-    assert dns_table().records(name) == records
+    assert dns_table().max_udp_records(name) == records
 
 
 def test_the_time_to_live_is_dockers() -> None:
@@ -96,7 +96,7 @@ def test_tasks_have_no_virtual_address(model: Model) -> None:
 def test_a_cut_answer_is_asked_for_again_over_tcp(model: Model) -> None:
     asked = plan_lookup(model, resolve_target(model, "box", "rr"), "box", "rr")
     assert asked is not None
-    assert asked.over_udp == 30
+    assert asked.max_udp_records == 30
     cost = model.nodes["m-1"].profile.cost
     whole, cut = (lookup_cost(model, replace(asked, records=n)) for n in (30, 31))
     assert (whole.query_ps, whole.tcp_ps) == (cost("dns.query").fixed_ps, 0)

@@ -286,7 +286,7 @@ def between(path: PacketPath) -> str:
 
 def ways(src: str, target: str) -> tuple[PacketPath, PacketPath]:
     found = resolve_target(MODEL, src, target)
-    via = found.vias[0] if found.vias else None
+    via = found.entry_nodes[0] if found.entry_nodes else None
     dst = next(
         (c for c in found.candidates if via and MODEL.tasks[c].node.name != via),
         found.candidates[0],
@@ -326,15 +326,15 @@ def test_the_new_connections_way_differs_by_its_entries_only(
     src: str, target: str, there: str, back: str
 ) -> None:
     found = resolve_target(MODEL, src, target)
-    via = found.vias[0] if found.vias else None
+    via = found.entry_nodes[0] if found.entry_nodes else None
     new, known = (
         request_path(MODEL, found, src, found.candidates[0], via, n) for n in (True, False)
     )
     stages = [s for s in new.stages if s.stage != "tcp.socket"]
     assert (new.stages[1].stage == "tcp.socket") == (src != "outside")
     assert [s.stage.replace(".new", ".hit") for s in stages] == [s.stage for s in known.stages]
-    assert [(s.node, s.context, s.station) for s in stages] == [
-        (s.node, s.context, s.station) for s in known.stages
+    assert [(s.node, s.context, s.resource) for s in stages] == [
+        (s.node, s.context, s.resource) for s in known.stages
     ]
 
 
@@ -407,7 +407,7 @@ containers:
     found = resolve_target(model, "x", "y")
     assert request_path(model, found, "x", "y", None, True).mss_bytes == there
     assert reply_path(model, found, "x", "y", None).mss_bytes == back
-    driver = model.addresses["net"]
+    driver = model.networks["net"]
     inside = driver.driver.mtu(driver.spec, card_a) - 52  # on one node nothing is put around
     assert (
         request_path(model, resolve_target(model, "x", "z"), "x", "z", None, True).mss_bytes

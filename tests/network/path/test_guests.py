@@ -37,7 +37,7 @@ def model(folder: Path) -> Model:
 def links(made: Model, dst: str) -> list[str]:
     """The transmitters from box on m-1 to a task."""
     path = request_path(made, resolve_target(made, "box", "web"), "box", dst, None, False)
-    return [str(stage.station) for stage in path.stages if stage.context == StageContext.LINK]
+    return [str(stage.resource) for stage in path.stages if stage.context == StageContext.LINK]
 
 
 def task_on(made: Model, node: str) -> str:

@@ -52,7 +52,7 @@ def wire_bytes(path: PacketPath) -> list[tuple[str, int]]:
     for stage in path.stages:
         total += stage.bytes_added
         if stage.context == StageContext.LINK:
-            found.append((stage.station or "", path.mss_bytes + total))
+            found.append((stage.resource or "", path.mss_bytes + total))
     return found
 
 
@@ -184,7 +184,7 @@ def test_ingress_to_a_task_elsewhere_and_back_through_the_same_node() -> None:
         ("m-1", "nat.snat"),
         ("m-2", "nat.redirect"),
     ]
-    assert [s.stage for s in there.stages if s.chooses] == ["ipvs.new"]
+    assert [s.stage for s in there.stages if s.selects_backend] == ["ipvs.new"]
     assert there.mss_bytes == 1398
     assert wire_bytes(there) == [("switch/m-1", 1488), ("m-1/eth0.tx", 1538), ("switch/m-2", 1538)]
     assert wire_bytes(back) == [
@@ -203,7 +203,7 @@ def test_the_way_to_the_choice_does_not_depend_on_what_is_chosen() -> None:
         before = set()
         for dst in found.candidates:
             stages = request_path(MODEL, found, "outside", dst, via, True).stages
-            chosen = next(i for i, s in enumerate(stages) if s.chooses)
+            chosen = next(i for i, s in enumerate(stages) if s.selects_backend)
             before.add(stages[: chosen + 1])
         assert len(before) == 1
 
@@ -216,8 +216,8 @@ def test_ingress_to_a_task_on_the_entry_node_is_not_encapsulated() -> None:
 
 def test_vip_is_balanced_where_the_client_is() -> None:
     there, back = both("web.1", "db", "db.1", new=True)
-    assert next(s for s in there.stages if s.chooses).node == MODEL.tasks["web.1"].node.name
-    assert next(s for s in there.stages if s.chooses).context == StageContext.THREAD
+    assert next(s for s in there.stages if s.selects_backend).node == MODEL.tasks["web.1"].node.name
+    assert next(s for s in there.stages if s.selects_backend).context == StageContext.THREAD
     assert names(back).count("ipvs.hit") == 1
     assert (
         next(s for s in back.stages if s.stage == "ipvs.hit").node == MODEL.tasks["web.1"].node.name
@@ -302,15 +302,15 @@ def test_what_holds_a_flow_back_in_its_own_host() -> None:
     """The socket counts what is in veths, tunnels and the card, not what has been routed on its own node: skb_orphan in
     ip_rcv_core. Nothing counts on the way from the outside, and nothing has to on the same node."""
     there, back = both("web.1", "web.2", "web.2")
-    assert there.queue_bytes == back.queue_bytes == 1 << 20
-    assert both("one", "two", "two")[0].queue_bytes == 0
+    assert there.tsq_limit_bytes == back.tsq_limit_bytes == 1 << 20
+    assert both("one", "two", "two")[0].tsq_limit_bytes == 0
     routed, _ = both("one", "outside", "outside")
     assert "ip.forward" in names(routed)
-    assert routed.queue_bytes == 0
+    assert routed.tsq_limit_bytes == 0
     there, back = both("outside", "web:8080", "web.2", via="m-1")
-    assert there.queue_bytes == 0
-    assert back.queue_bytes == 1 << 20
-    assert both("outside", "web:8080", "web.1", via="m-1")[1].queue_bytes == 0
+    assert there.tsq_limit_bytes == 0
+    assert back.tsq_limit_bytes == 1 << 20
+    assert both("outside", "web:8080", "web.1", via="m-1")[1].tsq_limit_bytes == 0
 
 
 def test_packets_are_handed_on_after_the_card_s_work() -> None:
@@ -332,4 +332,4 @@ def test_packets_are_handed_on_after_the_card_s_work() -> None:
                 if steered
                 else "rps" not in names(path)
             )
-            assert [s.steered for s in at if s.steered] == ([1] if steered else [])
+            assert [s.rps_mode for s in at if s.rps_mode] == ([1] if steered else [])

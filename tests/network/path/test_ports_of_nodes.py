@@ -49,7 +49,7 @@ def test_a_port_of_a_node_is_that_of_who_published_it(
     model = build_model(scenario_from(TEXT, tmp_path))
     found = resolve_target(model, src, target)
     assert found.candidates == (answers,)
-    via = found.vias[0] if found.vias else None
+    via = found.entry_nodes[0] if found.entry_nodes else None
     met: dict[str, list[str]] = {}
     for stage in request_path(model, found, src, answers, via, True).stages:
         if stage.stage in SHOWN:

@@ -162,7 +162,7 @@ def test_a_packet_alone_takes_what_this_kernel_takes(
     wanted = (measured[path]["datagram"] - measured[beside]["datagram"]) / 2
     costs = [load_profile("stock").cost(stage) for stage in stages]
     assert sum(
-        cost.fixed_ps + cost.per_packet_ps + cost.poll_ps for cost in costs
+        cost.fixed_ps + cost.per_packet_ps + cost.cold_start_ps for cost in costs
     ) / 1000 == pytest.approx(wanted, rel=0.05)
 
 

@@ -34,7 +34,7 @@ def services(mask: int = 28, web: int = 3) -> str:
 def held_once(world: Swarm) -> None:
     """On every network, of all who have an address for the managers, and of all containers."""
     allocator, model = world.allocator, world.model
-    for name, plan in model.addresses.items():
+    for name, plan in model.networks.items():
         if not plan.subnet:
             continue
         fixed = [plan.gateway, *plan.vips.values()]
@@ -173,7 +173,7 @@ def test_who_does_not_fit_at_first_runs_when_others_have_gone() -> None:
     scenario = loads(text(f"{base}operations: [{{at: 5s, scale: {{db: 0}}}}]\n", duration="40s"))
     scenario.tolerate()
     model = build_model(scenario)
-    assert set(model.starved) == {"db.1", "db.2"}
+    assert set(model.tasks_without_address) == {"db.1", "db.2"}
     world = build(model, 1, 0)
     world.env.run(until=4 * S)
     assert len(world.allocator.waiting) == 2

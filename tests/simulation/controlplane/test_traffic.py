@@ -144,7 +144,7 @@ def test_a_daemon_that_comes_back_copies_the_tables_of_all_others() -> None:
     extra = sum(
         (value - rest) * (until - since) / S for (since, value), (until, _) in pairwise(found)
     )
-    copies = 3 * world.traffic.tables.bits[world.model.mesh]
+    copies = 3 * world.traffic.tables.bits[world.model.ingress_network]
     assert copies > 4 * 10**5
     # Besides there are datagrams, and the last part of a tick that is less than a hundredth of the link.
     assert copies * 0.9 < extra < copies * 1.3

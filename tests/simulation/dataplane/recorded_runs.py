@@ -109,7 +109,7 @@ def happens(plane: DataPlane, step: Step, number: int) -> object:
             return delay
     elif "control" in step:
         for name, node in model.nodes.items():
-            rate = round(step["control"].get(name, 0)) * len(node.tx_stations)
+            rate = round(step["control"].get(name, 0)) * len(node.tx_resources)
             plane.apply(
                 [
                     Change(
@@ -157,7 +157,7 @@ def possible(change: Change, plane: DataPlane) -> bool:
             subject in world.servers and plane.now_ps - world.servers[subject].ended_ps >= PAUSE_PS
         )
     if change.what == What.LANES:
-        cables = world.model.nodes[subject].cables
+        cables = world.model.nodes[subject].link_count
         return cables > 1 and change.value >> cables == 0
     return change.what != What.HOLDER or change.value != Holder.TASK or () not in change.groups
 

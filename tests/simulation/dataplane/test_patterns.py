@@ -87,11 +87,11 @@ def test_ways_by_pattern_are_those_made_stage_by_stage(scenario_name: str) -> No
     namespaces: dict[tuple[str, ...], set[int]] = {}
     for row, (client, network) in enumerate(builder.client_list):
         reach = client.reach(network)
-        for via in range(max(1, len(reach.vias))):
+        for via in range(max(1, len(reach.entry_nodes))):
             for cand, name in enumerate(reach.candidates):
                 memory.make_ways(row, via, cand)
                 way = memory.run.ways.free - 1
-                entry = reach.vias[via] if reach.vias else None
+                entry = reach.entry_nodes[via] if reach.entry_nodes else None
                 ways = Ways(builder.world.model, reach, client.source, name, entry, client.ask.udp)
                 assert made(memory, way) == expected(memory, ways)
                 met = ways.passed.entries

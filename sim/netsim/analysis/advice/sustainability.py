@@ -180,7 +180,7 @@ def _messages_behind(trial: Trial, name: str) -> tuple[str, float] | None:
 
 def _max_per_s(trial: Trial, service: str) -> float:
     """What all workers of a service can do: by their work as it is written, or, where they wait for others, as it was."""
-    spec, tasks = trial.scenario.services[service], trial.model.party_tasks(service)
+    spec, tasks = trial.scenario.services[service], trial.model.tasks_of(service)
     works = list_route_handlers(spec)
     held_s = sum(one.share * (one.cpu.mean + one.wait.mean) for one in works) / PS_PER_S
     if any(call.wait for one in works for call in one.calls):

@@ -58,23 +58,23 @@ class Driver(Protocol):
     #: ``swarm``: the engines extend one network over the nodes; ``node``: it is made on each node.
     scope: str = "node"
     #: Whether services may attach to it.
-    for_services: bool = False
+    supports_services: bool = False
     #: Whether each node gives out the subnet's addresses by itself (a bridge), or all share them.
-    per_node: bool = True
+    has_subnet_per_node: bool = True
     #: Whether endpoints have addresses at all.
-    addressed: bool = True
+    has_addresses: bool = True
     #: Whether services get a virtual address and nodes a load balancer.
-    balanced: bool = False
+    has_load_balancer: bool = False
     #: Whether the embedded DNS server answers for the names of its endpoints.
-    named: bool = True
+    has_dns: bool = True
     #: Whether endpoints stand in the underlay with addresses of its own, so that nothing needs publishing.
-    exposed: bool = False
+    is_on_underlay: bool = False
     #: Whether it carries published ports of the node to its endpoints.
-    publishes: bool = False
+    publishes_ports: bool = False
     #: Whether it stands on an interface of the node, its ``parent``.
-    on_parent: bool = False
+    has_parent: bool = False
     #: Words of a network that it understands besides driver, subnet, mtu and internal.
-    words: frozenset[str] = frozenset()
+    scenario_keys: frozenset[str] = frozenset()
     #: Keys of ``options`` that it understands.
     options: frozenset[str] = frozenset()
     #: What ``mode`` may say; the first is the default. Empty: it has no modes.
@@ -82,15 +82,15 @@ class Driver(Protocol):
     #: Bytes that its stages add to (or take off) each packet.
     stage_bytes: Mapping[str, int] = {}
 
-    def refuses(self, network: NetworkSpec) -> Iterator[DriverProblem]:
+    def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         """What it does not accept of a network, besides words, options and modes that it does not have."""
         return iter(())
 
-    def gives_gateway(self, network: NetworkSpec) -> bool:
+    def provides_gateway(self, network: NetworkSpec) -> bool:
         """Whether an endpoint gets its default route from this network."""
         return False
 
-    def wants_gateway(self, network: NetworkSpec) -> bool:
+    def needs_gwbridge(self, network: NetworkSpec) -> bool:
         """Whether an endpoint without a default route is attached to docker_gwbridge because of this network."""
         return False
 
@@ -98,15 +98,15 @@ class Driver(Protocol):
         """Largest IP packet of an endpoint (bytes), on a node whose card takes ``nic_mtu``."""
         return network.mtu or mtu_option(network) or DEFAULT_MTU_BYTES
 
-    def tells(self, network: NetworkSpec) -> bool:
+    def reports_path_mtu(self, network: NetworkSpec) -> bool:
         """Whether a sender's TCP learns that its own node's card takes less than ``underlay_mtu``."""
         return False
 
-    def told_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
+    def reported_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         """Where senders are told: the largest IP packet of an endpoint (bytes) on a node whose card takes ``nic_mtu``."""
         return nic_mtu - (self.underlay_mtu(network, nic_mtu) - self.mtu(network, nic_mtu))
 
-    def fragments(self, network: NetworkSpec) -> bool:
+    def can_fragment(self, network: NetworkSpec) -> bool:
         """Whether a sender's kernel cuts into fragments what its own node's card does not take."""
         return False
 
@@ -118,7 +118,7 @@ class Driver(Protocol):
         """Whether cards and switches see of its packets between two nodes only which nodes these are."""
         return False
 
-    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
         """Why two endpoints cannot reach each other; None if they can."""
         return None if same_node else "is a network of one node"
 
@@ -126,54 +126,54 @@ class Driver(Protocol):
         """The VLAN that it stands on, if it stands on one."""
         return None
 
-    def hairpin(self, network: NetworkSpec) -> bool:
+    def needs_hairpin(self, network: NetworkSpec) -> bool:
         """Whether endpoints on one node reach each other by way of the switch only."""
         return False
 
-    def host_barrier(self, network: NetworkSpec) -> str | None:
+    def host_isolation_reason(self, network: NetworkSpec) -> str | None:
         """Why an endpoint cannot reach the node that it runs on; None if it can."""
         return None
 
-    def local(self, network: NetworkSpec) -> Stages:
+    def local_stages(self, network: NetworkSpec) -> Stages:
         """From one endpoint to another on the same node."""
         return ()
 
-    def leave(self, network: NetworkSpec) -> Stages:
+    def transmit_stages(self, network: NetworkSpec) -> Stages:
         """From an endpoint to the node's card, towards an endpoint on another node."""
         return ()
 
-    def enter(self, network: NetworkSpec) -> Stages:
+    def receive_stages(self, network: NetworkSpec) -> Stages:
         """From the node's card to an endpoint, from an endpoint on another node."""
         return ()
 
-    def balance(self, network: NetworkSpec, new: bool) -> Stages:
+    def vip_stages(self, network: NetworkSpec, new: bool) -> Stages:
         """From an endpoint to the choice of a back end on its own node."""
         return ()
 
-    def balance_reply(self, network: NetworkSpec) -> Stages:
+    def vip_reply_stages(self, network: NetworkSpec) -> Stages:
         """From where the back end's answer has arrived to the endpoint that asked."""
         return ()
 
-    def egress(self, network: NetworkSpec, new: bool) -> Stages:
+    def egress_stages(self, network: NetworkSpec, new: bool) -> Stages:
         """From an endpoint to the card, towards the world outside its networks."""
         return ()
 
-    def egress_reply(self, network: NetworkSpec) -> Stages:
+    def egress_reply_stages(self, network: NetworkSpec) -> Stages:
         """The answer, from the card to the endpoint."""
         return ()
 
-    def publish(self, network: NetworkSpec, new: bool) -> Stages:
+    def published_port_stages(self, network: NetworkSpec, new: bool) -> Stages:
         """From the card to an endpoint that publishes a port on this node, or is exposed."""
         return ()
 
-    def publish_reply(self, network: NetworkSpec) -> Stages:
+    def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
         """The endpoint's answer on the way to the card."""
         return ()
 
-    def to_host(self, network: NetworkSpec, new: bool) -> Stages:
+    def to_host_stages(self, network: NetworkSpec, new: bool) -> Stages:
         """From an endpoint to a process on its own node."""
         return ()
 
-    def from_host(self, network: NetworkSpec, new: bool) -> Stages:
+    def from_host_stages(self, network: NetworkSpec, new: bool) -> Stages:
         """From a process on the node to an endpoint there."""
         return ()

@@ -30,8 +30,8 @@ class BridgeDriver(Driver):
     """A user-defined bridge."""
 
     name = "bridge"
-    publishes = True
-    words = frozenset({"icc"})
+    publishes_ports = True
+    scenario_keys = frozenset({"icc"})
     options = frozenset(
         {
             MTU_OPTION,
@@ -42,7 +42,7 @@ class BridgeDriver(Driver):
         }
     )
 
-    def refuses(self, network: NetworkSpec) -> Iterator[DriverProblem]:
+    def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         mode = gateway_mode(network)
         if mode not in GATEWAY_MODES:
             yield DriverProblem(
@@ -59,22 +59,22 @@ class BridgeDriver(Driver):
                 mode,
             )
 
-    def gives_gateway(self, network: NetworkSpec) -> bool:
+    def provides_gateway(self, network: NetworkSpec) -> bool:
         return not network.internal
 
-    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
         if not same_node:
             return "is a bridge of one node"
         open_ = network.icc and is_option_enabled(network, ICC_OPTION, True)
         return None if open_ else "has icc: false, which drops what its containers send each other"
 
-    def host_barrier(self, network: NetworkSpec) -> str | None:
+    def host_isolation_reason(self, network: NetworkSpec) -> str | None:
         return "is isolated from its node" if gateway_mode(network) == "isolated" else None
 
-    def local(self, network: NetworkSpec) -> Stages:
+    def local_stages(self, network: NetworkSpec) -> Stages:
         return ("veth", "bridge", "veth")
 
-    def egress(self, network: NetworkSpec, new: bool) -> Stages:
+    def egress_stages(self, network: NetworkSpec, new: bool) -> Stages:
         return (
             "veth",
             "bridge",
@@ -83,10 +83,10 @@ class BridgeDriver(Driver):
             "ip.forward",
         )
 
-    def egress_reply(self, network: NetworkSpec) -> Stages:
+    def egress_reply_stages(self, network: NetworkSpec) -> Stages:
         return ("conntrack.hit", *self._nat(network, "nat.snat"), "ip.forward", "bridge", "veth")
 
-    def publish(self, network: NetworkSpec, new: bool) -> Stages:
+    def published_port_stages(self, network: NetworkSpec, new: bool) -> Stages:
         return (
             conntrack_stage(new),
             *self._nat(network, "nat.dnat"),
@@ -95,13 +95,13 @@ class BridgeDriver(Driver):
             "veth",
         )
 
-    def publish_reply(self, network: NetworkSpec) -> Stages:
+    def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
         return ("veth", "bridge", "conntrack.hit", *self._nat(network, "nat.dnat"), "ip.forward")
 
-    def to_host(self, network: NetworkSpec, new: bool) -> Stages:
+    def to_host_stages(self, network: NetworkSpec, new: bool) -> Stages:
         return ("veth", "bridge", conntrack_stage(new))
 
-    def from_host(self, network: NetworkSpec, new: bool) -> Stages:
+    def from_host_stages(self, network: NetworkSpec, new: bool) -> Stages:
         return (conntrack_stage(new), "bridge", "veth")
 
     def _nat(self, network: NetworkSpec, stage: str) -> Stages:
@@ -119,8 +119,8 @@ class DefaultBridgeDriver(BridgeDriver):
     """docker0. Its containers have addresses but no names, except those that legacy links write down. A swarm lets services
     attach to it, as it is on every node under one name."""
 
-    for_services = True
-    named = False
+    supports_services = True
+    has_dns = False
 
 
 def gateway_mode(network: NetworkSpec) -> str:

@@ -17,9 +17,9 @@ def gateway_network(attachments: Iterable[tuple[str, NetworkSpec, int]]) -> str 
     """
     ranked = sorted(attachments, key=lambda item: (-item[2], item[0]))
     for name, network, _ in ranked:
-        if driver_of(name, network).gives_gateway(network):
+        if driver_of(name, network).provides_gateway(network):
             return name
-    if any(driver_of(name, network).wants_gateway(network) for name, network, _ in ranked):
+    if any(driver_of(name, network).needs_gwbridge(network) for name, network, _ in ranked):
         return GWBRIDGE
     return None
 
@@ -33,6 +33,6 @@ def dns_search_order(attachments: Iterable[tuple[str, NetworkSpec, int]], swarm:
         name, network, priority = item
         driver = driver_of(name, network)
         local = swarm and driver.scope != "swarm"
-        return local, -priority, network.internal, not driver.gives_gateway(network), name
+        return local, -priority, network.internal, not driver.provides_gateway(network), name
 
     return [name for name, _, _ in sorted(attachments, key=place)]

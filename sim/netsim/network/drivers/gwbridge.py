@@ -17,4 +17,4 @@ class GatewayBridgeDriver(BridgeDriver):
     """The bridge that Docker makes itself; nobody attaches to it by name."""
 
     name = "docker_gwbridge"
-    named = False
+    has_dns = False

@@ -10,12 +10,12 @@ class HostDriver(Driver):
     """Processes of the node, whether in a container or not."""
 
     name = "host"
-    for_services = True
-    addressed = False
-    named = False
-    exposed = True
+    supports_services = True
+    has_addresses = False
+    has_dns = False
+    is_on_underlay = True
 
-    def gives_gateway(self, network: NetworkSpec) -> bool:
+    def provides_gateway(self, network: NetworkSpec) -> bool:
         return True
 
     def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
@@ -24,5 +24,5 @@ class HostDriver(Driver):
     def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return nic_mtu
 
-    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
         return None

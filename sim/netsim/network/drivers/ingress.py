@@ -16,19 +16,26 @@ class IngressDriver(OverlayDriver):
 
     name = "ingress"
 
-    def door(self, network: NetworkSpec, new: bool) -> Stages:
+    def sandbox_stages(self, network: NetworkSpec, new: bool) -> Stages:
         """From the entry node's card to IPVS's choice and out of the sandbox again."""
         to_sandbox = (conntrack_stage(new), "nat.dnat", "ip.forward", "bridge", "veth")
-        return (*to_sandbox, *self.choose(network, new))
+        return (*to_sandbox, *self.ipvs_stages(network, new))
 
-    def door_reply(self, network: NetworkSpec) -> Stages:
+    def sandbox_reply_stages(self, network: NetworkSpec) -> Stages:
         """From the ingress overlay through the sandbox to the entry node's IP stack, on the way back."""
-        return (*self.undo(network), "veth", "bridge", "conntrack.hit", "nat.dnat", "ip.forward")
+        return (
+            *self.ipvs_reply_stages(network),
+            "veth",
+            "bridge",
+            "conntrack.hit",
+            "nat.dnat",
+            "ip.forward",
+        )
 
-    def to_task(self, new: bool) -> Stages:
+    def redirect_stages(self, new: bool) -> Stages:
         """In the task's namespace: published port to target port."""
         return (conntrack_stage(new), "nat.redirect")
 
-    def from_task(self) -> Stages:
+    def redirect_reply_stages(self) -> Stages:
         """In the task's namespace, on the way back."""
         return ("conntrack.hit", "nat.redirect")

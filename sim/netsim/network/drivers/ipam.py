@@ -47,7 +47,7 @@ class AddressPool:
     free one is given. Both are what a real Docker 20.10.24 did (``tests/data/swarm/addresses.jsonl``).
     """
 
-    __slots__ = ("first", "last", "left", "next", "serial", "taken")
+    __slots__ = ("first", "last", "free_count", "next", "serial", "taken")
 
     def __init__(self, subnet: str, taken: Iterable[int] = (), serial: bool = True) -> None:
         """``taken``: addresses that are kept free for somebody who asks for them."""
@@ -55,7 +55,7 @@ class AddressPool:
         self.next = self.first
         self.serial = serial
         self.taken = set(taken)
-        self.left = (
+        self.free_count = (
             self.last
             - self.first
             + 1
@@ -66,33 +66,33 @@ class AddressPool:
         """One that goes on from here by itself."""
         pool: AddressPool = object.__new__(AddressPool)
         pool.first, pool.last, pool.next = self.first, self.last, self.next
-        pool.serial, pool.taken, pool.left = self.serial, set(self.taken), self.left
+        pool.serial, pool.taken, pool.free_count = self.serial, set(self.taken), self.free_count
         return pool
 
     @property
-    def full(self) -> bool:
+    def is_full(self) -> bool:
         """Whether no address is left."""
-        return not self.left
+        return not self.free_count
 
-    def take(self) -> int | None:
+    def allocate(self) -> int | None:
         """The next address; None while all are taken."""
-        if not self.left:
+        if not self.free_count:
             return None
         offset = self._free(self.next)
         if offset > self.last:
             offset = self._free(self.first)
         self.taken.add(offset)
-        self.left -= 1
+        self.free_count -= 1
         self.next = offset + 1
         return offset
 
-    def take_many(self, count: int) -> list[int]:
+    def allocate_many(self, count: int) -> list[int]:
         """What `take` gives so many times; fewer if all are taken then."""
         row = range(self.next, self.next + count)
         if row.stop > self.last + 1 or not self.taken.isdisjoint(row):
-            return [number for _ in range(count) if (number := self.take()) is not None]
+            return [number for _ in range(count) if (number := self.allocate()) is not None]
         self.taken.update(row)
-        self.left -= count
+        self.free_count -= count
         self.next = row.stop
         return list(row)
 
@@ -105,6 +105,6 @@ class AddressPool:
     def release(self, number: int) -> None:
         """An address is given back. Raises ``KeyError`` if nobody has it."""
         self.taken.remove(number)
-        self.left += 1
+        self.free_count += 1
         if not self.serial:
             self.next = min(self.next, number)

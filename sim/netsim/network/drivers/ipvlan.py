@@ -20,15 +20,15 @@ class IpvlanDriver(SubinterfaceDriver):
     name = "ipvlan"
     modes = (*_MODES, *(f"{mode}-{flag}" for mode in _MODES for flag in ("private", "vepa")))
 
-    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
         if same_node and (network.mode or "").endswith("-private"):
             return "is private: its containers on one node never reach each other"
-        return super().barrier(network, same_node)
+        return super().isolation_reason(network, same_node)
 
-    def hairpin(self, network: NetworkSpec) -> bool:
+    def needs_hairpin(self, network: NetworkSpec) -> bool:
         return (network.mode or "").endswith("-vepa")
 
-    def inner(self, network: NetworkSpec) -> Stages:
+    def device_stages(self, network: NetworkSpec) -> Stages:
         mode = (network.mode or "l2").partition("-")[0]
         if mode == "l2":
             return ("ipvlan",)

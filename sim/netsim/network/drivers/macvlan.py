@@ -16,13 +16,13 @@ class MacvlanDriver(SubinterfaceDriver):
     name = "macvlan"
     modes = ("bridge", "private", "vepa", "passthru")
 
-    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
         mode = network.mode or self.modes[0]
         if same_node and mode == "private":
             return "is private: its containers on one node never reach each other"
         if same_node and mode == "passthru":
             return "is passthru: one container has the parent to itself"
-        return super().barrier(network, same_node)
+        return super().isolation_reason(network, same_node)
 
-    def hairpin(self, network: NetworkSpec) -> bool:
+    def needs_hairpin(self, network: NetworkSpec) -> bool:
         return network.mode == "vepa"

@@ -10,11 +10,11 @@ class NullDriver(Driver):
     """No way in, no way out."""
 
     name = "none"
-    addressed = False
-    named = False
+    has_addresses = False
+    has_dns = False
 
-    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
         return "has only a loopback interface"
 
-    def host_barrier(self, network: NetworkSpec) -> str | None:
+    def host_isolation_reason(self, network: NetworkSpec) -> str | None:
         return "has only a loopback interface"

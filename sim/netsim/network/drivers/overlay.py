@@ -36,10 +36,10 @@ class OverlayDriver(Driver):
 
     name = "overlay"
     scope = "swarm"
-    for_services = True
-    per_node = False
-    balanced = True
-    words = frozenset({"encrypted", "attachable", "ingress"})
+    supports_services = True
+    has_subnet_per_node = False
+    has_load_balancer = True
+    scenario_keys = frozenset({"encrypted", "attachable", "ingress"})
     options = frozenset({MTU_OPTION, ENCAPSULATION_OPTION, DSR_OPTION, "encrypted"})
     stage_bytes = {
         "vxlan.encap": ENCAP_BYTES,
@@ -50,7 +50,7 @@ class OverlayDriver(Driver):
         "esp.decrypt": -ESP_BYTES,
     }
 
-    def refuses(self, network: NetworkSpec) -> Iterator[DriverProblem]:
+    def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         kind = encapsulation(network)
         if kind not in ENCAPSULATIONS:
             yield DriverProblem(
@@ -75,7 +75,7 @@ class OverlayDriver(Driver):
             expected = "an ingress network whose answers pass the node that was asked, which alone has the port"
             yield DriverProblem(("options", DSR_OPTION), "BAD_VALUE", expected, "dsr")
 
-    def wants_gateway(self, network: NetworkSpec) -> bool:
+    def needs_gwbridge(self, network: NetworkSpec) -> bool:
         return not network.internal
 
     def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
@@ -89,16 +89,16 @@ class OverlayDriver(Driver):
         inner -= ESP_BYTES
         return inner - inner % ESP_ALIGNMENT_BYTES
 
-    def tells(self, network: NetworkSpec) -> bool:
+    def reports_path_mtu(self, network: NetworkSpec) -> bool:
         """``skb_tunnel_check_pmtu`` (Linux from 5.9 on: net/ipv4/ip_tunnel_core.c), seen with VXLAN in docs/validation.md."""
         return True
 
-    def told_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
+    def reported_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         """Of an encrypted overlay, too, VXLAN knows the card's MTU alone: its packets get the mark that leads them to ESP after
         it has looked for their route (mangle's OUTPUT, ``programMangle`` in drivers/overlay/encryption.go)."""
         return nic_mtu - ENCAP_BYTES
 
-    def fragments(self, network: NetworkSpec) -> bool:
+    def can_fragment(self, network: NetworkSpec) -> bool:
         """DF is not set on outer packets (``df unset`` is VXLAN's default), seen in docs/validation.md: older kernels cut what
         they do not tell of, and ESP makes packets larger than what was told."""
         return True
@@ -115,32 +115,32 @@ class OverlayDriver(Driver):
         """ESP has no ports, so one receive queue, and its core, gets all that a node sends to another."""
         return is_encrypted(network)
 
-    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
         return None
 
-    def local(self, network: NetworkSpec) -> Stages:
+    def local_stages(self, network: NetworkSpec) -> Stages:
         # Never encapsulated nor encrypted on the same node.
         return ("veth", "bridge", "veth")
 
-    def leave(self, network: NetworkSpec) -> Stages:
+    def transmit_stages(self, network: NetworkSpec) -> Stages:
         esp = ("gso.segment", "esp.encrypt") if is_encrypted(network) else ()
         return ("veth", "bridge", f"{encapsulation(network)}.encap", *esp)
 
-    def enter(self, network: NetworkSpec) -> Stages:
+    def receive_stages(self, network: NetworkSpec) -> Stages:
         esp = ("esp.decrypt",) if is_encrypted(network) else ()
         return (*esp, f"{encapsulation(network)}.decap", "bridge", "veth")
 
-    def balance(self, network: NetworkSpec, new: bool) -> Stages:
-        return (*self.local(network), *self.choose(network, new))
+    def vip_stages(self, network: NetworkSpec, new: bool) -> Stages:
+        return (*self.local_stages(network), *self.ipvs_stages(network, new))
 
-    def balance_reply(self, network: NetworkSpec) -> Stages:
+    def vip_reply_stages(self, network: NetworkSpec) -> Stages:
         return (
             ()
             if is_option_enabled(network, DSR_OPTION)
-            else (*self.undo(network), *self.local(network))
+            else (*self.ipvs_reply_stages(network), *self.local_stages(network))
         )
 
-    def choose(self, network: NetworkSpec, new: bool) -> Stages:
+    def ipvs_stages(self, network: NetworkSpec, new: bool) -> Stages:
         """In the sandbox: IPVS picks the task for a new connection, or knows it."""
         ipvs = "ipvs.new" if new else "ipvs.hit"
         return (
@@ -149,7 +149,7 @@ class OverlayDriver(Driver):
             else (conntrack_stage(new), ipvs, "nat.snat")
         )
 
-    def undo(self, network: NetworkSpec) -> Stages:
+    def ipvs_reply_stages(self, network: NetworkSpec) -> Stages:
         """In the sandbox, on the way back: both rewritings undone."""
         return ("conntrack.hit", "ipvs.hit", "nat.snat")
 

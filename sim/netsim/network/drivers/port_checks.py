@@ -63,9 +63,9 @@ def _carried(
         return  # told where names are checked
     door = gateway_network(known)
     driver = facts.driver(door) if door is not None else None
-    if driver is not None and driver.publishes:
+    if driver is not None and driver.publishes_ports:
         return
-    if driver is None or not driver.exposed:
+    if driver is None or not driver.is_on_underlay:
         help = f"attach {name} to a network that is not internal"
         facts.finder.report_mismatch(
             path, "NOT_CARRIED", "a network that carries published ports", ", ".join(networks), help

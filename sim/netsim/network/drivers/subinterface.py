@@ -20,15 +20,15 @@ _PARENT_PATTERN = re.compile(r"([A-Za-z][A-Za-z0-9_-]*)(?:\.([1-9][0-9]{0,3}))?"
 class SubinterfaceDriver(Driver):
     """Containers with addresses of the underlay, on an interface of the node."""
 
-    for_services = True
-    per_node = False
-    on_parent = True
-    exposed = True
+    supports_services = True
+    has_subnet_per_node = False
+    has_parent = True
+    is_on_underlay = True
     stage_bytes = {"vlan.tag": VLAN_TAG_BYTES, "vlan.untag": -VLAN_TAG_BYTES}
     options = frozenset({MTU_OPTION})
-    words = frozenset({"parent", "mode"})
+    scenario_keys = frozenset({"parent", "mode"})
 
-    def refuses(self, network: NetworkSpec) -> Iterator[DriverProblem]:
+    def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         parent = network.parent
         if parent is None:
             if not network.internal:
@@ -47,7 +47,7 @@ class SubinterfaceDriver(Driver):
                 ("parent",), "BAD_VALUE", "an interface, like eth0, or eth0.50 for VLAN 50", parent
             )
 
-    def gives_gateway(self, network: NetworkSpec) -> bool:
+    def provides_gateway(self, network: NetworkSpec) -> bool:
         return not is_isolated(network)
 
     def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
@@ -56,42 +56,42 @@ class SubinterfaceDriver(Driver):
     def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return 0 if is_isolated(network) else self.mtu(network, nic_mtu)
 
-    def barrier(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
         if not same_node and is_isolated(network):
             return "stands on a dummy interface of each node"
         return None
 
-    def host_barrier(self, network: NetworkSpec) -> str | None:
+    def host_isolation_reason(self, network: NetworkSpec) -> str | None:
         return f"is a {self.name} network, whose containers cannot reach the node that they run on"
 
-    def leave(self, network: NetworkSpec) -> Stages:
-        return (*self.inner(network), *(("vlan.tag",) if self.vlan(network) else ()))
+    def transmit_stages(self, network: NetworkSpec) -> Stages:
+        return (*self.device_stages(network), *(("vlan.tag",) if self.vlan(network) else ()))
 
-    def enter(self, network: NetworkSpec) -> Stages:
-        return (*(("vlan.untag",) if self.vlan(network) else ()), *self.inner(network))
+    def receive_stages(self, network: NetworkSpec) -> Stages:
+        return (*(("vlan.untag",) if self.vlan(network) else ()), *self.device_stages(network))
 
     def vlan(self, network: NetworkSpec) -> int | None:
         match = _PARENT_PATTERN.fullmatch(network.parent or "")
         return int(match[2]) if match and match[2] and not network.internal else None
 
-    def inner(self, network: NetworkSpec) -> Stages:
+    def device_stages(self, network: NetworkSpec) -> Stages:
         """Between a container and the parent."""
         return (self.name,)
 
-    def local(self, network: NetworkSpec) -> Stages:
-        return self.inner(network)
+    def local_stages(self, network: NetworkSpec) -> Stages:
+        return self.device_stages(network)
 
-    def egress(self, network: NetworkSpec, new: bool) -> Stages:
-        return self.leave(network)
+    def egress_stages(self, network: NetworkSpec, new: bool) -> Stages:
+        return self.transmit_stages(network)
 
-    def egress_reply(self, network: NetworkSpec) -> Stages:
-        return self.enter(network)
+    def egress_reply_stages(self, network: NetworkSpec) -> Stages:
+        return self.receive_stages(network)
 
-    def publish(self, network: NetworkSpec, new: bool) -> Stages:
-        return self.enter(network)
+    def published_port_stages(self, network: NetworkSpec, new: bool) -> Stages:
+        return self.receive_stages(network)
 
-    def publish_reply(self, network: NetworkSpec) -> Stages:
-        return self.leave(network)
+    def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
+        return self.transmit_stages(network)
 
 
 def is_isolated(network: NetworkSpec) -> bool:

@@ -59,15 +59,15 @@ class DriverFacts:
             return None
         return driver_of(name, network)
 
-    def named(self, network: str) -> bool:
+    def has_dns(self, network: str) -> bool:
         """Whether endpoints on it can be called: by name, or by the node's address."""
         driver = self.driver(network)
-        return driver is None or driver.named or driver.exposed
+        return driver is None or driver.has_dns or driver.is_on_underlay
 
-    def exposed(self, network: str) -> bool:
+    def is_on_underlay(self, network: str) -> bool:
         """Whether the outside reaches endpoints on it without a published port."""
         driver = self.driver(network)
-        return driver is not None and driver.exposed
+        return driver is not None and driver.is_on_underlay
 
     def check(self) -> None:
         """All problems of networks and of the attachments to them."""
@@ -112,9 +112,9 @@ class DriverFacts:
         driver = driver_of(name, network)
         for word in _WORDS:
             value = getattr(network, word)
-            if value != NetworkSpec.model_fields[word].default and word not in driver.words:
+            if value != NetworkSpec.model_fields[word].default and word not in driver.scenario_keys:
                 able = " or ".join(
-                    other.name for other in self.known.values() if word in other.words
+                    other.name for other in self.known.values() if word in other.scenario_keys
                 )
                 found = f"{word} with the driver {network.driver}"
                 add(
@@ -174,12 +174,12 @@ class DriverFacts:
             help = "Docker Engine takes a /31 from 23.0 on (swarm.engine)"
             add((*path, "subnet"), "BAD_SUBNET", "a subnet of /30 or larger", network.subnet, help)
         self._overlaps_own(name, network, driver)
-        for refusal in driver.refuses(network):
+        for refusal in driver.validate(network):
             add((*path, *refusal.key), refusal.code, refusal.expected, refusal.found, refusal.help)
 
     def _option_help(self, key: str, driver: Driver) -> str | None:
         """What to write instead: the word, the driver that has the option, or the nearest option."""
-        if key in AS_WORDS and driver.on_parent:
+        if key in AS_WORDS and driver.has_parent:
             return f"write it as a word of the network, like {AS_WORDS[key]}"
         others = [other.name for other in self.known.values() if key in other.options]
         if others:
@@ -220,7 +220,7 @@ class DriverFacts:
             driver = self.driver(name)
             if (
                 driver is None
-                or not driver.on_parent
+                or not driver.has_parent
                 or network.parent is None
                 or parent_nic_name(network) is None
             ):
@@ -287,7 +287,7 @@ class DriverFacts:
                 name,
                 "publish a port instead",
             )
-        elif service and not driver.for_services:
+        elif service and not driver.supports_services:
             add(
                 path,
                 "NETWORK_SCOPE",
@@ -308,7 +308,7 @@ class DriverFacts:
             mine = dict(scenario.operations[int(path[1])].new_networks())[str(path[3])]
         else:
             mine = (scenario.services if service else scenario.containers)[str(party)].networks
-        if not driver.addressed and len(mine) > 1:
+        if not driver.has_addresses and len(mine) > 1:
             add(path, "NETWORK_ALONE", f"{name} as the only network", f"{len(mine)} networks")
         if service and get_static_address(name) is not None:
             help = "the swarm gives tasks their addresses"
@@ -344,7 +344,7 @@ class DriverFacts:
                     self.finder.report_mismatch(path, "STATIC_ADDRESS", expected, address)
                     continue
                 driver = self.driver(name)
-                where = container.node if driver is not None and driver.per_node else ""
+                where = container.node if driver is not None and driver.has_subnet_per_node else ""
                 until, held = (
                     self._leaves(party, name, since),
                     taken.setdefault((name, where, address), []),

@@ -17,10 +17,10 @@ from netsim.scenario.schema.services import ServiceSpec
 @limit_rule
 def check_addresses(model: Model) -> Iterator[Limit]:
     """Count the addresses of each subnet. For a bridge, report the node that needs the most."""
-    for plan in model.addresses.values():
-        if sum(plan.wanted.values()) <= len(plan.wanted):
+    for plan in model.networks.values():
+        if sum(plan.requested_counts.values()) <= len(plan.requested_counts):
             continue  # An unused network has only its gateways.
-        node, used = max(plan.wanted.items(), key=lambda item: item[1])
+        node, used = max(plan.requested_counts.items(), key=lambda item: item[1])
         where = f"{plan.name} on {node}" if node else plan.name
         network = model.scenario.networks.get(plan.name)
         yield make_limit(
@@ -38,7 +38,7 @@ def check_addresses(model: Model) -> Iterator[Limit]:
                 used=used,
                 max=usable_address_count(plan.subnet),
                 vips=len(plan.vips),
-                load_balancers=len(plan.balancers),
+                load_balancers=len(plan.load_balancer_ips),
             ),
             suggest_subnet(model, plan, used),
             is_hard=True,
@@ -48,14 +48,14 @@ def check_addresses(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_addresses_during_updates(model: Model) -> Iterator[Limit]:
     """Count the extra address that a start-first update needs for each task in a batch."""
-    for plan in model.addresses.values():
+    for plan in model.networks.values():
         extra = {
             name: spec.update_config.parallelism or len(model.services[name])
             for name, spec in model.scenario.services.items()
             if spec.update_config.order == "start-first" and _is_attached(model, plan, name)
         }
-        if extra and plan.subnet and not plan.driver.per_node:
-            used = plan.wanted.get("", 0) + sum(extra.values())
+        if extra and plan.subnet and not plan.driver.has_subnet_per_node:
+            used = plan.requested_counts.get("", 0) + sum(extra.values())
             yield make_limit(
                 "addresses.update",
                 plan.name,
@@ -86,8 +86,8 @@ def check_addresses_after_scaling(model: Model) -> Iterator[Limit]:
         for name, spec in model.scenario.services.items()
         if spec.autoscale is not None and spec.autoscale.max > len(model.services[name])
     }
-    for plan in model.addresses.values():
-        if not plan.subnet or plan.driver.per_node:
+    for plan in model.networks.values():
+        if not plan.subnet or plan.driver.has_subnet_per_node:
             continue
         services = [
             name
@@ -101,8 +101,12 @@ def check_addresses_after_scaling(model: Model) -> Iterator[Limit]:
             for step in steps
         )
         if tasks > 0:
-            balancers = min(tasks, len(model.nodes) - len(plan.balancers)) if plan.balancers else 0
-            used = plan.wanted.get("", 0) + tasks + balancers
+            balancers = (
+                min(tasks, len(model.nodes) - len(plan.load_balancer_ips))
+                if plan.load_balancer_ips
+                else 0
+            )
+            used = plan.requested_counts.get("", 0) + tasks + balancers
             yield make_limit(
                 "addresses.scale",
                 plan.name,
@@ -119,7 +123,8 @@ def check_addresses_after_scaling(model: Model) -> Iterator[Limit]:
                     extra_load_balancers=balancers,
                 ),
                 suggest_subnet(model, plan, used),
-                is_hard=plan.wanted.get("", 0) + scheduled > usable_address_count(plan.subnet),
+                is_hard=plan.requested_counts.get("", 0) + scheduled
+                > usable_address_count(plan.subnet),
                 allows_start=True,
             )
 
@@ -140,10 +145,10 @@ def check_addresses_after_faults(model: Model) -> Iterator[Limit]:
         for task in model.tasks.values()
         if task.node.name in fault_by_node and is_rescheduled(task)
     ]
-    for plan in model.addresses.values():
+    for plan in model.networks.values():
         extra = sum(plan.name in task.addresses for task in tasks)
         if extra and plan.subnet and plan.driver.scope == "swarm":
-            used = plan.wanted.get("", 0) + extra
+            used = plan.requested_counts.get("", 0) + extra
             yield make_limit(
                 "addresses.lost",
                 plan.name,
@@ -189,7 +194,7 @@ def _find_failed_nodes(model: Model) -> tuple[dict[str, int], bool]:
     is_permanent = True
     grace_ps = swarm_table().grace_multiplier * model.scenario.swarm.dispatcher_heartbeat
     for index, fault in enumerate(model.scenario.faults):
-        target = fault.kind.away
+        target = fault.down_target
         if target is None or (fault.for_ is not None and fault.for_ <= grace_ps):
             continue
         nodes = resolve_fault_target(model, target)
@@ -230,5 +235,6 @@ def _scaling_key_path(model: Model, service: str) -> PathTuple:
 def _is_attached(model: Model, plan: NetworkPlan, service: str) -> bool:
     """Return whether a service joins a network, by name or by publishing an ingress port."""
     return plan.name in model.scenario.services[service].networks or (
-        plan.name == model.mesh and any(port.mode == "ingress" for port in model.ports_of(service))
+        plan.name == model.ingress_network
+        and any(port.mode == "ingress" for port in model.ports_of(service))
     )

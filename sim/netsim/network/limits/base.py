@@ -142,14 +142,16 @@ def network_key_path(model: Model, network: str) -> PathTuple:
     scenario = model.scenario
     if network in scenario.networks:
         return ("networks", network)
-    if network == model.mesh:
-        publishers = (port.party for port in model.ports if port.mode == "ingress")
+    if network == model.ingress_network:
+        publishers = (port.endpoint for port in model.ports if port.mode == "ingress")
         return ("services", next(publishers, ""), "ports")
     for name, spec in scenario.services.items():
-        if any(task.egress == network for task in model.services[name][:1]):
+        if any(task.gateway_network == network for task in model.services[name][:1]):
             return ("services", name, "networks") if spec.networks else ("services", name)
     users = [
-        name for name, task in model.containers.items() if network in (task.egress, *task.networks)
+        name
+        for name, task in model.containers.items()
+        if network in (task.gateway_network, *task.networks)
     ]
     return ("containers", users[0]) if users else ("nodes",)
 

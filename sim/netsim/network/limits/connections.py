@@ -220,7 +220,7 @@ def check_client_ports(model: Model) -> Iterator[Limit]:
         keep_alive = demand.keep_alive_count / demand.client_count
         if demand.new_per_s == 0 and keep_alive < MIN_REPORTED_CONNECTIONS:
             continue
-        tasks = model.party_tasks(demand.source)
+        tasks = model.tasks_of(demand.source)
         kernel = tasks[0].node.profile.kernel if tasks else settings()
         maximum = round(kernel["ip_local_port_last"] - kernel["ip_local_port_first"] + 1)
         time_wait = demand.new_per_s * hold_s / demand.client_count
@@ -252,7 +252,7 @@ def check_masquerade_ports(model: Model) -> Iterator[Limit]:
     key_paths: dict[tuple[str, str], PathTuple] = {}
     for demand in connection_demands(model):
         per_task = (demand.keep_alive_count + demand.new_per_s * hold_s) / demand.client_count
-        for task in model.party_tasks(demand.source):
+        for task in model.tasks_of(demand.source):
             if is_masqueraded(model, task.name, demand.destination):
                 ports[task.node.name, demand.destination] += per_task
                 key_paths.setdefault((task.node.name, demand.destination), demand.key_path)

@@ -34,10 +34,10 @@ MAX_FDB_ENTRIES = 30_000
 
 def _count_endpoints(model: Model) -> dict[str, Counter[str]]:
     """Count endpoints by network and node, with load-balancer sandboxes. Skip empty networks."""
-    counts = {name: Counter(model.endpoints.get(name)) for name in model.addresses}
-    for name, plan in model.addresses.items():
-        counts[name].update(plan.balancers.keys())
-    counts[GWBRIDGE].update(model.addresses[model.mesh].balancers.keys())
+    counts = {name: Counter(model.endpoint_counts.get(name)) for name in model.networks}
+    for name, plan in model.networks.items():
+        counts[name].update(plan.load_balancer_ips.keys())
+    counts[GWBRIDGE].update(model.networks[model.ingress_network].load_balancer_ips.keys())
     return {name: by_node for name, by_node in counts.items() if by_node}
 
 
@@ -45,8 +45,8 @@ def _count_endpoints(model: Model) -> dict[str, Counter[str]]:
 def check_bridge_ports(model: Model) -> Iterator[Limit]:
     """Count the ports of each bridge: one per endpoint, plus one for an overlay's VXLAN device."""
     for name, by_node in _count_endpoints(model).items():
-        driver = model.addresses[name].driver
-        if not driver.on_parent:
+        driver = model.networks[name].driver
+        if not driver.has_parent:
             node, count = by_node.most_common(1)[0]
             used = count + (driver.scope == "swarm" and len(by_node) > 1)
             yield make_limit(
@@ -70,9 +70,9 @@ def check_encrypted_gso(model: Model) -> Iterator[Limit]:
     Users have reported a drop from 113 to 0.3 MB/s (coreos/bugs#2294), from 900 to between 3 and
     55 Mbit/s (weave#3075), and to 1% of the throughput (moby#33133).
     """
-    for name, by_node in model.endpoints.items():
-        plan = model.addresses[name]
-        if len(by_node) < 2 or "esp.encrypt" not in plan.driver.leave(plan.spec):
+    for name, by_node in model.endpoint_counts.items():
+        plan = model.networks[name]
+        if len(by_node) < 2 or "esp.encrypt" not in plan.driver.transmit_stages(plan.spec):
             continue
         versions = {node: model.nodes[node].profile.kernel["version"] for node in by_node}
         affected = [node for node, version in versions.items() if cuts_no_tunnel(version)]
@@ -104,7 +104,7 @@ def check_arp_flooding(model: Model) -> Iterator[Limit]:
     for name, by_node in _count_endpoints(model).items():
         node, count = by_node.most_common(1)[0]
         maximum = int(model.nodes[node].profile.kernel["netdev_max_backlog"]) + 1
-        if not model.addresses[name].driver.on_parent and count > NEAR_LIMIT_FRACTION * maximum:
+        if not model.networks[name].driver.has_parent and count > NEAR_LIMIT_FRACTION * maximum:
             yield make_limit(
                 "arp",
                 f"{name} on {node}",
@@ -121,7 +121,7 @@ def check_vxlan_tables(model: Model) -> Iterator[Limit]:
     """Count the neighbor and FDB entries that overlay nodes keep, one per remote endpoint."""
     fdb_entries: Counter[str] = Counter()
     for name, by_node in _count_endpoints(model).items():
-        if model.addresses[name].driver.scope == "swarm":
+        if model.networks[name].driver.scope == "swarm":
             total = by_node.total()
             remote = Counter({node: total - local for node, local in by_node.items()})
             fdb_entries.update(remote)
@@ -157,17 +157,17 @@ def check_mtu(model: Model) -> Iterator[Limit]:
         yield make_limit(
             "mtu",
             f"{network} on {node.name}",
-            packet.bytes,
-            node.takes_bytes,
+            packet.size_bytes,
+            node.effective_mtu_bytes,
             network_key_path(model, network),
             message(
                 "limit.mtu",
                 network=network,
                 node=node.name,
-                packet_bytes=packet.bytes,
-                mtu_bytes=node.takes_bytes,
+                packet_bytes=packet.size_bytes,
+                mtu_bytes=node.effective_mtu_bytes,
             ),
-            _suggest_mtu(packet) if packet.oversize else None,
+            _suggest_mtu(packet) if packet.is_oversize else None,
             is_hard=True,
             near_fraction=1,
         )
@@ -181,14 +181,14 @@ def check_fragmentation(model: Model) -> Iterator[Limit]:
         yield make_limit(
             "fragments",
             f"{network} on {node.name}",
-            packet.bytes,
+            packet.size_bytes,
             node.nic.mtu,
             network_key_path(model, network),
             message(
                 "limit.fragments",
                 network=network,
                 node=node.name,
-                packet_bytes=packet.bytes,
+                packet_bytes=packet.size_bytes,
                 mtu_bytes=node.nic.mtu,
             ),
             _suggest_mtu(packet),
@@ -210,7 +210,7 @@ def _suggest_mtu(packet: LargestPacket) -> Message:
 def check_passthru_endpoints(model: Model) -> Iterator[Limit]:
     """Check that a macvlan network in passthru mode has only one endpoint per node."""
     for name, by_node in _count_endpoints(model).items():
-        if is_passthru(model.addresses[name].spec):
+        if is_passthru(model.networks[name].spec):
             node, used = by_node.most_common(1)[0]
             yield make_limit(
                 "passthru",

@@ -30,13 +30,13 @@ def check_dns_lookups(model: Model) -> Iterator[Limit]:
     """
     maximum, rtt_s = dns_table().forwarded, model.outside.rtt / PS_PER_S
     for demand in connection_demands(model):
-        tasks = model.party_tasks(demand.source)
+        tasks = model.tasks_of(demand.source)
         if demand.destination != OUTSIDE or not tasks or demand.new_per_s == 0:
             continue
         lookup = plan_lookup(
             model, resolve_target(model, tasks[0].name, OUTSIDE), tasks[0].name, OUTSIDE
         )
-        if lookup is not None and lookup.engine:
+        if lookup is not None and lookup.uses_embedded_dns:
             used = round(demand.new_per_s * rtt_s / demand.client_count)
             yield make_limit(
                 "dns-lookups",
@@ -77,7 +77,7 @@ def check_udp_before_service(model: Model) -> Iterator[Limit]:
 def check_late_packets(model: Model) -> Iterator[Limit]:
     """Find large downloads through NAT, which older kernels reset if a packet arrives late."""
     for name, load in model.scenario.load.items():
-        tasks = model.party_tasks(load.from_) if load.to == OUTSIDE else []
+        tasks = model.tasks_of(load.from_) if load.to == OUTSIDE else []
         is_large = max(load.response_size, load.bulk or 0) >= LARGE_RESPONSE_BYTES
         if tasks and is_large and is_masqueraded(model, tasks[0].name, OUTSIDE):
             node = tasks[0].node

@@ -16,7 +16,7 @@ BPS_PER_GBPS = 1e9
 def check_overcommit(model: Model) -> Iterator[Limit]:
     """Compare the vCPUs and virtual NIC rates (Gbit/s) of a hypervisor's guests with its own."""
     for name, spec in model.scenario.hypervisors.items():
-        guests = [node for node in model.nodes.values() if node.shared and node.machine == name]
+        guests = [node for node in model.nodes.values() if node.is_guest and node.machine == name]
         vcpus = sum(node.cores for node in guests)
         yield make_limit(
             "hypervisor.cores",
@@ -61,7 +61,9 @@ def check_replicas_per_hypervisor(model: Model) -> Iterator[Limit]:
     for service, tasks in model.services.items():
         if model.scenario.services[service].mode != "replicated":
             continue
-        for name, count in Counter(task.node.machine for task in tasks if task.node.shared).items():
+        for name, count in Counter(
+            task.node.machine for task in tasks if task.node.is_guest
+        ).items():
             if count > 1:
                 yield make_limit(
                     "single-point.hypervisor-replicas",

@@ -34,7 +34,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
     """Compare the pooled connections of all callers with the number that one task accepts."""
     scenario = model.scenario
     for server, spec in scenario.parties.items():
-        maximum, tasks = _max_connections(spec), len(model.party_tasks(server))
+        maximum, tasks = _max_connections(spec), len(model.tasks_of(server))
         if maximum is None or not tasks:
             continue
         connections, calling_tasks, is_assumed = 0, 0, False
@@ -48,7 +48,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
                 pools = [
                     call.connection.pool for call in calls if "connection" in call.model_fields_set
                 ]
-                count = len(model.party_tasks(name))
+                count = len(model.tasks_of(name))
                 is_assumed |= len(pools) < len(calls)
                 calling_tasks += count
                 connections += count * max(pools, default=ASSUMED_POOL_SIZE)

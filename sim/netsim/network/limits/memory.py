@@ -44,18 +44,18 @@ def check_node_memory(model: Model) -> Iterator[Limit]:
     for task in model.tasks.values():
         usage_bytes[task.node.name] += task.spec.memory.base
     for node, used_bytes in busiest_node_per_group(model, usage_bytes):
-        if node.memory is not None:
+        if node.memory_bytes is not None:
             yield make_limit(
                 "memory.node",
                 node.name,
                 round(used_bytes / BYTES_PER_MIB),
-                round(node.memory / BYTES_PER_MIB),
+                round(node.memory_bytes / BYTES_PER_MIB),
                 ("nodes", node.group, "memory"),
                 message(
                     "limit.node_memory",
                     node=node.name,
                     used_bytes=used_bytes,
-                    max_bytes=node.memory,
+                    max_bytes=node.memory_bytes,
                 ),
                 message("limit.fix_node_memory"),
                 is_hard=True,
@@ -70,7 +70,7 @@ def check_unknown_node_memory(model: Model) -> Iterator[Limit]:
     for task in model.tasks.values():
         reservations[task.node.name] += task.spec.resources.reservations.memory or 0
     for node, reserved_bytes in busiest_node_per_group(model, reservations):
-        if node.memory is None:
+        if node.memory_bytes is None:
             yield make_limit(
                 "memory.unknown",
                 node.name,

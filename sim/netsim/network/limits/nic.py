@@ -90,7 +90,7 @@ def _estimate_traffic(model: Model) -> dict[tuple[str, str], NicTraffic]:
 def _node_fractions(model: Model, endpoint: str) -> NodeFractions:
     if endpoint == OUTSIDE or endpoint in model.nodes:
         return {endpoint: 1.0}
-    tasks = model.party_tasks(endpoint)
+    tasks = model.tasks_of(endpoint)
     fractions: NodeFractions = defaultdict(float)
     for task in tasks:
         fractions[task.node.name] += 1 / len(tasks)

@@ -70,14 +70,14 @@ def check_rescheduling(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
     """Find networks that have too few free addresses to replace the tasks of one node."""
-    if any(fault.kind.away for fault in model.scenario.faults):
+    if any(fault.down_target for fault in model.scenario.faults):
         return  # `check_addresses_after_faults` covers the nodes that the faults name.
     counts = count_endpoints(_rescheduled_tasks(model))
-    for plan in model.addresses.values():
+    for plan in model.networks.values():
         if plan.name not in counts or not plan.subnet or plan.driver.scope != "swarm":
             continue
         node, extra = counts[plan.name].most_common(1)[0]
-        used, maximum = plan.wanted.get("", 0) + extra, usable_address_count(plan.subnet)
+        used, maximum = plan.requested_counts.get("", 0) + extra, usable_address_count(plan.subnet)
         if used - extra <= maximum < used:
             yield make_limit(
                 "single-point.addresses",
@@ -109,7 +109,7 @@ def _group_equivalent_nodes(model: Model) -> list[list[SwarmNode]]:
     """Group nodes that differ only in name. The groups with the most tasks per node come first."""
     tasks: dict[str, Counter[str]] = defaultdict(Counter)
     for task in _rescheduled_tasks(model):
-        tasks[task.node.name][task.party] += 1
+        tasks[task.node.name][task.endpoint] += 1
     pinned_hostnames = {
         token
         for service in model.scenario.services.values()
@@ -152,13 +152,13 @@ def _reschedule(
         service = model.scenario.services[name]
         for node, count in counts.items():
             if node != failed.name:
-                ranking.take(model.nodes[node], service, running[name], count)
+                ranking.add_tasks(model.nodes[node], service, running[name], count)
             elif not service.is_global and not service.is_job:
                 displaced[name] = count
     for name, count in displaced.items():
         service = model.scenario.services[name]
-        if stranded := count - len(ranking.spread(service, running[name], count)):
-            error = ranking.explained(
+        if stranded := count - len(ranking.place_tasks(service, running[name], count)):
+            error = ranking.explain_no_suitable_node(
                 service, running[name], model.nodes.values(), lambda node: node is not failed
             )
             yield StrandedTasks(name, stranded, count, error)

@@ -33,7 +33,7 @@ def open_connections_per_task(model: Model) -> dict[str, float]:
     counts: dict[str, float] = defaultdict(float)
     for demand in connection_demands(model):
         server = resolve_endpoint(model.scenario, demand.destination, demand.source)
-        spec, tasks = get_endpoint_spec(model.scenario, server), len(model.party_tasks(server))
+        spec, tasks = get_endpoint_spec(model.scenario, server), len(model.tasks_of(server))
         if spec is not None and tasks:
             request_s = (spec.work.cpu.mean + spec.work.io_wait.mean) / PS_PER_S
             counts[server] += (demand.keep_alive_count + demand.new_per_s * request_s) / tasks
@@ -64,7 +64,7 @@ def open_file_limit(model: Model, endpoint: str, engine_versions: Iterable[str])
 def check_open_files(model: Model) -> Iterator[Limit]:
     """Report tasks near their open file limit. It is soft, because many programs raise it."""
     for endpoint, used in open_connections_per_task(model).items():
-        groups = {task.node.group for task in model.party_tasks(endpoint)}
+        groups = {task.node.group for task in model.tasks_of(endpoint)}
         maximum = open_file_limit(model, endpoint, set(map(model.scenario.release, groups)))
         if used > NEAR_LIMIT_FRACTION * maximum > 0:
             yield make_limit(

@@ -21,7 +21,7 @@ def check_port_conflicts(model: Model) -> Iterator[Limit]:
     """Find ports that are published twice on a node, and count the ports of the fullest node."""
     owners: dict[tuple[str, int, str], PublishedPort] = {}
     for port in model.ports:
-        tasks = model.party_tasks(port.party)
+        tasks = model.tasks_of(port.endpoint)
         for node in model.nodes if port.mode == "ingress" else [task.node.name for task in tasks]:
             owner = owners.setdefault((node, port.published, port.protocol), port)
             if owner is not port:
@@ -36,7 +36,7 @@ def check_port_conflicts(model: Model) -> Iterator[Limit]:
                         node=node,
                         port=port.published,
                         protocol=port.protocol,
-                        publishers=[owner.party, port.party],
+                        publishers=[owner.endpoint, port.endpoint],
                     ),
                     message("limit.fix_port"),
                     is_hard=True,
@@ -68,7 +68,7 @@ def check_reserved_ports(model: Model) -> Iterator[Limit]:
                 _port_key_path(model, port),
                 message(
                     "limit.reserved_port",
-                    publisher=port.party,
+                    publisher=port.endpoint,
                     port=port.published,
                     protocol=port.protocol,
                     traffic=traffic,
@@ -83,7 +83,9 @@ def check_dynamic_ports(model: Model) -> Iterator[Limit]:
     """Count the published ports in the range from which the swarm assigns ports."""
     dynamic = range(FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT + 1)
     ports = [
-        port for port in model.ports if port.party in model.services and port.published in dynamic
+        port
+        for port in model.ports
+        if port.endpoint in model.services and port.published in dynamic
     ]
     if ports:
         yield make_limit(
@@ -99,10 +101,10 @@ def check_dynamic_ports(model: Model) -> Iterator[Limit]:
 
 def _port_key_path(model: Model, port: PublishedPort) -> PathTuple:
     """Return the scenario key of a port, or of the port list if the swarm chose its number."""
-    spec = model.scenario.services.get(port.party) or model.scenario.containers[port.party]
+    spec = model.scenario.services.get(port.endpoint) or model.scenario.containers[port.endpoint]
     indexes = [
         index
         for index, declared in enumerate(spec.ports)
         if (declared.published, declared.protocol) == (port.published, port.protocol)
     ]
-    return (*endpoint_key_path(model, port.party), "ports", *indexes[:1])
+    return (*endpoint_key_path(model, port.endpoint), "ports", *indexes[:1])

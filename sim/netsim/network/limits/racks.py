@@ -45,7 +45,7 @@ def check_managers_per_domain(model: Model) -> Iterator[Limit]:
     tolerated = (len(managers) - 1) // 2
     if tolerated == 0:
         return  # `check_manager_quorum` reports this once for the swarm.
-    domains = [("hypervisor", node.machine) for node in managers if node.shared] + [
+    domains = [("hypervisor", node.machine) for node in managers if node.is_guest] + [
         (kind, domain_of(model, node))
         for kind, domain_of in _fabric_domains(model)
         for node in managers

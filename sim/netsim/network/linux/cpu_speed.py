@@ -84,9 +84,9 @@ def _slower(cost: StageCost, speed: float) -> StageCost:
         fixed_ps=round(cost.fixed_ps / speed),
         per_packet_ps=round(cost.per_packet_ps / speed),
         per_byte_fs=round(cost.per_byte_fs / speed),
-        chain_ps=round(cost.chain_ps / speed),
-        poll_ps=round(cost.poll_ps / speed),
-        held_ps=round(cost.held_ps / speed),
+        conntrack_chain_ps=round(cost.conntrack_chain_ps / speed),
+        cold_start_ps=round(cost.cold_start_ps / speed),
+        split_write_ps=round(cost.split_write_ps / speed),
     )
 
 

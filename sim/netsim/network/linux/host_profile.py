@@ -62,13 +62,13 @@ class StageCost:
     source: str = ""
     confidence: str = "low"
     per_core_ppt: int = 0
-    chain_ps: int = 0
-    cross_ppt: int = 0
-    poll_ps: int = 0
-    held_ps: int = 0
+    conntrack_chain_ps: int = 0
+    cross_core_ppt: int = 0
+    cold_start_ps: int = 0
+    split_write_ps: int = 0
 
     @property
-    def takes(self) -> bool:
+    def has_cost(self) -> bool:
         """Whether it costs anything."""
         return bool(self.fixed_ps or self.per_packet_ps or self.per_byte_fs)
 

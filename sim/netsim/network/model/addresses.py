@@ -51,7 +51,7 @@ def plan_networks(scenario: Scenario, problems: ModelProblems) -> dict[str, Netw
     # Without swarm mode there is no network of the mesh, which would take the first subnet.
     last = INGRESS if scenario.cluster_store is not None else ""
     for name, plan in sorted(plans.items(), key=lambda one: one[0] == last):
-        if not plan.driver.addressed:
+        if not plan.driver.has_addresses:
             continue
         if not plan.subnet:
             subnet_found = next(pools[plan.driver.scope], None)
@@ -107,12 +107,12 @@ class SubnetAllocator:
             if task.service is None and (address := _static_address(task, plan.name))
         }
         self.pool = plan.pools[node] = create_address_pool(plan, self.fixed.values())
-        plan.wanted[node] = 1 + len(self.fixed)  # with the gateway's
+        plan.requested_counts[node] = 1 + len(self.fixed)  # with the gateway's
 
     def give(self, count: int) -> list[str | None]:
         """The next addresses; None for each that is wanted when the subnet is used up."""
-        self.plan.wanted[self.node] += count
-        numbers = self.pool.take_many(count)
+        self.plan.requested_counts[self.node] += count
+        numbers = self.pool.allocate_many(count)
         return [*map(int_to_address, numbers), *[None] * (count - len(numbers))]
 
 
@@ -141,15 +141,15 @@ class AddressAssigner:
             tuple[Collection[str], str | None, bool], set[str]
         ] = {}  # tasks of a service mostly are
         for task in tasks:
-            key = (task.networks, task.egress, task.service in self.meshed)
+            key = (task.networks, task.gateway_network, task.service in self.meshed)
             if key not in alike:
                 alike[key] = attached_networks(
-                    task.networks, task.egress, self.mesh if key[2] else None
+                    task.networks, task.gateway_network, self.mesh if key[2] else None
                 )
             for name in alike[key]:
                 members[name].append(task)
         for plan in self.plans.values():
-            if plan.subnet and plan.driver.per_node:
+            if plan.subnet and plan.driver.has_subnet_per_node:
                 self._by_node(plan, members[plan.name])
             elif plan.subnet:
                 self._shared(plan, members[plan.name])
@@ -198,7 +198,7 @@ class AddressAssigner:
         self, plan: NetworkPlan, members: list[Task]
     ) -> Iterator[tuple[dict[str, str], str]]:
         """Virtual addresses of services and load balancers of nodes: where to put them, and for whom."""
-        if not plan.driver.balanced or not self.balanced:
+        if not plan.driver.has_load_balancer or not self.balanced:
             return
         for service in dict.fromkeys(
             task.service for task in members if task.service and _has_vip(task)
@@ -208,7 +208,7 @@ class AddressAssigner:
         for node in self.nodes:
             # Every node takes part in the mesh, with or without a task.
             if node in present or (plan.name == self.mesh and self.meshed):
-                yield plan.balancers, node
+                yield plan.load_balancer_ips, node
 
     def _tasks(self, giver: SubnetAllocator, tasks: list[Task], where: str) -> None:
         network, fixed = giver.plan.name, giver.fixed

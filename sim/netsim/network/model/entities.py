@@ -30,7 +30,7 @@ __all__ = [
 ]
 
 OUTSIDE = "outside"
-CachedValue = TypeVar("Derived")
+CachedValue = TypeVar("CachedValue")
 
 
 def parallel_link_names(station: str, count: int) -> tuple[str, ...]:
@@ -65,55 +65,59 @@ class SwarmNode:
     labels: Mapping[str, str]
     machine: str
     machine_cores: int
-    uplink: NicSpec | None = None
-    smt: float | None = None
-    fabric_mtu: int | None = None
-    memory: int | None = None
+    hypervisor_nic: NicSpec | None = None
+    smt_speed: float | None = None
+    fabric_mtu_bytes: int | None = None
+    memory_bytes: int | None = None
     hostname: str = ""
     engine_labels: Mapping[str, str] = field(default_factory=dict)
 
     @property
-    def shared(self) -> bool:
+    def is_guest(self) -> bool:
         """Whether it runs on a hypervisor, beside other nodes."""
         return self.machine != self.name
 
     @property
-    def rps(self) -> bool:
+    def uses_rps(self) -> bool:
         """Whether the cores of its receive queues hand skbs on to all cores; with rfs the card has brought them to the right one."""
         return "rps" in self.nic.offloads and "rfs" not in self.nic.offloads and self.cores > 1
 
     @property
-    def tx_station(self) -> str:
+    def tx_resource(self) -> str:
         """Name of the card's transmit queue, like ``worker-1/eth0.tx``; of a bond, without the cable's number."""
         return nic_tx_resource(self.name, self.nic)
 
     @property
-    def takes_bytes(self) -> int:
+    def effective_mtu_bytes(self) -> int:
         """The largest IP packet that gets to it: its card's MTU, or the fabric's if that is less."""
-        return self.nic.mtu if self.fabric_mtu is None else min(self.nic.mtu, self.fabric_mtu)
+        return (
+            self.nic.mtu
+            if self.fabric_mtu_bytes is None
+            else min(self.nic.mtu, self.fabric_mtu_bytes)
+        )
 
     @property
-    def cables(self) -> int:
+    def link_count(self) -> int:
         """Cables of its card (count)."""
         return 1 if self.nic.bond is None else self.nic.bond.links
 
     @property
-    def tx_stations(self) -> tuple[str, ...]:
+    def tx_resources(self) -> tuple[str, ...]:
         """The transmit queues of all its cables."""
-        return parallel_link_names(self.tx_station, self.cables)
+        return parallel_link_names(self.tx_resource, self.link_count)
 
     @property
-    def switch_stations(self) -> tuple[str, ...]:
+    def switch_resources(self) -> tuple[str, ...]:
         """The switch ports towards all its cables."""
-        return parallel_link_names(self.switch_station, self.cables)
+        return parallel_link_names(self.switch_resource, self.link_count)
 
     @property
-    def cpu_station(self) -> str:
+    def cpu_resource(self) -> str:
         """Name of the cores it runs on taken together, like ``worker-1/cpu``; with other nodes' on a hypervisor."""
         return f"{self.machine}/cpu"
 
     @property
-    def switch_station(self) -> str:
+    def switch_resource(self) -> str:
         """Name of the switch port towards this node, like ``switch/worker-1``; of a bond, without the cable's number."""
         return f"switch/{self.name}" if self.nic.bond is None else f"switch/{self.name}/"
 
@@ -133,11 +137,11 @@ class Task:
     node: SwarmNode
     spec: ServiceSpec | ContainerSpec
     networks: tuple[str, ...]
-    egress: str | None = None
+    gateway_network: str | None = None
     addresses: dict[str, str] = field(default_factory=dict)
 
     @property
-    def party(self) -> str:
+    def endpoint(self) -> str:
         """The service, or the container's own name: what calls and loads are written for."""
         return self.service or self.name
 
@@ -168,8 +172,8 @@ class NetworkPlan:
     subnet: str
     gateway: str = ""
     vips: dict[str, str] = field(default_factory=dict)
-    balancers: dict[str, str] = field(default_factory=dict)
-    wanted: dict[str, int] = field(default_factory=dict)
+    load_balancer_ips: dict[str, str] = field(default_factory=dict)
+    requested_counts: dict[str, int] = field(default_factory=dict)
     pools: dict[str, AddressPool] = field(default_factory=dict)
     driver: Driver = field(init=False)
 
@@ -185,7 +189,7 @@ class PublishedPort:
     target: int
     protocol: str
     mode: str
-    party: str
+    endpoint: str
 
 
 @dataclass(slots=True)
@@ -205,18 +209,18 @@ class Model:
     tasks: dict[str, Task]
     services: dict[str, list[Task]]
     containers: dict[str, Task]
-    addresses: dict[str, NetworkPlan]
+    networks: dict[str, NetworkPlan]
     ports: tuple[PublishedPort, ...]
-    mesh: str = INGRESS
-    starved: tuple[str, ...] = ()
-    derived: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
+    ingress_network: str = INGRESS
+    tasks_without_address: tuple[str, ...] = ()
+    cache: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     @property
-    def endpoints(self) -> dict[str, Counter[str]]:
+    def endpoint_counts(self) -> dict[str, Counter[str]]:
         """`count_endpoints` of the tasks that the scenario places."""
         return _count_initial_endpoints(self)
 
-    def party_tasks(self, name: str) -> list[Task]:
+    def tasks_of(self, name: str) -> list[Task]:
         """The tasks of a service, or the one container of that name; empty for other names."""
         if name in self.services:
             return self.services[name]
@@ -224,7 +228,7 @@ class Model:
 
     def ports_of(self, party: str) -> list[PublishedPort]:
         """What a service or container publishes."""
-        return [port for port in self.ports if port.party == party]
+        return [port for port in self.ports if port.endpoint == party]
 
     def entry_nodes(self) -> tuple[str, ...]:
         """The nodes by which outside traffic may enter, in order; with a virtual address in the order in which VRRP elects
@@ -244,9 +248,9 @@ def cached_per_model(derive: Callable[[Model], CachedValue]) -> Callable[[Model]
 
     @wraps(derive)
     def kept(model: Model) -> CachedValue:
-        if name not in model.derived:
-            model.derived[name] = derive(model)
-        derived: CachedValue = model.derived[name]
+        if name not in model.cache:
+            model.cache[name] = derive(model)
+        derived: CachedValue = model.cache[name]
         return derived
 
     return kept

@@ -47,7 +47,7 @@ def resolve_fault_target(model: Model, target: str) -> list[SwarmNode]:
     """The nodes that a fault's target always means: all on a hypervisor or with a label (``rack=a``), or the one of that name.
     Empty for what is found out only when it happens, like ``leader``."""
     if target in model.scenario.hypervisors:
-        return [node for node in model.nodes.values() if node.shared and node.machine == target]
+        return [node for node in model.nodes.values() if node.is_guest and node.machine == target]
     key, equals, value = target.partition("=")
     if equals:
         return [node for node in model.nodes.values() if node.labels.get(key) == value]
@@ -99,7 +99,7 @@ def shared_buffers(model: Model) -> dict[str, tuple[int, int, list[str]]]:
 
 def _switch_ports_of(node: SwarmNode) -> tuple[str, ...]:
     """The ports of the fabric that a node stands behind: its own, or its hypervisor's."""
-    return node.switch_stations if node.uplink is None else (f"switch/{node.machine}",)
+    return node.switch_resources if node.hypervisor_nic is None else (f"switch/{node.machine}",)
 
 
 def parallel_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:
@@ -107,8 +107,8 @@ def parallel_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:
     them (otherwise the first takes all)."""
     for node in model.nodes.values():
         if node.nic.bond is not None:
-            for station in (node.tx_station, node.switch_station):
-                yield station, node.cables, node.nic.bond.mode == "balance"
+            for station in (node.tx_resource, node.switch_resource):
+                yield station, node.link_count, node.nic.bond.mode == "balance"
     if model.fabric.leaf_spine is not None and model.fabric.leaf_spine.spines > 1:
         for rack in nodes_by_rack(model):
             for kind in (UP, DOWN):

@@ -56,12 +56,12 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 labels=labels,
                 machine=machine,
                 machine_cores=scenario.hypervisors[machine].cores if name in placed else spec.cores,
-                smt=spec.smt,
-                fabric_mtu=scenario.fabric.mtu,
-                memory=spec.memory,
+                smt_speed=spec.smt,
+                fabric_mtu_bytes=scenario.fabric.mtu,
+                memory_bytes=spec.memory,
                 hostname=spec.hostname(group, i),
                 engine_labels=spec.engine_labels,
-                uplink=scenario.hypervisors[machine].nic if name in placed else None,
+                hypervisor_nic=scenario.hypervisors[machine].nic if name in placed else None,
             )
             nodes[node.name] = node
     return nodes

@@ -20,13 +20,13 @@ class InitialPlacer(NodeRanking):
 
     def place(self, name: str, service: ServiceSpec) -> list[SwarmNode]:
         """A node for each task of the service, by slot; shorter, and a problem, if some fit nowhere."""
-        allowed = self.allowed(service)
+        allowed = self.eligible_nodes(service)
         here: Counter[str] = Counter()
         placed: list[SwarmNode] = []
         if service.is_global:
             for node in allowed:
-                if self.refusal(node, service, here) is None:
-                    self.take(node, service, here)
+                if self.filter_reason(node, service, here) is None:
+                    self.add_tasks(node, service, here)
                     placed.append(node)
                 else:
                     self._tell(name, service, len(placed) + 1, [node], here)
@@ -34,7 +34,7 @@ class InitialPlacer(NodeRanking):
             if not allowed:
                 self._tell(name, service, 1, allowed, here)
             return placed
-        placed = self.spread(service, here, service.at_once)
+        placed = self.place_tasks(service, here, service.at_once)
         if len(placed) < service.at_once:
             self._tell(name, service, len(placed) + 1, allowed, here)
         return placed
@@ -48,7 +48,7 @@ class InitialPlacer(NodeRanking):
         here: Counter[str],
     ) -> None:
         """One problem in the swarm's own words: how many nodes, and why not."""
-        told = self.explained(
+        told = self.explain_no_suitable_node(
             service, here, candidates if service.is_global and candidates else None
         )
         path: tuple[str, ...] = ("services", name)

@@ -29,7 +29,7 @@ class FilterReason(StrEnum):
     manager/scheduler/pipeline.go)."""
 
     READY = "not available for new tasks"
-    ROOM = "insufficient resources"
+    RESOURCES = "insufficient resources"
     CONSTRAINTS = "scheduling constraints not satisfied"
     PORT = "host-mode port already in use"
     REPLICAS = "max replicas per node limit exceed"
@@ -63,37 +63,37 @@ class NodeRanking:
 
     def __init__(self, nodes: Iterable[SwarmNode]) -> None:
         self.nodes = list(nodes)
-        self.total: Counter[str] = Counter()
-        self.reserved: Counter[str] = Counter()  # nano-CPUs
+        self.task_counts: Counter[str] = Counter()
+        self.reserved_nano_cpus: Counter[str] = Counter()  # nano-CPUs
         self.reserved_bytes: Counter[str] = Counter()
         self.host_ports: Counter[tuple[str, int, str]] = Counter()
         self._wants: dict[
             int, tuple[ServiceSpec, TaskRequirements]
         ] = {}  # by the identity of a service's words
 
-    def allowed(self, service: ServiceSpec) -> list[SwarmNode]:
+    def eligible_nodes(self, service: ServiceSpec) -> list[SwarmNode]:
         """The nodes that meet the constraints of the service."""
         return [node for node in self.nodes if meets_constraints(node, service)]
 
-    def fitting(
+    def nodes_with_capacity(
         self, nodes: list[SwarmNode], service: ServiceSpec, here: Mapping[str, int]
     ) -> list[SwarmNode]:
         """Which of some nodes that meet the constraints can take one more task of the service now."""
         if self._fits_anywhere(service):
             return nodes
-        return [node for node in nodes if self.refusal(node, service, here) is None]
+        return [node for node in nodes if self.filter_reason(node, service, here) is None]
 
     def _fits_anywhere(self, service: ServiceSpec) -> bool:
         """Whether no node that meets the constraints ever refuses a task of the service."""
         return not any(self._wanted(service)) and not service.placement.max_replicas_per_node
 
-    def refusal(
+    def filter_reason(
         self, node: SwarmNode, service: ServiceSpec, here: Mapping[str, int]
     ) -> FilterReason | None:
         """Why a node that meets the constraints cannot take one more task of the service now; None if it can. ``here``: its
         tasks by node."""
-        if self.lacks(node, service):
-            return FilterReason.ROOM
+        if self.missing_resource(node, service):
+            return FilterReason.RESOURCES
         if any(self.host_ports[(node.name, *port)] for port in self._wanted(service).ports):
             return FilterReason.PORT
         most = service.placement.max_replicas_per_node
@@ -109,21 +109,21 @@ class NodeRanking:
             )
         return wants[1]
 
-    def lacks(self, node: SwarmNode, service: ServiceSpec) -> str | None:
+    def missing_resource(self, node: SwarmNode, service: ServiceSpec) -> str | None:
         """Of what a node has less free than a task reserves, ``cpus`` or ``memory``; None if there is enough of both. A service
         that reserves nothing fits everywhere."""
         cpus, memory, _ = self._wanted(service)
-        if cpus and self.reserved[node.name] + cpus > node.cores * NANO_CPUS_PER_CPU:
+        if cpus and self.reserved_nano_cpus[node.name] + cpus > node.cores * NANO_CPUS_PER_CPU:
             return "cpus"
         if (
             memory
-            and node.memory is not None
-            and self.reserved_bytes[node.name] + memory > node.memory
+            and node.memory_bytes is not None
+            and self.reserved_bytes[node.name] + memory > node.memory_bytes
         ):
             return "memory"
         return None
 
-    def explained(
+    def explain_no_suitable_node(
         self,
         service: ServiceSpec,
         here: Mapping[str, int],
@@ -134,8 +134,10 @@ class NodeRanking:
         which filter first, most first."""
         refusals: Counter[FilterReason] = Counter()
         for node in self.nodes if nodes is None else nodes:
-            reason = FilterReason.READY if not ready(node) else self.refusal(node, service, here)
-            if reason not in (FilterReason.READY, FilterReason.ROOM) and not meets_constraints(
+            reason = (
+                FilterReason.READY if not ready(node) else self.filter_reason(node, service, here)
+            )
+            if reason not in (FilterReason.READY, FilterReason.RESOURCES) and not meets_constraints(
                 node, service
             ):
                 reason = FilterReason.CONSTRAINTS
@@ -147,60 +149,62 @@ class NodeRanking:
         )
         return f"no suitable node ({told})" if told else "no suitable node"
 
-    def spread(self, service: ServiceSpec, here: Counter[str], count: int) -> list[SwarmNode]:
+    def place_tasks(self, service: ServiceSpec, here: Counter[str], count: int) -> list[SwarmNode]:
         """Places so many more tasks of a service that is not global, one after the other: their nodes; fewer if some fit nowhere."""
-        allowed = self.allowed(service)
+        allowed = self.eligible_nodes(service)
         placed: list[SwarmNode] = []
         if service.placement.preferences:
             while len(placed) < count:
-                fitting = self.fitting(allowed, service, here)
+                fitting = self.nodes_with_capacity(allowed, service, here)
                 if not fitting:
                     break
-                placed.append(self.best(fitting, allowed, service, here)[0])
-                self.take(placed[-1], service, here)
+                placed.append(self.best_nodes(fitting, allowed, service, here)[0])
+                self.add_tasks(placed[-1], service, here)
             return placed
         # Only the node just taken changes its rank, and one that refuses goes on refusing.
-        rank = [(here[node.name], self.total[node.name], node.index, node) for node in allowed]
+        rank = [
+            (here[node.name], self.task_counts[node.name], node.index, node) for node in allowed
+        ]
         heapq.heapify(rank)
         asks = not self._fits_anywhere(service)
         while len(placed) < count:
-            while asks and rank and self.refusal(rank[0][3], service, here) is not None:
+            while asks and rank and self.filter_reason(rank[0][3], service, here) is not None:
                 heapq.heappop(rank)
             if not rank:
                 break
             mine, total, index, node = rank[0]
             if asks:
-                self.take(node, service, here)
+                self.add_tasks(node, service, here)
             placed.append(node)
             heapq.heapreplace(rank, (mine + 1, total + 1, index, node))
         if not asks:  # nobody has looked at what nodes hold meanwhile: all of a node at once
             more = Counter(node.name for node in placed)
             for node in (node for node in allowed if node.name in more):
-                self.take(node, service, here, more[node.name])
+                self.add_tasks(node, service, here, more[node.name])
         return placed
 
-    def take(
+    def add_tasks(
         self, node: SwarmNode, service: ServiceSpec, here: Counter[str], count: int = 1
     ) -> None:
         """So many more tasks of the service on the node."""
-        self.count(node, here, count)
-        self.hold(node, service, count)
+        self.count_tasks(node, here, count)
+        self.reserve_resources(node, service, count)
 
-    def count(self, node: SwarmNode, here: Counter[str], count: int) -> None:
+    def count_tasks(self, node: SwarmNode, here: Counter[str], count: int) -> None:
         """So many more tasks that are wanted there; -1: one less."""
         here[node.name] += count
-        self.total[node.name] += count
+        self.task_counts[node.name] += count
 
-    def hold(self, node: SwarmNode, service: ServiceSpec, count: int) -> None:
+    def reserve_resources(self, node: SwarmNode, service: ServiceSpec, count: int) -> None:
         """So many more tasks of the service have their processors, memory and ports there, which they keep until they have ended
         (addTask and removeTask in swarmkit's manager/scheduler/nodeinfo.go); -1: one less."""
         cpus, memory, ports = self._wanted(service)
-        self.reserved[node.name] += count * cpus
+        self.reserved_nano_cpus[node.name] += count * cpus
         self.reserved_bytes[node.name] += count * memory
         for port in ports:
             self.host_ports[(node.name, *port)] += count
 
-    def best(
+    def best_nodes(
         self,
         fitting: list[SwarmNode],
         allowed: list[SwarmNode],
@@ -228,7 +232,7 @@ class NodeRanking:
             branch = branches[pick(range(len(branches)))]
             fitting = [node for node in fitting if label_value(node, preference) == branch]
         failed = failures or {}
-        ranks = [(failed.get(n.name, 0), here[n.name], self.total[n.name]) for n in fitting]
+        ranks = [(failed.get(n.name, 0), here[n.name], self.task_counts[n.name]) for n in fitting]
         best = min(ranks)
         return [node for node, rank in zip(fitting, ranks, strict=True) if rank == best]
 

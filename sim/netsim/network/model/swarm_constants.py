@@ -126,9 +126,9 @@ class DockerdBehavior:
     start_work_ps: int
     network_work_ps: int
     service_work_ps: int
-    start_interval: bool
-    remembers_failed: bool
-    cuts_at_stop: bool
+    supports_start_interval: bool
+    keeps_entries_of_failed_nodes: bool
+    closes_connections_at_stop: bool
 
 
 @cache

@@ -89,7 +89,7 @@ class PathBuilder:
     ) -> PathBuilder:
         """Stages on a node's cores, in a thread or in softirq. A new connection's IPVS stage chooses. Behind a virtual
         switch, packets pass vhost next to the card. ``ends``: they are read on this node."""
-        last = "nic.rx" if node.uplink is None else "vhost"
+        last = "nic.rx" if node.hypervisor_nic is None else "vhost"
         for name in _with_companion_stages(node, names):
             if name == WAKE_STAGE:  # a driver's process in between
                 self.pause(node, name)
@@ -103,19 +103,25 @@ class PathBuilder:
                 self.lro = own and not is_forwarding(self.model, node)
             cost = self._cost(node, name, ends)
             cost = self._switched(cost, node, name)
-            whole = self.fragments > 1 and node.takes_bytes >= self.sent_mtu
-            most = node.takes_bytes - self._headers() if name == "nic.rx" and not whole else None
+            whole = self.fragments > 1 and node.effective_mtu_bytes >= self.sent_mtu
+            most = (
+                node.effective_mtu_bytes - self._headers()
+                if name == "nic.rx" and not whole
+                else None
+            )
             if name == "nic.rx" and self.vanish > 0:
                 most, self.vanish = min(self.vanish if most is None else most, self.vanish), -1
             crowd = (
-                (cost.per_core_ppt, cost.chain_ps) if context == StageContext.SOFTIRQ else (0, 0)
+                (cost.per_core_ppt, cost.conntrack_chain_ps)
+                if context == StageContext.SOFTIRQ
+                else (0, 0)
             )
             self.stages.append(
                 PacketStage(
                     name,
                     node.name,
                     context,
-                    node.cpu_station,
+                    node.cpu_resource,
                     cost.fixed_ps,
                     cost.per_packet_ps,
                     cost.per_byte_fs,
@@ -124,8 +130,8 @@ class PathBuilder:
                     most,
                     1,
                     *crowd,
-                    cost.poll_ps,
-                    cost.held_ps,
+                    cost.cold_start_ps,
+                    cost.split_write_ps,
                 )
             )
             if name == "nic.rx":
@@ -147,7 +153,7 @@ class PathBuilder:
     def _steer(self, node: SwarmNode, context: StageContext) -> None:
         """RPS: the core of the receive queue hands skbs on by their flow, after GRO (``netif_receive_skb_list_internal`` in
         net/core/dev.c)."""
-        if not node.rps:
+        if not node.uses_rps:
             return
         for name in ("rps", "rps.backlog"):
             cost = self._cost(node, name, False)
@@ -156,12 +162,12 @@ class PathBuilder:
                     name,
                     node.name,
                     context,
-                    node.cpu_station,
+                    node.cpu_resource,
                     cost.fixed_ps,
                     cost.per_packet_ps,
                     cost.per_byte_fs,
-                    poll_ps=cost.poll_ps,
-                    steered=1 + self.cut if name == "rps.backlog" else 0,
+                    cold_start_ps=cost.cold_start_ps,
+                    rps_mode=1 + self.cut if name == "rps.backlog" else 0,
                 )
             )
 
@@ -178,7 +184,7 @@ class PathBuilder:
             most_bytes = self.vanish = min(most_bytes, takes - self.header_bytes)
         room = (node.nic.mtu - IP_HEADER_BYTES) // 8 * 8
         if (
-            not plan.driver.fragments(plan.spec)
+            not plan.driver.can_fragment(plan.spec)
             or most_bytes + headers <= node.nic.mtu
             or room <= 0
         ):
@@ -202,11 +208,11 @@ class PathBuilder:
                 name,
                 node.name,
                 context,
-                node.cpu_station,
+                node.cpu_resource,
                 0,
                 cost.per_packet_ps * self.fragments,
                 cost.per_byte_fs,
-                over_bytes=self.fits,
+                free_up_to_bytes=self.fits,
             )
         )
 
@@ -218,8 +224,8 @@ class PathBuilder:
             cost = replace(cost, per_packet_ps=0)  # whole pages, not a part of one for each packet
         if self.cut and name not in ("nic.rx", "tcp.recv"):
             cost = replace(cost, fixed_ps=0, per_packet_ps=cost.per_packet_ps + cost.fixed_ps)
-        if ends and cost.cross_ppt and node.cores > 1 and "rfs" not in node.nic.offloads:
-            share = 1000 + cost.cross_ppt
+        if ends and cost.cross_core_ppt and node.cores > 1 and "rfs" not in node.nic.offloads:
+            share = 1000 + cost.cross_core_ppt
             cost = replace(
                 cost,
                 fixed_ps=cost.fixed_ps * share // 1000,
@@ -269,7 +275,7 @@ class PathBuilder:
                 "gso.segment",
                 node.name,
                 context,
-                node.cpu_station,
+                node.cpu_resource,
                 -cost.per_packet_ps,
                 cost.per_packet_ps,
                 cost.per_byte_fs,
@@ -286,7 +292,7 @@ class PathBuilder:
 
     def send(self, node: SwarmNode, *names: str) -> PathBuilder:
         """The sending thread: socket, then the stages that its system call goes through."""
-        socket = (SOCKET_STAGE,) if self.opens and node.profile.cost(SOCKET_STAGE).takes else ()
+        socket = (SOCKET_STAGE,) if self.opens and node.profile.cost(SOCKET_STAGE).has_cost else ()
         return self.run(
             node, StageContext.THREAD, "udp.send" if self.udp else "tcp.send", *socket, *names
         )
@@ -300,7 +306,7 @@ class PathBuilder:
         """TCP answers every second segment, and an skb of several at once (RFC 9293, 3.8.6.3; ``__tcp_ack_snd_check`` in
         net/ipv4/tcp_input.c), on the core that received them. The answer passes what the data did on this node, the other way."""
         cost = node.profile.cost(ACK_STAGE)
-        if self.udp or not cost.takes:
+        if self.udp or not cost.has_cost:
             return self
         passed = [node.profile.cost(BACK.get(name, name)) for name in names]
         fixed = cost.fixed_ps + sum(each.fixed_ps + each.per_packet_ps for each in passed)
@@ -312,10 +318,10 @@ class PathBuilder:
                 ACK_STAGE,
                 node.name,
                 StageContext.SOFTIRQ,
-                node.cpu_station,
+                node.cpu_resource,
                 fixed,
                 packet,
-                over_bytes=self.mss_bytes,
+                free_up_to_bytes=self.mss_bytes,
             )
         )
         return self
@@ -350,8 +356,8 @@ class PathBuilder:
                 StageContext.LINK,
                 station,
                 bytes_added=added,
-                most_bytes=most,
-                lanes=lanes,
+                max_payload_bytes=most,
+                link_count=lanes,
                 fragments=self.fragments,
             )
         )
@@ -361,7 +367,9 @@ class PathBuilder:
         """Onto the wire at a node's card."""
         self.pieces = 0  # who takes them off it decides anew
         self._own_queue(node)
-        return self.link(node.name, "nic.tx", node.tx_station, ETHERNET_OVERHEAD_BYTES, node.cables)
+        return self.link(
+            node.name, "nic.tx", node.tx_resource, ETHERNET_OVERHEAD_BYTES, node.link_count
+        )
 
     def _own_queue(self, node: SwarmNode) -> None:
         """TCP counts what its socket has in the queues of the host that it sends from, as far as its card: through veths, bridges and
@@ -375,7 +383,7 @@ class PathBuilder:
 
     def arrive(self, node: SwarmNode) -> PathBuilder:
         """Through the switch port of a node and its card's interrupt."""
-        self.link(node.name, "switch", node.switch_station, lanes=node.cables)
+        self.link(node.name, "switch", node.switch_resource, lanes=node.link_count)
         self.delay(node.name, "wire", self.model.fabric.latency)
         self.pause(node, "irq.moderation")
         return self
@@ -390,14 +398,16 @@ class PathBuilder:
         if (
             source is not None
             and target is not None
-            and source.uplink
+            and source.hypervisor_nic
             and source.machine == target.machine
         ):
             self.neighbour = GuestDelivery.CUT if self.cut else GuestDelivery.WHOLE
             return self  # the virtual switch joins them
         self.neighbour = None
-        if source is not None and source.uplink is not None:
-            self.link(source.machine, "nic.tx", nic_tx_resource(source.machine, source.uplink))
+        if source is not None and source.hypervisor_nic is not None:
+            self.link(
+                source.machine, "nic.tx", nic_tx_resource(source.machine, source.hypervisor_nic)
+            )
         if fabric.rate is not None:
             self.link(BACKPLANE.rpartition("/")[2], "switch", BACKPLANE)
         here, there = (None if node is None else rack_of(model, node) for node in (source, target))
@@ -412,7 +422,7 @@ class PathBuilder:
                 )
         if climbs and there is not None:
             self._port(there, DOWN, fabric.leaf_spine.spines if fabric.leaf_spine else 1)
-        if target is not None and target.uplink is not None:
+        if target is not None and target.hypervisor_nic is not None:
             self.link(target.machine, "switch", f"switch/{target.machine}")
             self.delay(target.machine, "wire", fabric.latency)
         return self
@@ -456,7 +466,7 @@ def _with_companion_stages(node: SwarmNode, names: tuple[str, ...]) -> list[str]
     there = {
         stage: after
         for stage, (after, guests) in COMPANION_STAGES.items()
-        if (node.uplink is not None if guests else node.profile.cost(stage).takes)
+        if (node.hypervisor_nic is not None if guests else node.profile.cost(stage).has_cost)
     }
     return [
         step

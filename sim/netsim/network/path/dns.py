@@ -36,7 +36,7 @@ class DnsTable(NamedTuple):
     forwarded: int
     patience_ps: int
 
-    def records(self, name: str) -> int:
+    def max_udp_records(self, name: str) -> int:
         """How many addresses of a name an answer over UDP holds."""
         room = self.udp_bytes - self.header_bytes - self.question_bytes - len(name.encode())
         return max(0, room // self.record_bytes)
@@ -61,16 +61,16 @@ class DnsLookup:
     without a second query; ``records``: how many there are when the clock starts, of which the client takes one."""
 
     node: str
-    engine: bool
+    uses_embedded_dns: bool
     upstream_ps: int
-    over_udp: int
-    records: int
-    absent_ps: int = 0
+    max_udp_records: int
+    record_count: int
+    unknown_name_ps: int = 0
 
     @property
     def picks(self) -> bool:
         """Whether there are several addresses to choose from."""
-        return self.records > 1
+        return self.record_count > 1
 
 
 class LookupCost(NamedTuple):
@@ -105,12 +105,12 @@ def plan_lookup(model: Model, reached: Reachability, src: str, target: str) -> D
     if src not in model.tasks:
         return DnsLookup(src, False, upstream, 1, 1) if upstream else None
     source = model.tasks[src]
-    named = any(model.addresses[network].driver.named for network in source.networks)
+    named = any(model.networks[network].driver.has_dns for network in source.networks)
     if name == OUTSIDE:
-        return DnsLookup(source.node.name, named, upstream, dns_table().records(name), 1)
-    if not model.addresses[reached.network].driver.named:
+        return DnsLookup(source.node.name, named, upstream, dns_table().max_udp_records(name), 1)
+    if not model.networks[reached.network].driver.has_dns:
         return None
-    over_udp, records = dns_table().records(name), records_of(reached)
+    over_udp, records = dns_table().max_udp_records(name), records_of(reached)
     return DnsLookup(
         source.node.name, True, upstream, over_udp, records, _unknown_name_delay_ps(model, source)
     )
@@ -119,7 +119,7 @@ def plan_lookup(model: Model, reached: Reachability, src: str, target: str) -> D
 def _unknown_name_delay_ps(model: Model, source: Task) -> int:
     """How long a container waits to hear that nobody has a name. Its engine asks the resolvers outside, or has no way there:
     then it says so at once, or nothing, and the client gives up after its last try."""
-    if source.egress is not None:
+    if source.gateway_network is not None:
         return model.outside.rtt
     silent = (
         get_engine_value("unknown_name", model.scenario.release(source.node.group)) == "silence"
@@ -134,17 +134,19 @@ def records_of(reached: Reachability) -> int:
 
 def lookup_cost(model: Model, asked: DnsLookup, records: int | None = None) -> LookupCost:
     """What a query and its answer of so many records cost; without a number, of those that there are at first."""
-    records = asked.records if records is None else records
+    records = asked.record_count if records is None else records
     profile = model.nodes[asked.node].profile
     query, tcp, answer = (profile.cost(name) for name in ("dns.query", "dns.tcp", "dns.answer"))
-    times = 2 if asked.engine and records > asked.over_udp else 1
+    times = 2 if asked.uses_embedded_dns and records > asked.max_udp_records else 1
     # Over the engine two processes sleep in turn, without it one.
-    wakes = (2 if asked.engine else 1) * times
+    wakes = (2 if asked.uses_embedded_dns else 1) * times
     return LookupCost(
         query.fixed_ps * times,
         tcp.fixed_ps * (times - 1),
-        (answer.fixed_ps + answer.per_packet_ps * records) * times if asked.engine else 0,
+        (answer.fixed_ps + answer.per_packet_ps * records) * times
+        if asked.uses_embedded_dns
+        else 0,
         profile.cost("core.wake").fixed_ps * wakes,
-        asked.upstream_ps or (0 if records else asked.absent_ps),
-        round(1e9 * profile.kernel["insert_race"]) if asked.engine else 0,
+        asked.upstream_ps or (0 if records else asked.unknown_name_ps),
+        round(1e9 * profile.kernel["insert_race"]) if asked.uses_embedded_dns else 0,
     )

@@ -25,9 +25,9 @@ class NetworkSelector(Enum):
     """What decides by which network a source reaches a target."""
 
     FIXED = 0  # nothing that changes
-    NAME = 1  # where the source's resolver finds the name
-    ROUTE = 2  # the source's default route
-    PORT = 3  # the target's default route, since its published ports are there
+    DNS_NAME = 1  # where the source's resolver finds the name
+    DEFAULT_ROUTE = 2  # the source's default route
+    PUBLISHED_PORT = 3  # the target's default route, since its published ports are there
 
 
 def network_selector(model: Model, src: str, target: str) -> NetworkSelector:
@@ -35,7 +35,7 @@ def network_selector(model: Model, src: str, target: str) -> NetworkSelector:
     name = target.partition(":")[0]
     if src == OUTSIDE:
         return (
-            NetworkSelector.PORT
+            NetworkSelector.PUBLISHED_PORT
             if name in model.containers and model.ports_of(name)
             else NetworkSelector.FIXED
         )
@@ -43,8 +43,8 @@ def network_selector(model: Model, src: str, target: str) -> NetworkSelector:
         return NetworkSelector.FIXED
     party = strip_tasks_prefix(model, name)
     if name == OUTSIDE or name in model.nodes or is_on_host_network(model, model.tasks[src], party):
-        return NetworkSelector.ROUTE if src in model.containers else NetworkSelector.FIXED
-    return NetworkSelector.NAME
+        return NetworkSelector.DEFAULT_ROUTE if src in model.containers else NetworkSelector.FIXED
+    return NetworkSelector.DNS_NAME
 
 
 def candidate_networks(model: Model, src: str, target: str) -> tuple[str, ...]:
@@ -54,13 +54,13 @@ def candidate_networks(model: Model, src: str, target: str) -> tuple[str, ...]:
     if not any(o.connect or o.disconnect or o.new_networks() for o in model.scenario.operations):
         return (first,)
     what = network_selector(model, src, target)
-    if what == NetworkSelector.NAME:
+    if what == NetworkSelector.DNS_NAME:
         networks: Iterable[str] = shared_networks(
             model, model.tasks[src], strip_tasks_prefix(model, target.partition(":")[0])
         )
-    elif what == NetworkSelector.ROUTE:
+    elif what == NetworkSelector.DEFAULT_ROUTE:
         networks = _default_routes(model, src)
-    elif what == NetworkSelector.PORT and model.addresses[first].driver.publishes:
+    elif what == NetworkSelector.PUBLISHED_PORT and model.networks[first].driver.publishes_ports:
         networks = (
             n
             for n in _default_routes(model, target.partition(":")[0])
@@ -84,8 +84,8 @@ def candidate_networks(model: Model, src: str, target: str) -> tuple[str, ...]:
 
 def can_publish_ports(model: Model, network: str) -> bool:
     """Whether ports that a container publishes are there, if its default route is."""
-    plan = model.addresses[network]
-    return plan.driver.publishes and not plan.spec.internal
+    plan = model.networks[network]
+    return plan.driver.publishes_ports and not plan.spec.internal
 
 
 def default_route(model: Model, container: str, networks: Iterable[str]) -> str | None:
@@ -94,7 +94,7 @@ def default_route(model: Model, container: str, networks: Iterable[str]) -> str 
     known = (
         network for network in mine if network in set(networks)
     )  # with what is said of the attachment
-    return gateway_network((n, model.addresses[n].spec, get_gateway_priority(n)) for n in known)
+    return gateway_network((n, model.networks[n].spec, get_gateway_priority(n)) for n in known)
 
 
 def initial_networks(model: Model, container: str) -> set[str]:

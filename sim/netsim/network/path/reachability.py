@@ -42,10 +42,10 @@ class Reachability:
     kind: str
     balancer: str | None
     candidates: tuple[str, ...]
-    vias: tuple[str, ...] = ()
+    entry_nodes: tuple[str, ...] = ()
     network: str = HOST
-    by: str = ""
-    leaves: str = HOST
+    requested_network: str = ""
+    egress_network: str = HOST
 
 
 def strip_tasks_prefix(model: Model, name: str) -> str:
@@ -59,7 +59,7 @@ def resolve_target(model: Model, src: str, target: str, by: str | None = None) -
     ``src`` (``outside``, a task, a container or a node). ``by``: the network to use, where there are several
     (`netsim.network.path.network_choices`): one in common, or that of a container's default route. Raises `UnreachableError`."""
     reached = _resolve(model, src, target, by)
-    return reached if by is None else replace(reached, by=by)
+    return reached if by is None else replace(reached, requested_network=by)
 
 
 def _resolve(model: Model, src: str, target: str, by: str | None) -> Reachability:
@@ -92,7 +92,7 @@ def _to_node_port(
     model: Model, src: str, name: str, port: str, node: str, by: str | None
 ) -> Reachability:
     """A published port at the address of one node: the mesh's is entered there, and one in mode host has who runs there."""
-    published, tasks = _find_published_port(model, name, port), model.party_tasks(name)
+    published, tasks = _find_published_port(model, name, port), model.tasks_of(name)
     here = [task for task in tasks if task.node.name == node]
     if published is None or (published.mode == "host" and not here):
         raise UnreachableError(f"nothing is published at port {port} of {node}")
@@ -100,9 +100,11 @@ def _to_node_port(
     leaves = HOST if way is None else way.network
     own = node in (src, model.tasks[src].node.name if src in model.tasks else "")
     if published.mode == "ingress":
-        assert model.mesh is not None
+        assert model.ingress_network is not None
         kind, vias = ("vip", ()) if own else ("ingress", (node,))
-        return Reachability(kind, "ipvs", _newest_first(tasks), vias, model.mesh, leaves=leaves)
+        return Reachability(
+            kind, "ipvs", _newest_first(tasks), vias, model.ingress_network, egress_network=leaves
+        )
     network, names = (
         _publishing_network(model, here, by if src == OUTSIDE else None),
         tuple(task.name for task in here),
@@ -111,7 +113,7 @@ def _to_node_port(
         raise UnreachableError(f"{name} has no network that carries published ports of its node")
     if own and network == HOST:
         return Reachability("loopback" if way is None else way.kind, None, names, (), leaves)
-    return Reachability("own" if own else "host", None, names, (), network, leaves=leaves)
+    return Reachability("own" if own else "host", None, names, (), network, egress_network=leaves)
 
 
 def _from_outside(model: Model, name: str, port: str, by: str | None = None) -> Reachability:
@@ -120,11 +122,11 @@ def _from_outside(model: Model, name: str, port: str, by: str | None = None) -> 
     if name == OUTSIDE:
         raise UnreachableError("from outside to outside there is nothing of the swarm")
     _require_known_name(model, name)
-    tasks = [model.tasks[name]] if name in model.tasks else model.party_tasks(name)
+    tasks = [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
     reached = _find_published_port(model, name, port)
     if reached is not None and reached.mode == "ingress":
         return Reachability(
-            "ingress", "ipvs", _newest_first(tasks), model.entry_nodes(), model.mesh
+            "ingress", "ipvs", _newest_first(tasks), model.entry_nodes(), model.ingress_network
         )
     if reached is not None and not tasks:  # nobody has the port
         return Reachability("host", None, (), (), HOST)
@@ -140,9 +142,11 @@ def _from_outside(model: Model, name: str, port: str, by: str | None = None) -> 
         )
     if network is None:
         raise UnreachableError(f"{name} has no network that carries published ports of its node")
-    plan = model.addresses[network]
+    plan = model.networks[network]
     # What has an address of the underlay is asked there; a published port is asked at a node.
-    entries = set(model.nodes if plan.driver.exposed and network != HOST else model.entry_nodes())
+    entries = set(
+        model.nodes if plan.driver.is_on_underlay and network != HOST else model.entry_nodes()
+    )
     here = Reachability(
         "host", None, tuple(task.name for task in tasks if task.node.name in entries), (), network
     )
@@ -160,7 +164,7 @@ def _from_outside(model: Model, name: str, port: str, by: str | None = None) -> 
 
 def uses_node_address(model: Model, reached: Reachability) -> bool:
     """Whether a target is asked at an address of its node, whose kernel answers with RST when nobody has the port."""
-    publishes = reached.network != HOST and model.addresses[reached.network].driver.publishes
+    publishes = reached.network != HOST and model.networks[reached.network].driver.publishes_ports
     return reached.kind in ("host", "own", "proxy") and (reached.network == HOST or publishes)
 
 
@@ -172,23 +176,23 @@ def _publishing_network(model: Model, tasks: list[Task], by: str | None = None) 
     """The network by which a port that is published on the node comes in: that of the default route, whose endpoint alone
     is given the ports (``updateExternalConnectivity`` in daemon/libnetwork/sandbox.go)."""
     for task in tasks[:1]:
-        gateway = by or task.egress
-        if gateway is not None and _publishes(model.addresses[gateway]):
+        gateway = by or task.gateway_network
+        if gateway is not None and _publishes(model.networks[gateway]):
             return gateway
     return _exposed_network(model, tasks)
 
 
 def _publishes(plan: NetworkPlan) -> bool:
-    return plan.driver.publishes and not plan.spec.internal
+    return plan.driver.publishes_ports and not plan.spec.internal
 
 
 def _exposed_network(model: Model, tasks: list[Task]) -> str | None:
     """The network on which the outside reaches a task without a published port."""
     for name in tasks[0].networks if tasks else ():
-        plan = model.addresses[name]
+        plan = model.networks[name]
         if (
-            plan.driver.exposed
-            and plan.driver.gives_gateway(plan.spec)
+            plan.driver.is_on_underlay
+            and plan.driver.provides_gateway(plan.spec)
             and _is_vlan_routed(model, plan)
         ):
             return name
@@ -203,7 +207,9 @@ def _is_vlan_routed(model: Model, plan: NetworkPlan) -> bool:
 
 
 def _all_networks(task: Task) -> Iterable[str]:
-    return dict.fromkeys((*task.networks, *((task.egress,) if task.egress else ())))
+    return dict.fromkeys(
+        (*task.networks, *((task.gateway_network,) if task.gateway_network else ()))
+    )
 
 
 def _from_node(model: Model, src: str, name: str, port: str) -> Reachability:
@@ -212,7 +218,7 @@ def _from_node(model: Model, src: str, name: str, port: str) -> Reachability:
     if name == LOCALHOST:
         return _node_to_localhost(model, src, port)
     _require_known_name(model, name)
-    tasks = [model.tasks[name]] if name in model.tasks else model.party_tasks(name)
+    tasks = [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
     here = [task for task in tasks if task.node.name == src]
     reached = _find_published_port(model, name, port) if port else None
     if reached is not None and reached.mode == "ingress":
@@ -238,8 +244,8 @@ def _from_node(model: Model, src: str, name: str, port: str) -> Reachability:
 def _node_to_mesh(model: Model, tasks: list[Task]) -> Reachability:
     """A process on a node asks a port of the mesh at its own node: OUTPUT has the same DNAT as PREROUTING, and
     ``route_localnet`` is set, so 127.0.0.1 does as well (daemon/libnetwork/service_linux.go)."""
-    assert model.mesh is not None
-    return Reachability("vip", "ipvs", _newest_first(tasks), (), model.mesh)
+    assert model.ingress_network is not None
+    return Reachability("vip", "ipvs", _newest_first(tasks), (), model.ingress_network)
 
 
 def _node_to_published(model: Model, tasks: list[Task]) -> Reachability:
@@ -258,11 +264,11 @@ def _node_to_local_tasks(model: Model, src: str, tasks: list[Task]) -> Reachabil
     names = tuple(task.name for task in tasks)
     why = None
     for network in _all_networks(tasks[0]):
-        plan = model.addresses[network]
+        plan = model.networks[network]
         if network == HOST:
             return Reachability("loopback", None, names)
-        why = plan.driver.host_barrier(plan.spec) or why
-        if plan.driver.publishes and plan.driver.host_barrier(plan.spec) is None:
+        why = plan.driver.host_isolation_reason(plan.spec) or why
+        if plan.driver.publishes_ports and plan.driver.host_isolation_reason(plan.spec) is None:
             return Reachability("node", None, names, (), network)
     reason = (
         f"{tasks[0].networks[0]} {why}"
@@ -278,27 +284,27 @@ def _node_to_localhost(model: Model, src: str, port: str) -> Reachability:
         if str(published.published) != port:
             continue
         if published.mode == "ingress":
-            return _node_to_mesh(model, model.party_tasks(published.party))
-        tasks = [task for task in model.party_tasks(published.party) if task.node.name == src]
+            return _node_to_mesh(model, model.tasks_of(published.endpoint))
+        tasks = [task for task in model.tasks_of(published.endpoint) if task.node.name == src]
         network = _publishing_network(model, tasks)
         if network == HOST:
             return Reachability("loopback", None, tuple(task.name for task in tasks))
-        if network is not None and model.addresses[network].driver.publishes:
+        if network is not None and model.networks[network].driver.publishes_ports:
             return Reachability("proxy", None, tuple(task.name for task in tasks), (), network)
     raise UnreachableError(f"nothing on {src} is published at port {port or '(none given)'}")
 
 
 def _to_underlay(model: Model, source: Task, name: str, by: str | None = None) -> Reachability:
     """From a container to the outside or to a node: by its default route."""
-    gateway = by or source.egress
+    gateway = by or source.gateway_network
     if gateway is None and name == source.node.name:
         gateway = _host_facing_bridge(model, source)
     if gateway is None:
         only = "a loopback interface" if "none" in source.networks else "internal networks"
         raise UnreachableError(f"{source.name} has only {only}, so there is no way to {name}")
-    plan = model.addresses[gateway]
+    plan = model.networks[gateway]
     if name == source.node.name:
-        why = plan.driver.host_barrier(plan.spec)
+        why = plan.driver.host_isolation_reason(plan.spec)
         if why is not None:
             raise UnreachableError(f"{source.name} cannot reach {name}: {gateway} {why}")
         if gateway == HOST:
@@ -308,7 +314,7 @@ def _to_underlay(model: Model, source: Task, name: str, by: str | None = None) -
         raise UnreachableError(
             f"{source.name} cannot reach {name}: the switch does not route VLAN {number}"
         )
-    nat = name != source.node.name and "nat.snat" in plan.driver.egress(plan.spec, False)
+    nat = name != source.node.name and "nat.snat" in plan.driver.egress_stages(plan.spec, False)
     return Reachability("nat" if nat else "routed", None, (name,), (), gateway)
 
 
@@ -316,8 +322,8 @@ def _host_facing_bridge(model: Model, source: Task) -> str | None:
     """An internal bridge has an address on its node all the same, unless it is isolated: what is dropped is forwarding alone
     (``setupInternalNetworkRules`` in drivers/bridge/internal/iptabler/network.go)."""
     for name in source.networks:
-        driver, network = model.addresses[name].driver, model.addresses[name].spec
-        if driver.publishes and driver.host_barrier(network) is None:
+        driver, network = model.networks[name].driver, model.networks[name].spec
+        if driver.publishes_ports and driver.host_isolation_reason(network) is None:
             return name
     return None
 
@@ -339,7 +345,7 @@ def _through_shared_network(
     model: Model, source: Task, name: str, by_vip: bool, by: str | None
 ) -> Reachability:
     """``by_vip``: the virtual address is asked for if there is one, and not the tasks' own."""
-    tasks = [model.tasks[name]] if name in model.tasks else model.party_tasks(name)
+    tasks = [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
     if is_on_host_network(model, source, name):
         return _to_host_network_task(model, source, name, tasks, by)
     shared = shared_networks(model, source, name)
@@ -347,7 +353,7 @@ def _through_shared_network(
         raise UnreachableError(f"{source.name} and {name} share no network")
     first: str | None = None
     for network in shared if by is None else [by]:
-        plan = model.addresses[network]
+        plan = model.networks[network]
         # Mostly it does not matter where the source is: thousands of tasks then get the same answer, made once.
         near, far = _isolation_reason(model, plan, True), _isolation_reason(model, plan, False)
         known, key = (
@@ -378,14 +384,14 @@ def _reachability_cache(model: Model) -> dict[tuple[str, str, bool, str], Reacha
 
 def is_on_host_network(model: Model, source: Task, name: str) -> bool:
     """Whether a task or service runs in its node's own namespace, and is asked at an address of its node."""
-    tasks = [model.tasks[name]] if name in model.tasks else model.party_tasks(name)
+    tasks = [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
     return bool(tasks) and HOST not in source.networks and _networks_of(model, name) == {HOST}
 
 
 def shared_networks(model: Model, source: Task, name: str) -> list[str]:
     """The networks that a task and a task or service ever have in common, in the order in which the task's resolver looks for
     the name."""
-    known, swarm = model.addresses, model.scenario.cluster_store is None
+    known, swarm = model.networks, model.scenario.cluster_store is None
     theirs = _networks_of(model, name)
     mine = [(n, known[n].spec, get_gateway_priority(n)) for n in source.networks if n in theirs]
     return dns_search_order(mine, swarm) if len(mine) > 1 else [n for n, _, _ in mine]
@@ -396,18 +402,18 @@ def _by_vip_or_direct(
 ) -> Reachability:
     """A service by its virtual address if it has one, everything else at its own."""
     service = model.scenario.services.get(name) if by_vip else None
-    if service is not None and plan.driver.balanced and service.endpoint_mode == "vip":
+    if service is not None and plan.driver.has_load_balancer and service.endpoint_mode == "vip":
         return Reachability("vip", "ipvs", _newest_first(tasks), (), plan.name)
     return Reachability("direct", None, tuple(task.name for task in tasks), (), plan.name)
 
 
 def _isolation_reason(model: Model, plan: NetworkPlan, same: bool) -> str | None:
     """Why two endpoints of a network do not reach each other, on the ``same`` node or on two."""
-    why = plan.driver.barrier(plan.spec, same)
+    why = plan.driver.isolation_reason(plan.spec, same)
     if (
         why is None
         and same
-        and plan.driver.hairpin(plan.spec)
+        and plan.driver.needs_hairpin(plan.spec)
         and not model.fabric.reflective_relay
     ):
         return "needs a switch that sends frames back (fabric: {reflective_relay: true})"
@@ -430,7 +436,7 @@ def _networks_of_services(model: Model) -> dict[str, set[str]]:
     return {
         name: {
             *spec.networks,
-            *(network for task in model.party_tasks(name) for network in task.networks),
+            *(network for task in model.tasks_of(name) for network in task.networks),
         }
         for name, spec in model.scenario.services.items()
     }

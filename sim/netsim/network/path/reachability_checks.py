@@ -48,7 +48,7 @@ def _is_overlay_vip_service(model: Model, party: str) -> bool:
     spec = model.scenario.services.get(party)
     if spec is None or spec.endpoint_mode != "vip":
         return False
-    return all(model.addresses[name].driver.balanced for name in spec.networks)
+    return all(model.networks[name].driver.has_load_balancer for name in spec.networks)
 
 
 def _representative_sources(model: Model, source: str) -> list[str]:
@@ -60,4 +60,4 @@ def _representative_sources(model: Model, source: str) -> list[str]:
         for task in model.services[source]:
             by_node.setdefault(task.node.name, task)
         return [task.name for task in by_node.values()]
-    return [] if source in model.starved else [source]
+    return [] if source in model.tasks_without_address else [source]

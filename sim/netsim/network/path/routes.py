@@ -50,7 +50,7 @@ def request_path(
     """The way of a message from ``src`` to the chosen ``dst``; ``new``: the first packet of a connection; ``udp``: of a
     datagram."""
     source, target = _node(model, src), _node(model, dst)
-    plan = model.addresses[reached.network]
+    plan = model.networks[reached.network]
     driver, network = plan.driver, plan.spec
     mtu = _mtu(model, reached, plan, source, target, model.nodes[via] if via else None, udp)
     walk = PathBuilder(model, mtu, plan, udp, new)
@@ -62,14 +62,18 @@ def request_path(
         )
     elif reached.kind == "host":
         _across(
-            walk, source, target, _leaving(model, reached, False, new), driver.publish(network, new)
+            walk,
+            source,
+            target,
+            _leaving(model, reached, False, new),
+            driver.published_port_stages(network, new),
         )
     elif reached.kind == "vip" and isinstance(driver, IngressDriver):
         assert source is not None
         assert target is not None
         _own_mesh_request(walk, plan, source, _leaving(model, reached, True, new), target, new)
     elif reached.kind in ("vip", "direct"):
-        before = driver.balance(network, new) if reached.kind == "vip" else ()
+        before = driver.vip_stages(network, new) if reached.kind == "vip" else ()
         _inside(walk, plan, source, target, before, ())
     elif source is not None and source is target:
         walk.send(
@@ -79,7 +83,7 @@ def request_path(
             "ip.recv",
         ).deliver(source)
     else:
-        _across(walk, source, target, driver.egress(network, new), ())
+        _across(walk, source, target, driver.egress_stages(network, new), ())
     return walk.path(walk.mss_bytes)
 
 
@@ -88,7 +92,7 @@ def reply_path(
 ) -> PacketPath:
     """The way of the answer from ``dst`` back to ``src``."""
     source, target = _node(model, src), _node(model, dst)
-    plan = model.addresses[reached.network]
+    plan = model.networks[reached.network]
     driver, network = plan.driver, plan.spec
     mtu = _mtu(model, reached, plan, target, source, model.nodes[via] if via else None)
     walk = PathBuilder(model, mtu, plan)
@@ -97,33 +101,47 @@ def reply_path(
         assert target is not None
         _mesh_reply(walk, plan, source, _back(model, reached, False), model.nodes[via], target)
     elif reached.kind == "host":
-        _across(walk, target, source, driver.publish_reply(network), _back(model, reached, False))
+        _across(
+            walk,
+            target,
+            source,
+            driver.published_port_reply_stages(network),
+            _back(model, reached, False),
+        )
     elif reached.kind == "vip" and isinstance(driver, IngressDriver):
         assert source is not None
         assert target is not None
         _own_mesh_reply(walk, plan, source, _back(model, reached, True), target)
     elif reached.kind in ("vip", "direct"):
-        after = driver.balance_reply(network) if reached.kind == "vip" else ()
+        after = driver.vip_reply_stages(network) if reached.kind == "vip" else ()
         _inside(walk, plan, target, source, (), after)
     elif source is not None and source is target:
         walk.send(
             source, *_own_node_reply(plan, reached.kind), *_back(model, reached, True), "ip.recv"
         ).deliver(source)
     else:
-        _across(walk, target, source, (), driver.egress_reply(network))
+        _across(walk, target, source, (), driver.egress_reply_stages(network))
     return walk.path(walk.mss_bytes)
 
 
 def _leaving(model: Model, reached: Reachability, own: bool, new: bool) -> tuple[str, ...]:
     """From a container to the port of a node, which is its ``own`` or behind the card: nothing from a node or the outside."""
-    plan = model.addresses[reached.leaves]
-    return plan.driver.to_host(plan.spec, new) if own else plan.driver.egress(plan.spec, new)
+    plan = model.networks[reached.egress_network]
+    return (
+        plan.driver.to_host_stages(plan.spec, new)
+        if own
+        else plan.driver.egress_stages(plan.spec, new)
+    )
 
 
 def _back(model: Model, reached: Reachability, own: bool) -> tuple[str, ...]:
     """The same on the way back."""
-    plan = model.addresses[reached.leaves]
-    return plan.driver.from_host(plan.spec, False) if own else plan.driver.egress_reply(plan.spec)
+    plan = model.networks[reached.egress_network]
+    return (
+        plan.driver.from_host_stages(plan.spec, False)
+        if own
+        else plan.driver.egress_reply_stages(plan.spec)
+    )
 
 
 def _own_node(plan: NetworkPlan, kind: str, new: bool) -> tuple[str, ...]:
@@ -131,11 +149,11 @@ def _own_node(plan: NetworkPlan, kind: str, new: bool) -> tuple[str, ...]:
     if kind == "loopback":
         return ()
     if kind == "own":
-        return _unrouted(plan.driver.publish(plan.spec, new))
+        return _unrouted(plan.driver.published_port_stages(plan.spec, new))
     if kind in ("node", "proxy"):
-        inner = plan.driver.from_host(plan.spec, new)
+        inner = plan.driver.from_host_stages(plan.spec, new)
         return inner if kind == "node" else ("ip.recv", "proxy", *inner)
-    return plan.driver.to_host(plan.spec, new)
+    return plan.driver.to_host_stages(plan.spec, new)
 
 
 def _own_node_reply(plan: NetworkPlan, kind: str) -> tuple[str, ...]:
@@ -143,11 +161,11 @@ def _own_node_reply(plan: NetworkPlan, kind: str) -> tuple[str, ...]:
     if kind == "loopback":
         return ()
     if kind == "own":
-        return _unrouted(plan.driver.publish_reply(plan.spec))
+        return _unrouted(plan.driver.published_port_reply_stages(plan.spec))
     if kind in ("node", "proxy"):
-        inner = plan.driver.to_host(plan.spec, False)
+        inner = plan.driver.to_host_stages(plan.spec, False)
         return inner if kind == "node" else (*inner, "ip.recv", "proxy")
-    return plan.driver.from_host(plan.spec, False)
+    return plan.driver.from_host_stages(plan.spec, False)
 
 
 def _unrouted(stages: tuple[str, ...]) -> tuple[str, ...]:
@@ -166,16 +184,19 @@ def _own_mesh_request(
     """A process on a node asks the mesh there: the sandbox is passed in the sender's context."""
     driver, network = plan.driver, plan.spec
     assert isinstance(driver, IngressDriver)
-    before, after = (*leaving, *_unrouted(driver.door(network, new))), driver.to_task(new)
+    before, after = (
+        (*leaving, *_unrouted(driver.sandbox_stages(network, new))),
+        driver.redirect_stages(new),
+    )
     if source is target:
-        walk.send(source, *before, *driver.local(network), *after, "ip.recv").deliver(target)
+        walk.send(source, *before, *driver.local_stages(network), *after, "ip.recv").deliver(target)
     else:
         _across(
             walk,
             source,
             target,
-            (*before, *driver.leave(network)),
-            (*driver.enter(network), *after),
+            (*before, *driver.transmit_stages(network)),
+            (*driver.receive_stages(network), *after),
         )
 
 
@@ -188,16 +209,19 @@ def _own_mesh_reply(
 ) -> None:
     driver, network = plan.driver, plan.spec
     assert isinstance(driver, IngressDriver)
-    before, after = driver.from_task(), (*_unrouted(driver.door_reply(network)), *back)
+    before, after = (
+        driver.redirect_reply_stages(),
+        (*_unrouted(driver.sandbox_reply_stages(network)), *back),
+    )
     if source is target:
-        walk.send(target, *before, *driver.local(network), *after, "ip.recv").deliver(source)
+        walk.send(target, *before, *driver.local_stages(network), *after, "ip.recv").deliver(source)
     else:
         _across(
             walk,
             target,
             source,
-            (*before, *driver.leave(network)),
-            (*driver.enter(network), *after),
+            (*before, *driver.transmit_stages(network)),
+            (*driver.receive_stages(network), *after),
         )
 
 
@@ -211,17 +235,17 @@ def _inside(
 ) -> None:
     """From one endpoint of a network to another; ``before`` and ``after``: stages that balancing adds."""
     driver, network = plan.driver, plan.spec
-    if sender is not None and sender is receiver and not driver.hairpin(network):
+    if sender is not None and sender is receiver and not driver.needs_hairpin(network):
         # The veth's backlog is worked off in the sender's context.
-        local = driver.local(network)
+        local = driver.local_stages(network)
         walk.send(sender, *before, *local, *after, "ip.recv").deliver(receiver)
     else:
         _across(
             walk,
             sender,
             receiver,
-            (*before, *driver.leave(network)),
-            (*driver.enter(network), *after),
+            (*before, *driver.transmit_stages(network)),
+            (*driver.receive_stages(network), *after),
         )
 
 
@@ -261,13 +285,19 @@ def _mesh_request(
     else:
         walk.send(source, *leaving, "nic.xmit").hop(source, via)
     walk.run(
-        via, StageContext.SOFTIRQ, "nic.rx", *driver.door(network, new)
+        via, StageContext.SOFTIRQ, "nic.rx", *driver.sandbox_stages(network, new)
     )  # who reads is not chosen yet
     if via is target:
-        walk.receive(target, *driver.local(network), *driver.to_task(new)).deliver(target)
+        walk.receive(target, *driver.local_stages(network), *driver.redirect_stages(new)).deliver(
+            target
+        )
         return
-    walk.run(via, StageContext.SOFTIRQ, *driver.leave(network), "nic.xmit").hop(via, target)
-    walk.receive(target, "nic.rx", *driver.enter(network), *driver.to_task(new)).deliver(target)
+    walk.run(via, StageContext.SOFTIRQ, *driver.transmit_stages(network), "nic.xmit").hop(
+        via, target
+    )
+    walk.receive(
+        target, "nic.rx", *driver.receive_stages(network), *driver.redirect_stages(new)
+    ).deliver(target)
 
 
 def _mesh_reply(
@@ -280,12 +310,22 @@ def _mesh_reply(
 ) -> None:
     driver, network = plan.driver, plan.spec
     assert isinstance(driver, IngressDriver)
-    door = driver.door_reply(network)
+    door = driver.sandbox_reply_stages(network)
     if via is target:
-        walk.send(target, *driver.from_task(), *driver.local(network), *door, "nic.xmit")
+        walk.send(
+            target,
+            *driver.redirect_reply_stages(),
+            *driver.local_stages(network),
+            *door,
+            "nic.xmit",
+        )
     else:
-        walk.send(target, *driver.from_task(), *driver.leave(network), "nic.xmit").hop(target, via)
-        walk.run(via, StageContext.SOFTIRQ, "nic.rx", *driver.enter(network), *door, "nic.xmit")
+        walk.send(
+            target, *driver.redirect_reply_stages(), *driver.transmit_stages(network), "nic.xmit"
+        ).hop(target, via)
+        walk.run(
+            via, StageContext.SOFTIRQ, "nic.rx", *driver.receive_stages(network), *door, "nic.xmit"
+        )
     if source is None:
         walk.to_outside(via)
     else:
@@ -323,16 +363,16 @@ def _mtu(
     mtus = [driver.mtu(network, node.nic.mtu) for node in nodes]
     if reached.kind in ("nat", "routed", "host"):
         mtus += [node.nic.mtu for node in nodes]
-    if reached.leaves != HOST and sender is not None:
-        out = model.addresses[reached.leaves]
+    if reached.egress_network != HOST and sender is not None:
+        out = model.networks[reached.egress_network]
         mtus.append(out.driver.mtu(out.spec, sender.nic.mtu))
     if via is not None:
         mtus.append(via.nic.mtu)
         sender, receiver = (sender or via), (receiver or via)
-    if sender is not None and sender is not receiver and driver.tells(network):
-        hears = not driver.fragments(network) or tunnels_tell(sender.profile.kernel["version"])
+    if sender is not None and sender is not receiver and driver.reports_path_mtu(network):
+        hears = not driver.can_fragment(network) or tunnels_tell(sender.profile.kernel["version"])
         hears &= udp or pmtu_black_hole_bytes(plan, sender) is None
-        mtus += [driver.told_mtu(network, sender.nic.mtu)] if hears else []
+        mtus += [driver.reported_mtu(network, sender.nic.mtu)] if hears else []
     if len(nodes) < (2 if via is None else 3):
         mtus.append(INTERNET_MTU_BYTES)
     return min(mtus)
@@ -351,12 +391,15 @@ def link_specs(model: Model) -> Mapping[str, LinkSpec]:
             )
         sends, receives = cards[id(node.nic)]
         # One after the other, as who spreads over them counts on.
-        specs |= dict.fromkeys(node.tx_stations, sends) | dict.fromkeys(
-            node.switch_stations, receives
+        specs |= dict.fromkeys(node.tx_resources, sends) | dict.fromkeys(
+            node.switch_resources, receives
         )
-        for names in (node.tx_stations, node.switch_stations) if node.nic.bond is not None else ():
+        for names in (
+            (node.tx_resources, node.switch_resources) if node.nic.bond is not None else ()
+        ):
             specs |= {
-                name: replace(specs[name], cable=cable) for cable, name in enumerate(names, 1)
+                name: replace(specs[name], bond_link_number=cable)
+                for cable, name in enumerate(names, 1)
             }
     for name, spec in model.scenario.hypervisors.items():
         if spec.nic is not None:
@@ -377,5 +420,7 @@ def _capped(nic: NicSpec) -> LinkSpec:
 
 def _sending(nic: NicSpec) -> LinkSpec:
     return replace(
-        _capped(nic), ring_packets=nic.ring + QDISC_LIMIT_PACKETS, queues=queues(nic.qdisc)
+        _capped(nic),
+        ring_packets=nic.ring + QDISC_LIMIT_PACKETS,
+        flow_queue_count=queues(nic.qdisc),
     )

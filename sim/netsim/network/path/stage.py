@@ -43,11 +43,13 @@ class LinkSpec:
     baseline_bps: int | None = None
     credit_bytes: int = 0
     packets_per_s: int | None = None
-    cable: int = 0  # of a bond, from 1
-    queues: int = 0  # in which flows take turns (netsim.network.linux.qdisc); 0: they do not
+    bond_link_number: int = 0  # of a bond, from 1
+    flow_queue_count: int = (
+        0  # in which flows take turns (netsim.network.linux.qdisc); 0: they do not
+    )
 
     @property
-    def packet_ps(self) -> int:
+    def min_packet_interval_ps(self) -> int:
         """The least time for each wire packet."""
         return -(-PS_PER_S // self.packets_per_s) if self.packets_per_s else 0
 
@@ -63,32 +65,34 @@ class PacketStage:
     stage: str
     node: str
     context: StageContext
-    station: str | None
+    resource: str | None
     fixed_ps: int = 0
     per_packet_ps: int = 0
     per_byte_fs: int = 0  # femtoseconds per payload byte
     bytes_added: int = 0  # bytes per wire packet that this stage puts on (or, negative, takes off)
-    chooses: bool = False  # a balancer picks the back end here, for the first packet of a connection, or looks up a datagram's
+    selects_backend: bool = False  # a balancer picks the back end here, for the first packet of a connection, or looks up a datagram's
     #: TCP payload of the largest packet that a card takes, or that goes over a link as it is; None: any.
-    most_bytes: int | None = None
-    lanes: int = 1  # of LINK: so many transmitters side by side, STATION1 on; a flow keeps to one
+    max_payload_bytes: int | None = None
+    link_count: int = (
+        1  # of LINK: so many transmitters side by side, STATION1 on; a flow keeps to one
+    )
     per_core_ppt: int = (
         0  # of SOFTIRQ: what it costs beside others (netsim.network.linux.contention)
     )
-    chain_ps: int = 0
+    conntrack_chain_ps: int = 0
     #: What begins anew: of receive work when the core was quiet, a card's interrupt first of all; of a sending thread with each message.
-    poll_ps: int = 0
-    held_ps: int = 0  # of a sender: what the end of a write costs more that TCP cuts in two
+    cold_start_ps: int = 0
+    split_write_ps: int = 0  # of a sender: what the end of a write costs more that TCP cuts in two
     fragments: int = 1  # of LINK: into so many a larger packet has been cut
-    steered: int = 0  # of SOFTIRQ: it runs on the core of the flow, in whose backlog a unit is one skb (1) or one for each packet (2)
-    over_bytes: int = (
+    rps_mode: int = 0  # of SOFTIRQ: it runs on the core of the flow, in whose backlog a unit is one skb (1) or one for each packet (2)
+    free_up_to_bytes: int = (
         -1
     )  # it costs nothing for units of at most so many bytes, whose packets need not be cut
 
     @property
-    def crowded(self) -> bool:
+    def has_contention_cost(self) -> bool:
         """Whether what it costs depends on what is going on beside it."""
-        return bool(self.per_core_ppt or self.chain_ps)
+        return bool(self.per_core_ppt or self.conntrack_chain_ps)
 
 
 class PacketPath(NamedTuple):
@@ -102,5 +106,5 @@ class PacketPath(NamedTuple):
 
     stages: tuple[PacketStage, ...]
     mss_bytes: int
-    pieces: int = 0
-    queue_bytes: int = 0
+    packets_per_rx_batch: int = 0
+    tsq_limit_bytes: int = 0

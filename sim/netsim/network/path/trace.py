@@ -38,7 +38,7 @@ def trace(
     reached = resolve_target(model, src, dst)
     if not reached.candidates:
         raise UnreachableError(f"{dst} has no task that could answer")
-    via = reached.vias[0] if reached.vias else None
+    via = reached.entry_nodes[0] if reached.entry_nodes else None
     target = reached.candidates[0]
     links = link_specs(model)
     request = _stage_rows(
@@ -65,7 +65,7 @@ def _lookup_rows(model: Model, reached: Reachability, src: str, dst: str) -> lis
     if asked is None:
         return []
     cost = lookup_cost(model, asked)
-    station = model.nodes[asked.node].cpu_station
+    station = model.nodes[asked.node].cpu_resource
     parts = (
         ("dns.query", station, cost.query_ps),
         ("dns.tcp", station, cost.tcp_ps),
@@ -93,23 +93,24 @@ def _stage_rows(
     packets = max(1, -(-payload_bytes // path.mss_bytes))
     for stage in path.stages:
         overhead += stage.bytes_added
-        if payload_bytes <= stage.over_bytes:
+        if payload_bytes <= stage.free_up_to_bytes:
             continue
         ps = (
             stage.fixed_ps
-            + stage.poll_ps
+            + stage.cold_start_ps
             + stage.per_packet_ps * packets
             + stage.per_byte_fs * payload_bytes // 1000
         )
-        if stage.context == StageContext.LINK and stage.station is not None:
-            rate = links[stage.station if stage.lanes == 1 else f"{stage.station}1"].rate_bps
+        if stage.context == StageContext.LINK and stage.resource is not None:
+            rate = links[stage.resource if stage.link_count == 1 else f"{stage.resource}1"].rate_bps
             wire = max(payload_bytes + packets * overhead, packets * MIN_FRAME_BYTES)
             ps = wire * 8 * 10**12 // rate if rate else 0
         lines.append(
             {
                 "stage": stage.stage,
                 "node": stage.node,
-                "station": (stage.station or "-") + (f"1-{stage.lanes}" if stage.lanes > 1 else ""),
+                "station": (stage.resource or "-")
+                + (f"1-{stage.link_count}" if stage.link_count > 1 else ""),
                 "ns": ps / PS_PER_NS,
                 "bytes_added": stage.bytes_added,
             }

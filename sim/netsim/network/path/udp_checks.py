@@ -36,7 +36,7 @@ def largest_datagram_bytes(model: Model, source: str, target: str) -> int | None
             ways = resolve_target(model, src, target)
         except UnreachableError:
             continue  # told elsewhere
-        for via in ways.vias or (None,):
+        for via in ways.entry_nodes or (None,):
             for dst in ways.candidates:
                 nodes = tuple(
                     model.tasks[end].node.name if end in model.tasks else end for end in (src, dst)

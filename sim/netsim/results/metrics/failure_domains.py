@@ -57,7 +57,7 @@ def _places(model: Model) -> Iterator[tuple[str, str, list[SwarmNode]]]:
             for rack, nodes in nodes_by_rack(model).items()
         }
     for node in model.nodes.values():
-        if node.shared:
+        if node.is_guest:
             places.setdefault(("hypervisor", node.machine), []).append(node)
     for (kind, name), nodes in places.items():
         yield kind, name, nodes

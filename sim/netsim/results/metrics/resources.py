@@ -105,7 +105,7 @@ def list_resource_names(model: Model) -> Iterator[str]:
         yield from (f"{name}/cpu", *(f"{name}/cpu{k}" for k in range(cores)))
     for node in model.nodes.values():
         yield from (f"{node.name}/{node.nic.name}.rx{q}" for q in range(node.rx_queues))
-        if node.rps:
+        if node.uses_rps:
             yield from (
                 f"{node.name}/backlog{k}" for k in range(min(node.cores, node.machine_cores))
             )
@@ -415,9 +415,9 @@ def node_numbers(
         peak = max((record.conntrack_peak.get(node.name, 0) for record in records), default=0)
         return NodeNumbers(
             name=node.name,
-            cpu=stations.estimate(node.cpu_station),
-            nic_tx=busiest(node.tx_stations),
-            nic_rx=busiest(node.switch_stations),
+            cpu=stations.estimate(node.cpu_resource),
+            nic_tx=busiest(node.tx_resources),
+            nic_rx=busiest(node.switch_resources),
             tasks=tasks[node.name],
             conntrack_peak=peak,
         )

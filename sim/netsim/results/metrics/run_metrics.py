@@ -46,9 +46,9 @@ def compute_run_metrics(
     """Of complete replications of the model's scenario. ``brief``: stations without intervals, and nothing for drawings."""
     stations = station_numbers(records, brief)
     smt = {
-        node.cpu_station: (node.cores, node.smt)
+        node.cpu_resource: (node.cores, node.smt_speed)
         for node in model.nodes.values()
-        if node.smt is not None
+        if node.smt_speed is not None
     }
     return RunMetrics(
         model,

@@ -29,9 +29,9 @@ def samples(
             by_key[f"workloads.{name}.{key}"] = _short(values)
     alias = {}
     for node in model.nodes.values():
-        if not node.shared:
-            alias[node.cpu_station] = f"nodes.{node.name}.cpu"
-        for names, way in ((node.tx_stations, "nic_tx"), (node.switch_stations, "nic_rx")):
+        if not node.is_guest:
+            alias[node.cpu_resource] = f"nodes.{node.name}.cpu"
+        for names, way in ((node.tx_resources, "nic_tx"), (node.switch_resources, "nic_rx")):
             busiest = max(names, key=stations.use)  # of a bond's cables, as its node is told
             alias[busiest] = f"nodes.{node.name}.{way}"
     for name, station in islice(stations.items(), most):

@@ -167,7 +167,7 @@ class FlowCostCalculator:
         wire_bytes = max(payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
         rate_bps = self._link_rates_bps[name]
         serialization_ps = wire_bytes * BITS_PER_BYTE * PS_PER_S / rate_bps if rate_bps else 0.0
-        packet_rate_limit_ps = packets * fragments * stations.links[name].packet_ps
+        packet_rate_limit_ps = packets * fragments * stations.links[name].min_packet_interval_ps
         return name, wire_bytes, max(serialization_ps, packet_rate_limit_ps)
 
     def _softirq_cost(
@@ -193,5 +193,5 @@ class FlowCostCalculator:
         cpu_ps = 0.0
         for stage, (_, ps) in zip(hop.stages, hop.costs(payload_bytes, packets), strict=True):
             contention_ps = ps * stage.per_core_ppt * other_load / 1000
-            cpu_ps += ps + contention_ps + stage.chain_ps * entries / buckets
+            cpu_ps += ps + contention_ps + stage.conntrack_chain_ps * entries / buckets
         return cores[core].name, cpu_ps

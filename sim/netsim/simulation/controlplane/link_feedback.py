@@ -52,14 +52,14 @@ class ControlLinks:
         nodes = list(model.nodes.values())
         self.count = count = len(nodes)
         self.slowest_bps = min(node.nic.rate for node in nodes)
-        self.stations: list[tuple[str, ...]] = [node.tx_stations for node in nodes]
-        self.stations += [node.switch_stations for node in nodes]
+        self.stations: list[tuple[str, ...]] = [node.tx_resources for node in nodes]
+        self.stations += [node.switch_resources for node in nodes]
         each = np.arange(count)
         self.layers: list[tuple[Ints, Ints, Ints]] = [(each, each, count + each)]
         cards = [
-            (node.machine, nic_tx_resource(node.machine, node.uplink))
+            (node.machine, nic_tx_resource(node.machine, node.hypervisor_nic))
             for node in nodes
-            if node.uplink
+            if node.hypervisor_nic
         ]
         if cards:
             out = {machine: (card,) for machine, card in cards}

@@ -126,11 +126,11 @@ class Obstacles:
     def unplaced(self, task: TaskRow) -> Cause | None:
         """Why the scheduler finds no node for a pending task; None: it finds one."""
         ranking, spec = self.swarm.scheduler.ranking, task.spec
-        allowed = ranking.allowed(spec) if task.node is None else [ranking.nodes[task.node]]
+        allowed = ranking.eligible_nodes(spec) if task.node is None else [ranking.nodes[task.node]]
         up = [node for node in allowed if self.swarm.nodes[node.index].valid]
         rules = " and ".join(spec.placement.constraints)
         here = self.swarm.scheduler.here[task.service]
-        said = ranking.explained(
+        said = ranking.explain_no_suitable_node(
             spec,
             here,
             None if task.node is None else allowed,
@@ -145,11 +145,11 @@ class Obstacles:
                 text = f"no {'other ' if allowed else ''}node meets {rules}"
             return Cause("no_suitable_node", task.service, f'{text} ("{said}")')
         refusals = Counter(
-            reason for node in up if (reason := ranking.refusal(node, spec, here)) is not None
+            reason for node in up if (reason := ranking.filter_reason(node, spec, here)) is not None
         )
         if not refusals:
             return None
-        lacking = {ranking.lacks(node, spec) for node in up}
+        lacking = {ranking.missing_resource(node, spec) for node in up}
         wants = " and ".join(_wanted(reason, task, lacking) for reason, _ in refusals.most_common())
         if task.node is not None:
             text = f"{allowed[0].name} does not have {wants}"
@@ -221,7 +221,7 @@ class Obstacles:
 
 #: Codes of the scheduler's refusals.
 CODES = {
-    FilterReason.ROOM: "no_room",
+    FilterReason.RESOURCES: "no_room",
     FilterReason.PORT: "port_taken",
     FilterReason.REPLICAS: "no_suitable_node",
 }
@@ -230,7 +230,7 @@ CODES = {
 def _wanted(reason: FilterReason, task: TaskRow, lacking: Collection[str | None]) -> str:
     """What a node would have to have. ``lacking``: of which resources nodes have too little."""
     spec = task.spec
-    if reason == FilterReason.ROOM:
+    if reason == FilterReason.RESOURCES:
         wanted = spec.resources.reservations
         cores, memory = wanted.cpus or 0, wanted.memory or 0
         texts = {

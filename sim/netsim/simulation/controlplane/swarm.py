@@ -131,7 +131,7 @@ class Swarm:
                 self.allocator.adopt(rows, (task.name for task in placed))
                 self.scheduler.adopt(rows)
                 self.agents.adopt(rows)
-            for starved in self.model.starved:
+            for starved in self.model.tasks_without_address:
                 party, _, slot_text = starved.rpartition(".")
                 if party == name and not spec.is_global and not spec.is_job:
                     self.allocator.submit(self._row(service, int(slot_text)))
@@ -262,7 +262,7 @@ class Swarm:
 
     def wanted_nodes(self, service: ServiceRow) -> set[int]:
         """Nodes that a global service should run on."""
-        allowed = self.scheduler.ranking.allowed(service.spec)
+        allowed = self.scheduler.ranking.eligible_nodes(service.spec)
         return {node.index for node in allowed if self.nodes[node.index].valid}
 
     # Nodes.
@@ -342,7 +342,7 @@ class Swarm:
     def rows_removed(self, task: TaskRow, stopping: bool = False) -> None:
         """The task's node deletes them; ``stopping``: before its end, so that nothing new goes there."""
         assert task.node is not None
-        drains = stopping and not self.engines[task.node].cuts_at_stop
+        drains = stopping and not self.engines[task.node].closes_connections_at_stop
         self.journal.row(What.BACKEND_WEIGHT if drains else What.BACKEND_REMOVE, task)
         self.rows.put(task)
 
@@ -364,7 +364,7 @@ class Swarm:
         node = self.model.tasks[container].node.index
         number = self._number(container, network)
         self.journal.endpoint(container, network, node, number, present)
-        if self.model.addresses[network].driver.scope == "swarm":
+        if self.model.networks[network].driver.scope == "swarm":
             self.rows.write(number, node)
 
     def buried(self, observers: Ints, node: int) -> None:

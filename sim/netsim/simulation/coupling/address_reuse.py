@@ -95,7 +95,7 @@ class _Tenures:
         given = {
             held for task in tasks if task.name in self._begins for held in task.addresses.items()
         }
-        given = {held for held in given if self.model.addresses[held[0]].driver.scope == "swarm"}
+        given = {held for held in given if self.model.networks[held[0]].driver.scope == "swarm"}
         for task in tasks:
             for held in task.addresses.items():
                 if held in given:
@@ -121,7 +121,7 @@ class _Tenures:
                 heard = np.minimum(heard, change.times_ps)
         dropped = np.where(there, NEVER_PS, np.where(last == NEVER_PS, self.start_ps, last))
         begin, end = self._begins.get(task.name, self.start_ps), self._ends.get(task.name, NEVER_PS)
-        return Tenure(task, begin, end, heard, dropped, task.party in self._kept)
+        return Tenure(task, begin, end, heard, dropped, task.endpoint in self._kept)
 
 
 def _listed(own: Tenure, before: Sequence[Tenure]) -> Times:

@@ -34,7 +34,7 @@ def moves(model: Model, changes: Sequence[Change], now_ps: int) -> Iterator[Chan
     changing = Moves(model, changes, now_ps)
     for src, target in dict.fromkeys(_pairs(model)):
         what = network_selector(model, src, target)
-        if what == NetworkSelector.NAME:
+        if what == NetworkSelector.DNS_NAME:
             yield from changing.by_name(src, target)
         elif what != NetworkSelector.FIXED:
             yield from changing.by_default_route(src, target, what)
@@ -68,7 +68,7 @@ class Moves:
 
     def by_default_route(self, src: str, target: str, what: NetworkSelector) -> Iterator[Change]:
         """Of a way out, or of published ports: where the default route is. Ports that are nowhere have the network \"\"."""
-        ports = what == NetworkSelector.PORT
+        ports = what == NetworkSelector.PUBLISHED_PORT
         mover = target.partition(":")[0] if ports else src
         options = candidate_networks(self.model, src, target)
         on, by = initial_networks(self.model, mover), options[0]
@@ -128,7 +128,7 @@ class Moves:
                 if at < NEVER_PS and change.network in options:
                     yield at, change.network, KNOWN, 1 if change.what == What.NAME_ADD else -1
             return
-        for task in [model.tasks[party]] if party in model.tasks else model.party_tasks(party):
+        for task in [model.tasks[party]] if party in model.tasks else model.tasks_of(party):
             mine = [network for network in options if network in task.networks]
             rows = self._rows.get(task.name, [])
             times = sorted(

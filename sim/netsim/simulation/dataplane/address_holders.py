@@ -29,6 +29,6 @@ def _holder(plane: DataPlane, change: Change) -> None:
     for row, (client, by) in enumerate(builder.client_list):
         reach = client.reach(by)
         if reach.network == change.network and change.subject in reach.candidates:
-            for via, where in enumerate(reach.vias or (client.node,)):
+            for via, where in enumerate(reach.entry_nodes or (client.node,)):
                 if where in nodes:
                     memory.note_ways(row, via, reach.candidates.index(change.subject), ASK)

@@ -124,7 +124,7 @@ def _down(plane: DataPlane, change: Change) -> None:
     memory.call(control.lose_messages, row)
     plane.halt |= bool(memory.run.watched)
     memory.run.watched = 0
-    for station in memory.world.model.nodes[node].tx_stations:
+    for station in memory.world.model.nodes[node].tx_resources:
         memory.call(handlers.clear_link, memory.builder.link_index[station])
     rewire(plane)
 
@@ -222,7 +222,9 @@ def _cable(plane: DataPlane, change: Change) -> None:
 @HANDLERS.takes(What.LINK)
 def _link(plane: DataPlane, change: Change) -> None:
     memory, node = plane.memory, plane.world.model.nodes[change.subject]
-    links = [memory.builder.link_index[name] for name in (*node.tx_stations, *node.switch_stations)]
+    links = [
+        memory.builder.link_index[name] for name in (*node.tx_resources, *node.switch_resources)
+    ]
     before = [memory.run.links[link].rate for link in links]
     plane.wiring.set_link(change.subject, change.link or LinkState())
     rewire(plane)
@@ -242,8 +244,8 @@ def _loaded(plane: DataPlane, change: Change) -> None:
 @HANDLERS.takes(What.LANES)
 def _lanes(plane: DataPlane, change: Change) -> None:
     node = plane.world.model.nodes[change.subject]
-    used = used_lanes(change.value, node.cables)
-    for station in (node.tx_station, node.switch_station):
+    used = used_lanes(change.value, node.link_count)
+    for station in (node.tx_resource, node.switch_resource):
         links, first = plane.memory.run.links, plane.memory.builder.link_index[f"{station}1"]
         links[first].lanes = len(used)
         for place, lane in enumerate(used):
@@ -264,7 +266,7 @@ def rewire(plane: DataPlane) -> None:
         node_of(memory, name).group = wiring.groups.get(name, -1)
     for station, (node, port) in wiring.places.items():
         link, state = _rated(plane, station), wiring.state(node, port)
-        cable = node, memory.world.stations.links[station].cable
+        cable = node, memory.world.stations.links[station].bond_link_number
         link.cut = node in wiring.down or not state.up or cable in wiring.cables
         link.loss, link.delay = round(state.loss * DRAW_STEPS), state.delay_ps
         link.apart = port and node in wiring.nodes and bool(wiring.groups)

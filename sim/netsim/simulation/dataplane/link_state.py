@@ -75,7 +75,7 @@ class Wiring:
         stations: tuple[str, ...] = (change.subject,)
         if not alone:
             node = self.nodes[change.subject]
-            stations = node.switch_stations if direction == "receives" else node.tx_stations
+            stations = node.switch_resources if direction == "receives" else node.tx_resources
         for station in stations:
             self.taken[station] = change.value // len(
                 stations

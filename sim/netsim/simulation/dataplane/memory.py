@@ -156,7 +156,7 @@ class Memory:
         run.tls_hello_bytes, run.tls_answer_bytes = tcp.tls_hello_bytes, tcp.tls_answer_bytes
         run.poll_packets, run.card_units = poll_packets(), card_units()
         run.closing = any(
-            node.profile.cost("tcp.socket").takes for node in world.model.nodes.values()
+            node.profile.cost("tcp.socket").has_cost for node in world.model.nodes.values()
         )
         run.dns_ttl, run.dns_retry, run.dns_tries = dns.ttl_ps, dns.retry_ps, dns.tries
         run.deepest = compute_call_depth_limit(world.scenario)
@@ -342,7 +342,7 @@ class Memory:
         b = self.builder
         asker, network = b.client_list[client]
         reach = asker.reach(network)
-        entry, name = reach.vias[via] if reach.vias else None, reach.candidates[cand]
+        entry, name = reach.entry_nodes[via] if reach.entry_nodes else None, reach.candidates[cand]
         name, holder = b.holders.get(
             (entry or asker.node, reach.network, name), (name, Holder.TASK)
         )

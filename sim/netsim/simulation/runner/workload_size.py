@@ -176,7 +176,7 @@ def _started(model: Model) -> WorkloadSize:
                 at_once * (1 + left_s / load_unit_costs()["task_update_s"]),
             )
     for name in scenario.parties:
-        started[name] += emptied * len(model.party_tasks(name)) / len(model.nodes)
+        started[name] += emptied * len(model.tasks_of(name)) / len(model.nodes)
     return started
 
 
@@ -221,11 +221,11 @@ def _unit_bytes(model: Model, load: WorkloadSpec) -> float:
     source = model.services[load.from_][0].name if model.services.get(load.from_) else load.from_
     try:
         reached = resolve_target(model, source, load.to)
-        via = reached.vias[0] if reached.vias else None
+        via = reached.entry_nodes[0] if reached.entry_nodes else None
         path = request_path(model, reached, source, reached.candidates[0], via, False)
     except (UnreachableError, IndexError):
         return tcp_table().unit_bytes
-    return float(path.pieces * path.mss_bytes or tcp_table().unit_bytes)
+    return float(path.packets_per_rx_batch * path.mss_bytes or tcp_table().unit_bytes)
 
 
 def _work_ps(scenario: Scenario, load: WorkloadSpec) -> float:

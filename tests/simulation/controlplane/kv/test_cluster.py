@@ -144,8 +144,8 @@ def test_containers_need_no_attachable_overlay_and_no_balancer_has_an_address(
     model = build_model(
         scenario_from(TEXT.format(kind="etcd", rest="", hosts=2, duration="9s"), tmp_path)
     )
-    plan = model.addresses["shop"]
-    assert not plan.balancers
+    plan = model.networks["shop"]
+    assert not plan.load_balancer_ips
     assert not plan.vips
     assert "shop" in model.tasks["web"].addresses
     assert plan.subnet == "10.0.0.0/24"  # no network of a mesh takes it

@@ -86,7 +86,7 @@ def pools_of_callers(trial: Trial) -> Iterator[Suspect]:
             )
             asked = [
                 stations.get(f"{one.name}/workers")
-                for one in trial.model.party_tasks(resolve_endpoint(trial.scenario, call.to))
+                for one in trial.model.tasks_of(resolve_endpoint(trial.scenario, call.to))
             ]
             took_s = max(
                 (_residence_s(trial, one.name) for one in asked if one is not None), default=0.0

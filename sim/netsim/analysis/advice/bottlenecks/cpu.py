@@ -32,10 +32,10 @@ def cores(trial: Trial) -> Iterator[Suspect]:
     """All cores of a node together: the fullest node stands for its group."""
     fullest: dict[PathTuple, tuple[float, SwarmNode]] = {}
     for node in trial.model.nodes.values():
-        use = trial.numbers.stations.use(node.cpu_station)
-        kind = (node.machine_cores, node.smt or 1.0)
+        use = trial.numbers.stations.use(node.cpu_resource)
+        kind = (node.machine_cores, node.smt_speed or 1.0)
         share = threads_give(use, *kind) / threads_give(1, *kind) if use < 1 else 1.0
-        path: PathTuple = ("hypervisors", node.machine) if node.shared else ("nodes", node.group)
+        path: PathTuple = ("hypervisors", node.machine) if node.is_guest else ("nodes", node.group)
         if share > fullest.get(path, (0.0, node))[0]:
             fullest[path] = share, node
     for path, (share, node) in fullest.items():

@@ -27,7 +27,7 @@ def links(trial: Trial) -> Iterator[Suspect]:
     """Cards and the switch ports towards them, by node group: the fullest stands for its group."""
     stations, fullest = trial.numbers.stations, dict[str, tuple[float, str, SwarmNode]]()
     for node in trial.model.nodes.values():
-        for name in (*node.tx_stations, *node.switch_stations):
+        for name in (*node.tx_resources, *node.switch_resources):
             share = stations.use(name)
             if share > (fullest[node.group][0] if node.group in fullest else 0.0):
                 fullest[node.group] = share, name, node
@@ -56,7 +56,7 @@ def _rate(path: PathTuple, rate: int, text: str) -> Change:
 def fabric(trial: Trial) -> Iterator[Suspect]:
     """Links between switches and sites, and what a switch forwards."""
     spec = trial.scenario.fabric
-    own = {name for node in trial.model.nodes.values() for name in node.switch_stations}
+    own = {name for node in trial.model.nodes.values() for name in node.switch_resources}
     stations = trial.numbers.stations
     busiest = next((name for name in stations.of_kind("switch") if name not in own), None)
     if busiest is None:

@@ -115,9 +115,9 @@ def packets(trial: Trial) -> Iterator[Suspect]:
     """Full packets that a card or the fabric between does not take."""
     scenario = trial.scenario
     for sent in largest_packets(trial.model):
-        if not sent.oversize:
+        if not sent.is_oversize:
             continue
-        takes, name = sent.node.takes_bytes, sent.plan.name
+        takes, name = sent.node.effective_mtu_bytes, sent.plan.name
         most = max(spec.nic.mtu for spec in scenario.nodes.values())
         relief: dict[PathTuple, Any] = {
             ("nodes", group, "nic", "mtu"): most for group in scenario.nodes
@@ -129,5 +129,5 @@ def packets(trial: Trial) -> Iterator[Suspect]:
             path: PathTuple = ("networks", name, "mtu")
             changes.append(Change.to(path, fits, f"an MTU of {fits} for the network {name}"))
         whose = max(scenario.load, key=lambda load: _failed(trial, load, "mtu", "timeout"))
-        text = f"packets of {whose} with {sent.bytes} B on the network {name}, of which {sent.node.name} takes {takes},"
+        text = f"packets of {whose} with {sent.size_bytes} B on the network {name}, of which {sent.node.name} takes {takes},"
         yield Suspect("mtu", whose, text, NO_SIZE, relief, tuple(changes), lost=True)

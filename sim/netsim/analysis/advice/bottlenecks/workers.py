@@ -26,7 +26,7 @@ def workers(trial: Trial) -> Iterator[Suspect]:
     for room, names in (("services", scenario.services), ("containers", scenario.containers)):
         for name in names:
             spec = get_endpoint_spec(scenario, name)
-            tasks = trial.model.party_tasks(name)
+            tasks = trial.model.tasks_of(name)
             share = max(
                 (trial.numbers.stations.use(f"{task.name}/workers") for task in tasks), default=0.0
             )

@@ -320,7 +320,7 @@ class Agents:
 
     def _overlays(self, task: TaskRow) -> int:
         """On how many overlay networks a task is, that of published ports among them."""
-        plans = [self.swarm.model.addresses.get(name) for name in task.spec.networks]
+        plans = [self.swarm.model.networks.get(name) for name in task.spec.networks]
         meshed = any(port.mode == "ingress" for port in task.spec.ports)
         return meshed + sum(plan is not None and plan.driver.scope == "swarm" for plan in plans)
 

@@ -52,7 +52,7 @@ class Checks:
         if check is None:
             return
         assert task.node is not None
-        often = self.agents.swarm.engines[task.node].start_interval
+        often = self.agents.swarm.engines[task.node].supports_start_interval
         began, failures = self.env.now, 0
         while failures < check.retries:
             starting = often and self.env.now - began < check.start_period

@@ -75,17 +75,17 @@ def victims(
     nodes = list(model.nodes.values())
     for number, residents in here.items():
         node, total = nodes[number], sum(used for _, used in residents)
-        if node.memory is None:
+        if node.memory_bytes is None:
             continue
         for process, used in sorted(
             residents, key=lambda one: (-one[1], -one[0].since_ps, one[0].name)
         ):
-            if total <= node.memory:
+            if total <= node.memory_bytes:
                 break
             yield (
                 process,
                 (
-                    f"the processes on {node.name} take {format_memory(total)}{requests}, it has {format_memory(node.memory)}, "
+                    f"the processes on {node.name} take {format_memory(total)}{requests}, it has {format_memory(node.memory_bytes)}, "
                     "and this one had most"
                 ),
             )

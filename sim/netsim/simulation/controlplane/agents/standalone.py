@@ -176,7 +176,7 @@ class Containers:
 
     def _named(self) -> set[str]:
         """Networks whose names all nodes on them keep."""
-        addresses = self.swarm.model.addresses
+        addresses = self.swarm.model.networks
         return {
             name
             for name, plan in addresses.items()

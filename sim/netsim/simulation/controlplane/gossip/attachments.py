@@ -27,7 +27,9 @@ class Attachments:
     def __init__(self, swarm: Swarm) -> None:
         self.swarm = swarm
         self.members = swarm.members
-        self.remembers = np.array([engine.remembers_failed for engine in swarm.engines])
+        self.remembers = np.array(
+            [engine.keeps_entries_of_failed_nodes for engine in swarm.engines]
+        )
         self.all_remember = bool(self.remembers.all())  # then nothing is ever lost
 
     def _beliefs(self) -> tuple[Ints, Any]:

@@ -117,14 +117,14 @@ class Traffic:
 
     def leaves(self, node: int, network: str) -> None:
         """A network is removed from a node."""
-        if network != self.swarm.model.mesh:
+        if network != self.swarm.model.ingress_network:
             self.tables.nodes.get(network, set()).discard(node)
 
     def restarts(self, node: int) -> None:
         """A node's daemon starts anew: it is on no network, and joins that of the mesh at once."""
         for members in self.tables.nodes.values():
             members.discard(node)
-        self.joins(node, [self.swarm.model.mesh])
+        self.joins(node, [self.swarm.model.ingress_network])
 
     def _wake(self) -> None:
         if not self.awake:

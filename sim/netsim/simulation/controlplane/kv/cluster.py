@@ -37,7 +37,7 @@ class Cluster(Swarm):
         self.times = store_table(spec.kind)
         super().__init__(model, seed, replication)
         self.overlays = {
-            name for name, plan in model.addresses.items() if plan.driver.scope == "swarm"
+            name for name, plan in model.networks.items() if plan.driver.scope == "swarm"
         }
         self.voters, self.apart = spec.kind, frozenset(self.raft.peers)
         self.addresses, self.watches, self.sandboxes = (
@@ -182,7 +182,7 @@ class Cluster(Swarm):
         node = self.model.tasks[container].node.index
         number = self._number(container, network)
         self.journal.endpoint(container, network, node, number, present)
-        if self.model.addresses[network].driver.scope != "swarm":
+        if self.model.networks[network].driver.scope != "swarm":
             return
         (self.addresses.take if present else self.addresses.give_back)(container, network)
         place, misled = (

@@ -46,7 +46,7 @@ class Addresses:
         if fixed is None:
             at = next(at for at in range(len(held) + 1) if at not in held)
         else:
-            plan = self.cluster.model.addresses[network]
+            plan = self.cluster.model.networks[network]
             at = int(IPv4Address(fixed)) - int(IPv4Address(plan.gateway)) - 1
         held[at] = container
 

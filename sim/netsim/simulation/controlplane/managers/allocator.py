@@ -42,14 +42,16 @@ class Allocator:
         self._placed: set[TaskRow] = set()
         self._lacking: dict[tuple[str, int], None] = {}  # balancers that found no address
         self._joined: dict[tuple[str, int], tuple[NetworkPlan, ...]] = {}
-        for name, plan in self.model.addresses.items():
-            if plan.driver.balanced:
-                for node, address in plan.balancers.items():
+        for name, plan in self.model.networks.items():
+            if plan.driver.has_load_balancer:
+                for node, address in plan.load_balancer_ips.items():
                     self.balancers[name, self.model.nodes[node].index] = address_to_int(address)
         for task in self.model.containers.values():
             self._tasks.update((name, task.node.index) for name in task.addresses)
         if any(port.mode == "ingress" for port in self.model.ports):
-            self._tasks.update((self.model.mesh, node.index) for node in self.model.nodes.values())
+            self._tasks.update(
+                (self.model.ingress_network, node.index) for node in self.model.nodes.values()
+            )
 
     def adopt(self, tasks: Sequence[TaskRow], names: Iterable[str]) -> None:
         """Tasks of a service that run when the clock starts have the addresses that the model gave them."""
@@ -66,7 +68,7 @@ class Allocator:
             }
         here = Counter(task.node for task in tasks if task.node is not None)
         for plan in plans:
-            if plan.driver.balanced:
+            if plan.driver.has_load_balancer:
                 self._tasks.update({(plan.name, node): count for node, count in here.items()})
         self._placed.update(tasks)
 
@@ -112,7 +114,7 @@ class Allocator:
             if not shared and task.node is None:
                 continue
             pool = self._pool((plan.name, "") if shared else self._place(plan, task))
-            if pool.full:
+            if pool.is_full:
                 return plan.name, pool.last - pool.first + 1
         return None
 
@@ -122,7 +124,7 @@ class Allocator:
         for plan in self._networks(task):
             if plan.driver.scope != "swarm":
                 place = self._place(plan, task)
-                number = self._pool(place).take()
+                number = self._pool(place).allocate()
                 if number is None:
                     self.leave(task)
                     return False
@@ -156,7 +158,7 @@ class Allocator:
         addresses: dict[str, int] = {}
         for plan in self._networks(task):
             if plan.driver.scope == "swarm":
-                number = self._pool((plan.name, "")).take()
+                number = self._pool((plan.name, "")).allocate()
                 if number is None:
                     for name, given in addresses.items():
                         self._pool((name, "")).release(given)
@@ -168,17 +170,17 @@ class Allocator:
     def _pool(self, place: Place) -> AddressPool:
         """What is left of a network, or of its part on a node, in this replication."""
         if place not in self._pools:
-            plan = self.model.addresses[place[0]]
+            plan = self.model.networks[place[0]]
             given = plan.pools.get(place[1])
             pool = self._pools[place] = create_address_pool(plan) if given is None else given.copy()
             if given is None and plan.name == GWBRIDGE:
-                pool.take()  # the mesh's sandbox has the first one on each node
+                pool.allocate()  # the mesh's sandbox has the first one on each node
         return self._pools[place]
 
     def _balancer(self, key: tuple[str, int]) -> None:
         """A node's balancer on a network comes with the first task there, and goes with the last."""
         if self._tasks[key] and key not in self.balancers:
-            number = self._pool((key[0], "")).take()
+            number = self._pool((key[0], "")).allocate()
             if number is None:
                 self._lacking[key] = None
             else:
@@ -191,10 +193,12 @@ class Allocator:
 
     def _members(self, task: TaskRow) -> Iterator[tuple[str, int]]:
         assert task.node is not None
-        return ((plan.name, task.node) for plan in self._networks(task) if plan.driver.balanced)
+        return (
+            (plan.name, task.node) for plan in self._networks(task) if plan.driver.has_load_balancer
+        )
 
     def _place(self, plan: NetworkPlan, task: TaskRow) -> Place:
-        if not plan.driver.per_node:
+        if not plan.driver.has_subnet_per_node:
             return plan.name, ""
         assert task.node is not None
         return plan.name, self.swarm.underlay.names[task.node]
@@ -203,5 +207,5 @@ class Allocator:
         key = task.service, task.version
         if key not in self._joined:
             names, _ = task_networks(self.model, task.service, task.spec)
-            self._joined[key] = tuple(self.model.addresses[name] for name in names)
+            self._joined[key] = tuple(self.model.networks[name] for name in names)
         return self._joined[key]

@@ -109,7 +109,7 @@ class Orchestrator:
             if any(t.runnable and t.node == node for t in service.tasks):
                 continue
             machine = self.swarm.scheduler.ranking.nodes[node]
-            if machine in self.swarm.scheduler.ranking.allowed(service.spec):
+            if machine in self.swarm.scheduler.ranking.eligible_nodes(service.spec):
                 self.swarm.create(service, node, node=node)
         self.swarm.scheduler.kick()
 

@@ -36,7 +36,7 @@ class Scheduler:
         self._counted.update(tasks)
         self._holding.update(tasks)
         for node, count in Counter(task.node for task in tasks if task.node is not None).items():
-            self.ranking.take(
+            self.ranking.add_tasks(
                 self.ranking.nodes[node], tasks[0].spec, self.here[tasks[0].service], count
             )
 
@@ -48,11 +48,11 @@ class Scheduler:
         node = self.ranking.nodes[task.node]
         if task.runnable != (task in self._counted):
             (self._counted.add if task.runnable else self._counted.discard)(task)
-            self.ranking.count(node, self.here[task.service], 1 if task.runnable else -1)
+            self.ranking.count_tasks(node, self.here[task.service], 1 if task.runnable else -1)
         holds = task.state <= State.RUNNING
         if holds != (task in self._holding):
             (self._holding.add if holds else self._holding.discard)(task)
-            self.ranking.hold(node, task.spec, 1 if holds else -1)
+            self.ranking.reserve_resources(node, task.spec, 1 if holds else -1)
 
     def submit(self, task: TaskRow) -> None:
         """A new task that needs a node, or has one (global services) and needs the scheduler's consent."""
@@ -93,7 +93,7 @@ class Scheduler:
                 continue
             key = (task.service, task.version)
             if key not in allowed:
-                allowed[key] = self.ranking.allowed(task.spec)
+                allowed[key] = self.ranking.eligible_nodes(task.spec)
             # A task changes the rank of its own node alone, but for preferences: who was as good is still first for the next one.
             if not best or before != (key, task.node) or task.spec.placement.preferences:
                 best, before = self._best(task, allowed[key]), (key, task.node)
@@ -108,13 +108,13 @@ class Scheduler:
         """The nodes that are as good as any for a task; none if it fits nowhere."""
         rows, here = self.swarm.nodes, self.here[task.service]
         candidates = allowed if task.node is None else [self.ranking.nodes[task.node]]
-        fitting = self.ranking.fitting(
+        fitting = self.ranking.nodes_with_capacity(
             [n for n in candidates if rows[n.index].valid], task.spec, here
         )
         if not fitting:
             return []
         failing = self._failing(self.swarm.services[task.service], task.version)
-        return self.ranking.best(fitting, allowed, task.spec, here, failing, self._any)
+        return self.ranking.best_nodes(fitting, allowed, task.spec, here, failing, self._any)
 
     def _place(self, task: TaskRow, node: int) -> None:
         task.node, task.state = node, State.ASSIGNED

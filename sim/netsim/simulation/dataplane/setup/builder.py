@@ -193,7 +193,7 @@ class Builder:
 
     def _common(self, server: Server) -> Numbers:
         """What a server's row has in common with those of its service on the same kernel."""
-        work, party, profile = server.work, server.task.party, server.task.node.profile
+        work, party, profile = server.work, server.task.endpoint, server.task.node.profile
         alike = party, id(server.task.spec), id(profile)
         if alike not in self.same_servers:
             own, kernel = work.receive_buffer, profile.kernel
@@ -216,7 +216,7 @@ class Builder:
         spec = server.task.spec
         if not server.clients and id(spec) in self.same_works:
             return self.same_works[id(spec)]
-        queues = list_broker_queues(self.world.scenario, server.task.party)
+        queues = list_broker_queues(self.world.scenario, server.task.endpoint)
         works = [self._work(server, one, first) for one in list_route_handlers(spec)]
         for queue in queues:
             row = self._work(server, replace(list_route_handlers(spec)[0], calls=()), first)
@@ -282,7 +282,12 @@ class Builder:
         first_port, ports = world.state.ports(client.node)
         source, outside = world.servers.get(client.source), client.source == OUTSIDE
         self.floats.append(ask.retries.jitter)
-        if source is not None and asked is not None and asked.engine and asked.upstream_ps:
+        if (
+            source is not None
+            and asked is not None
+            and asked.uses_embedded_dns
+            and asked.upstream_ps
+        ):
             self._bound(source.name)
         row = self.client_rows[client] = self._client_row(client, client.networks[0])
         return self.clients.add(
@@ -359,10 +364,10 @@ class Builder:
     def _way_in(self, client: Client, network: str) -> dict[str, int]:
         """The columns of a client that say how it reaches its target by a network."""
         ask, world, reach = client.ask, self.world, client.reach(network)
-        state, where = world.state, reach.vias or (client.node,)
+        state, where = world.state, reach.entry_nodes or (client.node,)
         balancers = self.listed(state.balancer(name, ask.target, reach) for name in where)
         towards = self.listed(state.at(name, ask.target, reach, "") for name in where)
-        entries = self._listed_once(self._node_of, reach.vias or reach.candidates)
+        entries = self._listed_once(self._node_of, reach.entry_nodes or reach.candidates)
         balanced, asked = reach.balancer is not None, client.asked is not None
         dns = tables.DNS_NONE if not asked else tables.DNS_ONE if balanced else tables.DNS_PICK
         names = state.names(client.node, ask.target, reach) if asked else -1
@@ -377,10 +382,10 @@ class Builder:
             names = state.entries(ask.target, reach)
         return {
             "balanced": tables.MESHED
-            if balanced and reach.network == world.model.mesh
+            if balanced and reach.network == world.model.ingress_network
             else balanced,
             "at_send": not balanced or reach.kind == "vip",
-            "vias": len(reach.vias),
+            "vias": len(reach.entry_nodes),
             "candidates": len(reach.candidates),
             "alike": self.patterns.alike(client.node, reach, ask.udp),
             "targets": self._listed_once(self.target, reach.candidates),
@@ -413,9 +418,9 @@ class Builder:
     def _lookup(self, asked: DnsLookup) -> int:
         """The row of what it costs to look up a name."""
         none, one, two = (
-            lookup_cost(self.world.model, replace(asked, over_udp=1), n) for n in range(3)
+            lookup_cost(self.world.model, replace(asked, max_udp_records=1), n) for n in range(3)
         )
-        over = asked.over_udp if asked.engine else UNLIMITED_RECORDS
+        over = asked.max_udp_records if asked.uses_embedded_dns else UNLIMITED_RECORDS
         key = (none, one, two, over)
         if key not in self.lookup_cache:
             self.lookup_cache[key] = self.lookups.add(
@@ -428,7 +433,7 @@ class Builder:
                 absent=none.upstream_ps,
                 over=over,
                 race=one.race_ppb,
-                max_forwarded=dns_table().forwarded if asked.engine else 0,
+                max_forwarded=dns_table().forwarded if asked.uses_embedded_dns else 0,
                 patience=dns_table().patience_ps,
             )
         return self.lookup_cache[key]

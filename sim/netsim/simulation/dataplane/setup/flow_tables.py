@@ -45,7 +45,7 @@ Virtual = tuple[str, str, str]
 
 
 def _virtual(where: str, target: str, reach: Reachability) -> str:
-    return f"{where}|{target}" + (f"|{reach.by}" if reach.by else "")
+    return f"{where}|{target}" + (f"|{reach.requested_network}" if reach.requested_network else "")
 
 
 class Passed(NamedTuple):
@@ -131,13 +131,13 @@ class NetState:
         """The IPVS service for a target on a node, with its own list and pointer; -1 without one."""
         if reach.balancer is None:
             return -1
-        key = (where, target, reach.by)
+        key = (where, target, reach.requested_network)
         if key not in self._balancers:
             party = target.partition(":")[0]
             service = self.model.scenario.services.get(party)
             scheduler = "rr" if service is None else service.ipvs.scheduler
             flags = 0 if service is None else sum(_FLAGS[word] for word in service.ipvs.flags)
-            vip = self.model.addresses[reach.network].vips.get(party, "")
+            vip = self.model.networks[reach.network].vips.get(party, "")
             row = self.table.balancer(
                 name_key(_virtual(where, target, reach)),
                 scheduler,
@@ -180,11 +180,11 @@ class NetState:
         self, source: str, target: str, reach: Reachability, every_ps: int, first_ps: int
     ) -> int:
         """The list of running tasks that a task keeps, which asks a manager so often, or once as it begins; ``first_ps``: at one of these times."""
-        self._asked[source, target, reach.by] = every_ps, first_ps
+        self._asked[source, target, reach.requested_network] = every_ps, first_ps
         return self._addresses(source, target, reach)
 
     def _addresses(self, where: str, target: str, reach: Reachability) -> int:
-        key = (where, target, reach.by)
+        key = (where, target, reach.requested_network)
         if key not in self._balancers:
             row = self.table.balancer(
                 name_key(_virtual(where, target, reach)),
@@ -240,10 +240,10 @@ class NetState:
         for key, group in groups:
             there = self._told(key, change) and group.reach.network in (
                 *task.networks,
-                self.model.mesh,
+                self.model.ingress_network,
             )
             if (
-                key[1].partition(":")[0] == task.party
+                key[1].partition(":")[0] == task.endpoint
                 and change.subject not in group.places
                 and there
             ):

@@ -27,7 +27,9 @@ def add_links(builder: Builder) -> None:
     stations, model = builder.world.stations, builder.world.model
     # It matters whose packets alternate on the wires where some card polls and something moves in bulk.
     bulk = any(load.bulk is not None for load in model.scenario.load.values())
-    merges = bulk and any(node.profile.cost("nic.rx").poll_ps > 0 for node in model.nodes.values())
+    merges = bulk and any(
+        node.profile.cost("nic.rx").cold_start_ps > 0 for node in model.nodes.values()
+    )
     shared = {
         name: number for number, memory in enumerate(stations.shared) for name in memory.links
     }
@@ -62,8 +64,10 @@ def _limits(
     builder: Builder, station: Station, spec: LinkSpec, shared: int, merges: bool
 ) -> dict[str, int]:
     """The columns of a transmitter that `Link.limits` tells of."""
-    columns = {"packet": spec.packet_ps, "shared": shared}
-    limits = tables.LIMIT_PACKETS * (spec.packet_ps > 0) | tables.LIMIT_SHARED * (shared >= 0)
+    columns = {"packet": spec.min_packet_interval_ps, "shared": shared}
+    limits = tables.LIMIT_PACKETS * (spec.min_packet_interval_ps > 0) | tables.LIMIT_SHARED * (
+        shared >= 0
+    )
     if merges:
         cpus = builder.world.stations.cpus.get(station.node) if station.kind == "nic_tx" else None
         builder.turns.append(numbers([-tables.NEVER] * TURNS))
@@ -82,9 +86,9 @@ def _limits(
             "credit_since": -builder.world.scenario.warmup_ps,
         }
         limits |= tables.LIMIT_CREDIT
-    elif spec.queues:
-        columns |= {"fair": len(builder.fair) + 1, "queues": spec.queues}
-        builder.fair += [-tables.NEVER] * spec.queues
+    elif spec.flow_queue_count:
+        columns |= {"fair": len(builder.fair) + 1, "queues": spec.flow_queue_count}
+        builder.fair += [-tables.NEVER] * spec.flow_queue_count
         limits |= tables.LIMIT_FAIR
     return {**columns, "limits": limits}
 
@@ -110,7 +114,7 @@ def add_nodes(builder: Builder) -> None:
             core_shift=rows[cpu.cores[0]] - rows[machine[0]],
             core_wrap=len(machine),
             shared=cpu.shared,
-            smt=round((node.smt or 0) * 1e6),
+            smt=round((node.smt_speed or 0) * 1e6),
             quantum=cpu.quantum_ps,
             first_ring=len(all_rings),
             rings=len(rings),

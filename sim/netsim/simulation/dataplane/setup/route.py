@@ -18,7 +18,7 @@ Cost = list[tuple[str, int]]
 
 def stage_cost_ps(stage: PacketStage, payload_bytes: int, packets: int) -> int:
     """Picoseconds of one stage for one skb."""
-    if payload_bytes <= stage.over_bytes:
+    if payload_bytes <= stage.free_up_to_bytes:
         return 0
     return (
         stage.fixed_ps
@@ -48,33 +48,33 @@ class Visit:
 
     def __init__(self, first: PacketStage, overhead_bytes: int, mss_bytes: int) -> None:
         self.context = first.context
-        self.station = first.station
-        lanes = range(1, first.lanes + 1) if first.lanes > 1 else ("",)
-        self.stations = tuple(f"{first.station}{number}" for number in lanes)
+        self.station = first.resource
+        lanes = range(1, first.link_count + 1) if first.link_count > 1 else ("",)
+        self.stations = tuple(f"{first.resource}{number}" for number in lanes)
         self.node = first.node
         self.stages = [first]
         self.overhead_bytes = overhead_bytes  # per wire packet, when it leaves this visit
-        self.chooses = first.chooses
-        most = first.most_bytes
+        self.chooses = first.selects_backend
+        most = first.max_payload_bytes
         #: An skb of more bytes has packets that are too large for the card that it came to; of a link, that have been cut
         #: into so many fragments before it.
         self.max_bytes = ANY_SIZE if most is None or mss_bytes <= most else most
         self.fragments = first.fragments
-        self.crowded = first.crowded
-        self.poll_ps = first.poll_ps
-        self.steered = first.steered
+        self.crowded = first.has_contention_cost
+        self.poll_ps = first.cold_start_ps
+        self.steered = first.rps_mode
         self._costs: dict[int, Cost] = {}
 
     def takes(self, stage: PacketStage, overhead_bytes: int) -> bool:
         """Make the next stage a part of it, if that goes on on the same core; whether it does."""
-        same = stage.context == self.context and stage.node == self.node and not stage.steered
+        same = stage.context == self.context and stage.node == self.node and not stage.rps_mode
         if not same or stage.context in (StageContext.LINK, StageContext.DELAY):
             return False
         self.stages.append(stage)
-        self.poll_ps += stage.poll_ps
+        self.poll_ps += stage.cold_start_ps
         self.overhead_bytes = overhead_bytes
-        self.chooses |= stage.chooses
-        self.crowded |= stage.crowded
+        self.chooses |= stage.selects_backend
+        self.crowded |= stage.has_contention_cost
         return True
 
     @property
@@ -109,7 +109,7 @@ class Route:
 
     def __init__(self, path: PacketPath) -> None:
         self.mss_bytes = path.mss_bytes
-        self.queue_bytes = path.queue_bytes
+        self.queue_bytes = path.tsq_limit_bytes
         stages = path.stages
         first, last = 0, len(stages)
         while first < last and stages[first].context == StageContext.THREAD:
@@ -120,7 +120,7 @@ class Route:
         self.recv = stages[last:]
         costly = all(any(s.per_byte_fs for s in end) for end in (self.send, self.recv))
         #: Wire packets of a bulk flow that go on together, 0: a whole skb. Nobody need know where both ends cost nothing.
-        self.pieces = path.pieces if costly else 0
+        self.pieces = path.packets_per_rx_batch if costly else 0
         overhead = sum(s.bytes_added for s in self.send)
         self.visits: list[Visit] = []
         for stage in stages[first:last]:

@@ -50,13 +50,14 @@ class Patterns:
         what: object = name
         if node is not None:
             site = site_of(model, node) if wan is not None and wan.between else ""
-            what = node.group, node.uplink is not None, site
+            what = node.group, node.hypervisor_nic is not None, site
         return self._likes.setdefault(what, len(self._likes) + 1)
 
     def alike(self, source: str, reach: Reachability, udp: bool) -> int:
         """The number of all clients whose ways are the same from the same node."""
         return self._alike.setdefault(
-            (self.like(source), reach.kind, reach.network, reach.leaves, udp), len(self._alike) + 1
+            (self.like(source), reach.kind, reach.network, reach.egress_network, udp),
+            len(self._alike) + 1,
         )
 
     def columns(self, node: SwarmNode) -> dict[str, int]:
@@ -64,7 +65,7 @@ class Patterns:
         model, links = self.builder.world.model, self.builder.link_index
         place, machine = (
             f"{rack_of(model, node)} {site_of(model, node)}",
-            node.machine if node.uplink else "",
+            node.machine if node.hypervisor_nic else "",
         )
         alike = {
             "like": self.like(node.name),
@@ -85,11 +86,14 @@ class Patterns:
             (site_of(model, node), WAN),
         )
         above: tuple[tuple[str, ...], ...] = ((), ())
-        if node.uplink is not None:
-            above = (nic_tx_resource(node.machine, node.uplink),), (f"switch/{node.machine}",)
+        if node.hypervisor_nic is not None:
+            above = (
+                (nic_tx_resource(node.machine, node.hypervisor_nic),),
+                (f"switch/{node.machine}",),
+            )
         return (
-            (node.tx_station, node.tx_stations[0]),
-            (node.switch_station, node.switch_stations[0]),
+            (node.tx_resource, node.tx_resources[0]),
+            (node.switch_resource, node.switch_resources[0]),
             *(
                 (fabric_port_name(place, kind), f"{fabric_port_name(place, kind)}1")
                 for place, kind in ports
@@ -124,8 +128,8 @@ class Patterns:
 
     def _hides(self, reach: Reachability) -> bool:
         """Whether cards see only between which nodes packets go. Through the mesh the first part of the way is open."""
-        plan = self.builder.world.model.addresses[reach.network]
-        return not reach.vias and plan.driver.hides_flows(plan.spec)
+        plan = self.builder.world.model.networks[reach.network]
+        return not reach.entry_nodes and plan.driver.hides_flows(plan.spec)
 
     def _kind(self, kind: str, network: str) -> int:
         """Of a namespace: the node's, a task's, or that of a network's balancer."""

@@ -88,10 +88,10 @@ class RouteTables:
                 s.per_packet_ps,
                 s.per_byte_fs,
                 s.per_core_ppt,
-                s.chain_ps,
-                s.over_bytes,
-                s.poll_ps if s.context == StageContext.THREAD else 0,
-                s.held_ps,
+                s.conntrack_chain_ps,
+                s.free_up_to_bytes,
+                s.cold_start_ps if s.context == StageContext.THREAD else 0,
+                s.split_write_ps,
             )
             for s in stages
         )

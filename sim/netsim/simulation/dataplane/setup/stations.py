@@ -80,15 +80,15 @@ class Stations:
         """A node's cores and rings. Nodes of one hypervisor are held on its cores one after the other, in the order of the
         file; ``taken``: how many cores of each are."""
         name, count, first, cores = node.name, node.cores, 0, node.cores
-        if node.shared:
+        if node.is_guest:
             name, count = node.machine, node.machine_cores
             cores, first = min(node.cores, count), taken[name] % count
             taken[name] += cores
         if name not in self.cores:
             self.cores[name] = [self.add(f"{name}/cpu{k}", "cpu", name) for k in range(count)]
         own = [self.cores[name][(first + k) % count] for k in range(cores)]
-        self.cpus[node.name] = Cores(own, node.profile.quantum_ps, node.shared)
-        backlog = int(node.profile.kernel["netdev_max_backlog"]) if node.rps else 0
+        self.cpus[node.name] = Cores(own, node.profile.quantum_ps, node.is_guest)
+        backlog = int(node.profile.kernel["netdev_max_backlog"]) if node.uses_rps else 0
         moderation = node.profile.cost("irq.moderation").fixed_ps
         self.rings[node.name] = [
             Ring(

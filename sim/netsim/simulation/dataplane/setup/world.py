@@ -60,7 +60,7 @@ class World:
             self._calls(server)
         for name, queue in scenario.queues.items():
             at = next(
-                (task.node.name for task in model.tasks.values() if task.party == queue.at),
+                (task.node.name for task in model.tasks.values() if task.endpoint == queue.at),
                 queue.at,
             )
             self.stations.add(name, "queue", at, queue.size or ANY)
@@ -138,7 +138,7 @@ class World:
         """A task has come. If it is a broker, it has clients by which its messages go to all consumers; if it is a consumer, those that
         are brokers already have one more."""
         for name, queue in self.scenario.queues.items():
-            if new.task.party == queue.at:
+            if new.task.endpoint == queue.at:
                 self.deliveries[name, new.name] = []
                 for one in self.servers.values():
                     if self._consumes(one, name):
@@ -149,7 +149,7 @@ class World:
                         self._delivery(name, self.servers[broker], new)
 
     def _consumes(self, server: Server, queue: str) -> bool:
-        service = self.scenario.services.get(server.task.party)
+        service = self.scenario.services.get(server.task.endpoint)
         return service is not None and service.consume == queue
 
     def _delivery(self, queue: str, broker: Server, to: Server) -> None:
