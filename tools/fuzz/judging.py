@@ -148,10 +148,10 @@ def scenario(text: str, folder: Path) -> Verdict:
 def stack(text: str, folder: Path) -> Verdict:
     """A stack file, read and completed with guesses."""
     from netsim.importers.stack.call_graph import call_graph
-    from netsim.importers.stack.defaults import sketch
+    from netsim.importers.stack.draft import sketch
+    from netsim.importers.stack.finding_log import FindingLog
     from netsim.importers.stack.lint import findings
     from netsim.importers.stack.loader import read_texts
-    from netsim.importers.stack.notes import Notes
     from netsim.importers.stack.translate import Translation
     from netsim.importers.stack.writer import blocks, text_of
 
@@ -160,7 +160,7 @@ def stack(text: str, folder: Path) -> Verdict:
     read.reading()
     graph = call_graph(read)
     findings(read, graph)
-    translation = Translation(read, Notes())
+    translation = Translation(read, FindingLog())
     translation.services()
     text_of(blocks(sketch(read, translation, graph), [name], []))
     return Verdict("answered")

@@ -9,10 +9,10 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from netsim.analysis.loading import load
-from netsim.importers.stack.notes import WILL_NOT_DEPLOY
 from netsim.network.build import build_model
 from netsim.network.limits.base import check_limits
 from netsim.network.model.entities import Model
+from netsim.scenario.findings import WILL_NOT_DEPLOY
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -94,7 +94,9 @@ def check(
     except ScenarioError as error:
         return Checked(error.problems)
     limits = [limit.model_dump(mode="json") for limit in check_limits(model)]
-    return Checked([], _counts(parsed, model), limits, [note.to_dict() for note in parsed.notes])
+    return Checked(
+        [], _counts(parsed, model), limits, [note.model_dump(mode="json") for note in parsed.notes]
+    )
 
 
 def _counts(scenario: Scenario, model: Model) -> dict[str, int]:

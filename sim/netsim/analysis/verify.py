@@ -14,7 +14,7 @@ from netsim.importers.live.as_stack import short_names
 from netsim.importers.live.costs import rate_during, regression
 from netsim.importers.live.recording import Recording
 from netsim.importers.live.usage import use_of, use_of_services
-from netsim.importers.stack.guess_comments import with_guesses
+from netsim.importers.stack.assumption_comments import with_guesses
 from netsim.results.io import REPORT_FILE, write_texts
 from netsim.results.result import Result
 from netsim.scenario.call_graph import count_requests_by_endpoint

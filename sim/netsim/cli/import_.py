@@ -162,6 +162,8 @@ def _write(imported: Imported, out: Path) -> list[str]:
 
 
 def _tell(imported: Imported, out: Path, kept: list[str]) -> None:
+    from netsim.report.messages import render
+
     services, guesses = len(imported.stack.services), len(imported.guesses)
     say(
         f"{out} is written: {services} services, {len(imported.graph)} calls between them, {guesses} guesses"
@@ -170,7 +172,7 @@ def _tell(imported: Imported, out: Path, kept: list[str]) -> None:
         say(f"as you changed them: {', '.join(kept)}")
     if imported.alone:
         for note in imported.notes:
-            say(f"- {note.whole}")
+            say(f"- {render(note.detail)}")
     elif imported.notes:
         say(f"{len(imported.notes)} remarks on the stack: netsim check {out} tells them")
     say(f"Next: netsim run {out}")

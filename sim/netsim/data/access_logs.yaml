@@ -1,9 +1,14 @@
-# What the fields of access logs mean, in each program's own words for its format. Measured with the real programs (the versions below), a
-# back end and clients of known delays.
-# token: how a field looks in a format. stamp: whether the time of a line is the request's start or its end.
-# formats: those that come without asking; the first that fits most lines is taken. fields: KIND or KIND UNIT. Kinds: at, total, backend, queue,
-# read, connect (parts of total), status, size, request, method, path, flags, nth (request of its connection; the first is 0 or 1). Several stamps: the finest counts.
-# left: what tells that a client gave up: status codes (- is 0), or a pattern of flags. on: what to switch on where a log cannot tell.
+# The meaning of the fields in each program's access log format. Measured with the real programs in
+# the versions below, using a backend and clients with known delays.
+#
+# token:     regex for a field in a format string
+# stamp:     whether a line's timestamp is the start or the end of the request
+# formats:   the built-in formats; the first one that matches most lines is used
+# fields:    TYPE or TYPE UNIT. Types: at, total, backend, queue, read, connect (parts of total),
+#            status, size, request, method, path, flags, and nth (the number of the request on its
+#            connection, counted from 0 or 1). Of several timestamps, the most precise one is used.
+# left:      how an aborted request shows: status codes ("-" is 0), or a regex for the flags
+# switch_on: what to add to the configuration if the log lacks a piece of information
 nginx:
   version: 1.22.1
   token: '\$\{?\w+\}?'
@@ -46,8 +51,8 @@ apache:
   fields: {'%{begin:sec}t.%{begin:msec_frac}t': at s, '%{sec}t.%{msec_frac}t': at s, '%t': at clf, '%D': total us, '%{us}T': total us, '%{ms}T': total ms,
     '%r': request, '%m': method, '%U': path, '%s': status, '%>s': status, '%b': size, '%B': size, '%O': size, '%X': flags, '%k': nth 0}
   left: {flags: "^X"}
-  switch_on: {left: "%X, which tells of those who left in the middle of an answer; of the others Apache knows nothing", arrival: "%{begin:sec}t.%{begin:msec_frac}t", total: "%D",
-    backend: the log of a proxy in front}
+  switch_on: {left: "%X, which shows only requests that were aborted during the response", arrival: "%{begin:sec}t.%{begin:msec_frac}t", total: "%D",
+    backend: a reverse proxy's log}
 lighttpd:
   version: 1.4.69
   token: '%[<>]?(?:\{[^}]*\})?[A-Za-z]'
@@ -55,7 +60,7 @@ lighttpd:
   formats:
     default: '%h %V %u %t "%r" %>s %b "%{Referer}i" "%{User-Agent}i"'
   fields: {'%{begin:msec}t': start ms, '%t': at clf, '%D': total us, '%r': request, '%m': method, '%U': path, '%s': status, '%>s': status, '%b': size}
-  switch_on: {left: the log of a proxy in front, arrival: "%{begin:msec}t", total: "%D", backend: the log of a proxy in front}
+  switch_on: {left: a reverse proxy's log, arrival: "%{begin:msec}t", total: "%D", backend: a reverse proxy's log}
 varnish:
   version: 7.1.1
   token: '%[<>]?(?:\{[^}]*\})?[A-Za-z]'
@@ -64,7 +69,7 @@ varnish:
     default: '%h %l %u %t "%r" %s %b "%{Referer}i" "%{User-agent}i"'
   fields: {'%{VSL:Timestamp:Start[1]}x': at s, '%t': at clf, '%D': total us, '%{Varnish:time_firstbyte}x': backend s, '%r': request, '%m': method, '%U': path,
     '%s': status, '%b': size}
-  switch_on: {left: the log of a proxy in front, arrival: "%{VSL:Timestamp:Start[1]}x", total: "%D", backend: "%{Varnish:time_firstbyte}x"}
+  switch_on: {left: a reverse proxy's log, arrival: "%{VSL:Timestamp:Start[1]}x", total: "%D", backend: "%{Varnish:time_firstbyte}x"}
 squid:
   version: "5.7"
   token: '%[<>]?(?:0?\d)?[<>]?(?:\{[^}]*\})?[A-Za-z]{1,3}'
@@ -73,7 +78,7 @@ squid:
     squid: '%ts.%03tu %tr %>a %Ss/%03>Hs %<st %rm %ru %un %Sh/%<a %mt'
   fields: {'%ts.%03tu': at s, '%tr': total ms, '%<pt': backend ms, '%Ss': flags, '%>Hs': status, '%03>Hs': status, '%<st': size, '%rm': method, '%ru': path}
   left: {flags: ABORTED}
-  switch_on: {arrival: the format squid, total: "%tr", backend: "%<pt"}
+  switch_on: {arrival: the squid log format, total: "%tr", backend: "%<pt"}
 traefik:
   version: 3.7.15
   token: '%\w+%'
@@ -101,9 +106,9 @@ gunicorn:
   formats:
     default: '%(h)s %(l)s %(u)s %(t)s "%(r)s" %(s)s %(b)s "%(f)s" "%(a)s"'
   fields: {'%(t)s': at clf, '%(D)s': total us, '%(M)s': total ms, '%(L)s': total s, '%(r)s': request, '%(m)s': method, '%(U)s': path, '%(s)s': status, '%(b)s': size, '%(B)s': size}
-  # works: its worker sees a request when it begins to work on it: this is the back end itself.
+  # works: a worker sees a request only when it starts on it, so this program is the backend itself.
   works: true
-  switch_on: {left: the log of a proxy in front, arrival: the log of a proxy in front, total: "%(D)s", backend: "%(D)s"}
+  switch_on: {left: a reverse proxy's log, arrival: a reverse proxy's log, total: "%(D)s", backend: "%(D)s"}
 uvicorn:
   version: 0.58.0
   token: '%\w+%'
@@ -111,7 +116,7 @@ uvicorn:
   formats:
     default: 'INFO:     %client% - "%request%" %status% %phrase%'
   fields: {'%request%': request, '%status%': status}
-  switch_on: {left: the log of a proxy in front, arrival: the log of a proxy in front, total: the log of a proxy in front, backend: the log of a proxy in front}
+  switch_on: {left: a reverse proxy's log, arrival: a reverse proxy's log, total: a reverse proxy's log, backend: a reverse proxy's log}
 morgan:
   version: 1.12.1
   token: ':[a-z][a-z-]*(?:\[[^\]]*\])?'
@@ -124,7 +129,7 @@ morgan:
     ':res[content-length]': size}
   left: {status: [0]}
   switch_on: {arrival: ":date[iso] and :total-time", total: ":total-time", backend: ":response-time"}
-# Lines that nginx, Apache, lighttpd, varnish, gunicorn and morgan write alike, so nobody can tell whose they are.
+# Formats that nginx, Apache, lighttpd, Varnish, gunicorn and morgan all write identically.
 any:
   token: '%>?[a-z]'
   stamp: unknown
@@ -133,15 +138,20 @@ any:
   left: {status: [499]}
   switch_on: {arrival: "$msec and $request_time in nginx, %{begin:sec}t.%{begin:msec_frac}t in Apache", total: "$request_time in nginx, %D in Apache",
     backend: "$upstream_response_time in nginx, the log of a proxy for others"}
-# One JSON object for each request: fields by their paths. known_by: those that every request has. only: lines that are something else are no broken ones.
-# file: it is no log of lines, see logs/others.py. seen_by: clients, whose times hold the way to the swarm. unknown: what it cannot tell, whatever is switched on.
+# Formats with one JSON object per request.
+# json:     the field at each path
+# known_by: paths that every request has
+# only:     values that select the requests; other records do not count as unparsed lines
+# file:     the file is not a line-based log (see importers/logs/sources.py)
+# seen_by:  "clients" if the times include the network between the client and the swarm
+# unknown:  what the file cannot show, whatever the configuration
 caddy:
   version: 2.6.2
   stamp: end
   json: {ts: at s, duration: total s, status: status, size: size, request.method: method, request.uri: path, resp_headers.Upgrade: upgrade}
   known_by: [ts, duration, request.uri]
   left: {status: [0]}
-  switch_on: {backend: the log of another proxy}
+  switch_on: {backend: another proxy's log}
 traefik-json:
   version: 3.7.15
   stamp: start
@@ -157,7 +167,7 @@ k6:
   known_by: [data.time, data.value, data.tags.url]
   only: {metric: http_req_duration, type: Point}
   left: {status: [0]}
-  unknown: [&test "arrivals over a day, since a test sent these requests", how large answers are]
+  unknown: [&test "the load from real users, because a test sent these requests", response sizes]
   switch_on: {}
 k6-csv:
   version: 2.2.0
@@ -168,7 +178,7 @@ k6-csv:
   known_by: [timestamp, metric_value, url]
   only: {metric_name: http_req_duration}
   left: {status: [0]}
-  unknown: [*test, how large answers are]
+  unknown: [*test, response sizes]
   switch_on: {}
 har:
   version: "1.2"
@@ -178,5 +188,5 @@ har:
   json: {startedDateTime: at iso, time: total ms, response.status: status, response.bodySize: size, request.method: method, request.url: path}
   known_by: [startedDateTime, request.url]
   left: {status: [0]}
-  unknown: ["how many users come, since it is the visit of one: say how many requests they all send, like --load 50/s"]
+  unknown: ["the load, because it is a single visit: set it with --load 50/s"]
   switch_on: {}

@@ -1,12 +1,15 @@
-# Words of stack files as `docker stack` knows them: what a value may be, and since which version of the format (@3.8).
-# docker compose knows more words; `docker stack` refuses those. Source: docker/cli 28.2.2, cli/compose/schema and
-# cli/compose/types; confidence: read in the source, and held against the client's answers.
+# The keys of a stack file that `docker stack` accepts, with their types and the Compose file
+# version that introduced them (@3.8). docker compose accepts more keys, which `docker stack`
+# rejects.
+# Source: docker/cli 28.2.2, cli/compose/schema and cli/compose/types.
+# Confidence: read in the source and validated against the output of the Docker CLI.
 #
-# Kinds: string, number, integer, boolean, null (with "or": any of them), duration (1m30s), port (8080:80),
-# order (start-first or stop-first),
-# strings (a list of texts, each once), pairs (KEY: VALUE, or a list of KEY=VALUE), any, or a name of `kinds`.
-# list of KIND; names of KIND: names of one's own, each with it; |: one or the other.
-# "x-": words that begin so are free. "...": others may stand there, too.
+# Types: string, number, integer, boolean and null, which can be combined with "or"; duration
+# (1m30s);
+# port (8080:80); order (start-first or stop-first); strings (a list of unique strings); pairs (a
+# mapping, or a list of KEY=VALUE); any; or a name defined under `kinds`.
+# "list of TYPE" is a list, "names of TYPE" is a mapping with arbitrary keys, and "|" separates
+# alternatives. The key "x-" allows extension keys, and "..." allows any other key.
 versions: ["3.0", "3.1", "3.2", "3.3", "3.4", "3.5", "3.6", "3.7", "3.8", "3.9", "3.10", "3.11", "3.12", "3.13"]
 
 kinds:
@@ -120,43 +123,20 @@ kinds:
   config: {name: string @3.5, file: string, external: boolean | external, labels: pairs, template_driver: string @3.8, x-: any @3.7}
   external: {name: string}
 
-# Words without which a mapping is refused.
+# Required keys.
 needed:
   mount: [type]
   ulimit_words: [soft, hard]
 
-# Refused before anything else is looked at, since version 3 of the format has them elsewhere.
-forbidden:
-  extends: write out what it would take over
-  volume_driver: declare the volume under volumes, with its driver
-  volumes_from: declare the volume under volumes, and name it at each service
-  cpu_quota: write deploy.resources.limits.cpus
-  cpu_shares: write deploy.resources.limits.cpus
-  cpuset: write deploy.resources.limits.cpus
-  mem_limit: write deploy.resources.limits.memory
-  memswap_limit: write deploy.resources.limits.memory
+# Version 2 keys that `docker stack` rejects before it validates anything else.
+forbidden: [extends, volume_driver, volumes_from, cpu_quota, cpu_shares, cpuset, mem_limit, memswap_limit]
 
-# Read and then left out, without an error.
-ignored:
-  build: "images are not built: build and push the image first"
-  cgroupns_mode: ""
-  cgroup_parent: ""
-  container_name: "tasks are called STACK_SERVICE.1.ID"
-  devices: ""
-  domainname: ""
-  expose: "services on one network reach all ports of each other"
-  external_links: ""
-  ipc: ""
-  links: "services on one network find each other by name"
-  mac_address: ""
-  network_mode: "the service is on the networks under networks, or on the stack's own one; the host's network is one that is declared external, named host"
-  pid: ""
-  privileged: ""
-  security_opt: ""
-  shm_size: ""
-  userns_mode: ""
+# Keys that `docker stack` accepts but ignores.
+ignored: [build, cgroupns_mode, cgroup_parent, container_name, devices, domainname, expose,
+          external_links, ipc, links, mac_address, network_mode, pid, privileged, security_opt,
+          shm_size, userns_mode]
 
-# Texts that a variable stood in are read as these kinds there; * stands for any name or place in a list.
+# The types to which interpolated strings are cast. * matches any key or list index.
 after_variables:
   integer: [services.*.configs.*.mode, services.*.secrets.*.mode, services.*.healthcheck.retries, services.*.deploy.replicas,
             services.*.deploy.update_config.parallelism, services.*.deploy.rollback_config.parallelism,

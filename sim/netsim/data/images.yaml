@@ -1,32 +1,33 @@
-# What well-known images are, by a part of their name: what role they play for others, and what a request costs them.
-# An image's name is looked at without registry and tag; the first row that fits counts. `name`: also tried on the service's own name, where
-# the image is somebody's own one.
+# Well-known images, recognized by a part of their name: their role and their CPU time per request.
+# The registry and tag are ignored, and the first matching row applies.
 #
-# Processor time of a request: low, guess, high. No stack file says it, and it depends on what is asked: confidence low, the guess is the middle
-# of what such programs take on a core of about 3 GHz. `netsim import` writes each of them as a guess, and `netsim run` says which ones matter.
+# `cpu` is the low, assumed and high CPU time per request. Confidence: low. The assumed value is
+# typical for such programs on a 3 GHz core, but the true one depends on the request. `netsim
+# import`
+# marks each value as an assumption, and `netsim run` reports which assumptions matter.
 roles:
-  app: {cpu: [2ms, 10ms, 50ms], what: an application of somebody's own}
-  proxy: {cpu: [50us, 150us, 500us], what: a proxy}
-  database: {cpu: [200us, 1ms, 5ms], what: a database}
-  cache: {cpu: [20us, 50us, 200us], what: a cache}
-  queue: {cpu: [50us, 150us, 500us], what: a message broker}
-  search: {cpu: [1ms, 5ms, 25ms], what: a search engine}
-  model: {cpu: [200ms, 2s, 20s], what: a language model}
-  files: {cpu: [200us, 1ms, 5ms], what: a store of files}
-  pages: {cpu: [50us, 200us, 1ms], what: a server of ready pages}
-  metrics: {cpu: [1ms, 5ms, 25ms], what: a store of measurements}
-  dashboard: {cpu: [2ms, 10ms, 50ms], what: a dashboard}
-  exporter: {cpu: [1ms, 5ms, 20ms], what: an exporter of measurements}
-  tracing: {cpu: [50us, 200us, 1ms], what: a collector of traces or logs}
-  shipper: {cpu: [50us, 200us, 1ms], what: a shipper of logs or measurements}
-  tunnel: {cpu: [50us, 150us, 500us], what: a tunnel}
-  agent: {cpu: [1ms, 5ms, 20ms], what: an agent on each node}
-  docker: {cpu: [200us, 1ms, 5ms], what: a guarded way to the engine}
-  tool: {cpu: [1ms, 5ms, 20ms], what: a tool for operators}
+  app: {cpu: [2ms, 10ms, 50ms], description: a custom application}
+  proxy: {cpu: [50us, 150us, 500us], description: a proxy}
+  database: {cpu: [200us, 1ms, 5ms], description: a database}
+  cache: {cpu: [20us, 50us, 200us], description: a cache}
+  queue: {cpu: [50us, 150us, 500us], description: a message broker}
+  search: {cpu: [1ms, 5ms, 25ms], description: a search engine}
+  model: {cpu: [200ms, 2s, 20s], description: a language model}
+  files: {cpu: [200us, 1ms, 5ms], description: an object store}
+  pages: {cpu: [50us, 200us, 1ms], description: a static web server}
+  metrics: {cpu: [1ms, 5ms, 25ms], description: a metrics database}
+  dashboard: {cpu: [2ms, 10ms, 50ms], description: a dashboard}
+  exporter: {cpu: [1ms, 5ms, 20ms], description: a metrics exporter}
+  tracing: {cpu: [50us, 200us, 1ms], description: a trace or log collector}
+  shipper: {cpu: [50us, 200us, 1ms], description: a log or metrics shipper}
+  tunnel: {cpu: [50us, 150us, 500us], description: a tunnel}
+  agent: {cpu: [1ms, 5ms, 20ms], description: a node agent}
+  docker: {cpu: [200us, 1ms, 5ms], description: a Docker socket proxy}
+  tool: {cpu: [1ms, 5ms, 20ms], description: an admin tool}
 
-# `asks`: roles that it asks where they are on one of its networks, since that is what it is for.
-# `starts_before: asked`: it asks every service that it names under depends_on or links.
-# `data: elsewhere`: it only stands in front of a store, so more copies of it do no harm.
+# `asks`: the roles that the program normally calls if they are on one of its networks.
+# `starts_before: asked`: the program calls every service listed under its depends_on or links.
+# `data: elsewhere`: the program is a proxy for a data store, so it can have several replicas.
 images:
   - {part: [dockercloud/haproxy, eeacms/haproxy], role: proxy, starts_before: asked}
   - {part: [forward-auth, oauth2-proxy, authelia, authentik, keycloak], role: app}
@@ -55,15 +56,15 @@ images:
   - {part: [minio, seaweedfs, sftp, ceph, garage, registry], role: files}
   - {part: [ollama, vllm, localai, llama, text-generation, stable-diffusion, whisper], role: model}
 
-# Programs that raise their own limit of open files as they start, from the soft one to the hard one of systemd's defaults: those in Go (its package os,
-# since 1.19), Java (-XX:+MaxFDLimit, a default), Node.js (PlatformInit in src/node.cc), and MySQL and HAProxy by what they are configured for. Read, not measured.
+# Programs that raise their open file limit at startup to systemd's default hard limit: Go (package os,
+# since 1.19), Java (-XX:+MaxFDLimit), Node.js (PlatformInit in src/node.cc), MySQL and HAProxy. Not measured.
 raise_open_files:
   most: 524288
   part: [traefik, caddy, etcd, consul, vault, prometheus, alertmanager, victoria, thanos, minio, seaweedfs, registry, cockroach, influxdb, grafana, loki, tempo,
          jaeger, otel, telegraf, cloudflared, nats, elasticsearch, opensearch, logstash, kafka, zookeeper, cassandra, solr, neo4j, activemq, tomcat, keycloak,
          node, ghost, mysql, mariadb, percona, haproxy]
 
-# Where the image is somebody's own, the service's name may tell.
+# For a custom image, the service name can indicate the role.
 names:
   - {part: [redis, cache, memcache], role: cache}
   - {part: [postgres, mysql, mariadb, mongo, database, sql], role: database}

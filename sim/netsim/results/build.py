@@ -85,7 +85,11 @@ def build_result(
         "failovers": compute_failover_metrics(complete),
         **({"services": services} if services else {}),
         **({"queues": queue_numbers(complete)} if complete[0].queues else {}),
-        **({"findings": [note.to_dict() for note in scenario.notes]} if scenario.notes else {}),
+        **(
+            {"findings": [note.model_dump(mode="json") for note in scenario.notes]}
+            if scenario.notes
+            else {}
+        ),
         "expectations": [expectation_row(entry, scenario, k) for k, entry in enumerate(judged)],
         "inputs": scenario.written() or {},
         "unknown": unknown(workloads, stations),

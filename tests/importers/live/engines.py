@@ -1,4 +1,4 @@
-"""Recorded engines that answer at a socket, as Docker does; tests may change what they say and when they stop."""
+"""Fake Docker daemons that replay recorded API responses on a Unix socket."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ VERSIONS = ("20.10.24", "28.5.2", "29.7.2")
 
 
 class Recorded(socketserver.ThreadingMixIn, socketserver.UnixStreamServer):
-    """One engine. ``asked``: method and path of each question; ``until``: how many of them are answered."""
+    """A daemon that replays responses, logs requests, and fails after `max_requests`."""
 
     daemon_threads = True
 
@@ -63,7 +63,7 @@ class _Answer(BaseHTTPRequestHandler):
 
 
 def recording(version: str) -> dict[str, Any]:
-    """What an engine's three nodes answered, and what their containers really did."""
+    """Load the API responses of a three-node swarm and its containers' true usage."""
     data: dict[str, Any] = json.loads(
         (ROOT / "tests" / "data" / "api" / f"{version}.json").read_text()
     )
@@ -74,7 +74,7 @@ def recording(version: str) -> dict[str, Any]:
 def engines(
     folder: Path, data: dict[str, Any], until: dict[str, int] | None = None
 ) -> Iterator[list[Recorded]]:
-    """All nodes of a recording, each at its socket."""
+    """Serve each node of a recording on a socket in `folder`."""
     servers = [
         Recorded(folder / f"{name}.sock", answers, (until or {}).get(name, 10**9))
         for name, answers in data["nodes"].items()
@@ -87,3 +87,39 @@ def engines(
         for one in servers:
             one.shutdown()
             one.server_close()
+
+
+SECRET = "PLANTED"
+
+
+def hosts(servers: list[Any]) -> list[str]:
+    """Return the `--host` options for the given daemons."""
+    return [part for one in servers for part in ("--host", one.url)]
+
+
+def planted(data: dict[str, Any]) -> None:
+    """Add a secret to every place in the API responses where users put secrets."""
+    for answers in data["nodes"].values():
+        for service in answers.get("/services", [[]])[0]:
+            container = service["Spec"]["TaskTemplate"]["ContainerSpec"]
+            container["Env"] = [
+                *container.get("Env", ()),
+                f"DB_PASSWORD={SECRET}",
+                f"DATABASE_URL=postgres://shop:{SECRET}@db:5432/{SECRET}?password={SECRET}",
+            ]
+            container["Args"] += [
+                f"--token={SECRET}",
+                f"http://{SECRET}:{SECRET}@api:7000/{SECRET}",
+            ]
+            container["Healthcheck"] = {
+                "Test": ["CMD-SHELL", f"curl -u a:{SECRET} api"],
+                "Interval": 10**10,
+            }
+            labels = service["Spec"]["Labels"]
+            labels["traefik.http.middlewares.auth.basicauth.users"] = f"admin:{SECRET}"
+            labels["traefik.http.routers.web.middlewares"] = labels["note"] = SECRET
+        for node in answers["/nodes"][0] if isinstance(answers["/nodes"][0], list) else ():
+            node["Spec"]["Labels"] |= {"api-token": SECRET, "password": SECRET}
+            node["Description"]["Engine"]["Labels"] |= {"registry_auth": SECRET}
+        for box in answers["/containers/json"][0]:
+            box["Labels"]["key"] = box["Command"] = SECRET

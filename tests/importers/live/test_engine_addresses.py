@@ -1,4 +1,4 @@
-"""Ways to an engine that are not its socket on this machine: TLS, ssh, and a context. A recorded engine answers at the other end."""
+"""Tests of connecting to a Docker daemon over TLS, over SSH and through a context."""
 
 from __future__ import annotations
 
@@ -16,8 +16,7 @@ import pytest
 from netsim.importers.live.docker_client import ask
 from tests.importers.live.engines import Recorded, _Answer, engines, recording
 
-pytest.importorskip("docker")
-#: Stands for ssh: what comes in goes to the engine's socket, as `docker system dial-stdio` does it on the other machine.
+#: A replacement for ssh that relays to the daemon's socket, like `docker system dial-stdio`.
 SSH = """#!{python}
 import os, socket, sys, threading
 assert sys.argv[-1] == "docker system dial-stdio" and "manager-1" in sys.argv, sys.argv
@@ -33,7 +32,7 @@ while data := engine.recv(65536):
 
 
 class Served(socketserver.ThreadingTCPServer):
-    """A recorded engine at a port, which asks for a certificate."""
+    """A fake daemon on a TCP port that requires a client certificate."""
 
     daemon_threads = True
 
@@ -53,7 +52,7 @@ class Served(socketserver.ThreadingTCPServer):
 
 
 def names(host: str) -> list[str]:
-    """Of the services that an engine tells of."""
+    """Record a swarm through one daemon and return the names of its services."""
     swarm = ask([host], 0.01, patience=10)
     assert swarm.missing == []
     assert any(len(box.looks) > 1 for box in swarm.containers)
@@ -69,7 +68,10 @@ def wanted() -> list[str]:
 def test_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str]) -> None:
     if shutil.which("openssl") is None:
         pytest.skip("openssl is not installed here")
-    command = "openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=engine -addext subjectAltName=IP:127.0.0.1 -keyout key.pem -out cert.pem"
+    command = (
+        "openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=engine "
+        "-addext subjectAltName=IP:127.0.0.1 -keyout key.pem -out cert.pem"
+    )
     subprocess.run(command.split(), cwd=tmp_path, check=True, capture_output=True)
     shutil.copy(tmp_path / "cert.pem", tmp_path / "ca.pem")
     monkeypatch.setenv("DOCKER_TLS_VERIFY", "1")

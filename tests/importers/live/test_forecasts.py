@@ -1,4 +1,4 @@
-"""A real swarm was imported at a light load; what its model says of more load and of a node's death is held against what happened then."""
+"""Compares predictions for an imported real swarm with measurements at higher load."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from tests.helpers import ROOT
 
 RECORDED = ROOT / "tests" / "data" / "lab" / "forecasts"
-#: Forecasts that are further off than they should be; docs/validation.md says why.
+#: Predictions that miss their target. docs/validation.md explains why.
 KNOWN: dict[str, set[str]] = {
     "shop": set(),
     "forum": {

@@ -1,4 +1,4 @@
-"""One swarm whose true load is known, as three releases of Docker Engine tell it."""
+"""Tests of `import --live` on a swarm with known load, recorded on three Docker releases."""
 
 from __future__ import annotations
 
@@ -11,14 +11,7 @@ import yaml
 
 import netsim
 from netsim.cli.main import main
-from tests.importers.live.engines import VERSIONS, engines, recording
-
-pytest.importorskip("docker")
-SECRET = "PLANTED"
-
-
-def hosts(servers: list[Any]) -> list[str]:
-    return [part for one in servers for part in ("--host", one.url)]
+from tests.importers.live.engines import SECRET, VERSIONS, engines, hosts, planted, recording
 
 
 def imported(folder: Path, data: dict[str, Any], *more: str) -> dict[str, Any]:
@@ -84,7 +77,7 @@ def test_use_is_what_the_containers_really_did(
 
 
 def test_kernels_of_engines_that_were_asked_are_the_nodes(tmp_path: Path) -> None:
-    """As ``docker info`` has it. A machine with another kernel is one of another group."""
+    """Nodes with different kernels end up in different groups."""
     data = recording("29.7.2")
     workers = [name for name in data["nodes"] if name.startswith("worker")]
     for name, kernel in zip(workers, ("5.10.0-28-amd64", "6.1.0-18-amd64"), strict=False):
@@ -93,34 +86,6 @@ def test_kernels_of_engines_that_were_asked_are_the_nodes(tmp_path: Path) -> Non
     nodes = netsim.load(tmp_path / "shop.yaml").nodes
     kernels = {host: group.kernel for group in nodes.values() for host in group.hostnames}
     assert [kernels[name] for name in workers[:2]] == ["5.10", "6.1"]
-
-
-def planted(data: dict[str, Any]) -> None:
-    """Secrets wherever people put them."""
-    for answers in data["nodes"].values():
-        for service in answers.get("/services", [[]])[0]:
-            container = service["Spec"]["TaskTemplate"]["ContainerSpec"]
-            container["Env"] = [
-                *container.get("Env", ()),
-                f"DB_PASSWORD={SECRET}",
-                f"DATABASE_URL=postgres://shop:{SECRET}@db:5432/{SECRET}?password={SECRET}",
-            ]
-            container["Args"] += [
-                f"--token={SECRET}",
-                f"http://{SECRET}:{SECRET}@api:7000/{SECRET}",
-            ]
-            container["Healthcheck"] = {
-                "Test": ["CMD-SHELL", f"curl -u a:{SECRET} api"],
-                "Interval": 10**10,
-            }
-            labels = service["Spec"]["Labels"]
-            labels["traefik.http.middlewares.auth.basicauth.users"] = f"admin:{SECRET}"
-            labels["traefik.http.routers.web.middlewares"] = labels["note"] = SECRET
-        for node in answers["/nodes"][0] if isinstance(answers["/nodes"][0], list) else ():
-            node["Spec"]["Labels"] |= {"api-token": SECRET, "password": SECRET}
-            node["Description"]["Engine"]["Labels"] |= {"registry_auth": SECRET}
-        for box in answers["/containers/json"][0]:
-            box["Labels"]["key"] = box["Command"] = SECRET
 
 
 def test_no_secret_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -154,12 +119,11 @@ def test_an_engine_that_stops_in_the_middle_is_told_and_the_rest_is_used(
             == 0
         )
     told = capsys.readouterr()
-    assert "netsim: no answer from worker-2 (unix://" in told.err
-    assert "before its use was known: the connection was closed" in told.err
+    assert "worker-2 (unix://" in told.err
     use = json.loads(told.out)["measured"]["services"]["api"]
     assert use["containers"] == 1
     assert use["cores"] == pytest.approx(0.4, rel=0.02)
-    assert "No answer from worker-2 (unix://" in out.read_text()
+    assert "# worker-2 (unix://" in out.read_text()
 
 
 def test_without_a_manager_nothing_is_written(
@@ -171,8 +135,7 @@ def test_without_a_manager_nothing_is_written(
             main(["import", "--live", "--host", servers[1].url, "--for", "10ms", "-o", str(out)])
             == 2
         )
-    assert "worker-1 (unix://" in (told := capsys.readouterr().err)
-    assert "is no manager of a swarm" in told
+    assert "worker-1 (unix://" in capsys.readouterr().err
     assert not out.exists()
 
 
@@ -187,6 +150,6 @@ def test_beside_a_stack_file_only_machines_and_costs_are_new(tmp_path: Path) -> 
     assert found["stack"] == "docker-stack.yml"
     assert set(found["services"]["api"]) == {"work"}
     text = (tmp_path / "shop.yaml").read_text()
-    assert "cores used over 62 s at 20 requests/s" in text
-    assert "guess" not in text.partition("nodes:")[2]
+    assert "# measured: " in text
+    assert netsim.load(tmp_path / "shop.yaml").guesses == ()
     assert netsim.load(tmp_path / "shop.yaml").nodes["worker"].cores == 2

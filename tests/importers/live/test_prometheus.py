@@ -1,4 +1,4 @@
-"""Use of tasks whose engines are not asked, as a real Prometheus with cAdvisor's numbers tells it."""
+"""Tests of reading container usage and request counters from recorded Prometheus responses."""
 
 from __future__ import annotations
 
@@ -19,7 +19,6 @@ from netsim.importers.live.usage import use_of_nodes, use_of_services
 from tests.helpers import ROOT
 from tests.importers.live.engines import engines, recording
 
-pytest.importorskip("requests")
 ANSWERS = json.loads((ROOT / "tests" / "data" / "prometheus" / "cadvisor.json").read_text())[
     "answers"
 ]
@@ -60,23 +59,24 @@ def url() -> Iterator[str]:
 
 def test_samples_are_looks(url: str) -> None:
     node = Node("kn7dne0mjr6z23ltrkxaa47uh", "worker-1", "worker", 2, 0, "20.10.24")
-    swarm = Swarm([node], running={"shop_api": 2, "shop_web": 1})
+    swarm = Swarm([node], running_tasks={"shop_api": 2, "shop_web": 1})
     assert add_from_prometheus(swarm, url, 10) == 2
     uses = use_of_services(swarm)
-    assert uses["shop_api"].cores == pytest.approx(0.4, rel=0.01)  # two tasks run, one was seen
+    assert uses["shop_api"].cores == pytest.approx(0.4, rel=0.01)  # Two tasks run, one was sampled.
     assert uses["shop_web"].cores == pytest.approx(0.2, rel=0.01)
-    assert uses["shop_web"].received_per_s == pytest.approx(40_000, rel=0.01)  # at four interfaces
+    # The sum of four interfaces.
+    assert uses["shop_web"].received_per_s == pytest.approx(40_000, rel=0.01)
     assert use_of_nodes(swarm)["worker-1"].cores == pytest.approx(0.4, rel=0.01)
-    assert add_from_prometheus(swarm, url, 10) == 0  # what is known stays
+    assert add_from_prometheus(swarm, url, 10) == 0  # Known tasks are not added again.
 
 
 def test_what_is_no_prometheus_is_told() -> None:
-    with pytest.raises(LiveError, match="does not answer as a Prometheus does"):
+    with pytest.raises(LiveError, match="connection refused"):
         add_from_prometheus(Swarm(), "http://127.0.0.1:1", 10)
 
 
 def test_a_counter_tells_requests(url: str) -> None:
-    """40 a second, then 60, and each twentieth is answered with 502."""
+    """The rate was 40 req/s, then 60 req/s, and 5% of the responses were 502s."""
     found = requests_counted(url, COUNTER, 40)
     rates = [count / found.step for count in found.counts]
     assert found.step == 2
@@ -84,13 +84,13 @@ def test_a_counter_tells_requests(url: str) -> None:
     assert rates[-1] == pytest.approx(60, abs=1)
     assert found.errors == pytest.approx(found.requests / 20, abs=2)
     assert found.covers(found.start, found.start + 38)
-    assert "neither sizes" in found.hints[0]
+    assert found.size is None
 
 
 def test_a_counter_that_is_none_is_told(url: str) -> None:
     with pytest.raises(
         LiveError,
-        match="refuses the question for traefik_entrypoint_requests_total{entrypoint=: invalid parameter",
+        match="invalid parameter",
     ):
         requests_counted(url, "traefik_entrypoint_requests_total{entrypoint=", 40)
 
@@ -98,7 +98,6 @@ def test_a_counter_that_is_none_is_told(url: str) -> None:
 def test_a_counter_is_named_like_a_file(
     url: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    pytest.importorskip("docker")
     out = tmp_path / "shop.yaml"
     with engines(tmp_path, recording("29.7.2")) as servers:
         asked = [
@@ -114,7 +113,6 @@ def test_a_counter_is_named_like_a_file(
             str(out),
         ]
         assert main([*asked, "--requests", COUNTER]) == 0
-        assert "neither sizes of answers" in capsys.readouterr().err
-        assert "requests of a counter, at the rate of" in out.read_text()
+        assert "Prometheus" in out.read_text()
         assert main([*asked, "--requests", "traefik_entry.log"]) == 2
-        assert "refuses the question for traefik_entry.log" in capsys.readouterr().err
+        assert "traefik_entry.log" in capsys.readouterr().err

@@ -1,4 +1,4 @@
-"""A swarm in a folder: without secrets, imported like the swarm itself, and compared with a model of it."""
+"""Tests of recording a swarm to a directory, importing it and verifying a model against it."""
 
 from __future__ import annotations
 
@@ -18,14 +18,13 @@ from netsim.importers.live.costs import regression
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
 from netsim.importers.logs.traffic import Traffic
-from tests.importers.live.engines import engines, recording
-from tests.importers.live.test_live import SECRET, hosts, planted
+from tests.importers.live.engines import SECRET, engines, hosts, planted, recording
 
 RATE = 40.0
 
 
 def write_log(path: Path, begin: float, seconds: float) -> None:
-    """Requests at random times, each with a token in its path."""
+    """Write an access log with random arrival times and a secret in each path."""
     rng = np.random.default_rng(1)
     times = np.sort(rng.uniform(begin, begin + seconds, round(RATE * seconds)))
     lines = [
@@ -37,7 +36,6 @@ def write_log(path: Path, begin: float, seconds: float) -> None:
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    pytest.importorskip("docker")
     place = tmp_path_factory.mktemp("swarm")
     data = recording("29.7.2")
     planted(data)
@@ -97,14 +95,14 @@ def test_a_folder_that_is_no_recording_is_told(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["import", str(tmp_path)]) == 2
-    assert "is no recorded swarm: no such file or directory (swarm.json)" in capsys.readouterr().err
+    assert "swarm.json" in capsys.readouterr().err
     (tmp_path / "swarm.json").write_text('{"netsim-recording": 7}')
     assert main(["import", str(tmp_path)]) == 2
     assert "record it again" in capsys.readouterr().err
 
 
 def watched(seed: int, counts: list[int]) -> tuple[list[Container], Traffic]:
-    """Two tasks, looked at at different times: 8 ms for each request and 0.05 cores without any."""
+    """Simulate two tasks that together use 8 ms per request and 0.05 CPUs when idle."""
     rng = np.random.default_rng(seed)
     traffic = Traffic("any", sum(counts), 0, 0, 0, 0, 0, start=1000.0, step=1.0, counts=counts)
     boxes = []
@@ -125,17 +123,14 @@ def test_the_cost_of_a_request_is_told_from_idle_use() -> None:
     counts = np.random.default_rng(3).poisson(50 + 40 * np.sin(np.arange(120) / 9)).tolist()
     costs = [regression(*watched(seed, counts)) for seed in range(200)]
     inside = sum(cost is not None and cost.low < 0.008 < cost.high for cost in costs)
-    assert 180 <= inside <= 198  # of 95 % intervals
+    assert 180 <= inside <= 198  # The coverage of 95% confidence intervals.
     assert costs[0] is not None
     assert costs[0].idle == pytest.approx(0.05, abs=0.03)
-    assert (
-        regression(*watched(0, [50] * 120)) is None
-    )  # a load that never changes tells nothing of idle use
+    # A constant load cannot separate idle CPU from request CPU.
+    assert regression(*watched(0, [50] * 120)) is None
 
 
 def test_names_can_be_hidden(tmp_path: Path) -> None:
-    """Nothing that somebody named is left, and the swarm is the same."""
-    pytest.importorskip("docker")
     data, out = recording("29.7.2"), tmp_path / "out"
     with engines(tmp_path, data) as servers:
         assert (
@@ -195,9 +190,8 @@ def test_a_measured_cost_stands_in_the_scenario_with_its_interval(folder: Path) 
     for task, box in zip(tasks, boxes, strict=True):
         task.looks = box.looks
     found = import_swarm(swarm, traffic=traffic)
-    guess = next(one for one in found.guesses if one.path.startswith("services.api.work"))
+    guess = next(one for one in found.guesses if one.path[:3] == ("services", "api", "work"))
     low, high = (parse_duration(one) / 1e9 for one in (guess.low, guess.high))
     assert low < 8 < high < 1.2 * low
-    assert "how use followed requests" in guess.why
     scenario = loads(found.text()[0])
     assert [one.low for one in scenario.guesses if one.path[1] == "api"] == [guess.low]

@@ -1,4 +1,4 @@
-"""What a log's times tell of work beyond its mean, and how a proxy's requests are shared among what is behind it."""
+"""Tests of fitting CPU time variability and I/O wait to the response times in a log."""
 
 from __future__ import annotations
 
@@ -23,7 +23,6 @@ def lognormal(rng: np.random.Generator, mean: float, cv: float, count: int) -> n
 
 
 def test_spread_and_waits_are_found_again() -> None:
-    """Of times that are made of known parts."""
     costs, rng = [0.002, 0.006, 0.003], np.random.default_rng(5)
     total = sum(lognormal(rng, cost, 0.5, 50_000) for cost in costs) + lognormal(
         rng, 0.004, 1.5, 50_000
@@ -39,8 +38,10 @@ def test_spread_and_waits_are_found_again() -> None:
 
 @pytest.mark.parametrize(("work_s", "cores"), [(0.05, 0.35), (0.11, 0.3), (0.02, 0.25)])
 def test_limits_make_long_requests_stand_still(work_s: float, cores: float) -> None:
-    """As the simulation has them, whose limits are held against a kernel's; a core takes 5 ms of a budget at a time, which
-    is 5 % of a period."""
+    """Compare the formula with the simulation, whose throttling is validated against a kernel.
+
+    The tolerance is 5% because a CPU takes quota in slices of 5 ms, which is 5% of a period.
+    """
     scenario = loads(f"""
 netsim: 1
 name: alone
@@ -48,7 +49,11 @@ duration: 20000s
 nodes: {{a: {{count: 1, role: manager, cores: 2}}}}
 networks: {{front: {{}}}}
 services:
-  web: {{networks: [front], ports: ["80:80"], resources: {{limits: {{cpus: {cores}}}}}, work: {{cpu: {work_s * 1000:g}ms}}}}
+  web:
+    networks: [front]
+    ports: ["80:80"]
+    resources: {{limits: {{cpus: {cores}}}}}
+    work: {{cpu: {work_s * 1000:g}ms}}
 load: {{users: {{from: outside, to: "web:80", rate: 0.02/s, connection: new}}}}
 """)
     found = run(scenario, runs=3, advice="none").data["workloads"]["users"]["latency_s"]
@@ -82,7 +87,7 @@ def test_a_log_tells_how_many_connections_there_were(tmp_path: Path) -> None:
 
 
 def shop(**images: str) -> Swarm:
-    """A proxy in front of two services, each of which uses a tenth of a core."""
+    """Build a swarm with a proxy and two backends that each use 0.1 CPUs."""
     asked = {"proxy": {"A": "tcp://one:80", "B": "tcp://two:80"}}
     services = {
         name: {"image": image, "networks": {"net": None}, "environment": asked.get(name, {})}
@@ -100,7 +105,7 @@ def shop(**images: str) -> Swarm:
 
 
 def test_behind_a_proxy_costs_go_by_its_routes() -> None:
-    """Each service gets half of the requests, so one costs it twice as much as the proxy."""
+    """Each backend gets half of the requests, so its CPU time per request is twice the proxy's."""
     found = import_swarm(shop(proxy="nginx:1", one="own/one", two="own/two"), load=50)
     scenario = loads(found.text("")[0])
     assert set(scenario.services["proxy"].routes) == {"/one", "/two"}
@@ -110,7 +115,7 @@ def test_behind_a_proxy_costs_go_by_its_routes() -> None:
 
 
 def test_quiet_moments_count(tmp_path: Path) -> None:
-    """A busy second in which answers wait for each other tells nothing of work."""
+    """Queueing during a busy second must not be taken for service time."""
     quiet = [f'{1000 + k / 2:.3f} 0.{10 + k % 5:03} "GET / HTTP/1.1" 200 5\n' for k in range(120)]
     busy = [f'{1070 + k / 100:.3f} 0.{100 + k:03} "GET / HTTP/1.1" 200 5\n' for k in range(90)]
     (tmp_path / "access.log").write_text("".join(quiet + busy))

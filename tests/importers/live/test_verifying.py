@@ -1,4 +1,4 @@
-"""A real swarm's recording beside the model that was imported from it, and beside one with a wrong guess."""
+"""Tests of `netsim verify` on the recording of a real swarm."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ FORUM = ROOT / "tests" / "data" / "lab" / "forecasts" / "forum"
 
 
 def verified(scenario: Path, out: Path, *more: str) -> tuple[int, dict[str, Any]]:
-    """The exit code, and each row by what it is."""
+    """Run `netsim verify` and return its exit code and its rows by metric."""
     asked = [
         "verify",
         str(scenario),
@@ -41,7 +41,6 @@ def imported(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def test_an_import_is_true_at_the_load_that_was_recorded(imported: Path, tmp_path: Path) -> None:
-    """Use is what was measured, less what is used without requests; answers take as long as in the log, without the way to it."""
     code, rows = verified(imported, tmp_path, "--within", "50%")
     assert code == 0
     for name in ("people", "posts", "web"):
@@ -54,9 +53,9 @@ def test_an_import_is_true_at_the_load_that_was_recorded(imported: Path, tmp_pat
 
 
 def test_a_wrong_guess_is_found_behind_what_it_does(imported: Path, tmp_path: Path) -> None:
-    """Posts are said to cost three times as much as they do, with the truth inside the range."""
+    """The CPU time of posts is tripled, with the true value still inside the assumed range."""
     text, changed = re.subn(
-        r"6190us(.*?# guess )6190us \(\S+ to \S+\)",
+        r"6190us(.*?# assumed )6190us \(\S+ to \S+\)",
         r"18ms\g<1>18ms (6ms to 20ms)",
         imported.read_text(),
     )

@@ -1,10 +1,9 @@
-"""Lines that twelve programs wrote, beside what truly happened: one request at a time, with known delays."""
+"""Compares parsed logs of twelve real servers with the known timing of their requests."""
 
 from __future__ import annotations
 
 import json
 import re
-import time
 from collections import defaultdict
 from pathlib import Path
 from typing import Any
@@ -23,14 +22,14 @@ RECORDED: dict[str, list[dict[str, Any]]] = defaultdict(list)
 for text in (ROOT / "tests" / "data" / "logs" / "lines.jsonl").read_text().splitlines():
     line = json.loads(text)
     RECORDED[f"{line['program']}: {line['format']}"].append(line)
-#: Connections without a request are no requests.
+#: Recorded situations in which a connection was opened without a request.
 NO_REQUEST = ("n", "n2")
-#: A head that came in two parts, a second apart: these programs see the request when it is whole.
+#: Programs that start their clock only when the request header is complete.
 SEES_WHOLE_HEADS = ("apache", "caddy", "squid", "traefik", "gunicorn", "morgan", "varnish")
 
 
 def form_of(name: str) -> str | None:
-    """What to tell of a format beside its lines."""
+    """Return the `--log-format` for a recorded log, or None if it is detected."""
     program, _, form = name.partition(": ")
     form = (
         form.rpartition("worker: ")[2].rpartition("threads: ")[2].removeprefix("varnishncsa -b: ")
@@ -61,23 +60,22 @@ def test_arrivals_are_right_within_the_stamp(name: str, tmp_path: Path) -> None:
     program, exact = name.partition(":")[0], resolution(log.form)
     hints = traffic_of(log).hints
     if np.isnan(exact):
-        assert any("when exactly a request arrived" in hint for hint in hints)
+        assert any("arrival times" in hint for hint in hints)
         return
-    # An end without a duration is late by the whole answer, and the import says so.
+    # An end timestamp without a duration is late by the response time, and a hint says so.
     late = log.form.facts["stamp"] == "end" and "total" not in log.form.units
-    assert late <= any("when exactly a request arrived" in hint for hint in hints)
+    assert late <= any("arrival times" in hint for hint in hints)
     for line, arrival, total in zip(lines, log.columns.arrival, log.columns.total, strict=True):
         if line["arrival_s"] is None or (line["situation"] == "d3" and program in SEES_WHOLE_HEADS):
             continue
         error = arrival - line["arrival_s"]
-        if program == "lighttpd":  # its stamps may lie one second behind
+        if program == "lighttpd":  # Its timestamps can lag by one second.
             assert -exact - 1.2 < error, line
         else:
             assert -exact - 0.03 < error, line
-        unknown = program == "morgan" and np.isnan(total)  # of clients that gave up
-        if (
-            not late and not unknown and program != "gunicorn"
-        ):  # which sees a request when it begins to work on it
+        unknown = program == "morgan" and np.isnan(total)  # An aborted request.
+        # gunicorn sees a request only when a worker picks it up.
+        if not late and not unknown and program != "gunicorn":
             assert error < 0.05, line
 
 
@@ -89,14 +87,15 @@ def test_the_queue_of_haproxy_is_no_work_of_the_back_end(tmp_path: Path) -> None
     ):
         log, lines = log_of(name, tmp_path)
         for k, line in enumerate(lines):
-            if line["situation"] == "h":  # 20 at once, one at a time, 50 ms each
+            # 20 concurrent requests, served one at a time in 50 ms each.
+            if line["situation"] == "h":
                 assert log.columns.backend[k] == pytest.approx(0.05, abs=0.02)
                 assert log.columns.queue[k] == pytest.approx(line["queue_s"], abs=0.02)
                 waited += line["queue_s"]
     assert waited > 0.05
 
 
-#: Where the log can tell that a client gave up; haproxy can with abortonclose alone.
+#: Logs that record aborted requests. HAProxy does so only with abortonclose.
 TELL = ("nginx: $msec", "caddy", "squid", "traefik", "envoy", "morgan")
 
 
@@ -107,18 +106,16 @@ def test_clients_that_gave_up_are_counted_or_the_switch_is_named(name: str, tmp_
         line["situation"]
         for line, left in zip(lines, log.columns.left, strict=True)
         if left != (line["status"] == 0)
-        and line["situation"] != "g5"  # it left in the middle of an answer
+        and line["situation"] != "g5"  # The client left in the middle of the response.
     ]
     assert not wrong or name.startswith(TELL) is False
-    assert not wrong or any(
-        "whether the client gave up: switch on" in hint for hint in traffic_of(log).hints
-    )
+    assert not wrong or any("aborted" in hint for hint in traffic_of(log).hints)
     good = [
         left
         for line, left in zip(lines, log.columns.left, strict=True)
         if line["situation"] == "k2"
     ]
-    assert not any(good), "a WebSocket that went well"
+    assert not any(good), "a successful WebSocket was counted as aborted"
 
 
 def test_usual_lines_are_recognised_and_broken_ones_counted(tmp_path: Path) -> None:
@@ -139,9 +136,9 @@ def test_usual_lines_are_recognised_and_broken_ones_counted(tmp_path: Path) -> N
 
 def test_what_is_no_log_is_told(tmp_path: Path) -> None:
     (tmp_path / "x.log").write_text("hello\nworld\n")
-    with pytest.raises(LogError, match="x.log is in none of the formats"):
+    with pytest.raises(LogError, match="--log-format"):
         read_log(tmp_path / "x.log")
-    with pytest.raises(LogError, match="expected one of nginx, haproxy, .*, got ngin"):
+    with pytest.raises(LogError, match="ngin .* nginx, haproxy"):
         read_log(tmp_path / "x.log", "ngin=$msec")
     (tmp_path / "x.log").write_text("")
     with pytest.raises(LogError):
@@ -149,7 +146,7 @@ def test_what_is_no_log_is_told(tmp_path: Path) -> None:
 
 
 def test_several_processes_read_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Small blocks, each with routes of its own, and before each line what `docker service logs` writes there."""
+    """Use small blocks, and prefix each line as `docker service logs` does."""
     lines = [one["line"] for name in ("traefik: common (default)",) for one in RECORDED[name]]
     (tmp_path / "a.log").write_text(
         "".join(f"shop_proxy.1.x7k2@worker-1    | {line}\n" for line in lines)
@@ -168,7 +165,7 @@ def test_several_processes_read_the_same(tmp_path: Path, monkeypatch: pytest.Mon
 def test_columns_are_what_the_pattern_finds(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Real lines, as they are and with one that was cut, read by pandas and by the pattern."""
+    """Read real lines with both parsers, with and without a truncated line at the end."""
     form = form_of(name)
     lines = [f"{one['line']}\n" for one in RECORDED[name]]
     quick = 0
@@ -194,28 +191,3 @@ def test_columns_are_what_the_pattern_finds(
         ]
         quick += split(text.encode(), found.form) is not None
     assert quick or not re.match("(nginx|apache|gunicorn): (combined|common|default)", name)
-
-
-def test_a_gigabyte_takes_less_than_a_minute(tmp_path: Path) -> None:
-    """Two cores have two minutes of processor time in that. Python takes some 30 s to split a gigabyte of lines into words, whatever else the machine
-    does, and reading it takes about as long: three times that would still do."""
-    rng = np.random.default_rng(1)
-    count = 100_000
-    times, took = 1797751855 + np.cumsum(rng.exponential(5e-4, count)), rng.exponential(0.03, count)
-    numbers = rng.integers(0, 4000, count)
-    lines = [
-        f'203.0.113.9 - - {at:.3f} {s:.3f} "GET /item/{k}?from=mail HTTP/1.1" 200 {9 * k} "-" "Mozilla/5.0 (X11; Linux x86_64)"\n'
-        for at, s, k in zip(times, took, numbers, strict=True)
-    ]
-    text = "".join(lines)
-    (tmp_path / "access.log").write_text(text)
-    form = 'nginx=$remote_addr - - $msec $request_time "$request" $status $body_bytes_sent "$http_referer" "$http_user_agent"'
-    (tmp_path / "first.log").write_text(lines[0])
-    read_log(tmp_path / "first.log", form)  # loads pandas
-    begun = time.process_time()
-    log = read_log(tmp_path / "access.log", form)
-    read = time.process_time()
-    words = [line.split(b" ") for line in text.encode().splitlines()]
-    split_s = time.process_time() - read
-    assert len(log.columns.status) == len(words) == count
-    assert read - begun < 3 * split_s

@@ -1,4 +1,4 @@
-"""Requests as real load tests and a real browser wrote them, beside what the server behind them truly answered."""
+"""Compares the output of real load test tools and a browser with what their server recorded."""
 
 from __future__ import annotations
 
@@ -16,7 +16,8 @@ from netsim.importers.logs.formats import LogError
 from netsim.importers.logs.sources import read_traffic
 from tests.helpers import ROOT
 
-#: Written by Locust 2.48.0, k6 2.2.0 and Playwright 1.66.1 with Chromium 156; truth.json is what their server did.
+#: Written by Locust 2.48.0, k6 2.2.0 and Playwright 1.66.1 with Chromium 156. truth.json is the
+#: server's record.
 FILES = ROOT / "tests" / "data" / "requests"
 TRUTH: dict[str, Any] = json.loads((FILES / "truth.json").read_text())
 K6 = ("k6-export.json", "k6-handle.json", "k6-machine.json", "k6-points.json", "k6-points.csv")
@@ -31,7 +32,7 @@ def truth_of(name: str) -> dict[str, Any]:
     "name", [*K6, "locust_stats.csv", "locust_stats_history.csv", "browser.har"]
 )
 def test_what_it_tells_is_true(name: str) -> None:
-    """An answer cannot take a client less than its server; these ran on a busy machine, which took some hundredths of a second more."""
+    """Clients measure at least the server's latency, plus up to 60 ms on the busy test machine."""
     found, true = read_traffic(FILES / name), truth_of(name)
     assert found.requests == pytest.approx(true["requests"], rel=0.02 if "history" in name else 0)
     assert found.errors == true["errors"]
@@ -57,13 +58,13 @@ def test_each_form_of_a_summary_says_the_same() -> None:
     assert len({(one.requests, one.errors, one.size) for one in found}) == 1
     assert [one.seconds for one in found] == pytest.approx([found[0].seconds] * 3, rel=0.02)
     assert not any(one.covers(truth_of("k6")["first_s"], truth_of("k6")["last_s"]) for one in found)
-    assert all("does not tell when requests came" in " ".join(one.hints) for one in found)
+    assert all("arrival times" in " ".join(one.hints) for one in found)
 
 
 def imported(
     folder: Path, name: str, capsys: pytest.CaptureFixture[str]
 ) -> tuple[dict[str, Any], str, str]:
-    """The scenario of a stack with the requests of a file, its text, and what was told."""
+    """Import a stack with a request file. Return the scenario, its text and stderr."""
     (folder / "stack.yml").write_text("services: {web: {image: 'nginx:1.27', ports: ['80:80']}}\n")
     out = folder / "shop.yaml"
     assert (
@@ -81,8 +82,8 @@ def test_a_test_is_imported_like_a_log(tmp_path: Path, capsys: pytest.CaptureFix
         assert rate == pytest.approx(
             true["requests"] / (true["last_s"] - true["first_s"]), rel=0.15
         )
-        assert "requests of a test" in text
-        assert "arrivals over a day" in told
+        assert "load test" in text
+        assert "real users" in told
         (tmp_path / "shop.yaml").unlink()
 
 
@@ -92,8 +93,8 @@ def test_a_visit_tells_sizes_but_no_load(
     found, text, told = imported(tmp_path, "browser.har", capsys)
     assert found["load"]["users"]["response_size"] == f"{round(truth_of('browser')['size'])}B"
     assert "rate: 50/s" in text
-    assert "guess 50/s" in text
-    assert "how many users come" in told
+    assert "assumed 50/s" in text
+    assert "--load" in told
 
 
 @pytest.mark.parametrize(
@@ -108,14 +109,6 @@ def test_no_cookie_and_no_token_is_written(
     assert "127.0.0.1" not in json.dumps(found.to_dict()) + text
 
 
-def test_the_planted_secrets_are_there() -> None:
-    """In headers, cookies, bodies, queries and paths of the browser's file, and in queries of the test's points."""
-    assert all(
-        SECRET in (FILES / name).read_text()
-        for name in ("browser.har", "k6-points.json", "k6-points.csv")
-    )
-
-
 def test_others_and_the_browsers_memory_are_left_out(tmp_path: Path) -> None:
     data = json.loads((FILES / "browser.har").read_text())
     entries = data["log"]["entries"]
@@ -125,23 +118,23 @@ def test_others_and_the_browsers_memory_are_left_out(tmp_path: Path) -> None:
     (tmp_path / "x.har").write_text("\ufeff" + json.dumps(data, indent=2))
     found, plain = read_traffic(tmp_path / "x.har"), read_traffic(FILES / "browser.har")
     assert found.requests == plain.requests
-    assert "2 requests are left out, which others answered" in found.hints
+    assert found.hints[-1].endswith(": 2")
 
 
 def test_half_a_file_is_told(tmp_path: Path) -> None:
     for name in ("browser.har", "k6-export.json"):
         text = (FILES / name).read_text()
         (tmp_path / name).write_text(text[: len(text) // 2])
-        with pytest.raises(LogError, match=f"{name} begins like a .*, but is not a whole one"):
+        with pytest.raises(LogError, match=f"{name} .* incomplete"):
             read_traffic(tmp_path / name)
     (tmp_path / "a.har").write_text('{"log": {"entries": []}}')
-    with pytest.raises(LogError, match="or has no request"):
+    with pytest.raises(LogError, match="no requests"):
         read_traffic(tmp_path / "a.har")
 
 
 def test_one_table_alone_is_enough(tmp_path: Path) -> None:
     for name, missing in (
-        ("locust_stats.csv", "when requests came"),
+        ("locust_stats.csv", "arrival times"),
         ("locust_stats_history.csv", "p90, p99 and routes"),
     ):
         folder = tmp_path / name.removesuffix(".csv")

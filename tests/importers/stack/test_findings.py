@@ -1,10 +1,11 @@
-"""What the owner of a stack is told, whatever its load is: the right thing, in words that can be followed."""
+"""Tests of the findings in stack files that do not depend on the load."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
 import pytest
+from syrupy.assertion import SnapshotAssertion
 
 import netsim
 from netsim.analysis.loading import load
@@ -12,10 +13,12 @@ from netsim.cli.main import main
 from netsim.importers.stack.call_graph import call_graph
 from netsim.importers.stack.lint import findings
 from netsim.importers.stack.loader import read_texts
-from netsim.importers.stack.notes import Note
+from netsim.report.messages import render
+from netsim.scenario.findings import Finding
+from tests.helpers import ROOT
 
 
-def found(text: str, code: str, folder: Path | None = None, **variables: str) -> list[Note]:
+def found(text: str, code: str, folder: Path | None = None, **variables: str) -> list[Finding]:
     stack = read_texts([(str((folder or Path("/nowhere")) / "docker-stack.yml"), text)], variables)
     return [note for note in findings(stack, call_graph(stack)) if note.code == code]
 
@@ -32,131 +35,121 @@ volumes: {files: {}, data: {}}
 """
 
 
-def test_replicas_are_advised_for_what_has_no_data_of_its_own() -> None:
+def test_second_replica_is_suggested_only_for_stateless_services() -> None:
     (note,) = found(BLOG, "SINGLE_TASK")
-    assert note.help == (
-        "set replicas: 2 for web, streaming and pool, "
-        "not for uploads, postgres and redis: each replica would have its own data"
-    )
-    (note,) = found("services: {db: {image: postgres}}", "SINGLE_TASK")
-    assert note.help == "more would not help: each replica would have its own data"
+    assert note.fix.params == {
+        "stateless": ("web", "streaming", "pool"),
+        "stateful": ("uploads", "postgres", "redis"),
+    }
 
 
 @pytest.mark.parametrize(
-    ("service", "told"),
+    ("service", "expected"),
     [
-        (
-            "image: postgres, volumes: ['disk:/var/lib/postgresql/data']",
-            "each with data of its own",
-        ),
-        ("image: redis", "each with data of its own"),
-        ("image: example/data-node, volumes: ['disk:/data']", "disk is another disk on each node"),
-        (
-            "image: example/shop, volumes: ['/etc/localtime:/etc/localtime:ro', './app.conf:/srv/app.conf']",
-            None,
-        ),
-        ("image: example/shop, volumes: ['shared:/data']", None),
-        ("image: elasticsearch, environment: {HOSTS: '[\"one\"]'}", None),
-        (
-            "image: cassandra, environment: {CASSANDRA_SEEDS: tasks.one}, volumes: ['disk:/var/lib/cassandra']",
-            None,
-        ),
+        ("image: postgres, volumes: ['disk:/var/lib/postgresql/data']", ["stack.replicas_diverge"]),
+        ("image: redis", ["stack.replicas_diverge"]),
+        ("image: example/data-node, volumes: ['disk:/data']", ["stack.replicas_split_volume"]),
+        ("image: shop, volumes: ['/etc/localtime:/etc/localtime:ro', './a.conf:/srv/a.conf']", []),
+        ("image: example/shop, volumes: ['shared:/data']", []),
+        ("image: elasticsearch, environment: {HOSTS: '[\"one\"]'}", []),
+        ("image: cassandra, environment: {SEEDS: tasks.one}, volumes: ['disk:/var/lib/db']", []),
     ],
 )
-def test_two_replicas_with_data_of_their_own_are_warned_of(service: str, told: str | None) -> None:
+def test_replicas_with_separate_data_are_reported(service: str, expected: list[str]) -> None:
     volumes = "volumes: {disk: {}, shared: {driver_opts: {type: nfs, device: ':/x'}}}"
     notes = found(
         f"services:\n  one: {{{service}, deploy: {{replicas: 2}}}}\n{volumes}\n", "COPIED_DATA"
     )
-    assert [told in note.text for note in notes if told] == ([True] if told else [])
-    assert len(notes) == bool(told)
+    assert [note.detail.code for note in notes] == expected
 
 
-def test_two_database_servers_on_one_directory_are_warned_of() -> None:
+def test_two_database_servers_on_one_directory_are_reported() -> None:
     deploy = "{replicas: 2, placement: {constraints: [node.hostname == ant]}}"
-    text = f"services: {{db: {{image: postgres, volumes: ['disk:/var/lib/postgresql/data'], deploy: {deploy}}}}}\nvolumes: {{disk: {{}}}}\n"
-    (note,) = found(text, "COPIED_DATA")
-    assert "two database servers on one directory destroy its data" in note.text
-    assert note.help == "set replicas: 1"
+    service = f"{{image: postgres, volumes: ['disk:/var/lib/postgresql/data'], deploy: {deploy}}}"
+    (note,) = found(f"services: {{db: {service}}}\nvolumes: {{disk: {{}}}}\n", "COPIED_DATA")
+    assert note.detail.code == "stack.replicas_share_directory"
+    assert note.detail.params["is_data_store"]
+    assert note.fix.code == "stack_fix.one_replica"
 
 
 REFUSED = """\
 services:
-  web: {image: "registry.example/web:${TAG}", environment: {A: "${ID:?needed}", B: "${KEY:?needed}"}, configs: [site]}
+  web:
+    image: "registry.example/web:${TAG}"
+    environment: {A: "${ID:?needed}", B: "${KEY:?needed}"}
+    configs: [site]
 configs: {site: {file: ./Caddyfile}}
 """
 
 
-def check(folder: Path, text: str, capsys: pytest.CaptureFixture[str]) -> tuple[int, str]:
-    (folder / "docker-stack.yml").write_text(text)
-    code = main(["check", str(folder / "docker-stack.yml")])
-    return code, capsys.readouterr().out.partition("\n")[0].partition("docker-stack.yml: ")[2]
-
-
-def test_what_docker_will_refuse_comes_first_with_what_to_do(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+def test_rejected_stack_starts_with_the_steps_that_fix_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    file = tmp_path / "docker-stack.yml"
+    file.write_text(REFUSED)
     for name in ("TAG", "ID", "KEY"):
         monkeypatch.delenv(name, raising=False)
-    assert check(tmp_path, REFUSED, capsys) == (
-        3,
-        "docker stack deploy will refuse this file: first run `export ID=... KEY=... TAG=...`; create ./Caddyfile",
-    )
+    steps = netsim.load(file).notes[0].detail.params
+    assert steps["export"].params == {"from_dotenv": False, "variables": ("ID", "KEY", "TAG")}
+    assert steps["missing_files"] == ("./Caddyfile",)
+    assert main(["check", str(file)]) == 3
+
     (tmp_path / ".env").write_text("ID=1\nTAG=2\n")
     (tmp_path / "Caddyfile").write_text("")
-    assert check(tmp_path, REFUSED, capsys)[1].endswith(
-        "first run `set -a; . ./.env; set +a; export KEY=...`"
-    )
+    steps = netsim.load(file).notes[0].detail.params
+    assert steps["export"].params == {"from_dotenv": True, "variables": ("KEY",)}
+    assert steps["missing_files"] == ()
+
     for name in ("TAG", "ID", "KEY"):
         monkeypatch.setenv(name, "1")
-    code, first = check(tmp_path, REFUSED, capsys)
-    assert code == 0
-    assert first.startswith("valid: ")
+    assert main(["check", str(file)]) == 0
 
 
-def test_empty_secrets_and_networks_of_others_are_told_with_the_command() -> None:
-    text = "services: {web: {image: a, environment: {S: $OTP_SECRET, T: $TITLE}, networks: [out]}}\nnetworks: {out: {external: true, name: traefik-net}}\n"
+def test_empty_secrets_and_external_networks_are_reported() -> None:
+    text = (
+        "services: {web: {image: a, environment: {S: $OTP_SECRET, T: $TITLE}, networks: [out]}}\n"
+        "networks: {out: {external: true, name: traefik-net}}\n"
+    )
     (secret,), (network,) = found(text, "EMPTY_SECRET"), found(text, "NEEDED_BEFORE")
-    assert (
-        secret.whole == "1 secret is empty, so web may not start. Run `export OTP_SECRET=...` first"
-    )
-    assert network.text == "needed before: the network traefik-net"
-    assert "`docker network create -d overlay --attachable traefik-net`" in network.help
+    assert secret.detail.params == {"variables": ("OTP_SECRET",), "services": ("web",)}
+    assert network.fix.params == {"kind": "network", "name": "traefik-net"}
 
 
-def test_what_is_assumed_is_said_in_one_sentence_with_the_command_that_replaces_it(
-    tmp_path: Path,
+def get_assumed_inputs(scenario: netsim.Scenario) -> dict[str, dict]:
+    """Return the parameters of each input in the summary of assumptions, by message code."""
+    summaries = [note.detail for note in scenario.notes if note.code == "ASSUMED"]
+    return {item.code: item.params for summary in summaries for item in summary.params["inputs"]}
+
+
+def test_suggested_import_command_replaces_assumed_nodes_and_load(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    stack = "services: {web: {image: example/shop, ports: ['80:80']}}\n"
-    (tmp_path / "docker-stack.yml").write_text(stack)
-    (note,) = [
-        one for one in load(str(tmp_path / "docker-stack.yml")).notes if one.code == "ASSUMED"
-    ]
-    assert note.text == (
-        "the file does not say, so this is assumed: 3 nodes with 4 cores, 50 requests/s, "
-        "10 ms of processor time a request at web"
-    )
-    command = note.help.split("`")[1]
-    assert command == "netsim import docker-stack.yml --nodes 3x4 --load 50/s -o swarm.yaml"
-    out = tmp_path / "swarm.yaml"
-    words = command.replace("docker-stack.yml", str(tmp_path / "docker-stack.yml")).split()[1:-1]
-    assert main([*words, str(out), "--quiet"]) == 0
-    (note,) = [one for one in load(str(out)).notes if one.code == "ASSUMED"]
-    assert note.text.endswith("assumed: 10 ms of processor time a request at web")
+    monkeypatch.chdir(tmp_path)
+    Path("stack.yml").write_text("services: {web: {image: example/shop, ports: ['80:80']}}\n")
+    scenario = netsim.load("stack.yml")
+    assert get_assumed_inputs(scenario) == {
+        "stack.assumed_nodes": {"count": 3, "group": "node", "cpus": 4},
+        "stack.assumed_load": {"rate_per_s": 50},
+        "stack.assumed_cpu": {"cpu_s": 0.01, "services": ("web",)},
+    }
+
+    command = render(scenario.notes[-1].fix).split("`")[1]
+    assert main([*command.split()[1:], "--quiet"]) == 0
+    out = Path("swarm.yaml")
+    assert set(get_assumed_inputs(netsim.load(out))) == {"stack.assumed_cpu"}
+
     out.write_text(out.read_text().replace("mean: 10ms", "mean: 12ms"))
-    assert not [one for one in load(str(out)).notes if one.code == "ASSUMED"]
+    assert get_assumed_inputs(netsim.load(out)) == {}
 
 
-def test_what_is_set_is_assumed_no_more(tmp_path: Path) -> None:
-    (tmp_path / "stack.yml").write_text("services: {web: {image: nginx, ports: ['80:80']}}\n")
-    file = str(tmp_path / "stack.yml")
-    first = load(file)
-    assert {"nodes", "load"} <= {one.path[0] for one in first.guesses}
-    found = load(file, {"load.users.rate": "{poisson: 77/s}", "nodes.node.count": 9})
-    (note,) = [one for one in found.notes if one.code == "ASSUMED"]
-    assert "9 nodes with 4 cores" in note.text
-    assert "requests/s" not in note.text
-    assert "load" not in {one.path[0] for one in found.guesses}
+def test_overridden_value_is_no_longer_an_assumption(tmp_path: Path) -> None:
+    file = tmp_path / "stack.yml"
+    file.write_text("services: {web: {image: nginx, ports: ['80:80']}}\n")
+    assert {"nodes", "load"} <= {one.path[0] for one in netsim.load(file).guesses}
+    changed = netsim.load(file, {"load.users.rate": "{poisson: 77/s}", "nodes.node.count": 9})
+    assert get_assumed_inputs(changed)["stack.assumed_nodes"]["count"] == 9
+    assert "stack.assumed_load" not in get_assumed_inputs(changed)
+    assert "load" not in {one.path[0] for one in changed.guesses}
 
 
 LATER = """\
@@ -168,7 +161,10 @@ services:
     networks: [inside, out]
     volumes: [system:/srv/system]
     deploy: {labels: ["traefik.http.routers.web.rule=Host(`a`)"]}
-  worker: {image: example/web, volumes: [system:/srv/system], deploy: {update_config: {order: start-first}}}
+  worker:
+    image: example/web
+    volumes: [system:/srv/system]
+    deploy: {update_config: {order: start-first}}
   db: {image: postgres, volumes: [data:/var/lib/postgresql/data]}
 volumes: {system: {}, data: {}}
 networks: {inside: {}, out: {external: true, name: traefik-net}}
@@ -176,27 +172,31 @@ networks: {inside: {}, out: {external: true, name: traefik-net}}
 
 
 @pytest.mark.parametrize(
-    ("code", "told"),
+    ("code", "params"),
     [
-        (
-            "LOCAL_DATA",
-            "db has its data on one node's disk (volume data): started on another node, it comes back EMPTY",
-        ),
-        (
-            "SHARED_VOLUME",
-            "web and worker share the volume system, but on two nodes it is two disks",
-        ),
-        ("UPDATE_DOWNTIME", "each update of web and db means downtime"),
-        ("NOT_READY", "after an update worker may get requests before being ready"),
-        (
-            "SLOW_START",
-            "web is killed if it is not healthy soon after its start, and it begins with db:migrate",
-        ),
-        ("TRAEFIK_NETWORK", "Traefik may ask web over the wrong one of its 2 networks"),
+        ("LOCAL_DATA", {"service": "db", "source": "data", "label": None}),
+        ("SHARED_VOLUME", {"services": ("web", "worker"), "volume": "system"}),
+        ("UPDATE_DOWNTIME", {"services": ("web", "db")}),
+        ("NOT_READY", {"services": ("worker",)}),
+        ("SLOW_START", {"service": "web", "command": "db:migrate"}),
+        ("TRAEFIK_NETWORK", {"service": "web", "network_count": 2}),
     ],
 )
-def test_what_goes_wrong_later_is_told(code: str, told: str) -> None:
-    assert found(LATER, code)[0].text.startswith(told)
+def test_runtime_problem_names_the_affected_services(code: str, params: dict) -> None:
+    assert found(LATER, code)[0].detail.params == params
+
+
+def test_wording_of_findings_in_real_stack_files(
+    snapshot: SnapshotAssertion, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Pin the text of the first occurrence of each kind of message in the recorded stacks."""
+    monkeypatch.setattr("os.environ", {})
+    texts: dict[str, str] = {}
+    for file in sorted((ROOT / "tests/data/stack/files").glob("*.yml")):
+        for note in netsim.import_stack(file).notes:
+            for part in filter(None, (note.detail, note.fix)):
+                texts.setdefault(part.code, render(part))
+    assert texts == snapshot
 
 
 def test_what_is_mended_is_not_told() -> None:

@@ -1,4 +1,4 @@
-"""Who calls whom: held against 21 stacks that were read by eye."""
+"""Tests of call inference, validated against 21 stacks whose calls were labeled by hand."""
 
 from __future__ import annotations
 

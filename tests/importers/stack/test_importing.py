@@ -1,4 +1,4 @@
-"""From a stack file to a scenario beside it, and to a first answer without one."""
+"""Tests of importing a stack file and of running one directly."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.helpers import ROOT
 FILES = ROOT / "tests" / "data" / "stack" / "files"
 SHOP = """\
 services:
-  front: {image: "nginx:1.27", ports: ["80:80"], environment: {BACKEND: "http://shop:8080"}, deploy: {replicas: 2}}
+  front: {image: nginx, ports: [80:80], environment: {BACKEND: "shop:8080"}, deploy: {replicas: 2}}
   shop:
     image: example/shop
     environment: {DB_HOST: db}
@@ -46,7 +46,8 @@ def test_every_stack_can_be_imported_and_checked(
 ) -> None:
     monkeypatch.setattr("os.environ", {})
     found = netsim.check(FILES / name)
-    assert not found.problems and not found.exceeded, found.problems
+    assert not found.problems
+    assert not found.exceeded
 
 
 def test_what_is_written_says_where_each_call_and_guess_is_from(shop: Path) -> None:
@@ -62,7 +63,7 @@ def test_what_is_written_says_where_each_call_and_guess_is_from(shop: Path) -> N
     assert scenario.load["users"].to == "front:80"
     text = out.read_text()
     assert "- {to: db}" in text
-    assert "# written, docker-stack.yml:5: DB_HOST: db" in text
+    assert "# explicit, docker-stack.yml:5: DB_HOST: db" in text
     assert {guess.path[1] for guess in scenario.guesses if guess.low != guess.high} == {
         "front",
         "shop",
@@ -84,7 +85,7 @@ def test_importing_again_keeps_what_somebody_changed(shop: Path) -> None:
             "DB_HOST: db", "DB_HOST: db, REDIS_HOST: cache"
         )
     )
-    for _ in range(2):  # also the second time
+    for _ in range(2):  # The second import must also keep the edits.
         assert main(command) == 0
         scenario = netsim.load(out)
         assert scenario.services["db"].work.cpu.mean == 3 * 10**9
@@ -103,17 +104,17 @@ def test_json_has_services_findings_and_guesses(
     assert found["services"]["shop"] == {
         "image": "example/shop",
         "replicas": 2,
-        "calls": [{"to": "db", "why": "DB_HOST: db", "line": 5, "sure": "written"}],
+        "calls": [{"to": "db", "why": "DB_HOST: db", "line": 5, "confidence": "explicit"}],
     }
-    assert {"code", "file", "line", "text"} == set(found["findings"][0])
-    assert {"path", "value", "low", "high", "why"} == set(found["guesses"][0])
+    assert {"code", "severity", "file", "line", "text", "fix"} <= set(found["findings"][0])
+    assert {"path", "value", "low", "high", "reason"} == set(found["assumptions"][0])
 
 
 def test_the_first_answer_is_a_range_and_what_decides_it(shop: Path) -> None:
     result = netsim.run(netsim.load(shop, {"duration": "5s"}), runs=1, advice="quick")
     answer = result.to_dict()["answer"]
     assert answer["range_per_s"]["low"] < answer["range_per_s"]["high"]
-    # Two tasks of one processor each, and 10 ms a request: a fifth with 50 ms.
+    # Two tasks with one CPU each sustain 2 / 50 ms = 40 req/s at the high end.
     first = answer["guesses"][0]
     assert first["path"] == "services.shop.work.cpu.exponential.mean"
     assert 4 < first["at_low_per_s"] / first["at_high_per_s"] < 60
@@ -122,26 +123,29 @@ def test_the_first_answer_is_a_range_and_what_decides_it(shop: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "what"),
+    ("text", "kind"),
     [
-        ("apiVersion: v1\nkind: Service\nmetadata: {}\n", "a manifest of Kubernetes"),
-        ("web:\n  image: nginx\n", "a compose file of the first form"),
-        ("FROM nginx\nCOPY . /\n", "a Dockerfile"),
-        ("# settings\nPORT=80\n", "a file of variables"),
+        ("apiVersion: v1\nkind: Service\nmetadata: {}\n", "Kubernetes"),
+        ("web:\n  image: nginx\n", "compose"),
+        ("FROM nginx\nCOPY . /\n", "Dockerfile"),
+        ("# settings\nPORT=80\n", "variables"),
     ],
 )
-def test_something_else_is_told_by_what_it_looks_like(text: str, what: str, tmp_path: Path) -> None:
+def test_other_kind_of_file_is_named_in_the_error(text: str, kind: str, tmp_path: Path) -> None:
     (tmp_path / "file").write_text(text)
-    with pytest.raises(ScenarioError) as told:
+    with pytest.raises(ScenarioError) as raised:
         netsim.load(tmp_path / "file")
-    (problem,) = told.value.problems
+    (problem,) = raised.value.problems
     assert problem.code == "ANOTHER_KIND"
-    assert what in problem.message
+    assert kind.lower() in problem.message.lower()
     assert problem.help
 
 
 def test_users_of_a_proxy_wait_for_what_is_behind_it(tmp_path: Path) -> None:
-    text = "services:\n  front: {image: nginx, ports: ['80:80'], environment: {A: 'http://one', B: 'http://two'}}\n"
+    text = (
+        "services:\n"
+        "  front: {image: nginx, ports: ['80:80'], environment: {A: 'one:80', B: 'two:80'}}\n"
+    )
     (tmp_path / "docker-stack.yml").write_text(
         text + "  one: {image: example/one}\n  two: {image: example/two}\n"
     )
@@ -153,6 +157,5 @@ def test_users_of_a_proxy_wait_for_what_is_behind_it(tmp_path: Path) -> None:
     ]
     users = netsim.run(scenario, runs=1, advice="none").to_dict()["workloads"]["users"]
     assert set(users["routes"]) == {"/one", "/two"}
-    assert (
-        users["latency_s"]["mean"]["value"] > 0.04 + 0.01
-    )  # the way to the users, and 10 ms behind the proxy
+    # The round trip to the clients takes 40 ms, and each backend needs 10 ms.
+    assert users["latency_s"]["mean"]["value"] > 0.04 + 0.01

@@ -1,4 +1,4 @@
-"""``stack:`` in a scenario: the stack's services are there, and what the scenario says of them counts."""
+"""Tests of the `stack` key, which includes the services of a stack file in a scenario."""
 
 from __future__ import annotations
 
@@ -61,14 +61,18 @@ def test_services_and_networks_of_the_stack_are_those_of_the_scenario(tmp_path: 
     assert db.restart_policy.max_attempts == 3
     assert scenario.networks["front"].encrypted
     assert scenario.networks["front"].driver == "overlay"
-    told = {(note.code, note.line): note.text for note in scenario.notes}
-    assert "NEEDS_LABEL" not in {code for code, _ in told}  # nodes are known, and one has it
-    assert (
-        told["OVERRIDDEN", 7] == "services.web.replicas: 2 here counts, not 3 of stack.yml, line 7"
-    )
-    assert "db.main" in told["REFUSED", 10]
-    assert "publishes port 80 already" in told["REFUSED", 12]
-    assert "driver bridge" in told["REFUSED", 15]
+    params = {(note.code, note.line): note.detail.params for note in scenario.notes}
+    assert "NEEDS_LABEL" not in {code for code, _ in params}  # The scenario's nodes have the label.
+    assert params["OVERRIDDEN", 7] == {
+        "path": "services.web.replicas",
+        "value": "2",
+        "stack_value": "3",
+        "file": "stack.yml",
+        "line": 7,
+    }
+    assert params["REFUSED", 10] == {"service": "db.main"}
+    assert params["REFUSED", 12] == {"service": "db.main", "other": "web", "port": 80}
+    assert params["REFUSED", 15] == {"driver": "bridge", "network": "front"}
 
 
 def test_a_change_of_the_stack_is_a_change_of_the_scenario(tmp_path: Path) -> None:
@@ -81,7 +85,8 @@ def test_a_change_of_the_stack_is_a_change_of_the_scenario(tmp_path: Path) -> No
     (tmp_path / "other.yml").write_text(STACK.replace("replicas: 3", "replicas: 5"))
     other = netsim.load(tmp_path / "s.yaml", {"stack": "other.yml"})
     assert other.stack == ("other.yml",)
-    assert "not 5 of other.yml" in str(other._notes)
+    (override,) = [note for note in other.notes if note.code == "OVERRIDDEN"]
+    assert override.detail.params["stack_value"] == "5"
 
 
 def test_problems_are_told_at_their_lines_in_the_stack(tmp_path: Path) -> None:
@@ -103,4 +108,4 @@ def test_problems_are_told_at_their_lines_in_the_stack(tmp_path: Path) -> None:
 def test_a_name_that_the_stack_has_not_is_told(tmp_path: Path) -> None:
     scenario = netsim.load(write(tmp_path, SCENARIO.replace("  web:", "  wbe:")))
     (note,) = [note for note in scenario.notes if note.code == "NOT_IN_STACK"]
-    assert note.help == "did you mean web?"
+    assert note.fix.params == {"name": "web"}

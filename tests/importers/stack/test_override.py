@@ -1,4 +1,4 @@
-"""Advice goes back into the stack: a second file that `docker stack deploy` adds to the first."""
+"""Tests of writing recommendations as an override file for `docker stack deploy`."""
 
 from __future__ import annotations
 
@@ -9,31 +9,36 @@ import pytest
 from netsim.cli.main import main
 from netsim.importers.stack.loader import read_stack
 from netsim.importers.stack.override import override_of
+from tests.importers.stack.helpers import dump_service, list_refusals
 
-STACK = 'version: "3.8"\nservices:\n  web: {image: a, deploy: {replicas: 2, resources: {limits: {cpus: "0.2"}}}}\n'
+STACK = """\
+version: "3.8"
+services:
+  web: {image: a, deploy: {replicas: 2, resources: {limits: {cpus: "0.2"}}}}
+"""
 
 
 def test_what_a_stack_can_say_is_written_and_the_rest_is_told(tmp_path: Path) -> None:
     (tmp_path / "stack.yml").write_text(STACK)
     stack = read_stack([str(tmp_path / "stack.yml")], {})
     advice = [
-        {"set": {"services.web.replicas": "5"}, "text": "5 tasks of web: carries 2 times the load"},
+        {"set": {"services.web.replicas": "5"}, "text": "Scale web to 5 replicas"},
         {
             "set": {
                 "services.web.resources.limits.cpus": "0.4",
                 "services.web.resources.limits.memory": "1GiB",
             },
-            "text": "more room",
+            "text": "Raise the limits of web",
         },
         {"set": {"nodes.node.cores": "8"}, "text": "8 cores on each node"},
     ]
     found = override_of(stack, advice)
     assert found.left == ("8 cores on each node",)
-    assert "# Tried: 5 tasks of web: carries 2 times the load" in found.text
+    assert "# Simulated: Scale web to 5 replicas" in found.text
     (tmp_path / "more.yml").write_text(found.text)
     both = read_stack([str(tmp_path / "stack.yml"), str(tmp_path / "more.yml")], {})
-    assert both.refused == ()
-    web = both.services["web"].reading()
+    assert list_refusals(both) == []
+    web = dump_service(both.services["web"])
     assert (web["replicas"], web["limits"]) == (5, {"cpus": "0.4", "memory": str(2**30)})
     assert override_of(stack, advice[2:]).text == ""
 
@@ -55,4 +60,4 @@ def test_the_option_needs_a_stack(tmp_path: Path, capsys: pytest.CaptureFixture[
         )
         == 2
     )
-    assert "--override goes with a stack file" in capsys.readouterr().err
+    assert "stack file" in capsys.readouterr().err

@@ -1,4 +1,4 @@
-"""Stack files are read as `docker stack` reads them: held against its client's recorded answers, and against the client where there is one."""
+"""Compares the stack loader with recorded output of the Docker CLI, and with the CLI itself."""
 
 from __future__ import annotations
 
@@ -15,13 +15,14 @@ import yaml
 from netsim.importers.stack.loader import Stack, read_stack
 from netsim.scenario.problems import ScenarioError
 from tests.helpers import ROOT
+from tests.importers.stack.helpers import dump_networks, dump_service, list_refusals
 
 DATA = ROOT / "tests" / "data" / "stack"
 READINGS = json.loads((DATA / "readings.json").read_text())
 FORMS = json.loads((DATA / "forms.json").read_text())
 ACCEPTED = [name for name, found in READINGS.items() if "refused" not in found]
 REFUSED = [name for name, found in READINGS.items() if "refused" in found]
-#: The line in which the file says what its client refuses; where several services have the fault, the first.
+#: The first line with the error that the Docker CLI reports for each file.
 LINES = {"002.yml": 15, "041.yml": 29, "076.yml": 57, "080.yml": 38, "106.yml": 18, "114.yml": 36}
 
 
@@ -34,7 +35,7 @@ def read(name: str, folder: Path) -> Stack:
 
 
 def said(values: dict[str, Any]) -> dict[str, Any]:
-    """Without what is not there, and lists of mappings in one order."""
+    """Drop empty values and sort the ports, so that two dumps can be compared."""
     found = {
         key: value
         for key, value in values.items()
@@ -50,13 +51,13 @@ def said(values: dict[str, Any]) -> dict[str, Any]:
 @pytest.mark.parametrize("name", ACCEPTED)
 def test_what_docker_takes_is_read_alike(name: str, tmp_path: Path) -> None:
     stack = read(name, tmp_path)
-    found, wanted = stack.reading(), READINGS[name]
-    assert stack.refused == ()
-    assert found["networks"] == wanted["networks"]
-    assert set(found["services"]) == set(wanted["services"])
+    wanted = READINGS[name]
+    assert list_refusals(stack) == []
+    assert dump_networks(stack) == wanted["networks"]
+    assert set(stack.services) == set(wanted["services"])
     for service, words in wanted["services"].items():
-        mine = said(found["services"][service])
-        if name == "098.yml":  # the client's printed output loses the first line break
+        mine = said(dump_service(stack.services[service]))
+        if name == "098.yml":  # The CLI's output loses the first line break.
             environment = mine.get("environment", {})
             mine["environment"] = {
                 key: value.removeprefix("\n") for key, value in environment.items()
@@ -69,20 +70,20 @@ def test_what_docker_refuses_is_told_with_its_line_and_read_all_the_same(
     name: str, tmp_path: Path
 ) -> None:
     stack = read(name, tmp_path)
-    first = stack.refused[0]
+    first = list_refusals(stack)[0]
     reason = READINGS[name]["refused"].partition(" ")[2]
-    assert first.text.endswith(reason)
+    assert first.detail.params["error"].endswith(reason)
     assert first.line == LINES[name]
     wanted = READINGS[name].get("services")
     assert wanted is None or set(stack.services) == set(wanted)
     for service, words in (wanted or {}).items():
-        found = stack.services[service].reading()
+        found = dump_service(stack.services[service])
         for word in ("image", "replicas", "ports", "constraints", "environment", "deploy_labels"):
             assert said(found).get(word) == said(words).get(word), (service, word)
 
 
 def plain(value: Any) -> Any:
-    """Without what is null, but for variables, where it says something."""
+    """Drop null values recursively."""
     if isinstance(value, dict):
         return {key: plain(one) for key, one in value.items() if one is not None}
     return [plain(one) for one in value] if isinstance(value, list) else value
@@ -99,12 +100,12 @@ def test_tricky_forms(form: str, tmp_path: Path) -> None:
     except ScenarioError:
         assert "refused" in wanted
         return
-    assert bool(stack.refused) == ("refused" in wanted), stack.notes
+    assert bool(list_refusals(stack)) == ("refused" in wanted), stack.notes
     if "refused" not in wanted:
         assert {name: plain(one.node.plain()) for name, one in stack.services.items()} == plain(
             wanted["services"]
         )
-        assert stack.reading()["networks"] == wanted.get("networks", {})
+        assert dump_networks(stack) == wanted.get("networks", {})
 
 
 BASE = """\
@@ -161,11 +162,10 @@ def test_two_files_are_one_stack(case: str, tmp_path: Path) -> None:
     for path, text in zip(paths, (BASE, OVER[case]), strict=True):
         path.write_text(text)
     stack = read_stack([str(path) for path in paths], {})
-    web = stack.services["web"].reading()
+    web = dump_service(stack.services["web"])
     assert web["replicas"] == {"much": 0, "little": 5}[case]
-    assert [port.get("published") for port in web["ports"]].count(
-        53
-    ) == 1  # of 53/tcp and 53/udp one is lost
+    # Ports are merged by number, so either 53/tcp or 53/udp is lost.
+    assert [port.get("published") for port in web["ports"]].count(53) == 1
     if shutil.which("docker") is None:
         pytest.skip("no docker client to compare with")
     command = ["docker", "stack", "config", "-c", str(paths[0]), "-c", str(paths[1])]
@@ -175,11 +175,11 @@ def test_two_files_are_one_stack(case: str, tmp_path: Path) -> None:
     theirs = yaml.load(done.stdout, yaml.BaseLoader)
     for name, service in stack.services.items():
         assert texts(service.node.plain()) == texts(theirs["services"][name])
-    assert texts(stack.reading()["networks"]) == texts(theirs["networks"])
+    assert texts(dump_networks(stack)) == texts(theirs["networks"])
 
 
 def texts(value: Any) -> Any:
-    """All values as texts, without empty ones."""
+    """Convert all values to strings and drop the empty ones."""
     if isinstance(value, dict):
         return {key: texts(one) for key, one in value.items() if one not in (None, {}, [], "null")}
     if isinstance(value, list):
@@ -190,13 +190,15 @@ def texts(value: Any) -> Any:
 def test_what_docker_leaves_out_without_a_word_is_told(tmp_path: Path) -> None:
     (tmp_path / ".env").write_text("PORT=8080\n")
     text = (
-        'services:\n  web:\n    image: a\n    network_mode: host\n    ports: ["127.0.0.1:80:80"]\n'
+        "services:\n  web:\n    image: a\n    network_mode: host\n"
+        '    ports: ["127.0.0.1:80:80"]\n'
         "    labels: [traefik.enable=true]\n    command: $PORT\n"
     )
     (tmp_path / "stack.yml").write_text(text)
     notes = read_stack([str(tmp_path / "stack.yml")], {}).notes
-    told = {note.line: note.text for note in notes if note.code == "IGNORED"}
-    assert told[4] == "network_mode of web is left out by docker stack"
-    assert told[5].startswith("the address of 127.0.0.1:80:80 is left out")
-    assert told[6].startswith("Traefik does not see the labels of web")
-    assert told[7].startswith("PORT in .env, which docker stack never reads")
+    assert {note.line: note.detail.code for note in notes if note.code == "IGNORED"} == {
+        4: "stack.ignored_key",
+        5: "stack.ignored_port_address",
+        6: "stack.ignored_labels",
+        7: "stack.dotenv_not_read",
+    }

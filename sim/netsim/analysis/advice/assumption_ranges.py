@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from netsim.analysis.advice.capacity import MAX_FACTOR, Capacity, Trials
 from netsim.core.old_formatting import roughly
 from netsim.core.stats.intervals import rounded
-from netsim.importers.stack.guess_comments import with_guesses
 from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
+from netsim.importers.stack.assumption_comments import with_guesses
 
 if TYPE_CHECKING:
-    from netsim.importers.stack.guess_comments import Guessed
+    from netsim.scenario.assumptions import Assumption
     from netsim.scenario.schema.root import Scenario
 
 #: Each guess has to leave so much of the capacity, or it counts.
@@ -30,7 +30,7 @@ NEAR = 5.0
 class Deciding(NamedTuple):
     """A guess on which the capacity hangs: requests per second at its low and its high end."""
 
-    guess: Guessed
+    guess: Assumption
     at_low: float
     at_high: float
 
@@ -47,7 +47,7 @@ class Deciding(NamedTuple):
             "value": one.value,
             "low": one.low,
             "high": one.high,
-            "why": one.why,
+            "why": one.reason,
             "at_low_per_s": rounded(self.at_low),
             "at_high_per_s": rounded(self.at_high),
             "text": self.text,
@@ -109,12 +109,12 @@ def vary(trials: Trials, scenario: Scenario, capacity: Capacity, per_s: float) -
     return Range(low, high, deciding)
 
 
-def _worse(guess: Guessed) -> str:
+def _worse(guess: Assumption) -> str:
     """Dearer requests, but fewer cores."""
     return guess.high if guess.path[0] == "services" else guess.low
 
 
-def _better(guess: Guessed) -> str:
+def _better(guess: Assumption) -> str:
     return guess.low if guess.path[0] == "services" else guess.high
 
 

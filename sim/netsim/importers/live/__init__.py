@@ -1,5 +1,10 @@
-"""The running swarm: what its engines answer, in a scenario's words.
+"""Records a running swarm and converts it to a scenario.
 
-`engines` asks (read only), `answers` keeps what a scenario needs of it and nothing secret (`harmless`), `usage` makes use of processors and
-networks from several looks, `as_stack` says services as a stack file would, and `importing` makes the scenario.
+Read the modules in this order:
+
+1. `docker_client` queries the Docker daemons, read-only. `prometheus` adds metrics from cAdvisor.
+2. `api_models` keeps the parts of the responses that a scenario needs, and `redact` drops secrets.
+3. `recording` stores the result, and `anonymize` replaces the names in it.
+4. `importer` builds the scenario from `as_stack`, `nodes`, `load`, `usage`, `costs` and
+   `service_times`.
 """

@@ -1,4 +1,4 @@
-"""Other names for everything in a recording that somebody named, so that it can be shown to anybody."""
+"""Replaces the user-chosen names in a recording, so that it can be shared."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from netsim.core.formatting import format_count
 from netsim.importers.live.api_models import Node, Swarm
 from netsim.importers.live.as_stack import short_names
 from netsim.importers.logs.traffic import Traffic
@@ -16,16 +17,19 @@ _RULE = re.compile(r"(node|engine)\.labels\.([^\s=!]+)(?:\s*([=!]=)\s*(.*))?")
 
 
 class _Names(dict[tuple[str, str], str]):
-    """``node-1``, ``node-2`` ...: the same for the same name of a kind."""
+    """Generates placeholders such as `node-1`, the same one for each kind and name."""
 
     def of(self, kind: str, name: str) -> str:
-        """The other name."""
+        """Return the placeholder for a name."""
         count = sum(one == kind for one, _ in self)
         return self.setdefault((kind, name), f"{kind}-{count + 1}")
 
 
 def hide_names(swarm: Swarm) -> Swarm:
-    """A swarm that behaves the same, with other names of nodes, services, networks, volumes, labels and own images."""
+    """Return an equivalent swarm in which all user-chosen names are placeholders.
+
+    This covers nodes, services, networks, volumes, labels, variables and custom images.
+    """
     names = _Names()
     services = {full: names.of("service", full) for full in swarm.services}
     hosts = {full.lower(): new for full, new in services.items()}
@@ -40,7 +44,7 @@ def hide_names(swarm: Swarm) -> Swarm:
         [_node(node, names) for node in swarm.nodes],
         {services[full]: _service(words, names, hosts) for full, words in swarm.services.items()},
         {_network(name, names): _named(words, names) for name, words in swarm.networks.items()},
-        {services[full]: count for full, count in swarm.running.items()},
+        {services[full]: count for full, count in swarm.running_tasks.items()},
         [],
         [
             replace(
@@ -51,12 +55,14 @@ def hide_names(swarm: Swarm) -> Swarm:
             )
             for box in swarm.containers
         ],
-        [f"no answer from {len(swarm.missing)} engines"] if swarm.missing else [],
+        [f"{format_count(len(swarm.missing), 'Docker daemon')} did not respond"]
+        if swarm.missing
+        else [],
     )
 
 
 def hide_routes(traffic: Traffic) -> Traffic:
-    """The same for the paths of requests."""
+    """Return the same traffic with placeholders for the request paths."""
     return replace(
         traffic, routes={f"/route-{k}": one for k, one in enumerate(traffic.routes.values(), 1)}
     )
@@ -116,7 +122,7 @@ def _service(words: Mapping[str, Any], names: _Names, hosts: Mapping[str, str]) 
 
 
 def _address(text: str, hosts: Mapping[str, str]) -> str:
-    """``tcp://tasks.api:7000`` with the service's other name."""
+    """Replace the service name in an address such as `tcp://tasks.api:7000`."""
     host, colon, port = text.removeprefix("tcp://").partition(":")
     return f"tcp://{hosts.get(host.removeprefix('tasks.'), 'elsewhere')}{colon}{port}"
 

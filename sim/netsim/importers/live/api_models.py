@@ -1,33 +1,50 @@
-"""What engines answer, less all that no scenario needs. What is not named here is never kept, so no secret gets into a file.
+"""Extracts what a scenario needs from the responses of the Docker Engine API.
 
-The fields and what misleads in them were compared on engines 20.10.24, 26.1.5, 28.5.2 and 29.7.2.
+Only the fields named here are kept, so no secret can reach a file. The fields were compared on
+Docker Engine 20.10.24, 26.1.5, 28.5.2 and 29.7.2. Field aliases are the keys in a recording.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any
+from typing import Annotated, Any
+
+from pydantic import Field
 
 from netsim.importers.live.redact import addresses, harmless_labels, routing_labels
 
 _NAMESPACE = "com.docker.stack.namespace"
 _SERVICE = "com.docker.swarm.service.name"
-#: An Ethernet, an IPv4 and a TCP header with time stamps, which each segment brings along (bytes).
+#: Ethernet, IPv4 and TCP (with timestamps) headers of one segment.
 HEADERS = 14 + 20 + 32
 
 
 @dataclass(slots=True)
 class Node:
-    """A machine of the swarm. ``kernel``: as ``uname -r`` has it, if its own engine was asked; ``memory`` in bytes; ``availability``: active, pause or drain; ``state``: ready or down."""
+    """A node of a running swarm.
+
+    Attributes:
+        id: The node ID.
+        hostname: The hostname.
+        role: "manager" or "worker".
+        cores: The number of CPUs.
+        memory_bytes: The size of the memory.
+        engine: The Docker Engine version.
+        availability: "active", "pause" or "drain".
+        state: "ready" or "down".
+        labels: The node labels.
+        engine_labels: The labels of the Docker daemon.
+        kernel: The output of `uname -r`. Empty unless the node's own daemon was queried.
+    """
 
     id: str
     hostname: str
     role: str
     cores: int
-    memory: int
+    memory_bytes: Annotated[int, Field(alias="memory")]
     engine: str
     availability: str = "active"
     state: str = "ready"
@@ -38,57 +55,51 @@ class Node:
 
 @dataclass(slots=True)
 class Look:
-    """Counters of a container since its start. ``at``: by the engine's clock (s); ``cpu`` (s); payload in bytes; ``memory`` in bytes."""
+    """A container's resource counters since it started. Network bytes exclude the headers."""
 
-    at: float
-    cpu: float
-    received: int
-    sent: int
-    memory: int
+    at: Annotated[float, Field(alias="at")]  # By the daemon's clock.
+    cpu: Annotated[float, Field(alias="cpu")]
+    received: Annotated[int, Field(alias="received")]
+    sent: Annotated[int, Field(alias="sent")]
+    memory_bytes: Annotated[int, Field(alias="memory")]
 
 
 @dataclass(slots=True)
 class Container:
-    """One that ran while it was looked at. ``service``: its full name; empty outside services."""
+    """A container that ran during the recording. `service` is empty if it is standalone."""
 
     id: str
     name: str
     service: str
     host: str
-    looks: list[Look] = field(default_factory=list)
+    looks: Annotated[list[Look], Field(alias="looks")] = field(default_factory=list)
 
 
 @dataclass(slots=True)
 class Swarm:
-    """What was asked. ``services`` and ``networks``: words of a stack file by full name; ``running``: tasks that run, by service;
-    ``missing``: what could not be had, and why."""
+    """The state of a running swarm.
+
+    Attributes:
+        nodes: The nodes, managers first.
+        services: The settings of each service as in a stack file, by full name.
+        networks: The settings of each network as in a stack file, by full name.
+        running_tasks: The number of running tasks of each service.
+        namespaces: The names of the stacks.
+        containers: The containers with their resource counters.
+        missing: A sentence about each part of the data that could not be collected.
+    """
 
     nodes: list[Node] = field(default_factory=list)
     services: dict[str, dict[str, Any]] = field(default_factory=dict)
     networks: dict[str, dict[str, Any]] = field(default_factory=dict)
-    running: dict[str, int] = field(default_factory=dict)
+    running_tasks: Annotated[dict[str, int], Field(alias="running")] = field(default_factory=dict)
     namespaces: list[str] = field(default_factory=list)
     containers: list[Container] = field(default_factory=list)
     missing: list[str] = field(default_factory=list)
 
-    def to_dict(self) -> dict[str, Any]:
-        """As plain data."""
-        return asdict(self)
-
-    @classmethod
-    def from_dict(cls, data: Mapping[str, Any]) -> Swarm:
-        """The same again. Raises ``TypeError`` or ``KeyError`` for other data."""
-        swarm = cls(**{**data, "nodes": [], "containers": []})
-        swarm.nodes = [Node(**one) for one in data["nodes"]]
-        for one in data["containers"]:
-            swarm.containers.append(
-                Container(**{**one, "looks": [Look(**look) for look in one["looks"]]})
-            )
-        return swarm
-
 
 def read_nodes(answer: Iterable[Mapping[str, Any]]) -> list[Node]:
-    """``/nodes``, by name."""
+    """Parse the response to `GET /nodes`, sorted by role and hostname."""
     nodes = []
     for one in answer:
         spec, about = one["Spec"], one["Description"]
@@ -111,7 +122,10 @@ def read_nodes(answer: Iterable[Mapping[str, Any]]) -> list[Node]:
 
 
 def read_networks(answer: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str, dict[str, Any]]]:
-    """``/networks``: names and words of a stack file, by the network's id; those of nodes are external."""
+    """Parse `GET /networks` to the name and stack file settings of each network ID.
+
+    Node-local networks become external networks.
+    """
     networks: dict[str, tuple[str, dict[str, Any]]] = {}
     for one in answer:
         words: dict[str, Any] = {}
@@ -140,7 +154,7 @@ def read_networks(answer: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str, d
 def read_services(
     answer: Sequence[Mapping[str, Any]], networks: Mapping[str, tuple[str, Mapping[str, Any]]]
 ) -> dict[str, dict[str, Any]]:
-    """``/services``: words of a stack file, by full name."""
+    """Parse `GET /services` to the stack file settings of each service."""
     names = {one["Spec"]["Name"].lower() for one in answer}
     for one in answer:
         names |= {
@@ -154,7 +168,7 @@ def read_services(
 
 
 def read_namespaces(answer: Iterable[Mapping[str, Any]]) -> list[str]:
-    """The stacks that services belong to."""
+    """Return the names of the stacks that the services belong to."""
     return sorted(
         {name for one in answer if (name := (one["Spec"].get("Labels") or {}).get(_NAMESPACE))}
     )
@@ -163,7 +177,7 @@ def read_namespaces(answer: Iterable[Mapping[str, Any]]) -> list[str]:
 def read_running(
     tasks: Iterable[Mapping[str, Any]], services: Iterable[Mapping[str, Any]]
 ) -> dict[str, int]:
-    """Tasks that run, by the full names of services; old tasks stay in the list for a while."""
+    """Count the running tasks of each service. The API also lists stopped tasks."""
     names = {one["ID"]: one["Spec"]["Name"] for one in services}
     counts = dict.fromkeys(sorted(names.values()), 0)
     for task in tasks:
@@ -173,13 +187,16 @@ def read_running(
 
 
 def read_container(answer: Mapping[str, Any], host: str) -> Container:
-    """One of ``/containers/json``."""
+    """Parse one item of `GET /containers/json`."""
     name = (answer.get("Names") or ["/" + answer["Id"][:12]])[0].lstrip("/")
     return Container(answer["Id"], name, (answer.get("Labels") or {}).get(_SERVICE, ""), host)
 
 
 def read_look(answer: Mapping[str, Any]) -> Look | None:
-    """``/containers/ID/stats``; None for one that does not run. All its interfaces together: no answer says which is for which network."""
+    """Parse `GET /containers/ID/stats`. Return None if the container is not running.
+
+    All interfaces are added up, because the API does not say which network each belongs to.
+    """
     read = str(answer.get("read", ""))
     usage = answer.get("cpu_stats", {}).get("cpu_usage", {}).get("total_usage")
     if not usage or read.startswith("0001"):
@@ -203,7 +220,7 @@ def _networks(spec: Mapping[str, Any]) -> list[Mapping[str, Any]]:
 
 
 def _short(spec: Mapping[str, Any]) -> str:
-    """Its name in its stack."""
+    """Return a service's name without its stack prefix."""
     namespace = (spec.get("Labels") or {}).get(_NAMESPACE, "")
     return str(spec["Name"]).removeprefix(f"{namespace}_")
 
@@ -312,7 +329,7 @@ def _update(said: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _check(said: Mapping[str, Any]) -> dict[str, Any]:
-    """How often, not what: its command may hold a password."""
+    """Return the timing of a health check. Its command is dropped: it can hold a password."""
     test = said.get("Test") or []
     if not test:
         return {}
@@ -324,7 +341,7 @@ def _check(said: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _duration(nanoseconds: int | None) -> str | None:
-    """As Docker writes it; nothing for 0, which stands for the default."""
+    """Format nanoseconds as Docker does. Return None for 0, which means the default."""
     if not nanoseconds:
         return None
     for unit, size in (("s", 10**9), ("ms", 10**6), ("us", 10**3)):
@@ -334,7 +351,7 @@ def _duration(nanoseconds: int | None) -> str | None:
 
 
 def _filled(words: Mapping[str, Any]) -> dict[str, Any]:
-    """Without what says nothing; 0 replicas say something."""
+    """Drop empty values, but keep 0 for `replicas` and `parallelism`."""
     return {
         key: one
         for key, one in words.items()

@@ -1,4 +1,4 @@
-"""A running swarm as a stack file would say it, so that everything that reads stack files reads swarms, too."""
+"""Converts a running swarm to a stack, so that it can be imported like a stack file."""
 
 from __future__ import annotations
 
@@ -9,12 +9,15 @@ from typing import Any
 from netsim.importers.live.api_models import Swarm
 from netsim.importers.stack.loader import Stack, read_texts
 
-#: Stands for the file's name in remarks.
+#: Used in place of a file name in findings.
 SOURCE = "the running swarm"
 
 
 def short_names(swarm: Swarm, names: list[str]) -> dict[str, str]:
-    """Full names with those in their stacks, ``shop_web`` with ``web``; where two stacks have the same, both stay as they are."""
+    """Map full names to names within their stack, such as `shop_web` to `web`.
+
+    Names that would collide between two stacks keep their prefix.
+    """
     stripped = {}
     for name in names:
         stack = next((one for one in swarm.namespaces if name.startswith(f"{one}_")), "")
@@ -24,7 +27,7 @@ def short_names(swarm: Swarm, names: list[str]) -> dict[str, str]:
 
 
 def as_stack(swarm: Swarm) -> Stack:
-    """Its services and networks, called as in their stacks."""
+    """Return a swarm's services and networks as a stack, without stack prefixes."""
     services = short_names(swarm, list(swarm.services))
     networks = short_names(swarm, list(swarm.networks))
     away = [

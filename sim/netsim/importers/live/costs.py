@@ -1,4 +1,4 @@
-"""Processor time of a request at each service: from how its use follows the requests, or else from use by requests."""
+"""Estimates each service's CPU time per request from its measured CPU usage."""
 
 from __future__ import annotations
 
@@ -13,15 +13,16 @@ from netsim.core.units import format_exact_duration, parse_per_second
 from netsim.importers.live.api_models import Container, Swarm
 from netsim.importers.live.usage import Use
 from netsim.importers.logs.traffic import Traffic
-from netsim.importers.stack.defaults import Guess, Sketch
+from netsim.importers.stack.draft import Sketch
+from netsim.scenario.problems import show_path
 
-#: Fewer steps between looks do not tell idle use from requests (count).
+#: With fewer intervals between samples, idle CPU cannot be separated from request CPU.
 FEWEST_STEPS = 5
 
 
 @dataclass(frozen=True, slots=True)
 class Cost:
-    """Processor time of a request (s) with its 95 % interval, and cores used without any."""
+    """CPU time per request with its 95% confidence interval, and the CPU used when idle."""
 
     value: float
     low: float
@@ -30,9 +31,16 @@ class Cost:
 
 
 def regression(boxes: Sequence[Container], traffic: Traffic) -> Cost | None:
-    """How processor time follows the number of requests, over the steps between looks: each container by its own looks, then all together.
-    Where it is not sure that any is used without requests, all of it is shared among them, and the interval goes as low as it would be otherwise.
-    None where that cannot be told: few looks, a load that hardly changed, or requests that are counted in longer steps."""
+    """Fit a service's CPU usage to the number of requests in each sampling interval.
+
+    Each container is fitted separately, and the fits are added. If the idle usage is not
+    significant, all CPU time is attributed to requests, and the interval is widened to cover the
+    fit.
+
+    Returns:
+        The fit, or None if there are too few samples, the load was nearly constant, or requests
+        were counted less often than CPU was sampled.
+    """
     from scipy.special import stdtrit
 
     boxes = [box for box in boxes if len(box.looks) > FEWEST_STEPS]
@@ -68,7 +76,7 @@ def regression(boxes: Sequence[Container], traffic: Traffic) -> Cost | None:
 
 
 def requests_at(sketch: Sketch) -> dict[str, float]:
-    """Requests per second at each service, from the loads along the calls, and in equal parts along routes."""
+    """Return the request rate of each service in req/s. Routes share requests equally."""
     asked: dict[str, dict[str, float]] = {
         name: {call.to: 1.0 for call in calls} for name, calls in sketch.calls.items()
     }
@@ -102,10 +110,19 @@ def put_costs(
     sketch: Sketch,
     swarm: Swarm,
     uses: Mapping[str, tuple[str, Use]],
+    traffic: Traffic | None,
+    *,
     known_load: bool,
-    traffic: Traffic | None = None,
 ) -> None:
-    """Replace guessed costs of requests by measured ones. ``uses``: by the services' names in the scenario, with their full names."""
+    """Replace the assumed CPU times in a draft with measured ones.
+
+    Args:
+        draft: The draft, which is modified in place.
+        swarm: The recorded swarm.
+        usages: The full name and resource usage of each service, by its name in the scenario.
+        traffic: The requests in the access log, if there is one.
+        is_load_known: Whether the user gave the load during the recording.
+    """
     rates = requests_at(sketch)
     total = sum(
         parse_per_second(words["rate"])
@@ -120,39 +137,42 @@ def put_costs(
             alone.append(f"{name} {use.cores:.2g}")
             continue
         path = f"services.{name}.work.cpu.exponential.mean"
-        sketch.guesses = [one for one in sketch.guesses if one.path != path]
-        said = f"{use.cores:.3g} cores used over {use.seconds:.0f} s"
+        sketch.guesses = [one for one in sketch.guesses if show_path(one.path) != path]
+        said = f"{use.cores:.3g} CPUs used over {use.seconds:.0f} s"
         boxes = [box for box in swarm.containers if box.service == full]
         cost = regression(boxes, traffic) if traffic is not None and total else None
         if cost is not None:
-            share = rate / total * use.containers / max(1, swarm.running.get(full, use.containers))
+            share = (
+                rate
+                / total
+                * use.containers
+                / max(1, swarm.running_tasks.get(full, use.containers))
+            )
             value, low, high = (duration(one / share) for one in (cost.value, cost.low, cost.high))
-            idle = f"{cost.idle:.2g} cores are" if cost.idle else "none is surely"
-            why = f"measured, by how use followed requests; {idle} used without any"
-            sketch.guesses.append(Guess(path, value, low, high, why))
+            idle = f"{cost.idle:.2g} CPUs used" if cost.idle else "no significant CPU usage"
+            sketch.assume(
+                path, value, f"fitted to measured CPU usage; {idle} when idle", (low, high)
+            )
         else:
             if during is not None and total:
                 rate *= during / total
             value = duration(use.cores / rate)
             if known_load or during is not None:
-                sketch.measured[path] = f"measured: {said} at {rate:.4g} requests/s"
+                sketch.measured[path] = f"measured: {said} at {rate:.4g} req/s"
             else:
-                known = (
-                    "came at another time"
-                    if traffic is not None and traffic.counts
-                    else "are guessed"
+                origin = (
+                    "from another period" if traffic is not None and traffic.counts else "assumed"
                 )
-                why = f"{said}, shared among {rate:.4g} requests/s, which {known}"
-                sketch.guesses.append(Guess(path, value, value, value, why))
+                sketch.assume(path, value, f"{said}, divided by {rate:.4g} req/s ({origin})")
         words["work"] = {"cpu": {"exponential": {"mean": value}}}
     if alone:
         sketch.remarks.append(
-            f"cores used without requests, which are not simulated: {', '.join(alone)}"
+            f"CPUs used by services without requests, which are not simulated: {', '.join(alone)}"
         )
 
 
 def rate_during(swarm: Swarm, traffic: Traffic | None) -> float | None:
-    """Requests per second while the swarm was looked at; None if the log does not cover that."""
+    """Return the req/s during the recording, or None if the log does not cover it."""
     looks = [look.at for box in swarm.containers for look in box.looks]
     if (
         traffic is None
@@ -166,5 +186,5 @@ def rate_during(swarm: Swarm, traffic: Traffic | None) -> float | None:
 
 
 def duration(seconds: float) -> str:
-    """In three digits, and not below a nanosecond."""
+    """Format seconds as a scenario duration with three digits, at least 1 ns."""
     return format_exact_duration(max(1000, int(float(f"{seconds * PS_PER_S:.3g}"))))

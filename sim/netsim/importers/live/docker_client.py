@@ -1,4 +1,4 @@
-"""Engines are asked what runs on them, and looked at several times. Only questions: nothing is changed on any of them."""
+"""Queries Docker daemons for the swarm's state and samples container statistics, read-only."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from importlib.util import find_spec
 from typing import Any
 
+from netsim.core.formatting import format_count
 from netsim.importers.live.api_models import (
     Container,
     Swarm,
@@ -23,15 +24,15 @@ from netsim.importers.live.api_models import (
 )
 from netsim.importers.live.errors import LiveError
 
-#: Very busy nodes were seen to take 50 s for an answer (s).
+#: Heavily loaded nodes have been seen to take 50 s to respond.
 PATIENCE = 60.0
-#: Questions to one engine at the same time (count): each about use takes it one to two seconds.
+#: Concurrent requests per daemon. Each statistics request takes one to two seconds.
 AT_ONCE = 8
 
 
 @dataclass(slots=True)
 class Engine:
-    """One that is asked. ``lost``: why it gives no more answers."""
+    """A connection to one Docker daemon. `error` is set once it stops responding."""
 
     host: str
     client: Any = None
@@ -43,7 +44,7 @@ class Engine:
 
     @property
     def called(self) -> str:
-        """Its node's name, with the address by which it is asked."""
+        """The node's name and the daemon's address, for messages."""
         return f"{self.name} ({self.host})" if self.name else self.host
 
 
@@ -54,21 +55,30 @@ def ask(
     patience: float = PATIENCE,
     tell: Callable[[str], None] = lambda _: None,
 ) -> Swarm:
-    """What runs in a swarm, with looks at its containers over ``seconds``, two or one ``every`` so many seconds.
+    """Read the state of a swarm and sample the statistics of its containers.
 
-    ``hosts``: addresses or names of contexts; without any, what `docker` itself would ask. Raises `LiveError` if no manager answers.
+    Args:
+        hosts: Daemon addresses or Docker context names. If empty, the Docker CLI's default is used.
+        duration_s: How long to sample.
+        interval_s: The time between samples. With 0, only the start and the end are sampled.
+        timeout_s: The timeout of each API request.
+        on_status: Receives a progress message when the sampling starts.
+
+    Raises:
+        LiveError: No manager with services responds.
     """
     engines = [Engine(one) for one in hosts or [_usual_host()]]
     with ThreadPoolExecutor(len(engines)) as pool:
         list(pool.map(lambda one: _guard(one, lambda: _connect(one, patience)), engines))
         swarm = _structure(engines)
-        tell(f"looking at {_many(engines)} for {seconds:g} s")
+        daemon_count = format_count(sum(not one.lost for one in engines), "Docker daemon")
+        tell(f"sampling {daemon_count} for {seconds:g} s")
         count = max(1, int(seconds / every)) if every else 1
         begun = time.monotonic()
         for k in range(count + 1):
             time.sleep(max(0.0, begun + k * seconds / count - time.monotonic()))
             list(pool.map(_look, [one for one in engines if not one.lost]))
-            begun = time.monotonic() if k == 0 else begun  # the first answers may take a while
+            begun = time.monotonic() if k == 0 else begun  # The first responses can be slow.
     kernels = {one.name: one.kernel for one in engines}
     for node in swarm.nodes:
         node.kernel = kernels.get(node.hostname, "")
@@ -76,14 +86,12 @@ def ask(
         swarm.containers += one.containers
         if one.lost:
             looks = max((len(box.looks) for box in one.containers), default=0)
-            had = (
-                f"after {looks} looks, which are used" if looks > 1 else "before its use was known"
-            )
-            swarm.missing.append(f"no answer from {one.called} {had}: {one.lost}")
+            when = f"after {looks} samples" if looks > 1 else "before CPU usage was measured"
+            swarm.missing.append(f"{one.called} stopped responding {when}: {one.lost}")
         if one.client is not None:
             one.client.close()
     if not swarm.missing and not any(len(box.looks) > 1 for box in swarm.containers):
-        swarm.missing.append(f"no use was told within {seconds:g} s; look longer with --for")
+        swarm.missing.append(f"No CPU usage was measured in {seconds:g} s; increase --duration")
     swarm.containers.sort(key=lambda box: (box.service, box.name, box.id))
     return swarm
 
@@ -92,20 +100,11 @@ def _usual_host() -> str:
     return os.environ.get("DOCKER_HOST") or os.environ.get("DOCKER_CONTEXT") or ""
 
 
-def _many(engines: Sequence[Engine]) -> str:
-    count = sum(not one.lost for one in engines)
-    return f"{count} engine{'' if count == 1 else 's'}"
-
-
 def _connect(engine: Engine, patience: float) -> None:
-    try:
-        from docker import APIClient
-        from docker.context import ContextAPI
-        from docker.utils import kwargs_from_env
-    except ImportError:
-        raise LiveError(
-            "asking engines needs the package docker: pip install 'swarm-netsim[live]'"
-        ) from None
+    from docker import APIClient
+    from docker.context import ContextAPI
+    from docker.utils import kwargs_from_env
+
     settings: dict[str, Any]
     if "://" in engine.host:
         settings = kwargs_from_env({**os.environ, "DOCKER_HOST": engine.host})
@@ -114,17 +113,17 @@ def _connect(engine: Engine, patience: float) -> None:
     else:
         context = ContextAPI.get_context(engine.host or None)
         if context is None:
-            raise LiveError(f"there is no context {engine.host}: docker context ls lists them")
+            raise LiveError(
+                f"the Docker context {engine.host} does not exist: see `docker context ls`"
+            )
         settings = {"base_url": context.Host, "tls": context.TLSConfig or False}
         engine.host = context.Host
     ssh = str(settings["base_url"]).startswith("ssh://")
     if ssh and find_spec("paramiko") is None:
-        raise LiveError(
-            "asking engines over ssh needs the package paramiko: pip install 'swarm-netsim[live]'"
-        )
+        raise LiveError("connecting to Docker over SSH needs the ssh extra: pip install '.[ssh]'")
 
     class Client(APIClient):  # type: ignore[misc]
-        """Trusts whom the engine's settings name: requests would put REQUESTS_CA_BUNDLE before them."""
+        """A client that uses the daemon's CA even if REQUESTS_CA_BUNDLE is set."""
 
         trust_env = property(lambda self: not settings.get("tls"), lambda self, value: None)
 
@@ -138,15 +137,17 @@ def _connect(engine: Engine, patience: float) -> None:
 
 
 def _structure(engines: Sequence[Engine]) -> Swarm:
-    """Nodes, services and networks, from the first manager that tells all of them."""
+    """Read nodes, services and networks from the first manager that returns them."""
     for engine in engines:
         if engine.manager and not engine.lost:
             swarm = Swarm()
             _guard(engine, lambda engine=engine, swarm=swarm: _ask_manager(engine.client, swarm))  # type: ignore[misc]
             if swarm.nodes and swarm.services:
                 return swarm
-    told = [f"{one.called}: {one.lost or 'is no manager of a swarm'}" for one in engines]
-    raise LiveError(f"no manager with services answers; name one with --host. {'; '.join(told)}")
+    reasons = "; ".join(
+        f"{one.called}: {one.lost or 'not a manager, or no services'}" for one in engines
+    )
+    raise LiveError(f"cannot reach a swarm manager ({reasons}). Select one with --host")
 
 
 def _ask_manager(client: Any, swarm: Swarm) -> None:
@@ -161,11 +162,11 @@ def _ask_manager(client: Any, swarm: Swarm) -> None:
         if name in used
     }
     swarm.namespaces = read_namespaces(services)
-    swarm.running = read_running(client.tasks(), services)
+    swarm.running_tasks = read_running(client.tasks(), services)
 
 
 def _look(engine: Engine) -> None:
-    """One more look at each container of an engine; those that ended have no more."""
+    """Take one more sample of each running container on a daemon."""
 
     def one(box: Container) -> None:
         from docker.errors import NotFound
@@ -184,7 +185,7 @@ def _look(engine: Engine) -> None:
 
 
 def _guard(engine: Engine, question: Callable[[], None]) -> None:
-    """Ask; an engine that fails is not asked again."""
+    """Run a request and record its failure, after which the daemon is not queried again."""
     from requests.exceptions import RequestException
 
     try:
@@ -200,21 +201,21 @@ def _guard(engine: Engine, question: Callable[[], None]) -> None:
 
 
 def _why(error: BaseException) -> str:
-    """The cause in a few words: libraries wrap it several times."""
+    """Return the root cause of an error in a few words. Libraries wrap it several times."""
     chain = list(_causes(error))
     for one in chain:
         if "Timeout" in type(one).__name__ or isinstance(one, TimeoutError):
-            return "it did not answer in time"
+            return "the request timed out"
         if isinstance(one, OSError) and one.strerror:
             return one.strerror.lower()
     for one in chain:
         status = getattr(getattr(one, "response", None), "status_code", None)
         if status is not None:
-            return f"it refused with HTTP status {status}"
+            return f"HTTP status {status}"
     if isinstance(chain[0], (KeyError, TypeError, ValueError)) and not isinstance(
         chain[0], OSError
     ):
-        return "its answer is none of a Docker Engine"
+        return "the response is not from a Docker daemon"
     return "the connection was closed"
 
 

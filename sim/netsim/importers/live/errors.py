@@ -1,5 +1,7 @@
-"""What goes wrong when a running swarm is read."""
+"""The exception for problems with a running or recorded swarm."""
+
+from netsim.core.errors import NetsimError
 
 
-class LiveError(ValueError):
-    """A running swarm cannot be read; the text says why and what to do."""
+class LiveError(NetsimError, ValueError):
+    """A running swarm or a recording cannot be read."""

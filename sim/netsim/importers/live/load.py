@@ -1,13 +1,19 @@
-"""Requests of a log or a test as the load of a scenario."""
+"""Applies the requests in an access log or load test to a draft scenario."""
 
 from __future__ import annotations
 
 from netsim.importers.logs.traffic import Traffic
-from netsim.importers.stack.defaults import Sketch
+from netsim.importers.stack.draft import Sketch
 
 
 def put_traffic(sketch: Sketch, traffic: Traffic, load: float | None = None) -> None:
-    """Tell where the rate of all users is from, and put in what an answer's size is. ``load``: a rate that somebody said, which counts."""
+    """Set the response size and connection reuse of the external workloads.
+
+    Args:
+        draft: The draft, which is modified in place.
+        traffic: The requests.
+        load: The req/s that the user gave. If None, the rate is marked as measured.
+    """
     rate, when = traffic.busiest()
     for name, words in sketch.load.items():
         if words["from"] != "outside":
@@ -20,9 +26,7 @@ def put_traffic(sketch: Sketch, traffic: Traffic, load: float | None = None) -> 
         if load is None and rate:
             path = f"load.{name}.rate"
             sketch.measured[path] = (
-                f"measured: {traffic.requests:,} requests {traffic.origin}, at the rate of {when}"
+                f"measured: {traffic.requests:,} requests {traffic.origin}, averaged over {when}"
             )
     if not rate:
-        sketch.remarks.append(
-            "no file says how many requests come in a second, so the load is not known from it"
-        )
+        sketch.remarks.append("The load is assumed, because the log has no arrival times")

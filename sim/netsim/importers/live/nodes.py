@@ -1,4 +1,4 @@
-"""Machines of a swarm, in groups of equal ones."""
+"""Groups the identical nodes of a running swarm into scenario node groups."""
 
 from __future__ import annotations
 
@@ -12,22 +12,29 @@ from netsim.scenario.schema.nodes import parse_kernel_version
 
 
 def machines_of(swarm: Swarm) -> tuple[dict[str, dict[str, object]], list[str]]:
-    """Groups of nodes in a scenario's words, and what has to be said about them. Nodes that are down are left out."""
+    """Return the node groups of a swarm and remarks about them, omitting down nodes."""
     remarks = []
     asked = set(re.findall(r"engine\.labels\.([\w.-]+)", json.dumps(swarm.services)))
     groups: dict[tuple[object, ...], list[Node]] = {}
     for node in swarm.nodes:
         if node.state != "ready":
-            remarks.append(f"the node {node.hostname} is {node.state}, and left out")
+            remarks.append(f"Node {node.hostname} is {node.state} and was omitted")
             continue
         if node.availability == "pause":
-            remarks.append(f"the node {node.hostname} is paused, but gets tasks here")
+            remarks.append(f"Node {node.hostname} is paused, but the simulation places tasks on it")
         elif node.availability == "drain":
             remarks.append(
-                f"the node {node.hostname} is drained: a constraint keeps all services away from it"
+                f"Node {node.hostname} is drained, so a constraint excludes it from every service"
             )
         labels = tuple((key, value) for key, value in node.engine_labels.items() if key in asked)
-        key = (node.role, node.cores, node.memory, release(node.engine), kernel_of(node), labels)
+        key = (
+            node.role,
+            node.cores,
+            node.memory_bytes,
+            release(node.engine),
+            kernel_of(node),
+            labels,
+        )
         groups.setdefault(key, []).append(node)
     newest = engine_of(swarm)
     by_name: dict[str, dict[str, object]] = {}
@@ -55,12 +62,12 @@ def machines_of(swarm: Swarm) -> tuple[dict[str, dict[str, object]], list[str]]:
 
 
 def release(version: str) -> str:
-    """``29.7.2``: 29.7."""
+    """Shorten a version such as 29.7.2 to its release, 29.7."""
     return ".".join(version.split(".")[:2])
 
 
 def kernel_of(node: Node) -> str:
-    """``5.10.0-28-amd64``: 5.10; empty if it is not known."""
+    """Return a node's Linux version, such as 5.10, or an empty string if it is unknown."""
     try:
         return parse_kernel_version(node.kernel)
     except UnitError:
@@ -68,23 +75,23 @@ def kernel_of(node: Node) -> str:
 
 
 def engine_of(swarm: Swarm) -> str:
-    """The release that most nodes run."""
+    """Return the Docker Engine release that most nodes run."""
     releases = sorted(release(node.engine) for node in swarm.nodes if node.state == "ready")
     return max(releases, key=releases.count, default="")
 
 
 def is_known(engine: str) -> bool:
-    """Whether a scenario can name this release."""
+    """Return whether netsim has data for a Docker Engine release."""
     return engine in list_releases()
 
 
 def _letters(number: int) -> str:
-    """b, c ... z, then two letters."""
+    """Convert a number to a suffix: a to z, then two letters."""
     return chr(97 + number) if number < 26 else _letters(number // 26 - 1) + chr(97 + number % 26)
 
 
 def _labels(nodes: list[dict[str, str]]) -> dict[str, object]:
-    """One value for all, or one for each node."""
+    """Return each label as one value if all nodes agree, otherwise as a list."""
     common: dict[str, object] = {}
     for key in sorted({key for labels in nodes for key in labels}):
         values = [labels.get(key, "") for labels in nodes]

@@ -1,6 +1,6 @@
-"""Use of containers whose engines were not asked, from a Prometheus that keeps cAdvisor's numbers; and requests, from any counter of them.
+"""Reads container statistics (from cAdvisor) and request counters from Prometheus.
 
-Raw samples are asked for, each with the time when it was taken: rates that Prometheus works out are extrapolated to the ends of their range.
+The queries fetch raw samples, because `rate()` extrapolates to the ends of its range.
 """
 
 from __future__ import annotations
@@ -10,11 +10,12 @@ from typing import Any
 import numpy as np
 
 from netsim.importers.live.api_models import HEADERS, Container, Look, Swarm
+from netsim.importers.live.docker_client import _why
 from netsim.importers.live.errors import LiveError
 from netsim.importers.logs.traffic import Traffic
 
 _LABEL = "container_label_com_docker_swarm_"
-#: cAdvisor's names for what a look has.
+#: The cAdvisor metric for each counter in a sample.
 _METRICS = {
     "cpu": "container_cpu_usage_seconds_total",
     "memory": "container_memory_working_set_bytes",
@@ -24,14 +25,27 @@ _METRICS = {
     "sent packets": "container_network_transmit_packets_total",
 }
 
-#: Labels that have the status of an answer, by several programs.
+#: Labels in which various programs store the HTTP status.
 _STATUS = ("code", "status", "status_code", "http_response_status_code")
 
 Samples = dict[str, dict[float, float]]
 
 
 def add_from_prometheus(swarm: Swarm, url: str, seconds: float, patience: float = 30.0) -> int:
-    """Add looks of the last ``seconds`` at tasks that no engine told of; returns how many tasks were added. Raises `LiveError`."""
+    """Add samples for the tasks whose Docker daemon was not queried.
+
+    Args:
+        swarm: The swarm, which is modified in place.
+        url: The base URL of Prometheus.
+        duration_s: How far back to read.
+        timeout_s: The timeout of each query.
+
+    Returns:
+        The number of tasks that were added.
+
+    Raises:
+        LiveError: The query fails, or Prometheus has no cAdvisor metrics of services.
+    """
     seen = {box.name for box in swarm.containers if len(box.looks) > 1}
     hosts = {node.id: node.hostname for node in swarm.nodes}
     labels: dict[str, dict[str, str]] = {}
@@ -40,7 +54,7 @@ def add_from_prometheus(swarm: Swarm, url: str, seconds: float, patience: float 
     }
     if not series["cpu"]:
         raise LiveError(
-            f"{url} has no {_METRICS['cpu']} of any service: does it scrape cAdvisor on the nodes?"
+            f"{url} has no {_METRICS['cpu']} for any service: scrape cAdvisor on the nodes"
         )
     swarm.containers = [
         box for box in swarm.containers if box.name in seen or box.name not in series["cpu"]
@@ -70,8 +84,17 @@ def add_from_prometheus(swarm: Swarm, url: str, seconds: float, patience: float 
 
 
 def requests_counted(url: str, counter: str, seconds: float, patience: float = 30.0) -> Traffic:
-    """The requests of the last ``seconds`` by a counter like ``traefik_entrypoint_requests_total{entrypoint="web"}``, all of its series together.
-    Raises `LiveError`."""
+    """Return the requests that all series of a Prometheus counter have counted.
+
+    Args:
+        url: The base URL of Prometheus.
+        counter: A selector such as `traefik_entrypoint_requests_total{entrypoint="web"}`.
+        duration_s: How far back to read.
+        timeout_s: The timeout of the query.
+
+    Raises:
+        LiveError: The query fails or returns fewer than two samples.
+    """
     series = _series(url, counter, seconds, patience)
     samples = [
         np.array([(float(at), float(value)) for at, value in one["values"]]) for one in series
@@ -79,21 +102,24 @@ def requests_counted(url: str, counter: str, seconds: float, patience: float = 3
     series = [one for one, its in zip(series, samples, strict=True) if len(its) > 1]
     samples = [one for one in samples if len(one) > 1]
     if not samples:
-        raise LiveError(f"{url} has no two samples of {counter} within {seconds:.0f} s")
+        raise LiveError(
+            f"{url} has fewer than two samples of {counter} in the last {seconds:.0f} s: "
+            "check the selector, or increase --duration"
+        )
     step = float(np.median(np.concatenate([np.diff(one[:, 0]) for one in samples])))
     edges = np.arange(
         min(one[0, 0] for one in samples), max(one[-1, 0] for one in samples) + step / 2, step
     )
     counts, errors = np.zeros(len(edges) - 1), 0.0
     for about, (times, values) in zip(series, (one.T for one in samples), strict=True):
-        # A counter that falls began again at 0.
+        # A counter that decreases was reset to 0.
         risen = np.concatenate(
             [[0.0], np.cumsum(np.where(np.diff(values) < 0, values[1:], np.diff(values)))]
         )
         counts += np.diff(np.interp(edges, times, risen))
         if any(about["metric"].get(label, "").startswith("5") for label in _STATUS):
             errors += float(risen[-1])
-    hint = "a counter tells neither sizes of answers nor how long they take: an access log does"
+    hint = "a counter has no response sizes or response times: use an access log for those"
     arrivals = np.diff(np.concatenate([[0.0], np.cumsum(counts)]).round()).astype(int).tolist()
     return Traffic(
         "prometheus",
@@ -113,7 +139,7 @@ def requests_counted(url: str, counter: str, seconds: float, patience: float = 3
 def _asked(
     url: str, metric: str, seconds: float, patience: float, labels: dict[str, dict[str, str]]
 ) -> Samples:
-    """Samples by time, of each container: those of its processors or interfaces together."""
+    """Return each container's samples by time, summed over its CPUs or interfaces."""
     samples: Samples = {}
     for series in _series(url, f'{metric}{{{_LABEL}service_name!=""}}', seconds, patience):
         about = series["metric"]
@@ -125,19 +151,20 @@ def _asked(
 
 
 def _series(url: str, selector: str, seconds: float, patience: float) -> list[dict[str, Any]]:
-    """All series that a selector finds, with their samples of the last seconds."""
+    """Return all series that match a selector, with their recent samples."""
     import requests
 
     query = f"{selector}[{max(1, round(seconds))}s]"
     try:
         answer = requests.get(f"{url.rstrip('/')}/api/v1/query", {"query": query}, timeout=patience)
         data: Any = answer.json()
-    except (requests.RequestException, ValueError):
-        raise LiveError(f"{url} does not answer as a Prometheus does") from None
+    except ValueError:
+        raise LiveError(f"{url} is not a Prometheus API: check the URL") from None
+    except requests.RequestException as error:
+        raise LiveError(f"cannot query Prometheus at {url}: {_why(error)}") from None
     if data.get("status") != "success":
-        raise LiveError(
-            f"{url} refuses the question for {selector}: {data.get('error', answer.status_code)}"
-        )
+        reason = data.get("error", answer.status_code)
+        raise LiveError(f"Prometheus at {url} rejected the query {selector}: {reason}")
     return list(data["data"]["result"])
 
 

@@ -1,7 +1,7 @@
-"""A recorded swarm: a folder with what its engines and logs told, to be imported, compared with or sent along with a question.
+"""Reads and writes recordings: directories with the state and traffic of a swarm.
 
-``swarm.json`` has machines, services and looks at containers, ``requests.json`` the sums of a log. Neither holds values of variables, tokens or
-addresses of clients: they are never kept, see `answers`.
+`swarm.json` holds the nodes, services and container statistics, and `requests.json` the summary of
+an access log. Neither contains variable values, tokens or client addresses: see `api_models`.
 """
 
 from __future__ import annotations
@@ -12,48 +12,59 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from pydantic import TypeAdapter
+
 from netsim.importers.live.api_models import Swarm
 from netsim.importers.live.errors import LiveError
 from netsim.importers.logs.traffic import Traffic
 from netsim.scenario.sanitize import sanitize_strings
 
-#: Version of the files.
+#: The version of the file format.
 VERSION = 1
 SWARM, REQUESTS = "swarm.json", "requests.json"
 
 
 @dataclass(frozen=True, slots=True)
 class Recording:
-    """``traffic``: None where there was no log."""
+    """A recorded swarm and its traffic. `traffic` is None if no log was recorded."""
 
     swarm: Swarm
     traffic: Traffic | None = None
 
     def texts(self) -> dict[str, str]:
-        """The files, by name."""
-        files = {SWARM: _text(self.swarm.to_dict())}
+        """Return the contents of the recording's files by name."""
+        files = {SWARM: _text(self.swarm)}
         if self.traffic is not None:
-            files[REQUESTS] = _text(self.traffic.to_dict())
+            files[REQUESTS] = _text(self.traffic)
         return files
 
 
 def is_recording(path: str | os.PathLike[str]) -> bool:
-    """Whether it is such a folder."""
+    """Return whether a path is the directory of a recording."""
     return (Path(path) / SWARM).is_file()
 
 
 def read_recording(path: str | os.PathLike[str]) -> Recording:
-    """Read a folder. Raises `LiveError` for anything else."""
+    """Read the directory that `netsim record` wrote.
+
+    Raises:
+        LiveError: The directory is not a recording, or has another format version.
+    """
     try:
-        swarm = Swarm.from_dict(_read(Path(path) / SWARM))
+        swarm = TypeAdapter(Swarm).validate_python(_read(Path(path) / SWARM))
         requests = Path(path) / REQUESTS
-        return Recording(swarm, Traffic.from_dict(_read(requests)) if requests.exists() else None)
+        if not requests.exists():
+            return Recording(swarm)
+        return Recording(swarm, TypeAdapter(Traffic).validate_python(_read(requests)))
     except OSError as error:
+        reason = (error.strerror or "unknown error").lower()
         raise LiveError(
-            f"{path} is no recorded swarm: {(error.strerror or 'an error').lower()} ({SWARM})"
+            f"{path} is not a recording ({SWARM}: {reason}): create one with `netsim record`"
         ) from None
     except (ValueError, TypeError, KeyError, AttributeError):
-        raise LiveError(f"{path} is no recorded swarm of this version: record it again") from None
+        raise LiveError(
+            f"the recording {path} is damaged or from another version: record it again"
+        ) from None
 
 
 def _read(path: Path) -> dict[str, Any]:
@@ -63,5 +74,6 @@ def _read(path: Path) -> dict[str, Any]:
     return dict(data)
 
 
-def _text(data: dict[str, Any]) -> str:
+def _text(content: Swarm | Traffic) -> str:
+    data = TypeAdapter(type(content)).dump_python(content, by_alias=True)
     return json.dumps({"netsim-recording": VERSION, **data}, ensure_ascii=False, indent=1) + "\n"

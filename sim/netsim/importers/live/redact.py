@@ -1,4 +1,4 @@
-"""What may be written to a file of what engines know: no value that could be a secret."""
+"""Filters labels and variables so that no secret is written to a file."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _TRAEFIK = re.compile(
 
 
 def harmless_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
-    """Labels of machines, less those that are called like a secret or look like one."""
+    """Return the node labels whose names and values do not look like secrets."""
     return {
         name: value
         for name, value in sorted((labels or {}).items())
@@ -28,14 +28,19 @@ def harmless_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
 
 
 def routing_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
-    """Traefik's labels that tell where requests go; its others may hold users and passwords."""
+    """Return Traefik's routing labels. Its other labels can hold credentials."""
     return {
         name: value for name, value in sorted((labels or {}).items()) if _TRAEFIK.fullmatch(name)
     }
 
 
 def addresses(pairs: Iterable[tuple[str, str]], known: frozenset[str]) -> list[tuple[str, str]]:
-    """Of variables or options, the addresses of services that stand in them, without users, passwords and paths."""
+    """Extract the addresses of known services, without credentials and paths.
+
+    Args:
+        pairs: The name and value of each variable or option.
+        known: The lowercase names and aliases of all services.
+    """
     named = []
     for key, text in pairs:
         for host, port in hosts_in(text, key):

@@ -1,4 +1,4 @@
-"""What the times of a log say beyond processor time: how much requests differ, and what they wait for."""
+"""Fits the variability of CPU time and the I/O wait to the response times in a log."""
 
 from __future__ import annotations
 
@@ -11,25 +11,34 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
 from netsim.importers.live.costs import duration, requests_at
 from netsim.importers.logs.traffic import Traffic
-from netsim.importers.stack.defaults import Guess, Sketch
+from netsim.importers.stack.draft import Sketch
 
-#: Requests that are drawn for a fit (count), and the quantiles that are compared.
+#: The number of random requests in a fit, and the quantiles that are compared.
 DRAWN, TOLD = 4000, {"p50": 0.5, "p90": 0.9, "p99": 0.99}
-#: A processor limit is a budget for each such time (CFS bandwidth control, as Docker sets it).
+#: The CFS bandwidth control period that Docker uses for CPU limits.
 PERIOD_S = 0.1
-#: Standard deviation over mean that work and waits may have: beyond it a log tells of something else.
+#: Bounds of the coefficient of variation. A fit beyond them reflects some other effect.
 LEAST, MOST = 0.05, 3.0
 
 
 def put_times(sketch: Sketch, traffic: Traffic, limits: Mapping[str, float]) -> None:
-    """Make work at all services behind the only entrance differ as the log's times do, and let the entrance wait for what processor time does not
-    explain. Goes by the quieter half of the log, where requests hardly wait for each other. Nothing changes without such times, nor by those that clients
-    saw: nobody knows how long their way was. ``limits``: cores that a task may use, by service."""
+    """Fit the services behind the only entry point to the response times in a log.
+
+    The CPU time of each service becomes lognormal, and the entry service gets an I/O wait for the
+    time that CPU does not explain. Only the quieter half of the log is used, where queueing is
+    negligible. Times that clients measured are not used, because they include unknown network
+    latency.
+
+    Args:
+        draft: The draft, which is modified in place.
+        traffic: The requests.
+        limits: The CPU limit of each service that has one.
+    """
     users = [words for words in sketch.load.values() if words["from"] == "outside"]
     times = traffic.quiet
     if traffic.clients:
         sketch.remarks.append(
-            "clients saw how long answers take, so what services wait for beside processor time is not known"
+            "I/O wait is not simulated, because the response times were measured by clients"
         )
         return
     if times is None or len(users) != 1 or not 0 < times["p50"] < times["p99"]:
@@ -54,16 +63,24 @@ def put_times(sketch: Sketch, traffic: Traffic, limits: Mapping[str, float]) -> 
         waits = {"lognormal": {"mean": duration(waits_s), "cv": waits_differ}}
         sketch.services[entrance]["work"]["io_wait"] = waits  # type: ignore[index]
         sketch.remarks.append(
-            f"answers take {duration(waits_s)} more than processor time in quiet moments, which {entrance} waits here"
+            f"At low load, responses take {duration(waits_s)} longer than their CPU time. "
+            f"This is simulated as I/O wait in {entrance}"
         )
 
 
 def fit(
     costs: Sequence[float], times: Mapping[str, float], limits: Sequence[float]
 ) -> tuple[float, float, float]:
-    """How much work differs (standard deviation over mean, lognormal), how long a request waits beside it in the mean (s), and how much that differs.
-    ``costs``: processor time of a request at each service that it passes (s), and ``limits`` the cores that a task may use there; ``times``: quantiles of
-    the time of its answer (s), which the sum of both comes nearest to, each by its logarithm."""
+    """Fit lognormal CPU times and an I/O wait to response time quantiles, on a log scale.
+
+    Args:
+        cpu_times_s: The mean CPU time per request of each service.
+        times: The p50, p90 and p99 of the response time, in seconds.
+        limits: The CPU limit of each service.
+
+    Returns:
+        The coefficient of variation (CV) of the CPU times, the mean wait in seconds, and its CV.
+    """
     from scipy.optimize import minimize
 
     rng = np.random.default_rng(1)
@@ -103,8 +120,13 @@ def fit(
 
 
 def limited(work: Any, begin: Any, cores: float) -> Any:
-    """How long work takes alone (s) where a limit gives it so many cores: in each period it stands still once that is used up. ``begin``: when in a period
-    it starts (s)."""
+    """Return the elapsed seconds of work that is throttled by a CPU limit.
+
+    Args:
+        work: The CPU time in seconds.
+        start_s: When the work starts, relative to the start of a CFS period.
+        cores: The CPU limit.
+    """
     if cores >= 1:
         return work
     budget, left = cores * PERIOD_S, PERIOD_S - begin
@@ -114,10 +136,10 @@ def limited(work: Any, begin: Any, cores: float) -> Any:
 
 
 def _rename(sketch: Sketch, path: str) -> None:
-    """What is said of a mean is now said of another distribution's."""
+    """Move the comments about an exponential mean to the lognormal mean that replaces it."""
     old, new = f"{path}exponential.mean", f"{path}lognormal.mean"
     sketch.guesses = [
-        Guess(new, one.value, one.low, one.high, one.why) if one.path == old else one
+        one._replace(path=tuple(new.split("."))) if ".".join(map(str, one.path)) == old else one
         for one in sketch.guesses
     ]
     if old in sketch.measured:

@@ -1,4 +1,4 @@
-"""What containers used between the first look and the last: processor time, payload, memory."""
+"""Computes the CPU, network and memory usage of containers from their samples."""
 
 from __future__ import annotations
 
@@ -11,8 +11,16 @@ from netsim.importers.live.api_models import Container, Swarm
 
 @dataclass(frozen=True, slots=True)
 class Use:
-    """Use of one or several containers. ``cores``: processor seconds per second; payload in bytes per second, without headers; ``memory``
-    in bytes, without what the kernel may drop; ``seconds``: how long it was looked at; ``containers``: how many were seen."""
+    """The resource usage of one or more containers.
+
+    Attributes:
+        cores: CPU seconds per second.
+        received_per_s: Payload bytes received per second.
+        sent_per_s: Payload bytes sent per second.
+        memory: The working set in bytes, which excludes reclaimable page cache.
+        seconds: The length of the measurement.
+        containers: The number of containers that were measured.
+    """
 
     cores: float
     received_per_s: float
@@ -22,14 +30,14 @@ class Use:
     containers: int = 1
 
     def to_dict(self) -> dict[str, Any]:
-        """As plain data, in four digits."""
+        """Return the fields, rounded to four significant digits."""
         return {
             key: value if key == "containers" else float(f"{value:.4g}")
             for key, value in asdict(self).items()
         }
 
     def times(self, factor: float) -> Use:
-        """The same for more containers than were seen."""
+        """Scale the usage to account for containers that were not measured."""
         return Use(
             self.cores * factor,
             self.received_per_s * factor,
@@ -41,7 +49,7 @@ class Use:
 
 
 def use_of(box: Container) -> Use | None:
-    """None where there were not two looks, or it started anew between them."""
+    """Return a container's usage, or None if it restarted or has fewer than two samples."""
     if len(box.looks) < 2:
         return None
     a, b = box.looks[0], box.looks[-1]
@@ -49,7 +57,9 @@ def use_of(box: Container) -> Use | None:
     if seconds <= 0 or b.cpu < a.cpu:
         return None
     received, sent = max(0, b.received - a.received), max(0, b.sent - a.sent)
-    return Use((b.cpu - a.cpu) / seconds, received / seconds, sent / seconds, b.memory, seconds)
+    return Use(
+        (b.cpu - a.cpu) / seconds, received / seconds, sent / seconds, b.memory_bytes, seconds
+    )
 
 
 def _summed(boxes: Iterable[Container]) -> Use | None:
@@ -73,14 +83,14 @@ def _grouped(swarm: Swarm, key: Callable[[Container], str]) -> dict[str, Use]:
 
 
 def use_of_services(swarm: Swarm) -> dict[str, Use]:
-    """By full name; where only some tasks were seen, the others are taken to use as much."""
+    """Return the usage by full service name, extrapolated to all running tasks."""
     groups = _grouped(swarm, lambda box: box.service)
     return {
-        name: use.times(max(1.0, swarm.running.get(name, 0) / use.containers))
+        name: use.times(max(1.0, swarm.running_tasks.get(name, 0) / use.containers))
         for name, use in groups.items()
     }
 
 
 def use_of_nodes(swarm: Swarm) -> dict[str, Use]:
-    """By the nodes' names: all containers on them."""
+    """Return the total usage of the containers on each node, by hostname."""
     return _grouped(swarm, lambda box: box.host)

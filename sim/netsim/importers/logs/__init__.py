@@ -1,6 +1,9 @@
-"""Requests as files tell of them: access logs of twelve programs, what load tests and browsers saw.
+"""Reads requests from access logs, load test results and HAR files.
 
-`sources` knows each kind of file. Of access logs, `formats` makes a pattern of a program's own format, `reading` goes through files in large blocks, and
-`columns` turns texts into times and sizes; `objects` does the same for requests in JSON. `traffic` sums up what a scenario needs, and `summaries`
-reads what was summed up before.
+Read the modules in this order:
+
+1. `sources` recognizes the kind of file.
+2. For access logs, `formats` turns a log format into a regular expression, `reader` reads the file
+   in blocks (with `fast_reader` or `json_logs`), and `columns` converts the fields to numbers.
+3. `traffic` summarizes the requests. `load_test_summaries` reads summaries of k6 and Locust.
 """

@@ -1,4 +1,4 @@
-"""Fields of many lines at once as numbers: when requests arrived, how long they took, how they ended."""
+"""Converts the fields of many log lines to arrays of arrival times, durations and statuses."""
 
 from __future__ import annotations
 
@@ -20,14 +20,26 @@ _MONTHS = {
     name: k for k, name in enumerate(b"Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(), 1)
 }
 _OWN = re.compile(r"\d+|[0-9a-fA-F-]{16,}|(?=[^/]*\d)[\w.~=%-]{12,}|.*[@%:].*|.{40,}")
-#: Routes that are told apart (count); others count as the last one.
+#: Routes beyond this number are counted as `/*`.
 MAX_ROUTES = 20_000
 
 
 @dataclass(slots=True)
 class Columns:
-    """Requests in the order of their lines. Times in seconds, NaN where the log does not tell. ``left``: the client gave up, ``stream``:
-    a WebSocket; ``status``: 0 for none; ``opened``: the first request of its connection, where the log tells."""
+    """One array for each property of the requests in a log. Unknown values are NaN.
+
+    Attributes:
+        arrival_s: When the request arrived, as Unix time.
+        total_s: The response time.
+        backend_s: The part of the response time that was spent in the backend.
+        queue_s: The time spent waiting for a backend.
+        size_bytes: The size of the response.
+        status: The HTTP status, or 0 if there is none.
+        route: An index into the log's route names.
+        is_aborted: Whether the client closed the connection before the response.
+        is_stream: Whether the request is a WebSocket.
+        is_new_connection: Whether the request is the first on its connection.
+    """
 
     arrival: Floats
     total: Floats
@@ -42,7 +54,10 @@ class Columns:
 
 
 class _Seconds(dict[bytes, float]):
-    """``20/Dec/2026:07:30:51 +0000`` in seconds since 1970; each is read once. Without a zone: UTC."""
+    """Converts timestamps such as `20/Dec/2026:07:30:51 +0000` to Unix time, with a cache.
+
+    A timestamp without a time zone is taken as UTC.
+    """
 
     def __missing__(self, text: bytes) -> float:
         if not text:
@@ -64,7 +79,7 @@ class _Seconds(dict[bytes, float]):
 
 
 class Routes(dict[bytes, int]):
-    """Paths, with what belongs to one request alone taken out: numbers, and what might be a name or a key."""
+    """Numbers request paths by route. Path segments that look like IDs become `*`."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -83,7 +98,7 @@ class Routes(dict[bytes, int]):
 
 
 class Reader:
-    """Turns the fields of one format into columns; remembers stamps and routes that it has seen."""
+    """Converts the text fields of one log format to columns."""
 
     def __init__(self, form: Format) -> None:
         self.form, self.facts = form, form.facts
@@ -93,7 +108,7 @@ class Reader:
         self.left_flags = re.compile(left["flags"].encode()) if "flags" in left else None
 
     def read(self, fields: dict[str, Sequence[bytes]]) -> Columns:
-        """Columns of lines that hold a request; others, like connections that were opened and closed, are left out."""
+        """Convert the fields to columns, skipping lines for connections without a request."""
         count = len(next(iter(fields.values())))
         total, backend = self._times(fields, "total", count), self._times(fields, "backend", count)
         queue = self._times(fields, "queue", count)
@@ -123,14 +138,15 @@ class Reader:
             left |= each(fields["flags"], lambda text: search(text) is not None, np.bool_) & ~stream
         routes = each(fields["path"], self.routes.__getitem__, np.int64)
         size = numbers(fields["size"]) if "size" in fields else np.full(count, np.nan)
-        first = float(self.form.units.get("nth") or 0)  # programs count from 0 or from 1
+        first = float(self.form.units.get("nth") or 0)  # Some programs count from 0, others from 1.
         opened = numbers(fields["nth"]) <= first if "nth" in fields else np.zeros(count, np.bool_)
         arrival = self._arrival(fields, total, count)
         columns = Columns(
             arrival, total, backend, queue, size, status, routes, left, stream, opened
         )
         asked = each(fields["path"], bool, np.bool_)
-        if self.form.program == "squid":  # a connection without a request
+        # Squid logs a connection without a request with the method "-".
+        if self.form.program == "squid":
             asked &= np.array(fields["method"], dtype="S8") != b"-"
         if not asked.all():
             columns = Columns(*(getattr(columns, name)[asked] for name in Columns.__slots__))
@@ -146,7 +162,7 @@ class Reader:
         return np.where(times < 0, np.nan, times)
 
     def _arrival(self, fields: dict[str, Sequence[bytes]], total: Floats, count: int) -> Floats:
-        """The request's start: stamps of its end less the time that it took, where the log has both."""
+        """Return the arrival times, subtracting the duration from end-of-request timestamps."""
         if "start" in fields:
             return numbers(fields["start"]) * 1e-3
         if "at" not in fields:
@@ -173,7 +189,7 @@ class Reader:
 
 
 def numbers(texts: Sequence[bytes]) -> Floats:
-    """NaN for - and nothing."""
+    """Convert texts to floats. A dash or an empty text becomes NaN."""
     if isinstance(texts, np.ndarray):
         return texts
     column = np.array(texts, dtype="S")
@@ -184,13 +200,13 @@ def numbers(texts: Sequence[bytes]) -> Floats:
 
 
 def _sum(text: bytes) -> float:
-    """Times of several back ends, one after the other: ``0.000, 0.203``."""
+    """Add the times of several backends that were tried in turn, such as `0.000, 0.203`."""
     parts = [float(one) for one in re.findall(rb"[\d.]+", text)]
     return sum(parts) if parts else np.nan
 
 
 def resolution(form: Format) -> float:
-    """Of arrivals (s); NaN where a log has none."""
+    """Return the resolution of a format's timestamps in seconds, or NaN if it has none."""
     units: dict[str, Any] = form.units
     if "start" in units:
         return 1e-3

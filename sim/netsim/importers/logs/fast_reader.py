@@ -1,6 +1,6 @@
-"""Lines whose fields stand between blanks and quotes, as most programs write them: pandas' reader splits them several times faster than a pattern.
+"""Splits space-separated log lines with pandas, several times faster than a regex.
 
-It is asked first, and says nothing where a block holds anything unusual; then the format's pattern reads it, line by line.
+The reader tries this first. If a block contains anything unusual, it falls back to the regex.
 """
 
 from __future__ import annotations
@@ -17,16 +17,16 @@ import numpy as np
 
 from netsim.importers.logs.formats import Format, programs
 
-#: Kinds that are texts; all others are numbers.
+#: Field types that are text. All others are numbers.
 _TEXTS = ("request", "at clf", "flags", "method", "path")
-#: Kinds whose texts may hold blanks, or more than pandas takes apart.
+#: Field types that pandas cannot split reliably.
 _OTHERS = ("at iso", "at haproxy")
 _PATH, _ASKED = re.compile(rb'[^ ?"\n]*'), re.compile(rb'[A-Z]+ ([^ ?"\n]*)')
 
 
 @dataclass(frozen=True, slots=True)
 class Repeated(Sequence[bytes]):
-    """Texts of lines, many of them alike. ``texts``: each once; ``codes``: which of them stands in each line."""
+    """A dictionary-encoded column: the distinct `texts`, and an index into them per line."""
 
     texts: list[bytes]
     codes: Any
@@ -42,7 +42,7 @@ class Repeated(Sequence[bytes]):
 
 
 def each(texts: Sequence[bytes], read: Callable[[bytes], Any], kind: Any) -> Any:
-    """What is read of every text; of one that repeats, once."""
+    """Apply a parser to every text and return an array. Repeated texts are parsed once."""
     if isinstance(texts, Repeated):
         return np.fromiter(map(read, texts.texts), kind, len(texts.texts))[texts.codes]
     return np.fromiter(map(read, texts), kind, len(texts))
@@ -50,7 +50,7 @@ def each(texts: Sequence[bytes], read: Callable[[bytes], Any], kind: Any) -> Any
 
 @cache
 def _places(program: str, text: str) -> tuple[int, dict[str, int]] | None:
-    """How many columns a format has, and where each kind stands; None where a field is not alone between blanks or quotes."""
+    """Return a format's column count and each field's column, or None if not splittable."""
     facts = programs()[program]
     token = re.compile(facts["token"])
     count, places = 0, dict[str, int]()
@@ -67,7 +67,7 @@ def _places(program: str, text: str) -> tuple[int, dict[str, int]] | None:
 
 
 def split(block: bytes, form: Format) -> dict[str, Any] | None:
-    """The fields of all lines, numbers as such; None where that is not sure to be what the format's pattern would find."""
+    """Split a block into fields. Return None unless the result must equal that of the regex."""
     known = None if form.pattern is None else _places(form.program, form.name)
     if known is None or b"\n\n" in block or block.startswith(b"\n"):
         return None
@@ -94,7 +94,7 @@ def split(block: bytes, form: Format) -> dict[str, Any] | None:
             fields[kinds[kind]] = table[place].to_numpy()
             continue
         texts = _texts(table[place])
-        if "" in table[place].cat.categories:  # a line that was cut
+        if "" in table[place].cat.categories:  # A truncated line.
             return None
         if kind == "at clf":
             zones = _texts(table[place + 1]).texts
@@ -114,13 +114,13 @@ def split(block: bytes, form: Format) -> dict[str, Any] | None:
 
 
 def _read(block: bytes, count: int, types: dict[int, Any]) -> Any:
-    """The needed columns; None if a number is none, as in a line that was cut. What stands behind the last column is left out, as by the pattern."""
+    """Read the needed columns. Return None if a number is invalid, as in a truncated line."""
     import pandas as pd
 
     names = " ".join(map(str, range(count)))
     try:
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # lines have more columns than the format says
+            warnings.simplefilter("ignore")  # Lines can have more columns than the format.
             table = pd.read_csv(
                 io.BytesIO(names.encode() + b"\n" + block),
                 sep=" ",
@@ -133,14 +133,14 @@ def _read(block: bytes, count: int, types: dict[int, Any]) -> Any:
                 encoding="latin-1",
                 low_memory=False,
             )
-    except ValueError:  # pandas' own errors, too
+    except ValueError:  # Includes the parser errors of pandas.
         return None
     table.columns = table.columns.astype(int)
     return table
 
 
 def _texts(column: Any) -> Repeated:
-    """Nothing stands for what is not known."""
+    """Convert a categorical column. A missing value becomes an empty text."""
     texts, codes = (
         [one.encode("latin-1") for one in column.cat.categories],
         column.cat.codes.to_numpy(np.int64),

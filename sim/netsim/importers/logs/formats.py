@@ -1,4 +1,4 @@
-"""Formats of access logs, written as each program writes them in its settings, as patterns for its lines."""
+"""Compiles access log formats, as written in each server's configuration, to regexes."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from functools import cache
 from typing import Any
 
 from netsim.core.data_files import table
+from netsim.core.errors import NetsimError
 
 _REQUEST = r'(?:(?P<method>[A-Z]+) (?P<path>[^ ?"\n]*))?[^"\n]*+'
 _CLF = r"\[?(?P<{0}>\d\d/[A-Z][a-z]{{2}}/\d{{4}}:\d\d:\d\d:\d\d [+-]\d{{4}})\]?"
@@ -22,17 +23,25 @@ _TEXTS = {
     "method": r"(?P<{0}>[A-Z]+|-)",
     "flags": r"(?P<{0}>\S*)",
 }
-#: Which stamp counts where a line has several.
+#: Timestamp types in order of preference.
 _FINEST = ("start ms", "at s", "at iso", "at haproxy", "at clf")
 
 
-class LogError(ValueError):
-    """A log cannot be read; the text says why and what to do."""
+class LogError(NetsimError, ValueError):
+    """An access log or load test result cannot be read."""
 
 
 @dataclass(frozen=True, slots=True)
 class Format:
-    """How lines look, and what their fields mean. ``units``: by the names of the pattern's groups, or by paths in JSON."""
+    """A log format.
+
+    Attributes:
+        program: The program that writes the log, as named in `data/access_logs.yaml`.
+        name: The format string, or "json".
+        units: The unit of each field that the format has.
+        pattern: The regex for one line, with a named group per field. None for JSON.
+        paths: For JSON, the field at each dotted path.
+    """
 
     program: str
     name: str
@@ -42,25 +51,33 @@ class Format:
 
     @property
     def facts(self) -> dict[str, Any]:
-        """What is known of the program."""
+        """The program's entry in `data/access_logs.yaml`."""
         facts: dict[str, Any] = programs()[self.program]
         return facts
 
 
 @cache
 def programs() -> dict[str, Any]:
-    """What `data/access_logs.yaml` says."""
+    """Return the contents of `data/access_logs.yaml`."""
     return table("access_logs.yaml")
 
 
 def read_format(program: str, text: str) -> Format:
-    """The pattern of a program's own format, like ``$msec $request_time "$request"`` of nginx. Raises `LogError`."""
+    """Compile a log format.
+
+    Args:
+        program: The program that writes the log, such as "nginx".
+        text: The name of one of its built-in formats, or a format such as `$msec "$request"`.
+
+    Raises:
+        LogError: The program is unknown, or the format has no usable field.
+    """
     facts = programs().get(program)
     if facts is None or "token" not in facts:
         known = ", ".join(
             name for name, one in programs().items() if "token" in one and name != "any"
         )
-        raise LogError(f"expected one of {known}, got {program}")
+        raise LogError(f"unknown program {program} in --log-format: use one of {known}")
     text = facts["formats"].get(text, text)
     several = [re.escape(one) for one in facts["fields"] if not re.fullmatch(facts["token"], one)]
     tokens = re.compile("|".join([*sorted(several, key=len, reverse=True), facts["token"]]))
@@ -68,7 +85,8 @@ def read_format(program: str, text: str) -> Format:
     kinds = _chosen(given)
     if not any(kinds):
         raise LogError(
-            f"{text} has no field that {program} fills, like {next(iter(facts['fields']))}"
+            f"the log format {text} has no {program} field that netsim can use, "
+            f"such as {next(iter(facts['fields']))}"
         )
     literals = [" +".join(re.escape(part) for part in one.split(" ")) for one in tokens.split(text)]
     last = max(k for k, kind in enumerate(kinds) if kind)
@@ -94,14 +112,14 @@ def read_format(program: str, text: str) -> Format:
 
 
 def _up_to(literal: str) -> str:
-    """Anything before the next text of the format. What was passed is not tried again, so broken lines cost no more than others."""
+    """Return a regex that skips to a literal without backtracking, so bad lines are cheap."""
     if literal == " +":
         return r"[^ \n]*+ +"
     return f"(?>[^\\n]*?{literal})" if literal else ""
 
 
 def _chosen(kinds: list[str]) -> list[str]:
-    """Each kind once: of stamps and times the finest, of others the first; empty texts for what is not needed."""
+    """Keep one occurrence of each field, the most precise or else the first. Blank the rest."""
     order = {unit: k for k, unit in enumerate(("ns", "us", "ms", "s", "list"))}
     chosen: dict[str, int] = {}
     for k, kind in enumerate(kinds):
@@ -122,7 +140,7 @@ def _chosen(kinds: list[str]) -> list[str]:
 
 @cache
 def usual_formats() -> tuple[Format, ...]:
-    """Those that programs write without settings, those with more fields first."""
+    """Return the default formats of all programs, those with the most fields first."""
     formats = [
         read_format(program, name)
         for program, facts in programs().items()
@@ -144,7 +162,7 @@ def usual_formats() -> tuple[Format, ...]:
 
 
 def by_paths(program: str) -> Format:
-    """The format of a program that writes an object for each request."""
+    """Return the format of a program that logs one JSON object per request."""
     paths = programs()[program]["json"]
     units = {kind.partition(" ")[0]: kind.partition(" ")[2] for kind in paths.values()}
     return Format(program, "json", units, None, paths)

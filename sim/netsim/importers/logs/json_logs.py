@@ -1,4 +1,4 @@
-"""Requests that are objects, as in JSON: their fields by paths like ``request.method``."""
+"""Extracts request fields from JSON log records by paths such as `request.method`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from netsim.importers.logs.formats import Format
 
 
 def fields_of(objects: Iterable[Any], form: Format) -> tuple[dict[str, Sequence[bytes]], int]:
-    """The fields of all objects that are requests, one sequence for each; and how many are something else that the program writes there."""
+    """Return one sequence per field, and the number of records that are not requests."""
     ways = [(path.split("."), kind.partition(" ")[0]) for path, kind in form.paths.items()]
     needed = [path.split(".") for path in form.facts["known_by"]]
     only = (form.facts.get("only") or {}).items()
@@ -29,7 +29,7 @@ def fields_of(objects: Iterable[Any], form: Format) -> tuple[dict[str, Sequence[
 
 
 def at(said: Any, path: Sequence[str]) -> Any:
-    """What stands there; None for nothing."""
+    """Return the value at a path in a JSON record, or None."""
     for part in path:
         said = said.get(part) if isinstance(said, dict) else None
     return said

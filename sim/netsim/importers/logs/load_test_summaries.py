@@ -1,4 +1,4 @@
-"""What load tests sum up at their end: k6's summary, in each of its forms, and the tables of Locust."""
+"""Reads the end-of-test summaries of k6 and Locust."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import numpy as np
 from netsim.importers.logs.columns import Routes
 from netsim.importers.logs.traffic import TOLD, Traffic, without_rare_parts
 
-#: Names of the same numbers (times in ms), in each form of k6's summary and in each table of Locust.
+#: The names of each latency statistic (in ms) in the output formats of k6 and Locust.
 _K6 = {"mean": ("avg",), "p50": ("med",), "p90": ("p(90)", "p90"), "p99": ("p(99)", "p99")}
 _LOCUST = {
     "mean": ("Average Response Time", "Total Average Response Time"),
@@ -22,7 +22,7 @@ _LOCUST = {
 
 
 def k6_summary(path: Path) -> Traffic:
-    """``--summary-export``, what ``handleSummary`` is given, and ``--new-machine-readable-summary``."""
+    """Read a k6 summary: `--summary-export`, `handleSummary` or the machine-readable one."""
     data = json.loads(path.read_text(encoding="utf-8-sig"))
     known = _metrics(data)
     asked, times = known["http_reqs"], known["http_req_duration"]
@@ -37,30 +37,30 @@ def k6_summary(path: Path) -> Traffic:
     traffic = _summary("k6", count, _failed(known.get("http_req_failed", {})), seconds, latency)
     traffic.size = _digits(received / count) if received and count else None
     traffic.hints += [
-        "a summary does not tell when requests came, so use of processors at that time cannot be divided by them: switch on --out json",
-        "sizes of answers are with their headers, and without routes",
+        "a summary has no arrival times to match with CPU usage: run k6 with --out json",
+        "response sizes include headers and are not broken down by route",
     ]
     if "p99" not in (latency or {}):
         traffic.hints.append(
-            "this summary does not tell p99: switch on --summary-trend-stats 'avg,med,p(90),p(99)'"
+            "the summary has no p99: run k6 with --summary-trend-stats 'avg,med,p(90),p(99)'"
         )
     return traffic
 
 
 def _metrics(data: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
-    """The numbers of each metric by its name, wherever this form of the summary has them."""
+    """Return the values of each metric by name, from any of the summary formats."""
     told = data["results"]["metrics"] if "results" in data else data["metrics"]
     rows = {one["name"]: one for one in told} if isinstance(told, list) else told
     return {name: dict(one.get("values", one)) for name, one in rows.items()}
 
 
 def _failed(rate: Mapping[str, Any]) -> int:
-    """How often it is true that a request failed, which k6 calls passes, or matches."""
+    """Return the number of failed requests, which k6 calls "passes" or "matches" of a rate."""
     return int(rate.get("passes", rate.get("matches", 0)))
 
 
 def locust(path: Path) -> Traffic:
-    """The tables ``NAME_stats.csv`` and ``NAME_stats_history.csv``, found by either; one alone is enough."""
+    """Read Locust's `NAME_stats.csv` and `NAME_stats_history.csv`. Either one is enough."""
     stem = path.name.removesuffix(".csv").removesuffix("_history")
     stats, history = (_rows(path.with_name(f"{stem}{end}")) for end in (".csv", "_history.csv"))
     told = [one for one in history if one["Name"] == "Aggregated"]
@@ -78,10 +78,12 @@ def locust(path: Path) -> Traffic:
         traffic.start, traffic.step, traffic.counts = _over_time(told)
     else:
         traffic.hints.append(
-            f"when requests came is told by {stem}_history.csv, which is not beside it"
+            f"arrival times are unknown: put {stem}_history.csv in the same directory"
         )
     if whole is None:
-        traffic.hints.append(f"p90, p99 and routes are told by {stem}.csv, which is not beside it")
+        traffic.hints.append(
+            f"p90, p99 and routes are unknown: put {stem}.csv in the same directory"
+        )
     traffic.routes = _routes([one for one in stats if one is not whole], names, count)
     return traffic
 
@@ -89,7 +91,7 @@ def locust(path: Path) -> Traffic:
 def _routes(
     rows: Sequence[Mapping[str, str]], names: Mapping[str, Sequence[str]], count: int
 ) -> dict[str, dict[str, Any]]:
-    """The rows of a table by their routes. Times are told of those that one row has."""
+    """Group table rows by route. A route that merges several rows has no latency."""
     routes, asked = Routes(), [int(one["Request Count"]) for one in rows]
     numbers = [routes[one["Name"].partition("?")[0].encode()] for one in rows]
     told = without_rare_parts(list(routes.names), np.bincount(numbers, asked, len(routes.names)))
@@ -128,7 +130,7 @@ def _rows(path: Path) -> list[dict[str, str]]:
 
 
 def _over_time(told: Sequence[Mapping[str, str]]) -> tuple[float, float, list[int]]:
-    """When the first second began, a second, and the arrivals in each. The table has how many there were by some seconds."""
+    """Convert cumulative counts to a start time, a step of 1 s and arrivals per step."""
     times, sums = (
         np.array([float(one[name]) for one in told])
         for name in ("Timestamp", "Total Request Count")
@@ -140,7 +142,7 @@ def _over_time(told: Sequence[Mapping[str, str]]) -> tuple[float, float, list[in
 def _summary(
     program: str, count: int, failed: int, seconds: float, latency: dict[str, float] | None
 ) -> Traffic:
-    """All that such files have in common: a number of requests in some time, it is not known when."""
+    """Create the traffic of a test whose duration is known but whose start time is not."""
     return Traffic(
         program,
         count,
@@ -154,8 +156,8 @@ def _summary(
         latency=latency,
         clients=True,
         hints=[
-            "arrivals over a day are not known from a test: its own rate is taken as the load",
-            "failed requests are those that the test calls so, also answers like 404; those given up are among them",
+            "the request rate of the test is used as the load, not that of real users",
+            "failed requests are counted as the test defines them, including 404s and timeouts",
         ],
     )
 
@@ -163,7 +165,7 @@ def _summary(
 def _latency(
     told: Mapping[str, Any], names: Mapping[str, Sequence[str]]
 ) -> dict[str, float] | None:
-    """What is known of mean and quantiles (s)."""
+    """Return the available mean and percentiles in seconds, or None if there are none."""
     values = {
         name: next((told[one] for one in said if one in told), None) for name, said in names.items()
     }

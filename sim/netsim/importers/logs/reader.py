@@ -1,4 +1,4 @@
-"""Files of access logs, in large blocks, which all cores share where a log is large."""
+"""Reads access log files in large blocks, using all CPUs for large files."""
 
 from __future__ import annotations
 
@@ -24,18 +24,26 @@ from netsim.importers.logs.formats import Format, LogError, programs, read_forma
 from netsim.importers.logs.json_logs import fields_of
 from netsim.scenario.sanitize import sanitize_strings
 
-#: What is read at once (bytes), and what a format is recognised by.
+#: The size of a block, and of the sample from which the format is detected.
 BLOCK, FIRST = 16 << 20, 256 << 10
-#: Logs above this are read by several processes (bytes).
+#: Larger files are read by several processes.
 LARGE = 200 << 20
 _COLOURS = re.compile(rb"\x1b\[[\d;]*m")
-#: What `docker service logs` writes before each line.
+#: The prefix that `docker service logs` adds to each line.
 _TASK = re.compile(rb"^[\w.-]+@[\w.-]+ +\| ", re.MULTILINE)
 
 
 @dataclass(slots=True)
 class Log:
-    """A log that was read. ``broken``: lines that do not fit the format; ``routes``: by the numbers in the columns."""
+    """A parsed access log.
+
+    Attributes:
+        log_format: The format of the lines.
+        columns: The requests.
+        routes: The route names that `columns.route` indexes.
+        line_count: The number of lines.
+        unparsed_lines: The number of lines that do not match the format.
+    """
 
     form: Format
     columns: Columns
@@ -46,7 +54,7 @@ class Log:
 
 @dataclass(slots=True)
 class _Part:
-    """What one block holds; ``columns``: None where no line fits."""
+    """The requests in one block of a log. `columns` is None if no line matches."""
 
     columns: Columns | None
     routes: list[str]
@@ -55,8 +63,15 @@ class _Part:
 
 
 def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
-    """Read a log, also a compressed one. ``form``: ``PROGRAM`` or ``PROGRAM=FORMAT`` as in the program's settings; without it, one of
-    the formats that programs write by themselves. Large logs are read by all cores. Raises `LogError`."""
+    """Read an access log, which can be gzip-compressed.
+
+    Args:
+        path: The log file.
+        log_format: `PROGRAM` or `PROGRAM=FORMAT`. By default, the format is detected.
+
+    Raises:
+        LogError: The file cannot be read, or no line matches the format.
+    """
     parts, lines, matched = [], 0, 0
     names: dict[str, int] = {}
     try:
@@ -78,7 +93,10 @@ def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
             f"cannot read {path}: {(getattr(error, 'strerror', None) or str(error)).lower()}"
         ) from None
     if not parts:
-        raise LogError(f"{path}: none of {lines} lines is one of {forms.program}: {forms.name}")
+        raise LogError(
+            f"none of the {lines} lines in {path} matches the {forms.program} format {forms.name}: "
+            "check --log-format"
+        )
     joined = Columns(
         *(np.concatenate([getattr(one, name) for one in parts]) for name in Columns.__slots__)
     )
@@ -86,7 +104,7 @@ def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
 
 
 def _parts(blocks: Iterable[bytes], form: Format, cores: int) -> Iterator[_Part]:
-    """All blocks in their order, a few ahead in other processes if there are several cores."""
+    """Parse the blocks in order, a few ahead in worker processes if there are several CPUs."""
     if cores == 1:
         for block in blocks:
             yield _part(block, form)
@@ -110,7 +128,11 @@ def _part(block: bytes, form: Format) -> _Part:
 
 
 def recognise(text: bytes, name: str = "the log") -> Format:
-    """The usual format that fits most of these lines, of equal ones that with most fields. Raises `LogError`."""
+    """Return the default format that matches the most lines, preferring more fields.
+
+    Raises:
+        LogError: No default format matches.
+    """
     text = _COLOURS.sub(b"", text[:FIRST].rpartition(b"\n")[0] or text[:FIRST])
     best, most = None, 0
     for form in usual_formats():
@@ -119,13 +141,14 @@ def recognise(text: bytes, name: str = "the log") -> Format:
             best, most = form, count
     if best is None:
         raise LogError(
-            f"{name} is in none of the formats that programs write by themselves; tell its own one, like --log-format 'nginx=$msec $request_time \"$request\" $status'"
+            f"cannot detect the format of {name}: specify it, for example with "
+            "--log-format 'nginx=$msec $request_time \"$request\" $status'"
         )
     return best
 
 
 def _asked(form: str, first: bytes) -> Format:
-    """A format that somebody names."""
+    """Compile a `--log-format`. For a bare program name, pick its best matching format."""
     program, _, text = form.partition("=")
     facts = programs().get(program) or {}
     if text or not facts.get("formats"):
@@ -143,7 +166,7 @@ def _opened(path: str | os.PathLike[str]) -> BinaryIO | gzip.GzipFile:
 
 
 def _blocks(file: Any) -> Iterator[bytes]:
-    """Whole lines, many at once."""
+    """Yield large blocks that end at line boundaries."""
     rest = b""
     while block := file.read(BLOCK):
         whole, newline, tail = (rest + block).rpartition(b"\n")
@@ -151,15 +174,17 @@ def _blocks(file: Any) -> Iterator[bytes]:
         if newline:
             yield whole + b"\n"
         elif len(rest) > 4 * BLOCK:
-            raise LogError("this is no log: there are no lines in it")
+            raise LogError(
+                "the file has no line breaks: pass an access log with one request per line"
+            )
     if rest:
         yield rest
 
 
 def _fields(
-    block: bytes, form: Format, quick: bool = False
+    block: bytes, form: Format, *, quick: bool = False
 ) -> tuple[dict[str, Sequence[bytes]], int]:
-    """The fields of all lines that fit, one sequence for each; and how many lines there are. ``quick``: by columns, where all lines are as usual."""
+    """Return one sequence per field for the matching lines, and the total number of lines."""
     if b"\x1b[" in block:
         block = _COLOURS.sub(b"", block)
     if _TASK.match(block):
@@ -177,7 +202,7 @@ def _fields(
 
 
 def _objects(block: bytes) -> Iterator[Any]:
-    """What stands in the lines that are JSON."""
+    """Yield the JSON value in each line that has one."""
     for line in block.splitlines():
         start = line.find(b"{")
         if start >= 0:

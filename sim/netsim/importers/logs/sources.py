@@ -1,6 +1,6 @@
-"""Files that tell of requests, whoever wrote them: access logs of servers, and what load tests and browsers saw.
+"""Detects whether a file is an access log, a load test result or a HAR file, and reads it.
 
-Each kind is a row of `SOURCES`, and is recognised by how its files begin. All of them become the same `Traffic`, which says what it does not know.
+Every kind of file becomes a `Traffic`, whose hints say what the file does not contain.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ from netsim.importers.logs.load_test_summaries import k6_summary, locust
 from netsim.importers.logs.reader import Log, read_log
 from netsim.importers.logs.traffic import Traffic, traffic_of
 
-#: By so much of its beginning a file is recognised (bytes).
+#: The number of bytes at the start of a file from which its kind is detected.
 FIRST = 4096
 
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """A kind of file. ``begins``: found in the beginning of its files and of no others; ``read`` fails at what is no whole file of that kind."""
+    """A kind of file, with a pattern that matches its start and a function that reads it."""
 
     name: str
     begins: re.Pattern[bytes]
@@ -36,7 +36,15 @@ class Source:
 
 
 def read_traffic(path: str | os.PathLike[str], form: str | None = None) -> Traffic:
-    """The requests that a file tells of. ``form``: it is an access log, and this its format, see `read_log`. Raises `LogError`."""
+    """Read the requests in an access log, load test result or HAR file.
+
+    Args:
+        path: The file.
+        log_format: The format of an access log, as for `read_log`. By default, it is detected.
+
+    Raises:
+        LogError: The file cannot be read or has an unknown format.
+    """
     place = Path(path)
     try:
         with place.open("rb") as file:
@@ -54,12 +62,13 @@ def _read(source: Source, path: Path) -> Traffic:
         return source.read(path)
     except (ValueError, TypeError, LookupError, AttributeError, ArithmeticError):
         raise LogError(
-            f"{path} begins like {source.name}, but is not a whole one, or has no request: write it again, and let the program end by itself"
+            f"{path} looks like {source.name}, but it is incomplete or has no requests: "
+            "create it again and let the program finish"
         ) from None
 
 
 def _har(path: Path) -> Traffic:
-    """One visit: what a page asks for, without what other hosts or the browser's own memory answered."""
+    """Read one page load from a HAR file, without cached and third-party requests."""
     entries = json.loads(path.read_text(encoding="utf-8-sig"))["log"]["entries"]
     hosts = [_host(one) for one in entries]
     own = [
@@ -67,7 +76,7 @@ def _har(path: Path) -> Traffic:
     ]
     log = _requests("har", map(_with_size, own), len(own))
     if len(own) < len(entries):
-        log.hints.append(f"{len(entries) - len(own)} requests are left out, which others answered")
+        log.hints.append(f"cached and third-party requests were ignored: {len(entries) - len(own)}")
     return replace(log, start=0.0, step=1.0, counts=[], quiet=None)
 
 
@@ -76,12 +85,12 @@ def _host(entry: Any) -> str:
 
 
 def _kept(entry: Any) -> bool:
-    """Whether the browser had it already."""
+    """Return whether a response came from the browser's cache."""
     return bool(entry.get("_fromCache") or (entry.get("cache") or {}).get("beforeRequest"))
 
 
 def _with_size(entry: Any) -> Any:
-    """Browsers write -1 for what they did not count; then the text is what came, if nothing packed it."""
+    """Fill in a body size of -1, which browsers write if they did not measure it."""
     answer = entry["response"]
     if answer.get("bodySize", -1) < 0:
         size = answer.get("_transferSize") or (answer.get("content") or {}).get("size")
@@ -94,7 +103,8 @@ def _k6_csv(path: Path) -> Traffic:
         with path.open(newline="", encoding="utf-8") as file:
             for row in csv.DictReader(file):
                 stamp = row["timestamp"]
-                seconds = (  # since 1970, with as many digits as K6_CSV_TIME_FORMAT has
+                # Unix time, with a precision that depends on K6_CSV_TIME_FORMAT.
+                seconds = (
                     int(stamp) / 10 ** (len(stamp) - 10)
                     if stamp.isdigit()
                     else datetime.fromisoformat(stamp).timestamp()
@@ -105,7 +115,7 @@ def _k6_csv(path: Path) -> Traffic:
 
 
 def _requests(program: str, objects: Iterable[Any], count: int | None = None) -> Traffic:
-    """Requests that are no lines of a log, but objects. ``count``: how many there are, where that is known."""
+    """Summarize requests given as records. `count` is their total number, if known."""
     form = by_paths(program)
     fields, _ = fields_of(objects, form)
     if not fields:
@@ -120,15 +130,15 @@ def _requests(program: str, objects: Iterable[Any], count: int | None = None) ->
 
 SOURCES = (
     Source(
-        "a summary of k6",
+        "a k6 summary",
         re.compile(
             rb'\s*\{\s*"(?:root_group|metrics|options|state|setup_data|config|metadata|results)"\s*:'
         ),
         k6_summary,
     ),
-    Source("k6's --out csv", re.compile(rb"metric_name,timestamp,metric_value"), _k6_csv),
+    Source("a k6 CSV file", re.compile(rb"metric_name,timestamp,metric_value"), _k6_csv),
     Source(
-        "a table of Locust's --csv",
+        "a Locust CSV file",
         re.compile(rb"Type,Name,Request Count,|Timestamp,User Count,Type,Name,"),
         locust,
     ),

@@ -1,71 +1,91 @@
-"""What a log or a test says of the load, in few numbers: arrivals over time, routes with sizes and latencies, errors, and what it cannot tell."""
+"""Summarizes requests as arrivals over time, routes, sizes, latencies and errors."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field
-from typing import Any
+from dataclasses import dataclass, field
+from typing import Annotated, Any
 
 import numpy as np
+from pydantic import Field, TypeAdapter
 
 from netsim.importers.logs.columns import Columns, resolution
 from netsim.importers.logs.formats import Format
 from netsim.importers.logs.reader import Log
 
 HOUR = 3600.0
-#: Counts over time that are kept at most; longer logs have longer steps (count).
+#: The maximum number of time steps. Longer logs get longer steps.
 MAX_STEPS = 100_000
-#: Routes that are told, those with most requests (count).
+#: Only this many routes are kept, those with the most requests.
 TOLD = 20
-#: A part of a path that fewer requests have is not told (count).
+#: A path segment with fewer requests is replaced by `*`.
 FEW = 5
 
 
 @dataclass(slots=True)
 class Traffic:
-    """Requests of a log. ``counts``: arrivals in steps of ``step`` seconds from ``start`` on (s since 1970); times in seconds, sizes in
-    bytes, null where the log does not tell. ``left``: clients that gave up; ``hints``: what it cannot tell, and what to switch on; ``quiet``:
-    latency in the steps with fewer arrivals, which have half of all requests; ``connections``: how many were opened for them; ``clients``: times
-    were seen by clients and not at the entrance, so they hold the way to the swarm. Where ``start`` is 0, it is not known when requests came."""
+    """The requests in an access log, a load test or a counter. Unknown values are None.
+
+    Field aliases are the keys in a recording.
+
+    Attributes:
+        program: The program that wrote the file.
+        requests: The number of requests.
+        line_count: The number of log lines, or 0 for a summary or counter.
+        unparsed_lines: The number of lines that did not match the format.
+        errors: The number of failed requests.
+        aborted: The number of requests that the client closed before the response.
+        streams: The number of WebSocket connections.
+        start_s: The Unix time at which `counts` starts, or 0 if it is unknown.
+        step_s: The length of each step in `counts`.
+        counts: The number of arrivals in each step.
+        response_bytes: The mean response size.
+        latency_s: The mean and percentiles of the response time.
+        backend_latency_s: The same for the time spent in the backend.
+        low_load_latency_s: The same as `latency_s` for the quieter half of the requests.
+        connections: The number of connections that were opened.
+        is_client_side: Whether clients measured the times, so that they include the network.
+        routes: The fraction of requests, size, latency and errors of each route.
+        hints: What the file does not contain, and how to log it.
+    """
 
     program: str
     requests: int
-    lines: int
-    broken: int
+    lines: Annotated[int, Field(alias="lines")]
+    broken: Annotated[int, Field(alias="broken")]
     errors: int
-    left: int
+    left: Annotated[int, Field(alias="left")]
     streams: int
-    start: float = 0.0
-    step: float = 1.0
+    start: Annotated[float, Field(alias="start")] = 0.0
+    step: Annotated[float, Field(alias="step")] = 1.0
     counts: list[int] = field(default_factory=list)
-    size: float | None = None
-    latency: dict[str, float] | None = None
-    backend: dict[str, float] | None = None
-    quiet: dict[str, float] | None = None
+    size: Annotated[float | None, Field(alias="size")] = None
+    latency: Annotated[dict[str, float] | None, Field(alias="latency")] = None
+    backend: Annotated[dict[str, float] | None, Field(alias="backend")] = None
+    quiet: Annotated[dict[str, float] | None, Field(alias="quiet")] = None
     connections: int | None = None
-    clients: bool = False
+    clients: Annotated[bool, Field(alias="clients")] = False
     routes: dict[str, dict[str, Any]] = field(default_factory=dict)
     hints: list[str] = field(default_factory=list)
 
     @property
     def seconds(self) -> float:
-        """From the first arrival to the last."""
+        """The time from the first arrival to the last."""
         return self.step * len(self.counts)
 
     @property
     def origin(self) -> str:
-        """Where they were counted, in words."""
-        return "of a test" if self.clients else "in the log" if self.lines else "of a counter"
+        """Where the requests were counted, as a phrase for a comment."""
+        return "in a load test" if self.clients else "in the log" if self.lines else "in Prometheus"
 
     def summary(self) -> str:
-        """How many there are, in words."""
+        """Describe the number of requests in one line."""
         if not self.lines:
             return f"{self.requests:,} requests, {self.errors:,} failed"
-        return f"{self.requests:,} requests, {self.left:,} given up, {self.broken:,} broken lines"
+        return f"{self.requests:,} requests, {self.left:,} aborted, {self.broken:,} unparsed lines"
 
     def busiest(self) -> tuple[float, str]:
-        """Requests per second of the busiest hour, or of all of a shorter log; and in words which it was."""
+        """Return the req/s of the busiest hour, or of all of a short log, and name that period."""
         if self.seconds < 2 * HOUR:
             return self.requests / self.seconds if self.counts else 0.0, f"{self.seconds:.0f} s"
         steps = max(1, round(HOUR / self.step))
@@ -75,28 +95,23 @@ class Traffic:
         ), "the busiest hour"
 
     def before(self, times: Any) -> Any:
-        """How many requests had arrived by some times (s since 1970)."""
+        """Return the cumulative number of arrivals at each of the given Unix times."""
         edges = self.start + self.step * np.arange(len(self.counts) + 1)
         return np.interp(times, edges, np.concatenate([[0], np.cumsum(self.counts)]))
 
     def covers(self, begin: float, end: float) -> bool:
-        """Whether it was written all the time between; a few seconds may be missing, since some programs write late."""
+        """Return whether the log spans a period. It may end early, since servers buffer logs."""
         return (
             bool(self.counts) and self.start <= begin + 5 and self.start + self.seconds >= end - 15
         )
 
     def to_dict(self) -> dict[str, Any]:
-        """As plain data."""
-        return asdict(self)
-
-    @classmethod
-    def from_dict(cls, data: Mapping[str, Any]) -> Traffic:
-        """The same again. Raises ``TypeError`` for other data."""
-        return cls(**data)
+        """Return the fields under their keys in a recording."""
+        return dict(TypeAdapter(Traffic).dump_python(self, by_alias=True))
 
 
 def traffic_of(log: Log) -> Traffic:
-    """The summary of a log."""
+    """Summarize a parsed access log."""
     columns = log.columns
     plain = ~columns.stream & ~columns.left
     traffic = Traffic(
@@ -128,7 +143,7 @@ def traffic_of(log: Log) -> Traffic:
 
 
 def _in_quiet(arrival: Any, first: float, step: float, counts: Any) -> Any:
-    """Whether a request came in one of the steps with fewest others, as many as have half of all."""
+    """Return a mask of the half of the requests that arrived in the quietest steps."""
     beside = counts[
         ((np.where(np.isnan(arrival), first, arrival) - first) // step).astype(np.int64)
     ]
@@ -153,7 +168,7 @@ def _routes(columns: Columns, names: list[str], plain: Any) -> dict[str, dict[st
 
 
 def without_rare_parts(names: list[str], counts: Any) -> list[str]:
-    """Routes in which a part that few requests have is a *: it may be somebody's name or key, and tells nothing of the load."""
+    """Replace rare path segments with `*`, because they can be names or keys."""
     parts = [name.split("/") for name in names]
     for place in range(1, max(map(len, parts), default=0)):
         seen: Counter[tuple[str, ...]] = Counter()
@@ -167,37 +182,33 @@ def without_rare_parts(names: list[str], counts: Any) -> list[str]:
 
 
 def hints(form: Format) -> list[str]:
-    """What a format does not tell, each with the field to switch on."""
+    """List what a log format lacks, each with the field to add."""
     on, units, stamp = form.facts.get("switch_on") or {}, form.units, form.facts["stamp"]
     missing = []
     if not resolution(form) < 1 or (stamp == "end" and "total" not in units):
-        missing.append(("arrival", "when exactly a request arrived"))
+        missing.append(("arrival", "exact arrival times"))
     if "total" not in units and not form.facts.get("works"):
-        missing.append(("total", "how long it took"))
+        missing.append(("total", "response times"))
     if (
         "backend" not in units
         and "connect" not in units
         and "total" in units
         and not form.facts.get("works")
     ):
-        missing.append(("backend", "how much of that was the back end"))
+        missing.append(("backend", "backend response times"))
     if "left" in on:
-        missing.append(("left", "whether the client gave up"))
-    told = [
-        f"this log does not tell {what}: switch on {on[key]}" for key, what in missing if key in on
-    ]
-    told += [f"this does not tell {what}" for what in form.facts.get("unknown", ())]
+        missing.append(("left", "record of aborted requests"))
+    told = [f"the log has no {what}: add {on[key]}" for key, what in missing if key in on]
+    told += [f"the file does not show {what}" for what in form.facts.get("unknown", ())]
     if units.get("at") == "haproxy":
-        told.append("its stamps have no time zone, and are taken as UTC")
+        told.append("the timestamps have no time zone and are read as UTC")
     if {"backend", "total"} & set(units) and "queue" not in units and "seen_by" not in form.facts:
-        told.append(
-            "times of a busy back end hold the wait for it: go by quiet moments, or by haproxy's Tw"
-        )
+        told.append("backend times include queueing: use quiet periods, or HAProxy's %Tw")
     return told
 
 
 def quantiles(values: Any) -> dict[str, float] | None:
-    """Mean and quantiles of what is known (s)."""
+    """Return the mean, p50, p90 and p99 of the values that are not NaN, or None."""
     values = values[~np.isnan(values)]
     if not len(values):
         return None

@@ -1,10 +1,13 @@
-"""Stack files: read as `docker stack` reads them, so that the file that is deployed is the one that is simulated.
+"""Reads stack files as `docker stack` does, so that the deployed file is the simulated one.
 
-1. `files` puts a stack together: `values` and `variables` read what stands in a file, `words` says what Docker refuses, `normal` gives each
-   value one form, `merging` makes one stack of several files, and `notes` collects what the owner should know.
-2. `translate` says it in a scenario's words, and `joined` puts these under what the scenario says itself.
-3. `graph` finds who calls whom, `deploying` what keeps the stack from being deployed, `findings` what goes wrong at any load.
-4. For `importing`, `sketch` guesses the rest (`entrances`, `machines`), and `writing` writes the scenario.
+Read the modules in this order:
 
-`override` goes the other way: advice that was tried, as a second stack file.
+1. `loader` builds a `Stack`. It uses `scalars` and `interpolation` to read values, `compose_schema`
+   to validate them, `normalize` to convert short syntax, and `merge` to combine files.
+2. `translate` converts the stack to scenario keys, and `include` merges them into a scenario.
+3. `call_graph` infers which services call each other. `deploy_checks` and `lint` produce findings.
+4. `importer` implements `netsim import`: `draft` estimates the missing inputs, using `entry_points`
+   and `nodes`, and `writer` formats the scenario.
+
+`override` goes the other way and writes recommendations as a second stack file.
 """

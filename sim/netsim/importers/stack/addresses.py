@@ -1,4 +1,4 @@
-"""Names of services where a text uses them as addresses: in URLs, ``HOST:PORT``, ``host=HOST``, and variables that hold a host."""
+"""Finds host names in URLs, `HOST:PORT` pairs, options and environment variables."""
 
 from __future__ import annotations
 
@@ -15,27 +15,35 @@ _OPTION = re.compile(
 _PROBE = re.compile(rf"\bnc (?:-\w+ )*({_HOST}) (\d{{2,5}})")
 _BACKWARDS = re.compile(rf"(?<![\w.:-])\d{{1,2}}:({_HOST})(?![\w:])")
 _KEYED = re.compile(
-    rf"(?:host|hostname|server|data source|addr|address|endpoint|upstream|backend)[\w.-]*\s*[=:]\s*['\"]?({_HOST})(?::(\d+))?",
+    r"(?:host|hostname|server|data source|addr|address|endpoint|upstream|backend)"
+    rf"[\w.-]*\s*[=:]\s*['\"]?({_HOST})(?::(\d+))?",
     re.IGNORECASE,
 )
 _NAMES = re.compile(rf"{_HOST}(?::\d+)?(?:[,;\s]+{_HOST}(?::\d+)?)*")
-#: Variables and options that hold an address: DB_HOST, --redis.server, ELASTIC_NODES ...
+#: Names of variables and options that hold an address: DB_HOST, --redis.server, ELASTIC_NODES.
 _HOLDS = re.compile(
-    r"(?:^|[_.\s-])(?:HOSTS?|HOSTNAME|SERVERS?|ADDR|ADDRESS(?:ES)?|URLS?|URIS?|ENDPOINTS?|BROKERS?|NODES?|BACKENDS?|UPSTREAMS?|TARGETS?|PEERS?|"
-    r"SEEDS?|MASTER|PRIMARY|LEADER|DSN|CONNECT|DISCOVERY|BOOTSTRAP|GATEWAY|PROXY|SERVICE|H)\d*(?:$|[_.\s-](?:NAME|ADDR|HOST|URL|TCP|IP|API|INTERNAL|\d+)$)",
+    r"(?:^|[_.\s-])(?:HOSTS?|HOSTNAME|SERVERS?|ADDR|ADDRESS(?:ES)?|URLS?|URIS?|ENDPOINTS?|"
+    r"BROKERS?|NODES?|BACKENDS?|UPSTREAMS?|TARGETS?|PEERS?|SEEDS?|MASTER|PRIMARY|LEADER|DSN|"
+    r"CONNECT|DISCOVERY|BOOTSTRAP|GATEWAY|PROXY|SERVICE|H)\d*"
+    r"(?:$|[_.\s-](?:NAME|ADDR|HOST|URL|TCP|IP|API|INTERNAL|\d+)$)",
     re.IGNORECASE,
 )
 _CAMEL = re.compile(r"(?<=[a-z])(?=[A-Z])")
-#: ... but of who may ask, or of the service itself as others see it.
+#: Names of variables that hold the address of a client or of the service itself, not of a callee.
 _OTHERWISE = re.compile(
-    r"ALLOWED|TRUSTED|CORS|ORIGIN|ADVERTISE|CALLBACK|REDIRECT|NO_PROXY|VIRTUAL_HOST|COOKIE|CSRF|WHITELIST|LISTEN|BIND|CLUSTER_NAME|FORWARDED_ALLOW|"
-    r"LETSENCRYPT|NODE_NAME|CERT|SUBJECT",
+    r"ALLOWED|TRUSTED|CORS|ORIGIN|ADVERTISE|CALLBACK|REDIRECT|NO_PROXY|VIRTUAL_HOST|COOKIE|CSRF|"
+    r"WHITELIST|LISTEN|BIND|CLUSTER_NAME|FORWARDED_ALLOW|LETSENCRYPT|NODE_NAME|CERT|SUBJECT",
     re.IGNORECASE,
 )
 
 
 def hosts_in(text: str, key: str = "") -> Iterator[tuple[str, int | None]]:
-    """Every host that a text asks, with its port if there is one. ``key``: the variable or option that the text belongs to."""
+    """Yield the host and port of every address in a setting. The port can be None.
+
+    Args:
+        text: The value of a variable or option, or a line of a configuration file.
+        key: The name of the variable or option, if there is one.
+    """
     if _OTHERWISE.search(key):
         return
     plain = text.strip().strip("\"'")

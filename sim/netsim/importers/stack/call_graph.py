@@ -1,7 +1,8 @@
-"""Who calls whom in a stack, with the line that shows it.
+"""Infers which services of a stack call each other, and records the line that shows it.
 
-What is written comes first: addresses in variables, commands, settings files that the stack mounts, and Traefik's labels. Then what the
-file points to: ``depends_on`` on a store, a proxy without settings before services that nobody else calls, exporters before Prometheus.
+Explicit evidence comes first: addresses in variables, commands, mounted configuration files and
+Traefik labels. Indirect evidence follows: `depends_on` on a data store, a proxy in front of
+services that have no other caller, and exporters next to Prometheus.
 """
 
 from __future__ import annotations
@@ -26,8 +27,8 @@ from netsim.importers.stack.service import StackService
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.yaml_tree import YamlNode, read_text
 
-WRITTEN, JUDGED, GUESSED = "written", "judged", "guess"
-#: Settings files are looked through up to this size.
+EXPLICIT, INFERRED, ASSUMED = "explicit", "inferred", "assumed"
+#: Only this many characters of a configuration file are searched.
 MAX_TEXT = 500_000
 _SETTINGS = re.compile(
     r"\.(conf|cfg|ya?ml|json|toml|ini|properties|env|tmpl|template|xml|js|hcl)$|Caddyfile|nginx",
@@ -43,8 +44,18 @@ _TRAEFIK = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class StackCall:
-    """One service calls another. ``sure``: written, judged, or a guess; ``why``: the text that shows it. ``kind``: request, queue, or
-    background, which is no part of an answer."""
+    """A call from one service of a stack to another.
+
+    Attributes:
+        source: The calling service.
+        to: The called service.
+        evidence: The text in the file that shows the call.
+        file: The file that contains the evidence.
+        line: The line of the evidence.
+        confidence: `EXPLICIT`, `INFERRED` or `ASSUMED`.
+        kind: "request", "queue", or "background" for calls that no user request waits for.
+        port: The port of the called service, if the evidence names one.
+    """
 
     source: str
     to: str
@@ -58,7 +69,7 @@ class StackCall:
 
 @dataclass(slots=True)
 class Graph:
-    """Collects calls, each pair once: what is written before what is judged."""
+    """Collects calls between services. The first evidence for each pair wins."""
 
     stack: Stack
     roles: dict[str, str]
@@ -73,7 +84,7 @@ class Graph:
         sure: str,
         port: int | None = None,
     ) -> None:
-        """One call, unless it is known, or the two have no network in common and cannot reach each other."""
+        """Record a call, unless it is a self-call or already known. Passwords are masked."""
         if source == to or (source, to) in self.found:
             return
         file, line = node if isinstance(node, tuple) else (node.file, node.line)
@@ -100,16 +111,16 @@ class Graph:
         return "background" if background else "request"
 
     def asked_by(self, name: str) -> list[str]:
-        """Who calls it."""
+        """Return the services that call the given one."""
         return [source for source, to in self.found if to == name]
 
     def asks(self, name: str) -> list[str]:
-        """Whom it calls."""
+        """Return the services that the given one calls."""
         return [to for source, to in self.found if source == name]
 
 
 def call_graph(stack: Stack) -> list[StackCall]:
-    """All calls, in the order of the files."""
+    """Return all calls between the services of a stack, in file order."""
     graph = Graph(stack, {name: role_of(service) for name, service in stack.services.items()})
     _written(graph)
     _labels(graph)
@@ -119,7 +130,7 @@ def call_graph(stack: Stack) -> list[StackCall]:
 
 
 def names_of(stack: Stack) -> dict[str, str]:
-    """Everything that a service may be called by, with its own name."""
+    """Map every lowercase service name, alias and hostname to the name of its service."""
     owners: dict[str, str] = {}
     for name, service in stack.services.items():
         names = [service.text("container_name"), service.text("hostname")]
@@ -138,7 +149,7 @@ def names_of(stack: Stack) -> dict[str, str]:
 
 
 def _meant(names: dict[str, str], host: str) -> str | None:
-    """The service that a host name means: also ``tasks.web``, ``shop_web`` with the stack's name in front, ``web.``."""
+    """Return the service for a host name such as `web`, `tasks.web` or `shop_web`, or None."""
     plain = host.lower().rstrip(".").removeprefix("tasks.")
     if plain in names:
         return names[plain]
@@ -158,11 +169,11 @@ def _written(graph: Graph) -> None:
             for host, port in hosts_in(text, key):
                 target = _meant(names, host)
                 if target is not None:
-                    graph.add(name, target, node, f"{key}: {text}" if key else text, WRITTEN, port)
+                    graph.add(name, target, node, f"{key}: {text}" if key else text, EXPLICIT, port)
 
 
 def _stored(service: StackService) -> set[str]:
-    """Variables that its script only writes into settings, for others."""
+    """Return the variables that the service's script only copies into configuration."""
     lines = re.split(
         r"[;\n]|&&",
         " ".join(
@@ -177,7 +188,7 @@ def _stored(service: StackService) -> set[str]:
 
 
 def _texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, YamlNode]]:
-    """Every text in which an address may stand, with the name of its variable or option."""
+    """Yield the key, text and YAML node of every setting that can contain an address."""
     for key, node in service.pairs("environment").items():
         if isinstance(node.value, str):
             yield key, node.value, node
@@ -203,7 +214,7 @@ def _texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, Yaml
 
 
 def _settings(stack: Stack, service: StackService) -> Iterator[tuple[str, YamlNode]]:
-    """Settings files beside the stack that the service sees: as configs, or as folders and files of the node."""
+    """Yield the local configuration files that the service mounts or uses as configs."""
     for node in listed(service.at("configs")):
         source = node.child("source")
         entry = stack.sections["configs"].get(str(source.value)) if source is not None else None
@@ -222,7 +233,7 @@ def _settings(stack: Stack, service: StackService) -> Iterator[tuple[str, YamlNo
 
 
 def _labels(graph: Graph) -> None:
-    """Traefik asks every service whose labels name it, on a network that both are on."""
+    """Add a call from Traefik to each service with Traefik labels on a shared network."""
     proxies = [
         name for name, service in graph.stack.services.items() if product_of(service) == "traefik"
     ]
@@ -256,13 +267,13 @@ def _labels(graph: Graph) -> None:
                     name,
                     routed,
                     f"a Traefik label of {name}",
-                    WRITTEN,
+                    EXPLICIT,
                     int(port) if port.isdigit() else None,
                 )
 
 
 def _judged(graph: Graph) -> None:
-    """What the file points to without an address."""
+    """Add the calls for which the file has evidence other than an address."""
     for name, service in graph.stack.services.items():
         depends = [
             (str(node.value), node)
@@ -277,7 +288,7 @@ def _judged(graph: Graph) -> None:
         for target, node in depends:
             every = asks_what_it_waits_for(service)
             if every or _waits_to_ask(graph, name, target, [one for one, _ in depends]):
-                graph.add(name, target, node, f"depends_on: {target}", JUDGED)
+                graph.add(name, target, node, f"depends_on: {target}", INFERRED)
     for name, service in graph.stack.services.items():
         _by_product(graph, service)
         _by_purpose(graph, service)
@@ -290,7 +301,7 @@ def _judged(graph: Graph) -> None:
 
 
 def _waits_to_ask(graph: Graph, name: str, target: str, all_of_them: Iterable[str]) -> bool:
-    """Whether a service that starts after another one is likely to call it."""
+    """Return whether a service that depends on `target` is likely to call it."""
     role, other = graph.roles[name], graph.roles[target]
     if (target, name) in graph.found or role in (*STORES, "exporter", "agent"):
         return False
@@ -303,8 +314,8 @@ def _waits_to_ask(graph: Graph, name: str, target: str, all_of_them: Iterable[st
         if any(
             product and product_of(graph.stack.services[one]) == product for one in graph.asks(name)
         ):
-            return False  # it asks another one of the same kind
-        # Behind a service of one's own that asks the store, the store is only waited for.
+            return False  # It already calls another store of the same product.
+        # If another dependency calls the store, this service only waits for it.
         return role != "proxy" and not any(
             target in graph.asks(one) for one in all_of_them if one != target
         )
@@ -316,7 +327,10 @@ def _waits_to_ask(graph: Graph, name: str, target: str, all_of_them: Iterable[st
 
 
 def _by_purpose(graph: Graph, service: StackService) -> None:
-    """Grafana asks a Prometheus, whatever the file says; which one is clear only where there is one, but exporters are all asked."""
+    """Add the calls that an image exists to make, such as Grafana to Prometheus.
+
+    The callee must be unambiguous, except that Prometheus calls all exporters.
+    """
     for role in usually_asks(service):
         there = [
             name
@@ -331,11 +345,14 @@ def _by_purpose(graph: Graph, service: StackService) -> None:
             continue
         for name in there:
             node = service.at("image") or service.place
-            graph.add(service.name, name, node, f"that is what {service.image} is for", GUESSED)
+            graph.add(service.name, name, node, f"{service.image} normally calls it", ASSUMED)
 
 
 def _by_product(graph: Graph, service: StackService) -> None:
-    """KAFKA_TOPIC without an address: it asks a kafka all the same, the one whose name is most like its own."""
+    """Add calls implied by variable names such as KAFKA_TOPIC that hold no address.
+
+    If several stores match, the one whose name is closest to the caller's is chosen.
+    """
     if graph.roles[service.name] != "app":
         return
     asked = {product_of(graph.stack.services[one]) for one in graph.asks(service.name)}
@@ -354,11 +371,11 @@ def _by_product(graph: Graph, service: StackService) -> None:
         ]
         if product and stores and product not in asked:
             target = max(stores, key=lambda name: len(os.path.commonprefix([name, service.name])))
-            graph.add(service.name, target, node, f"{key} is set", JUDGED)
+            graph.add(service.name, target, node, f"{key} is set", INFERRED)
 
 
 def _behind_tunnel(graph: Graph, tunnel: str) -> None:
-    """A tunnel brings users to the entrance."""
+    """Add a call from a tunnel such as cloudflared to the stack's proxy."""
     proxies = [
         name
         for name, role in graph.roles.items()
@@ -370,18 +387,16 @@ def _behind_tunnel(graph: Graph, tunnel: str) -> None:
             tunnel,
             proxies[0],
             service.at("image") or service.place,
-            f"{tunnel} brings users to a proxy",
-            JUDGED,
+            f"{tunnel} is a tunnel in front of a proxy",
+            INFERRED,
         )
 
 
 def _behind(graph: Graph, proxy: str) -> None:
-    """A proxy whose settings are not here asks the applications on its networks that nobody else calls or publishes."""
+    """Add calls from an unconfigured proxy to the unpublished applications near it."""
     for name, service in graph.stack.services.items():
         free = graph.roles[name] in ("app", "pages", "proxy") and not service.ports
         callers = [one for one in graph.asked_by(name) if graph.roles[one] == "proxy"]
         if free and not callers and graph.stack.shared_networks(proxy, name) and service.count:
             node = graph.stack.services[proxy].place
-            graph.add(
-                proxy, name, node, f"{proxy} is a proxy, and nobody else calls {name}", JUDGED
-            )
+            graph.add(proxy, name, node, f"{proxy} is the only proxy for {name}", INFERRED)

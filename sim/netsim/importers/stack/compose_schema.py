@@ -1,4 +1,4 @@
-"""Whether `docker stack` knows every word of a file, and takes its value: by the kinds in `data/compose.yaml`."""
+"""Validates a stack file as `docker stack` does, using the types in `data/compose.yaml`."""
 
 from __future__ import annotations
 
@@ -8,11 +8,12 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
+from netsim.core.messages import Message, message
 from netsim.importers.stack.interpolation import facts
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import is_duration
-from netsim.scenario.problems import PathTuple, suggest
 from netsim.scenario.yaml_tree import YamlNode
+from netsim.scenario.problems import MAX_LISTED, PathTuple, nearest
 
 _KIND = re.compile(r"(?:(list|names) of )?(.+?)(?: @(3\.\d+))?")
 _TYPES = {
@@ -22,7 +23,7 @@ _TYPES = {
     "boolean": (bool,),
     "null": (type(None),),
 }
-#: Lists in which nothing may stand twice.
+#: Types of lists whose items must be unique.
 _ONCE = ("strings", "pairs", "published")
 _ORDERS = ('"start-first"', '"stop-first"')
 _NAME = re.compile(r"[a-zA-Z0-9._-]+")
@@ -30,7 +31,13 @@ _NAME = re.compile(r"[a-zA-Z0-9._-]+")
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """One of the things that a value may be. ``many``: a ``list`` of it, or ``names`` with it."""
+    """One of the types that a value in a stack file can have.
+
+    Attributes:
+        name: The name of the type in `data/compose.yaml`.
+        container: "list" or "names" for a list or mapping of this type, otherwise empty.
+        since: The Compose file version that introduced the type.
+    """
 
     name: str
     many: str
@@ -39,23 +46,31 @@ class Kind:
 
 @dataclass(frozen=True, slots=True)
 class Wrong:
-    """Why the client refuses a value: its words, and the place. ``typed``: a value of another type."""
+    """A value that the Docker CLI rejects.
+
+    Attributes:
+        path: The keys that lead to the value.
+        text: The end of Docker's error message, in Docker's wording.
+        location: The file and line of the value.
+        is_type_error: Whether the value has the wrong type.
+        fix: What to do about it.
+    """
 
     path: PathTuple
     text: str
     at: YamlNode | tuple[str, int]
     typed: bool = False
-    help: str = ""
+    fix: Message | None = None
 
     @property
-    def message(self) -> str:
-        """As the client says it."""
+    def docker_error(self) -> str:
+        """The complete error message, as the Docker CLI prints it."""
         return f"{'.'.join(str(part) for part in self.path) or '(root)'} {self.text}"
 
 
 @cache
 def kinds(text: str) -> tuple[Kind, ...]:
-    """The kinds that a text like ``string | list of mount @3.2`` names."""
+    """Parse a type expression such as `string | list of mount @3.2`."""
     parsed = []
     for one in text.split(" | "):
         match = _KIND.fullmatch(one)
@@ -65,14 +80,20 @@ def kinds(text: str) -> tuple[Kind, ...]:
 
 
 def number_of(version: str) -> tuple[int, ...]:
-    """3.10 comes after 3.9."""
+    """Parse a Compose file version, so that 3.10 sorts after 3.9."""
     return tuple(int(part) for part in version.split("."))
 
 
 def wrong_words(tree: YamlNode, version: str) -> list[Wrong]:
-    """All that the client could refuse; first what it tells: the place with most dots, of those a wrong type."""
+    """Return all schema violations, starting with the one that the Docker CLI reports.
+
+    The CLI reports the violation with the deepest path, and prefers type errors among those.
+    """
     notes = list(_Check(number_of(version)).value(tree, "file", ()))
-    return sorted(notes, key=lambda one: (-one.message.partition(" ")[0].count("."), not one.typed))
+    return sorted(
+        notes,
+        key=lambda one: (-sum(str(key).count(".") + 1 for key in one.path or ("",)), not one.typed),
+    )
 
 
 @dataclass(slots=True)
@@ -82,17 +103,18 @@ class _Check:
     def value(
         self, node: YamlNode, text: str, path: PathTuple, key: tuple[str, int] | None = None
     ) -> Iterator[Wrong]:
-        """What is wrong with a value that may be any of these kinds. ``key``: the place of its key."""
+        """Yield the violations of a value whose type expression is `text`."""
         place = key or (node.file, node.line)
         allowed = [kind for kind in kinds(text) if kind.since <= self.version]
         for kind in allowed:
             if self._fits(node, kind):
                 yield from self._inside(node, kind, path, place)
                 return
-        yield Wrong(path, f"must be a {_called(allowed[0])}", place, True, _help(node, allowed[0]))
+        expected = f"must be a {_called(allowed[0])}"
+        yield Wrong(path, expected, place, typed=True, fix=_help(node, allowed[0]))
 
     def _fits(self, node: YamlNode, kind: Kind) -> bool:
-        """Whether it is of the right type, whatever is inside."""
+        """Return whether a value has the given type, without looking at its contents."""
         if kind.many:
             return isinstance(node.value, list if kind.many == "list" else dict)
         if kind.name in ("any",):
@@ -100,9 +122,8 @@ class _Check:
         if kind.name == "strings":
             return isinstance(node.value, list)
         if kind.name == "pairs":
-            if isinstance(
-                node.value, list
-            ):  # a list of mappings alone is taken for a mapping gone wrong
+            if isinstance(node.value, list):
+                # Docker treats a list that contains only mappings as a malformed mapping.
                 return not node.value or not all(isinstance(one.value, dict) for one in node.value)
             return isinstance(node.value, dict)
         if kind.name in ("duration", "order", "port"):
@@ -139,7 +160,7 @@ class _Check:
                         path,
                         f"Additional property {name} is not allowed",
                         at,
-                        help="use letters, digits, . - and _",
+                        fix=message("stack_fix.valid_name"),
                     )
                 yield from self.value(entry.value, kind.name, (*path, name), at)
         elif kind.name == "pairs" and isinstance(value, dict):
@@ -148,21 +169,24 @@ class _Check:
                     entry.value, "boolean"
                 ):
                     at = (entry.value.file, entry.line)
-                    help = "put it in quotes" if _is(entry.value, "boolean") else ""
-                    yield Wrong((*path, name), "must be a string, number or null", at, True, help)
+                    fix = message("stack_fix.quote") if _is(entry.value, "boolean") else None
+                    yield Wrong(
+                        (*path, name), "must be a string, number or null", at, typed=True, fix=fix
+                    )
         elif kind.name == "duration" and not is_duration(str(value)):
             yield Wrong(
-                path, "Does not match format 'duration'", place, help="write a unit, like 10s"
+                path,
+                "Does not match format 'duration'",
+                place,
+                fix=message("stack_fix.duration_unit"),
             )
         elif kind.name == "order" and f'"{value}"' not in _ORDERS:
             yield Wrong(path, f"must be one of the following: {', '.join(_ORDERS)}", place)
-        elif kind.name == "port" and isinstance(parse_ports(str(value)), str):
-            unset = (
-                "variables in it are empty"
-                if not str(value).strip(":")
-                else str(parse_ports(str(value)))
+        elif kind.name == "port" and isinstance(reason := parse_ports(str(value)), str):
+            fix = message(
+                "stack_fix.port_syntax", reason=reason if str(value).strip(":") else "empty"
             )
-            yield Wrong(path, "Does not match format 'ports'", place, help=unset)
+            yield Wrong(path, "Does not match format 'ports'", place, fix=fix)
         elif kind.name in facts()["kinds"]:
             words = facts()["kinds"][kind.name]
             if isinstance(words, str):
@@ -176,16 +200,32 @@ class _Check:
         assert isinstance(node.value, dict)
         for word in facts()["needed"].get(kind, ()):
             if word not in node.value:
-                yield Wrong(path, f"{word} is required", (node.file, node.line), help=f"add {word}")
+                yield Wrong(
+                    path,
+                    f"{word} is required",
+                    (node.file, node.line),
+                    fix=message("stack_fix.add_key", key=word),
+                )
         known = {word for word in words if kinds(words[word])[-1].since <= self.version}
         for name, entry in node.value.items():
             at = (entry.value.file, entry.line)
             if name in known:
                 yield from self.value(entry.value, words[name], (*path, name), at)
             elif not ("..." in known or ("x-" in known and name.startswith("x-"))):
-                newer = f"it came with version {_since(words[name])}" if name in words else None
-                help = newer or suggest(name, known, "words") or ""
-                yield Wrong(path, f"Additional property {name} is not allowed", at, help=help)
+                fix = (
+                    message("stack_fix.newer_version", version=_since(words[name]))
+                    if name in words
+                    else _suggest_key(name, [word for word in words if word in known])
+                )
+                yield Wrong(path, f"Additional property {name} is not allowed", at, fix=fix)
+
+
+def _suggest_key(name: str, valid_keys: list[str]) -> Message | None:
+    if closest := nearest(name, valid_keys):
+        return message("stack_fix.did_you_mean", name=closest)
+    return (
+        message("stack_fix.valid_keys", keys=valid_keys) if len(valid_keys) <= MAX_LISTED else None
+    )
 
 
 def _repeated(values: list[YamlNode], path: PathTuple, place: tuple[str, int]) -> Iterator[Wrong]:
@@ -197,7 +237,7 @@ def _repeated(values: list[YamlNode], path: PathTuple, place: tuple[str, int]) -
                 path,
                 f"array items[{before},{k}] must be unique",
                 place,
-                help="leave out the second one",
+                fix=message("stack_fix.remove_duplicate"),
             )
 
 
@@ -206,7 +246,7 @@ def _since(text: str) -> str:
 
 
 def _is(node: YamlNode, name: str) -> bool:
-    """JSON knows no difference between 3 and 3.0."""
+    """Return whether a value has a JSON type. As in JSON, 3.0 counts as an integer."""
     value = node.value
     if isinstance(value, bool) or name == "boolean":
         return isinstance(value, bool) and name == "boolean"
@@ -216,7 +256,7 @@ def _is(node: YamlNode, name: str) -> bool:
 
 
 def _called(kind: Kind) -> str:
-    """A kind in the client's words."""
+    """Return the name that the Docker CLI uses for a type in its errors."""
     if kind.many or kind.name in ("strings", "pairs"):
         return "list" if kind.many == "list" or kind.name == "strings" else "mapping"
     words: Any = facts()["kinds"].get(kind.name)
@@ -225,12 +265,12 @@ def _called(kind: Kind) -> str:
     return {"duration": "string", "order": "string", "port": "number"}.get(kind.name, kind.name)
 
 
-def _help(node: YamlNode, kind: Kind) -> str:
+def _help(node: YamlNode, kind: Kind) -> Message | None:
     called = _called(kind)
     if called == "string" and isinstance(node.value, (int, float)):
-        return "put it in quotes"
+        return message("stack_fix.quote")
     if called == "integer" and isinstance(node.value, str):
-        return "leave out the quotes"
+        return message("stack_fix.unquote")
     if called == "list" and isinstance(node.value, dict):
-        return "only docker compose knows this form; write a plain list"
-    return ""
+        return message("stack_fix.plain_list")
+    return None

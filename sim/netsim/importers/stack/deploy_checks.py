@@ -1,4 +1,4 @@
-"""What keeps `docker stack deploy` from taking a stack, or its services from starting, each with the command that mends it."""
+"""Finds what prevents `docker stack deploy` from deploying a stack or starting its services."""
 
 from __future__ import annotations
 
@@ -6,11 +6,13 @@ import os
 import re
 from collections.abc import Iterator, Sequence
 
-from netsim.importers.stack.interpolation import env_file, several
+from netsim.core.messages import Message, message
+from netsim.importers.stack.finding_log import make_finding
+from netsim.importers.stack.interpolation import env_file
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.notes import REFUSED, WILL_NOT_DEPLOY, Note
+from netsim.scenario.findings import REFUSED, WILL_NOT_DEPLOY, Finding
 
-#: A container's image, as Docker's reference grammar has it.
+#: An image reference, following Docker's reference grammar.
 _IMAGE = re.compile(
     r"([\w.-]+(:\d+)?/)?[a-z0-9]+([._/-]+[a-z0-9]+)*(:\w[\w.-]{0,127})?(@[\w+.-]+:[0-9a-fA-F]+)?"
 )
@@ -18,75 +20,79 @@ _SECRET = re.compile(r"SECRET|PASS|TOKEN|KEY|SALT|CREDENTIAL", re.IGNORECASE)
 EMPTY_SECRET = "EMPTY_SECRET"
 
 
-def refused_later(stack: Stack) -> Iterator[Note]:
-    """What the client reads without a word, but cannot deploy: images without a name or tag, files that are not there."""
+def refused_later(stack: Stack) -> Iterator[Finding]:
+    """Yield the errors that appear only at deployment: invalid image names and missing files."""
     for name, service in stack.services.items():
         empty = _unset_at(stack, ("services", name, "image"))
         node = service.at("image")
         if empty and node is not None and not _IMAGE.fullmatch(service.image):
-            text = f"the image of {name} is {service.image or 'empty'}, since {several(empty)} is not set: the swarm refuses it"
-            yield Note(REFUSED, node.file, node.line, text, f"run {export(stack, empty)} first")
+            detail = message(
+                "stack.invalid_image", service=name, image=service.image, variables=empty
+            )
+            yield make_finding(REFUSED, node, detail, _suggest_export(stack, empty))
     for section in ("configs", "secrets"):
         for name, entry in stack.sections[section].items():
             file = entry.value.child("file")
             if file is None or not isinstance(file.value, str) or stack.is_external(section, name):
                 continue
             if not os.path.exists(os.path.join(stack.folder, os.path.expanduser(file.value))):
-                text = f"{file.value} of the {section[:-1]} {name} does not exist"
-                yield Note(REFUSED, file.file, file.line, text, "create it first")
+                detail = message(
+                    "stack.missing_file", path=file.value, kind=section[:-1], name=name
+                )
+                yield make_finding(REFUSED, file, detail, message("stack_fix.create_file"))
 
 
-def will_not_deploy(stack: Stack, notes: Sequence[Note]) -> Iterator[Note]:
-    """One sentence for all that is refused, with what to do first."""
-    refused = [note for note in notes if note.code == REFUSED]
+def will_not_deploy(stack: Stack, findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Yield one finding that lists the steps needed before Docker accepts the stack, if any."""
+    refused = [finding for finding in findings if finding.code == REFUSED]
     if not refused:
         return
-    images = {
+    in_images = {
         name
         for service in stack.services
         for name in _unset_at(stack, ("services", service, "image"))
     }
-    needed = [*stack.required, *(name for name in stack.unset if name in images)]
-    told = [note for note in refused if note.help.startswith("run ")]
-    missing = [note for note in refused if note.help == "create it first"]
-    others = [note for note in refused if note not in told and note not in missing]
-    steps = [f"run {export(stack, needed)}"] if told and needed else []
-    if missing:
-        steps.append(f"create {several([note.text.partition(' of the ')[0] for note in missing])}")
-    if others:
-        more = f" ({len(others) - 1} more: netsim check)" if len(others) > 1 else ""
-        steps.append(f"mend line {others[0].line}: {others[0].whole}{more}")
-    text = f"docker stack deploy will refuse this file: first {'; '.join(steps)}"
-    yield Note(WILL_NOT_DEPLOY, refused[0].file, refused[0].line, text)
+    needed = [*stack.required, *(name for name in stack.unset if name in in_images)]
+    unset = [item for item in refused if item.fix and item.fix.code == "stack_fix.export"]
+    missing = [item for item in refused if item.detail.code == "stack.missing_file"]
+    others = [item for item in refused if item not in unset and item not in missing]
+    first = (others or refused)[0]
+    detail = message(
+        "stack.will_not_deploy",
+        export=_suggest_export(stack, needed) if unset and needed else None,
+        missing_files=[item.detail.params["path"] for item in missing],
+        line=first.line,
+        error=first.detail if others else None,
+        fix=first.fix if others else None,
+        more=len(others[1:]),
+    )
+    yield make_finding(WILL_NOT_DEPLOY, (refused[0].file, refused[0].line), detail)
 
 
-def empty_secrets(stack: Stack) -> Iterator[Note]:
-    """Passwords and keys that services get as empty texts."""
+def empty_secrets(stack: Stack) -> Iterator[Finding]:
+    """Yield a finding if variables that look like passwords or keys are not set."""
     names = [name for name in stack.unset if _SECRET.search(name)]
     if names:
-        node = stack.unset[names[0]]
         users = [
             name
             for name in stack.services
             if set(names) & set(_unset_at(stack, ("services", name)))
         ]
-        many = "secrets are" if len(names) > 1 else "secret is"
-        text = f"{len(names)} {many} empty, so {several(users)} may not start"
-        yield Note(EMPTY_SECRET, node.file, node.line, text, f"run {export(stack, names)} first")
+        detail = message("stack.empty_secrets", variables=names, services=users)
+        yield make_finding(
+            EMPTY_SECRET, stack.unset[names[0]], detail, _suggest_export(stack, names)
+        )
 
 
-def export(stack: Stack, names: Sequence[str]) -> str:
-    """The command that sets variables for `docker stack deploy`, which reads no ``.env`` by itself."""
-    beside = env_file(os.path.join(stack.folder, ".env"), {})
-    others = [name for name in names if not beside.get(name)]
-    steps = ["set -a; . ./.env; set +a"] if len(others) < len(names) else []
-    if others:
-        steps.append("export " + " ".join(f"{name}=..." for name in others))
-    return f"`{'; '.join(steps)}`"
+def _suggest_export(stack: Stack, names: Sequence[str]) -> Message:
+    """Suggest how to set variables for `docker stack deploy`, which does not read `.env`."""
+    dotenv = env_file(os.path.join(stack.folder, ".env"))
+    others = [name for name in names if not dotenv.get(name)]
+    return message("stack_fix.export", from_dotenv=len(others) < len(names), variables=others)
 
 
 def _unset_at(stack: Stack, path: tuple[str, ...]) -> list[str]:
-    """Variables without a value at a place, or below it."""
+    """Return the unset variables that are used at or below a path."""
     return [
         name
         for name, places in stack.unset_at.items()

@@ -1,4 +1,4 @@
-"""Where users come into a stack, and which way their requests take from there."""
+"""Finds where requests enter a stack and which services they reach from there."""
 
 from __future__ import annotations
 
@@ -10,16 +10,23 @@ from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.roles import role_of
 from netsim.importers.stack.service import Port, StackService
 
-#: Programs that answer users.
+#: Roles of services that serve users.
 _ANSWERING = ("proxy", "app", "pages", "model")
-#: Ports that users ask first.
+#: Ports that users typically connect to, the most likely first.
 _USUAL = (80, 443, 8080, 8443, 8000, 3000)
 
 
 @dataclass(frozen=True, slots=True)
 class Entrance:
-    """A service that users reach. ``port``: published; None where something in front of the stack brings them. ``line``: what says so.
-    ``alone``: nobody asks it, it works by itself."""
+    """A service at which requests enter the stack.
+
+    Attributes:
+        service: The name of the service.
+        port: The published port, or None if a proxy in another stack forwards the requests.
+        line: The line of the stack file that shows this.
+        evidence: Why the service is taken to be an entry point.
+        is_background: Whether the service is a background worker that generates requests itself.
+    """
 
     service: str
     port: int | None
@@ -30,20 +37,21 @@ class Entrance:
 
 @dataclass(slots=True)
 class CallTree:
-    """``entrances``, and the calls that requests from there lead to, without circles. ``circles``: what was left out for that."""
+    """The acyclic part of the call graph that is reachable from the entry points.
+
+    Attributes:
+        entry_points: Where requests enter the stack.
+        calls: The calls of each service that receives requests.
+        cyclic_calls: The calls that were omitted because they close a cycle.
+    """
 
     entrances: list[Entrance]
     calls: dict[str, list[StackCall]] = field(default_factory=dict)
     circles: list[StackCall] = field(default_factory=list)
 
-    @property
-    def asked(self) -> list[str]:
-        """Every service that gets requests."""
-        return list(self.calls)
-
 
 def call_tree(stack: Stack, graph: Sequence[StackCall]) -> CallTree:
-    """Entrances and calls of a stack."""
+    """Find the entry points of a stack and follow the calls from there."""
     running = {
         name
         for name, service in stack.services.items()
@@ -100,7 +108,7 @@ def _entrances(stack: Stack, calls: Sequence[StackCall], running: set[str]) -> l
     working = [one for one in workers if any(call.source == one for call in calls)]
     if working:
         return [
-            Entrance(one, None, services[one].entry.line, "it asks others by itself", True)
+            Entrance(one, None, services[one].entry.line, "it is a background worker", alone=True)
             for one in working
         ]
     return [
@@ -111,7 +119,7 @@ def _entrances(stack: Stack, calls: Sequence[StackCall], running: set[str]) -> l
 
 
 def users_port(service: StackService) -> Port | None:
-    """The published port that users ask; TLS and plain ones lead to the same."""
+    """Return the published TCP port that users most likely connect to, or None."""
     ports = [port for port in service.ports if port.published and port.protocol == "tcp"]
     return min(
         ports,
@@ -121,15 +129,15 @@ def users_port(service: StackService) -> Port | None:
 
 
 def _labelled(stack: Stack, name: str, service: StackService) -> Entrance | None:
-    """Traefik labels without a Traefik: one of another stack brings users."""
+    """Return an entry point if the service has labels for a Traefik in another stack."""
     for key, node in service.pairs("deploy", "labels").items():
         if key.startswith("traefik.") and ("rule" in key or key.endswith("port")):
-            return Entrance(name, None, node.line, "it has labels for a Traefik of another stack")
+            return Entrance(name, None, node.line, "it has labels for a Traefik in another stack")
     return None
 
 
 def _shown(stack: Stack, name: str, service: StackService) -> Entrance | None:
-    """On a network of other stacks, where a proxy finds it."""
+    """Return an entry point if a proxy can reach the service on an external network."""
     outer = [
         entry.line
         for network, entry in service.networks.items()
@@ -137,6 +145,4 @@ def _shown(stack: Stack, name: str, service: StackService) -> Entrance | None:
     ]
     if role_of(service) not in _ANSWERING or not outer:
         return None
-    return Entrance(
-        name, None, outer[0], "it is on a network of other stacks, where a proxy may find it"
-    )
+    return Entrance(name, None, outer[0], "a proxy can reach it on an external network")

@@ -1,19 +1,21 @@
-"""``$NAME``, ``${NAME:-default}`` and the like in stack files, as `docker stack` replaces them.
+"""Substitutes `$NAME` and `${NAME:-default}` in stack files as `docker stack` does.
 
-It knows -, :-, ? and :? alone, takes a default up to the first ``}``, and reads nothing but the environment: no ``.env``.
+The Docker CLI supports only the operators `-`, `:-`, `?` and `:?`. A default ends at the first `}`.
+Variables come from the environment only, never from `.env`.
 """
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import cache
 from typing import Any
 
 from netsim.core.data_files import table
-from netsim.importers.stack.notes import Notes
+from netsim.core.messages import Message, message
+from netsim.importers.stack.finding_log import IGNORED, FindingLog
 from netsim.scenario.problems import PathTuple, ScenarioError
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
@@ -24,23 +26,30 @@ _TRUE, _FALSE = ("y", "yes", "true", "on"), ("n", "no", "false", "off")
 
 @cache
 def facts() -> Any:
-    """What `data/compose.yaml` says."""
+    """Return the contents of `data/compose.yaml`."""
     return table("compose.yaml")
 
 
 @dataclass(slots=True)
 class Variables:
-    """The variables that there are, and what a file made of them. ``unset``: names without a value or default, and where first;
-    ``unset_at``: all their places; ``required``: names without the value that ``:?`` asks for."""
+    """Substitutes variables in a YAML tree and tracks those that are missing.
+
+    Attributes:
+        values: The value of each variable.
+        findings: Receives the errors.
+        unset: The first use of each variable that has neither a value nor a default.
+        unset_paths: The paths of all uses of these variables.
+        required: The missing variables that are marked as required with `?` or `:?`.
+    """
 
     values: Mapping[str, str]
-    notes: Notes
+    notes: FindingLog
     unset: dict[str, YamlNode] = field(default_factory=dict)
     unset_at: dict[str, list[PathTuple]] = field(default_factory=dict)
     required: list[str] = field(default_factory=list)
 
     def replaced(self, node: YamlNode, path: PathTuple = ()) -> YamlNode:
-        """The tree with all variables replaced; what a variable stood in is read as what belongs there."""
+        """Return the tree with all variables substituted and cast to the type of their key."""
         if isinstance(node.value, dict):
             below = {
                 key: YamlEntry(one.line, one.col, self.replaced(one.value, (*path, key)))
@@ -57,48 +66,50 @@ class Variables:
         return node if text == node.value else replace(node, value=self._cast(text, node, path))
 
     def tell_unset(self, folder: str) -> None:
-        """Variables without a value, which the client takes for empty texts without a word; those of a ``.env`` file apart."""
-        beside = env_file(os.path.join(folder, ".env"), self.values)
-        there = [name for name in self.unset if name in beside]
-        others = [name for name in self.unset if name not in beside]
-        if there:
-            text = f"{several(there)} in .env, which docker stack never reads: {_empty(there)}"
-            help = "run set -a; . ./.env; set +a in the shell before, or write env_file: .env in a scenario"
-            self.notes.ignore(self.unset[there[0]], text, help)
-        if others:
-            text = f"not set in the environment: {several(others)}, so {_empty(others)} stand{'s' if len(others) == 1 else ''} there"
+        """Log the unset variables, which the Docker CLI silently replaces with empty strings."""
+        dotenv = env_file(os.path.join(folder, ".env"))
+        in_dotenv = [name for name in self.unset if name in dotenv]
+        others = [name for name in self.unset if name not in dotenv]
+        if in_dotenv:
+            detail = message("stack.dotenv_not_read", variables=in_dotenv)
             self.notes.add(
-                "UNSET", self.unset[others[0]], text, "export what is missing, or give defaults"
+                IGNORED, self.unset[in_dotenv[0]], detail, message("stack_fix.source_dotenv")
+            )
+        if others:
+            detail = message("stack.unset_variables", variables=others)
+            self.notes.add(
+                "UNSET", self.unset[others[0]], detail, message("stack_fix.set_variables")
             )
 
     def _text(self, node: YamlNode, path: PathTuple) -> str:
-        """One text. Of several wrong variables the client tells the last, and none if a good one follows."""
-        wrong: list[str] = []
+        """Substitute in one string. Like the Docker CLI, report an error only for the last variable."""
+        error: tuple[str, Message] | None = None
 
         def value(match: re.Match[str]) -> str:
+            nonlocal error
             if match[1]:
                 return "$"
             name = match[2] or match[3]
             if not name:
-                wrong[:] = [f"invalid interpolation format for {dotted(path)}"]
+                error = (
+                    f"invalid interpolation format for {dotted(path)}",
+                    message("stack_fix.escape_dollar"),
+                )
                 return ""
             filled, missing = self._value(name, node)
             if name in self.unset:
                 self.unset_at.setdefault(name, []).append(path)
-            wrong[:] = [missing] if missing else []
+            fix = message("stack_fix.export", from_dotenv=False, variables=self.required[-1:])
+            error = (f"{dotted(path)}: {missing}", fix) if missing else None
             return filled
 
         text = _VARIABLE.sub(value, str(node.value))
-        if wrong and wrong[0].startswith("invalid"):
-            self.notes.refuse(node, wrong[0], "write $$ for a $ that begins no variable")
-        elif wrong:
-            self.notes.refuse(
-                node, f"{dotted(path)}: {wrong[0]}", f"run `export {self.required[-1]}=...` first"
-            )
+        if error:
+            self.notes.refuse(node, *error)
         return text
 
     def _value(self, said: str, node: YamlNode) -> tuple[str, str]:
-        """The value of what stands behind the $, and what is wrong if it has to have one."""
+        """Return the value of an expression, and Docker's error if it is missing."""
         for sign in (":-", "-", ":?", "?"):
             name, sign_there, rest = said.partition(sign)
             if not sign_there:
@@ -121,33 +132,13 @@ class Variables:
             return text
         value = _as_kind(text, kind)
         if value is None:
-            expected = {
-                "integer": "a whole number",
-                "number": "a number",
-                "boolean": "true or false",
-            }[kind]
-            found = repr(text) if text else "an empty text"
-            self.notes.refuse(
-                node,
-                f"{dotted(path)}: failed to cast to expected type",
-                f"write {expected}, not {found}",
-            )
+            fix = message("stack_fix.use_type", expected=kind, value=text)
+            self.notes.refuse(node, f"{dotted(path)}: failed to cast to expected type", fix)
         return value
 
 
-def several(names: Sequence[str], most: int = 3) -> str:
-    """At most so many names, and how many more."""
-    if len(names) > most:
-        return f"{', '.join(names[:most])} and {len(names) - most} more"
-    return " and ".join([", ".join(names[:-1]), names[-1]]) if len(names) > 1 else names[0]
-
-
-def _empty(names: Sequence[str]) -> str:
-    return "an empty text" if len(names) == 1 else "empty texts"
-
-
-def env_file(path: str, values: Mapping[str, str]) -> dict[str, str]:
-    """Variables of a file with lines NAME=VALUE, without quotes and ``export``; none without such a file."""
+def env_file(path: str) -> dict[str, str]:
+    """Read `NAME=VALUE` lines, dropping quotes and `export`. A missing file has no variables."""
     variables = dict[str, str]()
     try:
         lines = read_text(path).splitlines()
@@ -163,7 +154,7 @@ def env_file(path: str, values: Mapping[str, str]) -> dict[str, str]:
 
 @cache
 def _kind_at(path: tuple[str, ...]) -> str | None:
-    """What a text becomes at a place, once a variable in it is replaced."""
+    """Return the type to which an interpolated string at this path is cast, or None."""
     for kind, ways in facts()["after_variables"].items():
         for way in ways:
             parts = way.split(".")
@@ -184,5 +175,5 @@ def _as_kind(text: str, kind: str) -> Scalar:
 
 
 def dotted(path: PathTuple) -> str:
-    """``services.web.command.[]``, as the client names a place."""
+    """Format a path as the Docker CLI does: `services.web.command.[]`."""
     return ".".join("[]" if isinstance(part, int) else part for part in path)

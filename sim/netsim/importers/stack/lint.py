@@ -1,47 +1,42 @@
-"""What can go wrong in a stack, whatever anybody guesses about its load: each with the line that says so."""
+"""Finds the problems of a stack that do not depend on its load."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
 
+from netsim.core.messages import Message, message
 from netsim.core.units import UnitError
 from netsim.importers.stack.addresses import hosts_in
-from netsim.importers.stack.call_graph import StackCall, names_of
+from netsim.importers.stack.call_graph import EXPLICIT, StackCall, names_of
 from netsim.importers.stack.deploy_checks import (
     EMPTY_SECRET,
     empty_secrets,
     refused_later,
     will_not_deploy,
 )
-from netsim.importers.stack.interpolation import several
+from netsim.importers.stack.finding_log import make_finding
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.notes import REFUSED, Note
 from netsim.importers.stack.roles import STORES, WATCHERS, keeps_data, product_of, role_of
 from netsim.importers.stack.service import Mount, StackService
 from netsim.scenario.schema.services import parse_constraint
+from netsim.scenario.findings import REFUSED, Finding
 
-#: Where data goes that somebody will miss.
+#: Mount targets that hold persistent data.
 _DATA = re.compile(r"/var/lib/|/data\b|/db\b|/bitnami|/storage|/var/opt")
 _SOCKET = "/var/run/docker.sock"
-#: Variables that name the members of a cluster.
+#: Names of variables that list the members of a cluster.
 _MEMBERS = re.compile(r"HOSTS|SEED|JOIN|PEER|NODES|CLUSTER|DISCOVERY|MEMBER", re.IGNORECASE)
-#: What takes minutes at the begin of a task.
+#: Startup commands that can take minutes.
 _SLOW = re.compile(
     r"[\w:]{0,30}(migrate|precompile)\b|(npm|yarn|pip|bundle) (ci|install|build)|npm run build"
 )
-#: Single files that are mounted, and folders of the system, are no data of a service.
+#: Mount targets that are configuration rather than data: single files and system directories.
 _SETTING = re.compile(r"\.\w{2,10}$|file$|^/(etc|host|rootfs|proc|sys|dev|run|var/run)\b")
 _SYSTEM = ("/etc", "/proc", "/sys", "/dev", "/run", "/var/run", "/usr", "/lib")
-#: Roles whose ports nobody outside should reach, and what they hand out.
-_PRIVATE = {
-    "database": "its data",
-    "cache": "its data",
-    "queue": "its messages",
-    "search": "its data",
-    "docker": "the whole swarm",
-}
-#: Programs that ask the swarm's managers through the socket.
+#: Roles whose ports should not be reachable from outside the swarm.
+_PRIVATE = ("database", "cache", "queue", "search", "docker")
+#: Programs that use the Swarm API through the Docker socket.
 _MANAGING = (
     "traefik",
     "portainer",
@@ -54,8 +49,8 @@ _MANAGING = (
 )
 
 
-def all_notes(stack: Stack, calls: Sequence[StackCall], notes: Sequence[Note]) -> list[Note]:
-    """What was noted while a stack was read, and what can go wrong; what keeps it from being deployed comes first."""
+def all_notes(stack: Stack, calls: Sequence[StackCall], notes: Sequence[Finding]) -> list[Finding]:
+    """Return the given findings together with all others, deployment errors first."""
     every = list(dict.fromkeys([*notes, *refused_later(stack), *findings(stack, calls)]))
     first = {REFUSED: 0, EMPTY_SECRET: 1, "NEEDED_BEFORE": 2}
     return [
@@ -64,8 +59,8 @@ def all_notes(stack: Stack, calls: Sequence[StackCall], notes: Sequence[Note]) -
     ]
 
 
-def findings(stack: Stack, calls: Sequence[StackCall]) -> list[Note]:
-    """What can go wrong once it is deployed, the worst first."""
+def findings(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
+    """Return what can go wrong after the stack is deployed, the worst first."""
     notes = [
         *empty_secrets(stack),
         *_never_healthy(stack),
@@ -87,7 +82,7 @@ def findings(stack: Stack, calls: Sequence[StackCall]) -> list[Note]:
 
 
 def fixed_place(service: StackService) -> str | None:
-    """The constraint that keeps a service on one node: a host's name or id."""
+    """Return the constraint that pins a service to one node, or None."""
     for node in service.texts("deploy", "placement", "constraints"):
         if re.match(r"\s*node\.(hostname|id)\s*==", str(node.value)):
             return str(node.value)
@@ -95,7 +90,7 @@ def fixed_place(service: StackService) -> str | None:
 
 
 def constraints(service: StackService) -> list[tuple[str, str, str, int]]:
-    """Key, operator, value and line of each that swarmkit takes."""
+    """Return the key, operator, value and line of each valid placement constraint."""
     rules = []
     for node in service.texts("deploy", "placement", "constraints"):
         try:
@@ -106,27 +101,30 @@ def constraints(service: StackService) -> list[tuple[str, str, str, int]]:
     return rules
 
 
-def _note(code: str, service: StackService, line: int, text: str, help: str = "") -> Note:
-    return Note(code, service.place[0], line, text, help)
+def _note(
+    code: str, service: StackService, line: int, detail: Message, fix: Message | None
+) -> Finding:
+    return make_finding(code, (service.place[0], line), detail, fix)
 
 
-def _never_healthy(stack: Stack) -> Iterator[Note]:
-    """A task's name is known to DNS only once it is healthy: one that asks for its own name waits for itself."""
+def _never_healthy(stack: Stack) -> Iterator[Finding]:
+    """Find health checks that use the service's name, which resolves only later."""
     names = names_of(stack)
     for name, service in stack.services.items():
         test = service.texts("healthcheck", "test")
         if not test or service.text("healthcheck", "disable") == "True":
             continue
-        own = service.text("hostname").lower()  # stands in the container's /etc/hosts
+        own = service.text("hostname").lower()  # This name is in the container's /etc/hosts.
         for host, _ in hosts_in(" ".join(str(node.value) for node in test)):
             if names.get(host.lower().removeprefix("tasks.")) == name and host.lower() != own:
-                text = f"{name} never becomes healthy on a fresh start: its health check asks for {host}, a name that DNS knows only once it is healthy"
-                yield _note("HEALTH_OWN_NAME", service, test[-1].line, text, "ask localhost")
+                detail = message("stack.health_check_own_name", service=name, host=host)
+                fix = message("stack_fix.check_localhost")
+                yield _note("HEALTH_OWN_NAME", service, test[-1].line, detail, fix)
                 break
 
 
-def _unmet(stack: Stack) -> Iterator[Note]:
-    """Constraints that exclude each other, and labels that somebody has to put on nodes."""
+def _unmet(stack: Stack) -> Iterator[Finding]:
+    """Find constraints that no node can meet, and node labels that must be added."""
     labels: dict[tuple[str, str], list[tuple[StackService, int]]] = {}
     for name, service in stack.services.items():
         wanted: dict[str, str] = {}
@@ -135,39 +133,39 @@ def _unmet(stack: Stack) -> Iterator[Note]:
                 continue
             other = wanted.setdefault(key, value)
             if other.casefold() != value.casefold():
-                text = f"{name} never starts: no node has {key} {other} and {value}"
-                yield _note("NO_NODE", service, line, text, "leave out one of the two constraints")
+                detail = message(
+                    "stack.conflicting_constraints",
+                    service=name,
+                    key=key,
+                    first=other,
+                    second=value,
+                )
+                yield _note(
+                    "NO_NODE", service, line, detail, message("stack_fix.remove_constraint")
+                )
             elif key == "node.platform.arch" and value == "amd64":
-                text = f"{name} never starts: the swarm calls amd64 x86_64"
-                yield _note("NO_NODE", service, line, text, f"write {key} == x86_64")
+                detail = message("stack.amd64_constraint", service=name)
+                yield _note("NO_NODE", service, line, detail, message("stack_fix.use_x86_64"))
             elif key.startswith(("node.labels.", "engine.labels.")):
                 labels.setdefault((key, value), []).append((service, line))
     for (key, value), askers in labels.items():
-        names = several([service.name for service, _ in askers])
-        text = f"{names} stay{'s' if len(askers) == 1 else ''} pending until a node has {key} == {value}"
-        label = key.partition("labels.")[2]
-        help = (
-            f"run docker node update --label-add {label}={value} NODE"
-            if key.startswith("node.")
-            else ""
-        )
-        yield _note("NEEDS_LABEL", *askers[0], text, help)
+        names = [service.name for service, _ in askers]
+        detail = message("stack.needs_label", services=names, key=key, value=value)
+        fix = message("stack_fix.add_label", label=key.partition("labels.")[2], value=value)
+        yield _note("NEEDS_LABEL", *askers[0], detail, fix if key.startswith("node.") else None)
 
 
-def _cut_off(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Note]:
+def _cut_off(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Finding]:
     for call in calls:
-        if call.sure == "written" and not stack.shared_networks(call.source, call.to):
-            mine = ", ".join(stack.services[call.source].networks)
-            text = (
-                f"{call.source} asks {call.to}, but cannot reach it: they have no network in common"
-            )
-            yield Note(
-                "NO_COMMON_NETWORK", call.file, call.line, text, f"put {call.to} on {mine}, too"
-            )
+        if call.sure == EXPLICIT and not stack.shared_networks(call.source, call.to):
+            detail = message("stack.no_common_network", caller=call.source, callee=call.to)
+            networks = list(stack.services[call.source].networks)
+            fix = message("stack_fix.attach_network", service=call.to, networks=networks)
+            yield make_finding("NO_COMMON_NETWORK", (call.file, call.line), detail, fix)
 
 
-def _local_data(stack: Stack) -> Iterator[Note]:
-    """Data on one node's disk, under a service that may start on another; stores come first."""
+def _local_data(stack: Stack) -> Iterator[Finding]:
+    """Find services that keep data on one node's disk. Data stores come first."""
     for name, service in sorted(stack.services.items(), key=lambda item: not keeps_data(item[1])):
         mount = next((one for one in service.mounts if _holds_data(stack, service, one)), None)
         if mount is None and role_of(service) not in WATCHERS and service.count < 2:
@@ -175,28 +173,25 @@ def _local_data(stack: Stack) -> Iterator[Note]:
             mount = own if own is not None and own.kind == "volume" else None
         if mount is None or "global" in service.mode:
             continue
-        where = f"{'volume' if mount.kind == 'volume' else 'folder'} {mount.source}"
-        pinned = fixed_place(service)
-        if pinned:
-            text = f"{name} has its data on one node ({where}; {pinned.strip()}): while that node is away, {name} is away"
-            help = "a copy on a second node, or storage that all nodes reach"
-            yield _note("PINNED_DATA", service, mount.node.line, text, help)
+        if fixed_place(service):
+            detail = message("stack.pinned_data", service=name, source=mount.source)
+            yield _note(
+                "PINNED_DATA", service, mount.node.line, detail, message("stack_fix.replicate_data")
+            )
         else:
             labels = [
                 f"{key} == {value}"
                 for key, op, value, _ in constraints(service)
                 if "labels" in key and op == "=="
             ]
-            other = f"another node with {labels[0]}" if labels else "another node"
-            text = f"{name} has its data on one node's disk ({where}): started on {other}, it comes back EMPTY"
-            help = (
-                "pin it (constraints: [node.hostname == NODE]), or use storage that all nodes reach"
-            )
-            yield _note("LOCAL_DATA", service, mount.node.line, text, help)
+            label = labels[0] if labels else None
+            detail = message("stack.local_data", service=name, source=mount.source, label=label)
+            fix = message("stack_fix.pin_or_share", services=[name])
+            yield _note("LOCAL_DATA", service, mount.node.line, detail, fix)
 
 
-def _shared_volumes(stack: Stack) -> Iterator[Note]:
-    """One name, but a disk on each node."""
+def _shared_volumes(stack: Stack) -> Iterator[Finding]:
+    """Find local volumes that services on different nodes expect to share."""
     users: dict[str, list[tuple[StackService, Mount]]] = {}
     for service in stack.services.values():
         for mount in service.mounts:
@@ -206,13 +201,13 @@ def _shared_volumes(stack: Stack) -> Iterator[Note]:
         names = list(dict.fromkeys(service.name for service, _ in mounts))
         places = {fixed_place(service) for service, _ in mounts}
         if len(names) > 1 and (None in places or len(places) > 1):
-            text = f"{several(names)} share the volume {volume}, but on two nodes it is two disks: each sees only its own files"
-            help = "pin them to one node, or use storage that all nodes reach"
-            yield _note("SHARED_VOLUME", mounts[0][0], mounts[0][1].node.line, text, help)
+            detail = message("stack.shared_volume", services=names, volume=volume)
+            fix = message("stack_fix.pin_or_share", services=names)
+            yield _note("SHARED_VOLUME", mounts[0][0], mounts[0][1].node.line, detail, fix)
 
 
-def _updates(stack: Stack) -> Iterator[Note]:
-    """What users notice of `docker stack deploy` with a new image."""
+def _updates(stack: Stack) -> Iterator[Finding]:
+    """Find services whose rolling update makes requests fail."""
     away, early = list[StackService](), list[StackService]()
     for service in stack.services.values():
         if service.mode != "replicated" or not service.count or role_of(service) in WATCHERS:
@@ -223,27 +218,23 @@ def _updates(stack: Stack) -> Iterator[Note]:
         elif first and service.at("healthcheck") is None:
             early.append(service)
     if away:
-        text = f"each update of {several([one.name for one in away], 6)} means downtime: one replica, which stops before the new one starts"
+        detail = message("stack.update_downtime", services=[one.name for one in away])
         free = [one.name for one in away if not keeps_data(one) and not _own_data(stack, one)]
-        help = (
-            f"set update_config: order: start-first, and a health check for {several(free, 6)}"
-            if free
-            else ""
-        )
-        yield _note("UPDATE_DOWNTIME", away[0], away[0].entry.line, text, help)
+        fix = message("stack_fix.start_first", services=free) if free else None
+        yield _note("UPDATE_DOWNTIME", away[0], away[0].entry.line, detail, fix)
     if early:
-        text = f"after an update {several([one.name for one in early], 6)} may get requests before being ready: start-first without a health check"
+        detail = message("stack.not_ready", services=[one.name for one in early])
         yield _note(
             "NOT_READY",
             early[0],
             early[0].entry.line,
-            text,
-            "add a healthcheck, if the image has none",
+            detail,
+            message("stack_fix.add_health_check"),
         )
 
 
-def _slow_starts(stack: Stack) -> Iterator[Note]:
-    """A task that is not healthy in time is killed, and begins anew."""
+def _slow_starts(stack: Stack) -> Iterator[Finding]:
+    """Find slow startup commands whose health check has no start period."""
     for name, service in stack.services.items():
         command = " ".join(
             str(node.value) for word in ("entrypoint", "command") for node in service.texts(word)
@@ -255,14 +246,14 @@ def _slow_starts(stack: Stack) -> Iterator[Note]:
             and service.texts("healthcheck", "test")
             and not service.text("healthcheck", "start_period")
         ):
-            text = f"{name} is killed if it is not healthy soon after its start, and it begins with {work[0]}"
+            detail = message("stack.slow_start", service=name, command=work[0])
             yield _note(
-                "SLOW_START", service, check.line, text, "add start_period to its healthcheck"
+                "SLOW_START", service, check.line, detail, message("stack_fix.add_start_period")
             )
 
 
-def _traefik_networks(stack: Stack) -> Iterator[Note]:
-    """Traefik takes any network of a service, also one that it is not on itself."""
+def _traefik_networks(stack: Stack) -> Iterator[Finding]:
+    """Find services for which Traefik can pick a network that it is not on."""
     for name, service in stack.services.items():
         labels = service.pairs("deploy", "labels")
         routed = next(
@@ -272,9 +263,11 @@ def _traefik_networks(stack: Stack) -> Iterator[Note]:
         if routed is not None and len(service.networks) > 1 and not told:
             outer = [one for one in service.networks if stack.is_external("networks", one)]
             network = stack.outer_name("networks", outer[0]) if outer else "NETWORK"
-            text = f"Traefik may ask {name} over the wrong one of its {len(service.networks)} networks (504 Gateway Timeout)"
-            help = f"add the label traefik.docker.network={network} (from Traefik 3.2.2 on traefik.swarm.network)"
-            yield _note("TRAEFIK_NETWORK", service, routed.line, text, help)
+            detail = message(
+                "stack.traefik_network", service=name, network_count=len(service.networks)
+            )
+            fix = message("stack_fix.traefik_label", network=network)
+            yield _note("TRAEFIK_NETWORK", service, routed.line, detail, fix)
 
 
 def _holds_data(stack: Stack, service: StackService, mount: Mount) -> bool:
@@ -283,7 +276,7 @@ def _holds_data(stack: Stack, service: StackService, mount: Mount) -> bool:
 
 
 def _on_one_disk(stack: Stack, mount: Mount) -> bool:
-    """Whether what is written there stays on the node's own disk."""
+    """Return whether data written to a mount stays on the node's own disk."""
     if mount.kind == "volume":
         entry = stack.sections["volumes"].get(mount.source)
         driver = entry.value.child("driver") if entry is not None else None
@@ -296,7 +289,7 @@ def _on_one_disk(stack: Stack, mount: Mount) -> bool:
 
 
 def _own_data(stack: Stack, service: StackService) -> Mount | None:
-    """Where a service writes what its other replicas do not see. Folders that are only read, and single files, are settings."""
+    """Return a writable node-local mount of a service that is not configuration, or None."""
     for mount in service.mounts:
         read_only = mount.node.child("read_only")
         settings = mount.kind == "bind" and (
@@ -308,8 +301,8 @@ def _own_data(stack: Stack, service: StackService) -> Mount | None:
     return None
 
 
-def _copies(stack: Stack) -> Iterator[Note]:
-    """Several replicas behind one name that know nothing of each other's data, or that write to one directory."""
+def _copies(stack: Stack) -> Iterator[Finding]:
+    """Find replicas that keep separate data or write to the same directory."""
     for name, service in stack.services.items():
         store, mount = keeps_data(service), _own_data(stack, service)
         if service.mode != "replicated" or service.count < 2 or not (store or mount):
@@ -317,27 +310,30 @@ def _copies(stack: Stack) -> Iterator[Note]:
         if role_of(service) in WATCHERS or _finds_its_own(stack, service):
             continue
         line = service.entry.line if mount is None else mount.node.line
-        count = f"{name} has {service.count} replicas"
+        fix = message("stack_fix.one_replica") if store else None
         if mount is not None and fixed_place(service):
-            text = f"{count} that write to one directory ({mount.source}) on one node"
-            text += ": two database servers on one directory destroy its data" if store else ""
-            yield _note("COPIED_DATA", service, line, text, "set replicas: 1" if store else "")
-        elif store:
-            text = f"{count} behind one name, each with data of its own: what one is told, the others do not know"
-            yield _note("COPIED_DATA", service, line, text, "set replicas: 1")
-        elif mount is not None:
-            text = f"{count}, but {mount.source} is another disk on each node: what one replica writes there, the others do not see"
-            yield _note(
-                "COPIED_DATA",
-                service,
-                line,
-                text,
-                "use storage that all nodes reach, or replicas: 1",
+            detail = message(
+                "stack.replicas_share_directory",
+                service=name,
+                replicas=service.count,
+                source=mount.source,
+                is_data_store=store,
             )
+        elif store or mount is None:
+            detail = message("stack.replicas_diverge", service=name, replicas=service.count)
+        else:
+            detail = message(
+                "stack.replicas_split_volume",
+                service=name,
+                replicas=service.count,
+                source=mount.source,
+            )
+            fix = message("stack_fix.share_or_one_replica")
+        yield _note("COPIED_DATA", service, line, detail, fix)
 
 
 def _finds_its_own(stack: Stack, service: StackService) -> bool:
-    """Whether its replicas are told of each other, as those of a cluster are: by tasks.NAME, or their own name."""
+    """Return whether the replicas form a cluster: they refer to their own service."""
     names = names_of(stack)
     said = [
         *service.pairs("environment").values(),
@@ -355,8 +351,8 @@ def _finds_its_own(stack: Stack, service: StackService) -> bool:
     return service.name in named or f"tasks.{service.name}" in text or any(map(own.search, members))
 
 
-def _single(stack: Stack) -> Iterator[Note]:
-    """Services with one task are away while the swarm finds out that a node is dead, and starts the task elsewhere."""
+def _single(stack: Stack) -> Iterator[Finding]:
+    """Find services with one replica, which are down until Swarm reschedules the task."""
     alone = [
         service
         for service in stack.services.values()
@@ -369,32 +365,25 @@ def _single(stack: Stack) -> Iterator[Note]:
         return
     kept = [one.name for one in alone if keeps_data(one) or _own_data(stack, one)]
     free = [one.name for one in alone if one.name not in kept]
-    each = "runs once" if len(alone) == 1 else "run once each"
-    text = f"{several([one.name for one in alone], 6)} {each}: if the node of one dies, it is away for 15 to 21 s and the time of a start, and for good where no other node may run it"
-    help = f"set replicas: 2 for {several(free, 6)}" if free else ""
-    if kept:
-        never = "each replica would have its own data"
-        help = (
-            f"{help}, not for {several(kept, 6)}: {never}"
-            if free
-            else f"more would not help: {never}"
-        )
-    yield _note("SINGLE_TASK", alone[0], alone[0].entry.line, text, help)
+    detail = message("stack.single_replica", services=[one.name for one in alone])
+    fix = message("stack_fix.add_replicas", stateless=free, stateful=kept)
+    yield _note("SINGLE_TASK", alone[0], alone[0].entry.line, detail, fix)
 
 
-def _open(stack: Stack) -> Iterator[Note]:
+def _open(stack: Stack) -> Iterator[Finding]:
     for name, service in stack.services.items():
         role = role_of(service)
         ports = [port for port in service.ports if role in _PRIVATE and port.published]
         if ports:
-            numbers = ", ".join(str(port.published) for port in ports)
-            text = f"{name} is open to everybody who reaches a node (port {numbers}), and with it {_PRIVATE[role]}"
-            help = f"services reach {name}:{ports[0].target} without a published port; a firewall on the nodes (ufw) does not close it"
-            yield _note("OPEN_PORT", service, ports[0].node.line, text, help)
+            detail = message(
+                "stack.open_port", service=name, ports=[port.published for port in ports], role=role
+            )
+            fix = message("stack_fix.unpublish_port", service=name, port=ports[0].target)
+            yield _note("OPEN_PORT", service, ports[0].node.line, detail, fix)
 
 
-def _sockets(stack: Stack) -> Iterator[Note]:
-    """The swarm's own API answers on managers alone."""
+def _sockets(stack: Stack) -> Iterator[Finding]:
+    """Find services that need the Swarm API but can be scheduled on a worker."""
     for name, service in stack.services.items():
         socket = next((mount for mount in service.mounts if mount.source == _SOCKET), None)
         manages = product_of(service) in _MANAGING or any(
@@ -407,18 +396,18 @@ def _sockets(stack: Stack) -> Iterator[Note]:
             for key, op, value, _ in constraints(service)
         )
         if not on_managers and not fixed_place(service):
-            text = f"{name} asks the swarm through {_SOCKET}, which only managers answer, and may start on a worker"
+            detail = message("stack.socket_on_worker", service=name)
             yield _note(
                 "SOCKET_ON_WORKER",
                 service,
                 socket.node.line,
-                text,
-                "placement: constraints: [node.role == manager]",
+                detail,
+                message("stack_fix.manager_constraint"),
             )
 
 
-def _folders(stack: Stack) -> Iterator[Note]:
-    """Folders beside the stack file are on the machine that deploys, not on the nodes."""
+def _folders(stack: Stack) -> Iterator[Finding]:
+    """Find relative bind mounts, which exist only on the machine that deploys."""
     mounts = [
         (service, mount)
         for service in stack.services.values()
@@ -426,33 +415,24 @@ def _folders(stack: Stack) -> Iterator[Note]:
         if mount.kind == "bind" and mount.source.startswith(".") and not fixed_place(service)
     ]
     if mounts:
-        names = several(list(dict.fromkeys(service.name for service, _ in mounts)))
-        text = f"{names}: folders like {mounts[0][1].source} have to be on every node, docker stack copies none, and a task without them fails"
+        names = list(dict.fromkeys(service.name for service, _ in mounts))
+        detail = message("stack.relative_bind_mount", services=names, source=mounts[0][1].source)
         yield _note(
             "FOLDER_ON_NODES",
             mounts[0][0],
             mounts[0][1].node.line,
-            text,
-            "use configs, or keep the service on one node",
+            detail,
+            message("stack_fix.use_configs"),
         )
 
 
-def _outer(stack: Stack) -> Iterator[Note]:
-    """What has to be there before the stack is deployed."""
-    for section, what in (
-        ("networks", "network"),
-        ("configs", "config"),
-        ("secrets", "secret"),
-        ("volumes", "volume"),
-    ):
+def _outer(stack: Stack) -> Iterator[Finding]:
+    """Find the external networks, configs and secrets that must exist before deployment."""
+    for section in ("networks", "configs", "secrets"):
         outer = [name for name in stack.sections[section] if stack.is_external(section, name)]
-        if outer and section != "volumes":
+        if outer:
             entry = stack.sections[section][outer[0]]
             names = [stack.outer_name(section, name) for name in outer]
-            text = f"needed before: the {what}{'s' if len(outer) > 1 else ''} {several(names)}"
-            options = "-d overlay --attachable " if section == "networks" else ""
-            file = "" if section == "networks" else " FILE"
-            help = (
-                f"`docker {what} create {options}{names[0]}{file}`, unless docker {what} ls has it"
-            )
-            yield Note("NEEDED_BEFORE", entry.value.file, entry.line, text, help)
+            detail = message("stack.external_resources", kind=section[:-1], names=names)
+            fix = message("stack_fix.create_external", kind=section[:-1], name=names[0])
+            yield make_finding("NEEDED_BEFORE", (entry.value.file, entry.line), detail, fix)

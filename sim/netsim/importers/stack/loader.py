@@ -1,7 +1,8 @@
-"""Stack files, read and put together as `docker stack deploy -c A -c B` does.
+"""Reads and merges stack files as `docker stack deploy -c A -c B` does.
 
-`read_stack` goes through them so: YAML (`values`), variables (`variables`), whether the client knows the words (`words`), one form for
-each value (`normal`), one stack from all files (`merging`). What Docker refuses or leaves out is noted, and reading goes on.
+Each file is parsed (`scalars`), interpolated (`interpolation`), validated (`compose_schema`),
+normalized (`normalize`) and merged with the earlier ones (`merge`). What Docker rejects or ignores
+becomes a finding, and reading continues.
 """
 
 from __future__ import annotations
@@ -9,30 +10,41 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
 
+from netsim.core.messages import message
 from netsim.importers.stack.compose_schema import wrong_words
+from netsim.importers.stack.finding_log import IGNORED, FindingLog
 from netsim.importers.stack.interpolation import Variables, facts
 from netsim.importers.stack.merge import merged_services
 from netsim.importers.stack.normalize import Normal, items, listed, pairs
-from netsim.importers.stack.notes import Note, Notes
 from netsim.importers.stack.scalars import DIALECT, as_text
 from netsim.importers.stack.service import StackService
-from netsim.scenario.problems import PathTuple, Problem, ScenarioError, describe_mismatch
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, decode_text, parse_yaml, read_text
+from netsim.scenario.findings import Finding
+from netsim.scenario.problems import PathTuple, Problem, ScenarioError
 
 SECTIONS = ("networks", "volumes", "configs", "secrets")
 
 
 @dataclass(slots=True)
 class Stack:
-    """All that stack files say. ``unset``: variables without a value, and where they stand first; ``unset_at``: all their places;
-    ``required``: those that the files insist on; ``version``: as the first file writes it."""
+    """The merged contents of one or more stack files.
+
+    Attributes:
+        files: The paths of the files.
+        services: The services by name.
+        sections: The top-level networks, volumes, configs and secrets by name.
+        findings: What Docker rejects or ignores in the files.
+        unset: The first use of each variable that has no value.
+        version: The `version` of the first file, as written.
+        unset_paths: The paths of all uses of the variables that have no value.
+        required: The missing variables that the files mark as required.
+    """
 
     files: tuple[str, ...]
     services: dict[str, StackService]
     sections: dict[str, dict[str, YamlEntry]]
-    notes: tuple[Note, ...]
+    notes: tuple[Finding, ...]
     unset: Mapping[str, YamlNode] = field(default_factory=dict)
     version: str = ""
     unset_at: Mapping[str, Sequence[PathTuple]] = field(default_factory=dict)
@@ -40,27 +52,17 @@ class Stack:
 
     @property
     def folder(self) -> str:
-        """Where the first file lies; paths in all of them begin there."""
+        """The directory of the first file. Relative paths in all files start there."""
         return os.path.dirname(self.files[0])
 
-    @property
-    def refused(self) -> tuple[Note, ...]:
-        """What `docker stack` refuses; first what it tells."""
-        return tuple(note for note in self.notes if note.code == "REFUSED")
-
-    def network(self, name: str) -> YamlNode | None:
-        """What is said of a network; None if it is not declared."""
-        entry = self.sections["networks"].get(name)
-        return None if entry is None else entry.value
-
     def is_external(self, section: str, name: str) -> bool:
-        """Whether it is made elsewhere."""
+        """Return whether a network, volume, config or secret is declared as external."""
         node = self.sections[section].get(name)
         external = None if node is None else node.value.child("external")
         return external is not None and external.value not in (None, False)
 
     def outer_name(self, section: str, name: str) -> str:
-        """What it is called outside of the stack; without a name of its own, what it is called here."""
+        """Return the name that a resource has outside the stack, which defaults to its key."""
         entry = self.sections[section].get(name)
         if entry is None:
             return name
@@ -73,36 +75,23 @@ class Stack:
         return name
 
     def shared_networks(self, one: str, other: str) -> list[str]:
-        """Networks that two services are both on, by the names that they have outside."""
+        """Return the external names of the networks that two services are both on."""
         mine, theirs = (
             {self.outer_name("networks", name) for name in self.services[party].networks}
             for party in (one, other)
         )
         return sorted(mine & theirs)
 
-    def reading(self) -> dict[str, Any]:
-        """What is read, as plain data."""
-        networks = {name: self._network(name) for name in self.sections["networks"]}
-        return {
-            "services": {name: service.reading() for name, service in self.services.items()},
-            "networks": networks,
-        }
-
-    def _network(self, name: str) -> dict[str, Any]:
-        said: Any = self.sections["networks"][name].value.plain()
-        said = said if isinstance(said, dict) else {}
-        words = {
-            key: value for key, value in said.items() if key not in ("external", "labels") and value
-        }
-        if self.is_external("networks", name):
-            words |= {"name": self.outer_name("networks", name), "external": True}
-        return words
-
 
 def read_stack(paths: Sequence[str], variables: Mapping[str, str] | None = None) -> Stack:
-    """The stack that these files describe. ``variables``: those of the shell; without them, the environment.
+    """Read and merge stack files.
 
-    Raises `ScenarioError` for what is no stack file at all.
+    Args:
+        paths: The files, in the order of the `-c` options.
+        variables: The variables to substitute. Defaults to the environment.
+
+    Raises:
+        ScenarioError: A file cannot be read or is not a stack file.
     """
     return read_texts([(path, read_text(path)) for path in paths], variables)
 
@@ -110,8 +99,8 @@ def read_stack(paths: Sequence[str], variables: Mapping[str, str] | None = None)
 def read_texts(
     texts: Sequence[tuple[str, str]], variables: Mapping[str, str] | None = None
 ) -> Stack:
-    """The same from texts, each with the name of its file."""
-    notes = Notes()
+    """Read and merge stack files given as pairs of file name and text. See `read_stack`."""
+    notes = FindingLog()
     known = Variables(dict(os.environ) if variables is None else variables, notes)
     normal = Normal(os.path.dirname(os.path.abspath(texts[0][0])), known.values, notes)
     services: dict[str, YamlEntry] = {}
@@ -145,7 +134,7 @@ def read_texts(
         tuple(file for file, _ in texts),
         by_name,
         sections,
-        tuple(notes.found),
+        tuple(notes),
         known.unset,
         written,
         known.unset_at,
@@ -153,14 +142,14 @@ def read_texts(
     )
 
 
-def _tree(file: str, text: str, notes: Notes) -> YamlNode:
+def _tree(file: str, text: str, notes: FindingLog) -> YamlNode:
     problems: list[Problem] = []
     tree = parse_yaml(
         decode_text(text.encode("utf-8", "surrogatepass"), file), file, problems, dialect=DIALECT
     )
     for problem in problems:
-        said = problem.message
-        notes.refuse((problem.file, problem.line), said, problem.help or "")
+        detail = message("stack.invalid_yaml", problem=problem.message)
+        notes.refuse((problem.file, problem.line), detail)
     if not isinstance(tree.value, dict):
         raise ScenarioError(
             [
@@ -170,7 +159,7 @@ def _tree(file: str, text: str, notes: Notes) -> YamlNode:
                     1,
                     "WRONG_TYPE",
                     "",
-                    describe_mismatch("a stack file with services", "something else"),
+                    'this is not a stack file: it needs a top-level "services" mapping',
                 )
             ]
         )
@@ -178,22 +167,26 @@ def _tree(file: str, text: str, notes: Notes) -> YamlNode:
 
 
 def _version(tree: YamlNode) -> str:
-    """The version of the format; without one, or with 3 alone, the newest."""
+    """Return the Compose file version. A missing version or "3" means the latest."""
     node = tree.child("version")
     said = "" if node is None or node.value is None else str(node.value)
     return facts()["versions"][-1] if said in ("", "3") else said
 
 
-def _forbidden(tree: YamlNode, notes: Notes) -> None:
+def _forbidden(tree: YamlNode, notes: FindingLog) -> None:
     for name, service in items(tree.child("services")).items():
-        for word, help in facts()["forbidden"].items():
+        for word in facts()["forbidden"]:
             entry = items(service.value).get(word)
             if entry is not None:
                 text = f"services.{name}.{word}: Configuration contains forbidden properties"
-                notes.refuse((entry.value.file, entry.line), text, help)
+                notes.refuse(
+                    (entry.value.file, entry.line),
+                    text,
+                    message("stack_fix.forbidden_key", key=word),
+                )
 
 
-def _refused_words(tree: YamlNode, version: str, notes: Notes) -> None:
+def _refused_words(tree: YamlNode, version: str, notes: FindingLog) -> None:
     if version not in facts()["versions"]:
         node = tree.child("version")
         newest = facts()["versions"][-1]
@@ -201,41 +194,39 @@ def _refused_words(tree: YamlNode, version: str, notes: Notes) -> None:
             notes.refuse(
                 node or tree,
                 f"unsupported Compose file version: {version}",
-                f'write "{newest}", or leave it out',
+                message("stack_fix.use_version", version=newest),
             )
         version = newest
     for wrong in wrong_words(tree, version):
-        notes.refuse(wrong.at, wrong.message, wrong.help)
+        notes.refuse(wrong.at, wrong.docker_error, wrong.fix)
 
 
-def _left_out(tree: YamlNode, notes: Notes) -> None:
-    """Words that `docker stack` reads and does nothing with."""
+def _left_out(tree: YamlNode, notes: FindingLog) -> None:
+    """Log the settings that `docker stack` accepts but ignores."""
     for name, service in items(tree.child("services")).items():
-        for word, help in facts()["ignored"].items():
+        for word in facts()["ignored"]:
             entry = items(service.value).get(word)
             if entry is not None and entry.value.value not in (None, False):
-                notes.ignore(
-                    (entry.value.file, entry.line),
-                    f"{word} of {name} is left out by docker stack",
-                    help,
-                )
+                detail = message("stack.ignored_key", key=word, service=name)
+                fix = message("stack_fix.ignored_key", key=word)
+                notes.add(IGNORED, (entry.value.file, entry.line), detail, fix)
         outer = pairs(service.value.child("labels") or YamlNode("", 0, 0, {}))
         traefik = next(
             (entry for key, entry in items(outer).items() if key.startswith("traefik.")), None
         )
         if traefik is not None:
-            text = (
-                f"Traefik does not see the labels of {name}: on a swarm it reads those under deploy"
+            detail = message("stack.ignored_labels", service=name)
+            notes.add(
+                IGNORED,
+                (traefik.value.file, traefik.line),
+                detail,
+                message("stack_fix.move_labels"),
             )
-            notes.ignore((traefik.value.file, traefik.line), text, "move them to deploy.labels")
 
 
-def _has_profile(name: str, entry: YamlEntry, notes: Notes) -> bool:
+def _has_profile(name: str, entry: YamlEntry, notes: FindingLog) -> bool:
     profiles = entry.value.child("profiles")
-    if not listed(profiles):
+    if profiles is None or not listed(profiles):
         return False
-    assert profiles is not None
-    notes.ignore(
-        profiles, f"{name} is left out here, as docker compose leaves it out without --profile"
-    )
+    notes.add(IGNORED, profiles, message("stack.has_profile", service=name))
     return True

@@ -1,7 +1,9 @@
-"""Several stack files as one, by the rules of ``docker stack deploy -c A -c B`` (docker/cli, cli/compose/loader/merge.go).
+"""Merges stack files by the rules of `docker stack deploy -c A -c B`.
 
-What the later file says of a service wins, word by word; but an empty text, a 0 or false says nothing, and most lists are strung
-together: constraints, aliases of DNS servers, also the words of a health check's test.
+The later file wins key by key, but an empty string, 0 or false does not override. Most lists are
+concatenated, including constraints and the arguments of a health check's test.
+
+Source: docker/cli, cli/compose/loader/merge.go.
 """
 
 from __future__ import annotations
@@ -12,21 +14,21 @@ from dataclasses import replace
 from netsim.importers.stack.normalize import at, items, listed
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
-#: Lists in which a later entry takes the place of the earlier one with the same value of this word.
+#: Lists in which a later item replaces an earlier one that has the same value for this key.
 _BY = {"ports": "published", "volumes": "target", "configs": "source", "secrets": "source"}
-#: Lists that take the place of the earlier one.
+#: Lists that replace the earlier list.
 _WHOLE = ("command", "entrypoint")
-#: Numbers for which 0 says something.
+#: Numbers for which 0 does override.
 _COUNTS = ("replicas", "parallelism", "max_attempts", "retries")
-#: Mappings in which an empty text replaces another one.
+#: Mappings in which an empty string does override.
 _EMPTY_TOO = ("labels", "sysctls", "options")
-#: Durations, of which none at all says nothing.
+#: Durations, for which zero does not override.
 _TIMES = ("delay", "window", "monitor", "interval", "timeout", "start_period", "start_interval")
 _ZERO = re.compile(r"(0+(\.0*)?(ns|us|µs|ms|s|m|h)?)+")
 
 
 def merged_services(base: dict[str, YamlEntry], over: dict[str, YamlEntry]) -> dict[str, YamlEntry]:
-    """Services of two files, in one form each."""
+    """Merge the normalized services of a later file over those of an earlier one."""
     services = dict(base)
     for name, entry in over.items():
         first = base.get(name)
@@ -58,7 +60,7 @@ def _words(base: YamlNode, over: YamlNode, name: str = "") -> dict[str, YamlEntr
 
 
 def _value(key: str, base: YamlNode, over: YamlNode, inside: str) -> YamlNode:
-    """What becomes of one word that both files have."""
+    """Merge the two values of a key. `parent` is the key of the enclosing mapping."""
     if key in _BY and not inside:
         return _joined(base, over, _BY[key])
     if isinstance(over.value, list):
@@ -82,7 +84,7 @@ def _driver(logging: YamlNode) -> object:
 
 
 def _joined(base: YamlNode, over: YamlNode, word: str) -> YamlNode:
-    """Entries by one of their words. Published ports are told apart by the number alone, so 53/udp replaces 53/tcp."""
+    """Merge two lists by a key. Ports are matched by number, so 53/udp replaces 53/tcp."""
     by_key: dict[str, YamlNode] = {}
     for one in (*listed(base), *listed(over)):
         key = one.child(word)

@@ -1,4 +1,4 @@
-"""Machines for a stack: no stack file says which there are, but constraints say what some of them have to be."""
+"""Estimates the nodes for a stack from its placement constraints and reservations."""
 
 from __future__ import annotations
 
@@ -11,14 +11,20 @@ from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.roles import STORES, role_of
 from netsim.importers.stack.service import StackService
 
-#: Nodes and cores of each that are taken where nobody says more.
+#: Assumed number of nodes and CPUs per node.
 USUAL = (3, 4)
 _SIZE = re.compile(r"(\d{1,4})\s*x\s*(\d{1,4})")
 
 
 @dataclass(slots=True)
 class Machines:
-    """Groups of nodes in a scenario's words, and why they are so. ``lost``: services that no node can run, whatever there is."""
+    """The nodes that are assumed for a stack.
+
+    Attributes:
+        groups: The scenario settings of each node group.
+        reasons: Why the groups have this size.
+        unschedulable: The services whose constraints no node can meet.
+    """
 
     groups: dict[str, dict[str, object]]
     why: list[str] = field(default_factory=list)
@@ -26,7 +32,7 @@ class Machines:
 
 
 def parse_nodes(text: str) -> tuple[int, int] | None:
-    """``3x4``: three nodes with four cores each; None for anything else."""
+    """Parse `3x4` as three nodes with four CPUs each. Return None for other text."""
     match = _SIZE.fullmatch(text.strip().lower())
     return (
         (int(match[1]), int(match[2]))
@@ -36,11 +42,11 @@ def parse_nodes(text: str) -> tuple[int, int] | None:
 
 
 def machines_for(stack: Stack, size: tuple[int, int] | None) -> Machines:
-    """As many as asked for, or the usual ones and more where the stack needs them."""
+    """Return nodes of the given count and CPUs, or at least as many as the stack needs."""
     services = [one for one in stack.services.values() if one.count or "global" in one.mode]
     rules = {one.name: constraints(one) for one in services}
     count, cores = size or USUAL
-    why = [] if size else ["a small swarm"]
+    why = [] if size else ["this is a typical small swarm"]
     hosts = list(
         dict.fromkeys(
             v
@@ -56,15 +62,15 @@ def machines_for(stack: Stack, size: tuple[int, int] | None) -> Machines:
         most = max((_reserved(one) for one in services), default=0.0)
         if most > cores:
             cores = math.ceil(most)
-            why.append(f"a task reserves {most:g} cores")
+            why.append(f"a task reserves {most:g} CPUs")
     workers = any(
         (k, op, v) == ("node.role", "==", "worker")
         for wants in rules.values()
         for k, op, v, _ in wants
     )
     if workers and size is None and count < 5:
-        count, why = 5, [*why, "the stack wants workers beside managers"]
-    groups = _groups(count, cores, workers and count > 1, hosts, rules)
+        count, why = 5, [*why, "constraints require worker nodes"]
+    groups = _groups(count, cores, hosts, rules, workers=workers and count > 1)
     for words in groups.values():
         labels = _labels(services, rules, int(str(words["count"])))
         if labels:
@@ -77,26 +83,26 @@ def machines_for(stack: Stack, size: tuple[int, int] | None) -> Machines:
         }
         if engines:
             words["engine_labels"] = engines
-    lost = [one.name for one in services if _impossible(rules[one.name], workers and count > 1)]
+    lost = [one.name for one in services if _impossible(rules[one.name])]
     return Machines(groups, why, lost)
 
 
 def _needs(services: list[StackService], hosts: list[str], cores: int) -> list[tuple[str, int]]:
-    """Why there have to be so many nodes."""
+    """Return each lower bound on the number of nodes, with its reason."""
     needs = [(f"{len(hosts)} hosts are named in constraints", len(hosts))]
     for one in services:
         most = one.text("deploy", "placement", "max_replicas_per_node")
         if most.isdigit() and int(most):
             needs.append(
-                (f"{one.name} has at most {most} tasks on a node", math.ceil(one.count / int(most)))
+                (f"{one.name} has at most {most} tasks per node", math.ceil(one.count / int(most)))
             )
         if (
             any(port.mode == "host" and port.published for port in one.ports)
             and "global" not in one.mode
         ):
-            needs.append((f"each task of {one.name} takes a port of its node", one.count))
+            needs.append((f"each task of {one.name} binds a host port", one.count))
     reserved = sum(_reserved(one) * one.count for one in services)
-    return [*needs, (f"tasks reserve {reserved:g} cores", math.ceil(reserved / cores * 1.25))]
+    return [*needs, (f"tasks reserve {reserved:g} CPUs", math.ceil(reserved / cores * 1.25))]
 
 
 def _reserved(service: StackService) -> float:
@@ -107,11 +113,12 @@ def _reserved(service: StackService) -> float:
 def _groups(
     count: int,
     cores: int,
-    workers: bool,
     hosts: list[str],
     rules: dict[str, list[tuple[str, str, str, int]]],
+    *,
+    workers: bool,
 ) -> dict[str, dict[str, object]]:
-    """All are managers, as in most small swarms, unless the stack wants workers."""
+    """Return the node groups. Small swarms are all managers unless the stack needs workers."""
     managers = (1 if count < 5 else 3) if workers else min(count, 7)
     working = {
         v
@@ -140,7 +147,11 @@ def _groups(
 def _labels(
     services: list[StackService], rules: dict[str, list[tuple[str, str, str, int]]], count: int
 ) -> dict[str, object]:
-    """Labels that constraints ask for: on one node for data stores, in turn where there are several values, else on all."""
+    """Return the node labels that constraints require.
+
+    A label for data stores goes on one node, a label with several values is spread over the nodes,
+    and any other label goes on all nodes.
+    """
     values: dict[str, list[str]] = {}
     stores: dict[str, bool] = {}
     for one in services:
@@ -161,8 +172,8 @@ def _labels(
     return labels
 
 
-def _impossible(rules: list[tuple[str, str, str, int]], workers: bool) -> bool:
-    """Whether no node can meet all constraints."""
+def _impossible(rules: list[tuple[str, str, str, int]]) -> bool:
+    """Return whether no node can meet all of a service's constraints."""
     wanted: dict[str, str] = {}
     for key, operator, value, _ in rules:
         if operator == "==" and wanted.setdefault(key, value).casefold() != value.casefold():

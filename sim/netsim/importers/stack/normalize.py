@@ -1,7 +1,8 @@
-"""Services of a stack file with each value in one form, whichever it was written in.
+"""Converts the short syntax in a stack file's services to the long syntax.
 
-What comes out is a tree again, so that every value keeps its line: ``ports``, ``volumes``, ``configs`` and ``secrets`` are lists of
-mappings, ``environment``, ``labels`` and ``networks`` mappings, commands lists. What `docker stack` would refuse is read as it was meant.
+The result is again a YAML tree, so every value keeps its line. `ports`, `volumes`, `configs` and
+`secrets` become lists of mappings, `environment`, `labels` and `networks` become mappings, and
+commands become lists. A value that Docker would reject is read as it was probably meant.
 """
 
 from __future__ import annotations
@@ -11,7 +12,8 @@ import shlex
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from netsim.importers.stack.notes import Notes
+from netsim.core.messages import message
+from netsim.importers.stack.finding_log import IGNORED, FindingLog
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import as_text, memory
 from netsim.scenario.problems import ScenarioError
@@ -19,12 +21,12 @@ from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
 
 def at(node: YamlNode, value: Scalar | list[YamlNode] | dict[str, YamlEntry]) -> YamlNode:
-    """Another value at the same place."""
+    """Return a node with another value at the same position in the file."""
     return replace(node, value=value)
 
 
 def mapping(node: YamlNode, values: Mapping[str, Scalar]) -> YamlNode:
-    """A mapping whose values all stand at one place."""
+    """Return a mapping node whose entries all have the position of `node`."""
     return at(
         node,
         {key: YamlEntry(node.line, node.col, at(node, value)) for key, value in values.items()},
@@ -32,25 +34,25 @@ def mapping(node: YamlNode, values: Mapping[str, Scalar]) -> YamlNode:
 
 
 def items(node: YamlNode | None) -> dict[str, YamlEntry]:
-    """The entries of a mapping; none of anything else."""
+    """Return the entries of a mapping node, or nothing for any other node."""
     return node.value if node is not None and isinstance(node.value, dict) else {}
 
 
 def listed(node: YamlNode | None) -> list[YamlNode]:
-    """The values of a list; none of anything else."""
+    """Return the items of a list node, or nothing for any other node."""
     return node.value if node is not None and isinstance(node.value, list) else []
 
 
 @dataclass(slots=True)
 class Normal:
-    """Brings services into one form. ``folder``: where the first stack file lies."""
+    """Converts services to the long syntax. Relative paths start at `folder`."""
 
     folder: str
     values: Mapping[str, str]
-    notes: Notes
+    notes: FindingLog
 
     def service(self, node: YamlNode) -> YamlNode:
-        """One service."""
+        """Return a service with all of its settings in the long syntax."""
         ways: dict[str, Callable[[YamlNode], YamlNode]] = {
             "ports": self._ports,
             "labels": _labels,
@@ -92,14 +94,10 @@ class Normal:
                 continue
             ports = parse_ports(as_text(one.value))
             if isinstance(ports, str):
-                continue  # told with the words
+                continue  # Schema validation has already reported this.
             if ports.address and ports.address.strip("[]") not in ("0.0.0.0", "::"):
-                text = f"the address of {as_text(one.value)} is left out: the port is open on every address of every node"
-                self.notes.ignore(
-                    one,
-                    text,
-                    "a firewall can close it, or a port in mode host on a node of its own",
-                )
+                detail = message("stack.ignored_port_address", port=as_text(one.value))
+                self.notes.add(IGNORED, one, detail, message("stack_fix.restrict_port"))
             entries += [
                 mapping(
                     one,
@@ -122,7 +120,9 @@ class Normal:
                 if not all(parts) or len(parts) > 3:
                     why = "too many colons" if all(parts) else "empty section between colons"
                     self.notes.refuse(
-                        one, f"invalid volume {one.value!r}: {why}", "write SOURCE:TARGET:ro"
+                        one,
+                        f"invalid volume {one.value!r}: {why}",
+                        message("stack_fix.volume_syntax"),
                     )
                     continue
                 one = _volume(one, parts)
@@ -134,9 +134,9 @@ class Normal:
             return node
         try:
             words = shlex.split(as_text(node.value))
-        except ValueError as error:
+        except ValueError:
             self.notes.refuse(
-                node, f"a command that ends in the middle: {str(error).lower()}", "close the quotes"
+                node, message("stack.unterminated_command"), message("stack_fix.close_quotes")
             )
             words = as_text(node.value).split()
         return at(node, [at(node, word) for word in words])
@@ -147,7 +147,7 @@ class Normal:
             words["labels"] = replace(words["labels"], value=_labels(words["labels"].value))
         resources = dict(items(node.child("resources")))
         for part in ("limits", "reservations"):
-            given = node.child("resources") and node.child("resources").child(part)  # type: ignore[union-attr]
+            given = resources[part].value if part in resources else None
             if given is not None:
                 resources[part] = replace(resources[part], value=self._amount(given))
         if resources:
@@ -157,14 +157,14 @@ class Normal:
         return at(node, words)
 
     def _amount(self, node: YamlNode) -> YamlNode:
-        """Memory in bytes."""
+        """Convert memory to bytes and CPUs to text."""
         words = dict(items(node))
         for key, entry in items(node).items():
             if key == "memory":
                 size = memory(as_text(entry.value.value))
                 if size is None:
                     text = f"memory: invalid suffix or number in {as_text(entry.value.value)}"
-                    self.notes.refuse(entry.value, text, "write 512M or 1G")
+                    self.notes.refuse(entry.value, text, message("stack_fix.memory_syntax"))
                     del words[key]
                 else:
                     words[key] = replace(entry, value=at(entry.value, str(size)))
@@ -173,7 +173,7 @@ class Normal:
         return at(node, words)
 
     def _environment(self, files: YamlEntry | None, given: YamlEntry | None) -> YamlEntry | None:
-        """Variables of the container: those of files first, then its own; without a value, the one of the shell."""
+        """Merge `env_file` and `environment`. An empty value is taken from the shell."""
         entries: dict[str, YamlEntry] = {}
         for one in () if files is None else listed(files.value) or [files.value]:
             entries |= self._of_file(one)
@@ -190,9 +190,10 @@ class Normal:
         try:
             text = read_text(path)
         except ScenarioError:
-            self.notes.refuse(
-                name, f"env_file {name.value}: no such file", "its variables are missing here"
+            detail = message(
+                "stack.missing_file", path=str(name.value), kind="the key", name="env_file"
             )
+            self.notes.refuse(name, detail, message("stack_fix.create_file"))
             return {}
         entries = {}
         for line, said in enumerate(text.splitlines(), 1):
@@ -207,7 +208,7 @@ class Normal:
 
 
 def pairs(node: YamlNode) -> YamlNode:
-    """A mapping of texts from one, or from a list of ``KEY=VALUE``."""
+    """Convert a mapping, or a list of `KEY=VALUE` strings, to a mapping of strings."""
     entries: dict[str, YamlEntry] = {}
     if isinstance(node.value, dict):
         for key, entry in node.value.items():
@@ -217,7 +218,7 @@ def pairs(node: YamlNode) -> YamlNode:
             entries[key] = replace(entry, value=value)
         return at(node, entries)
     for one in listed(node):
-        if isinstance(one.value, dict):  # - KEY: VALUE, which the client refuses
+        if isinstance(one.value, dict):  # "- KEY: VALUE", which the Docker CLI rejects.
             entries |= items(pairs(one))
             continue
         key, equals, after = as_text(one.value).partition("=")
@@ -226,7 +227,7 @@ def pairs(node: YamlNode) -> YamlNode:
 
 
 def _labels(node: YamlNode) -> YamlNode:
-    """One without a value has an empty one."""
+    """Convert labels to a mapping. A label without a value gets an empty string."""
     entries = pairs(node)
     empty = {
         k: replace(e, value=at(e.value, ""))
@@ -245,7 +246,7 @@ def _networks(node: YamlNode) -> YamlNode:
 
 
 def _names(node: YamlNode) -> YamlNode:
-    """Names of services from a list, or from docker compose's mapping with conditions."""
+    """Convert `depends_on` from Compose's mapping with conditions to a list of names."""
     if isinstance(node.value, dict):
         return at(
             node, [YamlNode(e.value.file, e.line, e.col, name) for name, e in node.value.items()]
@@ -278,7 +279,7 @@ def _healthcheck(node: YamlNode) -> YamlNode:
 
 
 def _parts(text: str) -> list[str]:
-    """What stands between the colons of a volume; that of a Windows drive is none."""
+    """Split a volume specification at colons, except for that of a Windows drive."""
     parts = text.split(":") if len(text) > 2 else [text]
     if len(parts) > 1 and len(parts[0]) == 1 and parts[0].isalpha():
         parts = [f"{parts[0]}:{parts[1]}", *parts[2:]]
@@ -286,7 +287,7 @@ def _parts(text: str) -> list[str]:
 
 
 def _volume(node: YamlNode, parts: Sequence[str]) -> YamlNode:
-    """``SOURCE:TARGET:OPTIONS``; a source that is a path is one of the node."""
+    """Convert `SOURCE:TARGET:OPTIONS` to a mapping. A path as the source is a bind mount."""
     if len(parts) == 1:
         return mapping(node, {"type": "volume", "target": parts[0]})
     source, target = parts[0], parts[1]

@@ -1,4 +1,4 @@
-"""Advice that was tried, as a second stack file: ``docker stack deploy -c docker-stack.yml -c FILE``."""
+"""Writes recommendations as an override file for `docker stack deploy -c STACK -c FILE`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import yaml
 
 from netsim.importers.stack.loader import Stack
 
-#: A service's words in a scenario, and where a stack file has them.
+#: The stack file key for each scenario key of a service.
 _WORDS = {
     "replicas": "deploy.replicas",
     "placement": "deploy.placement",
@@ -25,20 +25,20 @@ _WORDS = {
     "stop_grace_period": "stop_grace_period",
 }
 _SERVICE = re.compile(r"services\.([\w-]+)\.(\w+)((?:\.\w+)*)")
-#: Docker wants these as texts.
+#: Keys whose values Docker requires to be strings.
 _TEXTS = ("cpus", "memory")
 
 
 @dataclass(frozen=True, slots=True)
 class Override:
-    """The second file, and what of the advice a stack file cannot say."""
+    """An override file, and the recommendations that a stack file cannot express."""
 
     text: str
     left: tuple[str, ...]
 
 
 def override_of(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> Override:
-    """What advice as in ``result.json`` changes of a stack; the text is empty if nothing of it is a stack's to say."""
+    """Convert recommendations to an override file, which is empty if none applies."""
     override: dict[str, Any] = {}
     why, left = [], []
     for one in advice:
@@ -56,11 +56,10 @@ def override_of(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> Override:
     if not override:
         return Override("", tuple(left))
     head = [
-        f"# docker stack deploy -c {' -c '.join(_shown(file) for file in stack.files)} -c THIS_FILE STACK",
-        *(f"# Tried: {text}" for text in why),
-        *(
-            [f'version: "{stack.version}"'] if stack.version else []
-        ),  # two files of one stack need the same
+        f"# docker stack deploy -c {' -c '.join(map(_shown, stack.files))} -c THIS_FILE STACK",
+        *(f"# Simulated: {text}" for text in why),
+        # All files of a stack must have the same version.
+        *([f'version: "{stack.version}"'] if stack.version else []),
     ]
     body = yaml.safe_dump(
         {"services": override}, sort_keys=False, default_flow_style=False, allow_unicode=True
@@ -69,7 +68,7 @@ def override_of(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> Override:
 
 
 def _place(stack: Stack, path: str) -> tuple[str, ...] | None:
-    """Where a stack file says what a scenario says at a path."""
+    """Return the stack file keys for a dotted scenario path, or None if there are none."""
     match = _SERVICE.fullmatch(path)
     if match is None or match[1] not in stack.services or match[2] not in _WORDS:
         return None

@@ -1,4 +1,4 @@
-"""Published ports in the short form: ``80``, ``8080:80/udp``, ``127.0.0.1:8080:80``, ``8000-8002:80-82``."""
+"""Parses the short port syntax: `80`, `8080:80/udp`, `127.0.0.1:80:80`, `8000-8002:80-82`."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ PROTOCOLS = ("tcp", "udp", "sctp")
 
 @dataclass(frozen=True, slots=True)
 class Published:
-    """One published port. ``published``: None where the swarm picks one."""
+    """One port mapping. `published` is None if Swarm picks the port."""
 
     target: int
     published: int | None
@@ -19,28 +19,33 @@ class Published:
 
 @dataclass(frozen=True, slots=True)
 class Ports:
-    """All ports that one text stands for. ``address``: that of the node, which a swarm leaves out."""
+    """The port mappings of one short specification, and its host IP, which Swarm ignores."""
 
     ports: tuple[Published, ...]
     address: str = ""
 
 
 def parse_ports(text: str) -> Ports | str:
-    """The ports of a text; what is wrong with it, if the client refuses it."""
+    """Parse a port specification.
+
+    Returns:
+        The mappings. If the Docker CLI rejects the text, the part that is wrong instead:
+        "protocol", "address", "number" or "range".
+    """
     before, _, inner = text.rpartition(":")
     address, _, outer = before.rpartition(":")
     inner, _, protocol = inner.partition("/")
     protocol = protocol.lower() or "tcp"
     if protocol not in PROTOCOLS:
-        return f"{protocol} is none of {', '.join(PROTOCOLS)}"
+        return "protocol"
     if address and not _is_address(address):
-        return f"{address} is no address"
+        return "address"
     targets = _range(inner)
     published = _range(outer) if outer else None
     if targets is None or (outer and published is None):
-        return "write CONTAINER or NODE:CONTAINER, with ports up to 65535"
+        return "number"
     if published and len(targets) > 1 and len(published) != len(targets):
-        return "both ranges need the same length"
+        return "range"
     pairs: list[tuple[int, int | None]]
     if not published:
         pairs = [(target, None) for target in targets]
@@ -48,7 +53,7 @@ def parse_ports(text: str) -> Ports | str:
         pairs = [(targets[0], port) for port in published]
     else:
         pairs = list(zip(targets, published, strict=True))
-    pairs.sort(key=lambda pair: str(pair[0]))  # the client sorts them as texts
+    pairs.sort(key=lambda pair: str(pair[0]))  # The Docker CLI sorts ports as strings.
     return Ports(tuple(Published(t, p or None, protocol) for t, p in pairs), address)
 
 

@@ -1,7 +1,8 @@
-"""Values as Docker's client reads them: plain ones of YAML, amounts of memory, durations.
+"""Reads YAML scalars, memory sizes and durations as the Docker CLI does.
 
-The client is written in Go: its YAML library takes 010 for eight and 1_000 for a thousand, but leaves yes and 22:22 as texts, and what
-becomes a text again (an environment variable without quotes) is written as Go prints it.
+The CLI is written in Go. Its YAML library reads 010 as 8 and 1_000 as 1000, but leaves yes and
+22:22 as strings. A value that becomes a string again, such as an unquoted environment variable, is
+formatted as Go prints it.
 """
 
 from __future__ import annotations
@@ -16,17 +17,18 @@ from netsim.scenario.yaml_tree import Scalar, YamlDialect
 _FLOAT = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
 _INTEGER = re.compile(r"[-+]?(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)")
 _TIME = re.compile(
-    r"(\d{4})-(\d{1,2})-(\d{1,2})(?:(?:([Tt])|\s+)(\d{1,2}):(\d{1,2}):(\d{1,2})(\.\d{1,9})?(Z|[-+]\d\d:\d\d)?)?"
+    r"(\d{4})-(\d{1,2})-(\d{1,2})"
+    r"(?:(?:([Tt])|\s+)(\d{1,2}):(\d{1,2}):(\d{1,2})(\.\d{1,9})?(Z|[-+]\d\d:\d\d)?)?"
 )
 _SPECIAL = {"inf": float("inf"), "nan": float("nan")}
 _MEMORY = re.compile(r"(\d+(?:\.\d*)?|\.\d+) ?(?:([kmgtp])(?:i?b)?|b)?", re.IGNORECASE)
 _DURATION_PART = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)")
-#: Beyond these a whole number is read as one with a fraction.
+#: An integer outside this range is read as a float.
 _LEAST, _MOST = -(2**63), 2**64 - 1
 
 
 def scalar(event: yaml.ScalarEvent) -> Scalar:
-    """A value of a stack file; quoted ones are texts."""
+    """Convert a YAML scalar to its value. Quoted scalars are always strings."""
     text: str = event.value
     if not event.implicit[0] or event.style in ("'", '"', "|", ">"):
         return text
@@ -40,7 +42,7 @@ def scalar(event: yaml.ScalarEvent) -> Scalar:
     return _number(text) if text[0] in "+-.0123456789" else text
 
 
-#: How stack files are read; only their first document counts.
+#: The YAML dialect of stack files. Only the first document of a file is read.
 DIALECT = YamlDialect(scalar, first_document=True)
 
 
@@ -63,7 +65,7 @@ def _whole(text: str) -> int:
 
 
 def _time(text: str) -> str | None:
-    """A date or time without quotes, as the client writes it."""
+    """Return an unquoted timestamp as Go prints it, or None if the text is not one."""
     match = _TIME.fullmatch(text)
     if match is None or (match[4] and not match[9]) or (not match[4] and match[9]):
         return None
@@ -82,7 +84,7 @@ def _time(text: str) -> str | None:
 
 
 def as_text(value: object) -> str:
-    """A value that stands where a text belongs."""
+    """Convert a scalar to a string as the Docker CLI does. None becomes an empty string."""
     if value is None:
         return ""
     if isinstance(value, bool):
@@ -91,7 +93,7 @@ def as_text(value: object) -> str:
 
 
 def _float(value: float) -> str:
-    """The shortest text, with an exponent from a million on and below 0.0001."""
+    """Format a float as Go does, with an exponent from 1e6 upward and below 1e-4."""
     if value != value or value in (float("inf"), float("-inf")):
         return {"nan": "NaN", "inf": "+Inf", "-inf": "-Inf"}[str(value)]
     if value == 0:
@@ -106,7 +108,7 @@ def _float(value: float) -> str:
 
 
 def memory(text: str) -> int | None:
-    """Bytes of 512M, 1.5g or 1GiB, powers of 1024 in any case; None for what the client refuses."""
+    """Parse a size such as 512M or 1.5g to bytes, in powers of 1024. Return None if invalid."""
     match = _MEMORY.fullmatch(text)
     return (
         None
@@ -116,6 +118,6 @@ def memory(text: str) -> int | None:
 
 
 def is_duration(text: str) -> bool:
-    """Whether it is one to Go: 1m30s, also 0."""
+    """Return whether Go accepts the text as a duration, such as 1m30s or 0."""
     plain = text[1:] if text[:1] in "+-" and text else text
     return plain == "0" or (bool(plain) and _DURATION_PART.sub("", plain) == "")

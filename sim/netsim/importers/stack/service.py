@@ -1,9 +1,8 @@
-"""One service of a stack: its words by name, each with the line that it stands in."""
+"""Typed access to the settings of one service in a stack file."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
 
 from netsim.importers.stack.normalize import items, listed
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
@@ -11,7 +10,7 @@ from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 @dataclass(frozen=True, slots=True)
 class Port:
-    """A published port. ``published``: None where the swarm picks one."""
+    """A published port of a service. `published` is None if Swarm picks the port."""
 
     target: int
     published: int | None
@@ -22,7 +21,7 @@ class Port:
 
 @dataclass(frozen=True, slots=True)
 class Mount:
-    """A volume or a folder of the node inside the containers."""
+    """A volume or bind mount of a service."""
 
     kind: str
     source: str
@@ -32,30 +31,30 @@ class Mount:
 
 @dataclass(frozen=True, slots=True)
 class StackService:
-    """A service as it is deployed."""
+    """A service in a stack file, with its settings in the long syntax."""
 
     name: str
     entry: YamlEntry
 
     @property
     def node(self) -> YamlNode:
-        """Its words, in one form each."""
+        """The YAML mapping of the service's settings."""
         return self.entry.value
 
     @property
     def place(self) -> tuple[str, int]:
-        """File and line of its name."""
+        """The file and line at which the service is defined."""
         return self.node.file, self.entry.line
 
     def at(self, *path: str) -> YamlNode | None:
-        """The value at some words."""
+        """Return the YAML node at a path of keys, or None if it is not set."""
         node: YamlNode | None = self.node
         for part in path:
             node = None if node is None else node.child(part)
         return node
 
     def text(self, *path: str) -> str:
-        """A text; an empty one where nothing is said."""
+        """Return the scalar at a path of keys as a string, which is empty if it is not set."""
         node = self.at(*path)
         return (
             ""
@@ -65,17 +64,17 @@ class StackService:
 
     @property
     def image(self) -> str:
-        """Name and tag of the image."""
+        """The image reference, such as `nginx:1.27`."""
         return self.text("image")
 
     @property
     def mode(self) -> str:
-        """replicated, global, or a job."""
+        """The deploy mode: replicated, global, replicated-job or global-job."""
         return self.text("deploy", "mode") or "replicated"
 
     @property
     def replicas(self) -> int | None:
-        """How many tasks are written; None where nothing is, and a swarm starts one."""
+        """The value of `deploy.replicas`, or None if it is not set."""
         node = self.at("deploy", "replicas")
         value = None if node is None else node.value
         if isinstance(value, str) and value.isdigit():
@@ -86,12 +85,12 @@ class StackService:
 
     @property
     def count(self) -> int:
-        """How many tasks it has to have, where it is not global."""
+        """The desired number of tasks, unless the service is global. The default is 1."""
         return 1 if self.replicas is None else self.replicas
 
     @property
     def ports(self) -> tuple[Port, ...]:
-        """Published ports."""
+        """The published ports."""
         parsed = []
         for node in listed(self.at("ports")):
             words = {key: entry.value.value for key, entry in items(node).items()}
@@ -107,7 +106,7 @@ class StackService:
 
     @property
     def mounts(self) -> tuple[Mount, ...]:
-        """Volumes and folders."""
+        """The volumes and bind mounts."""
         parsed = []
         for node in listed(self.at("volumes")):
             words = {key: str(entry.value.value or "") for key, entry in items(node).items()}
@@ -123,39 +122,15 @@ class StackService:
 
     @property
     def networks(self) -> dict[str, YamlEntry]:
-        """Its networks; without any, the stack's own one, called default."""
+        """The service's networks by name. A service that lists none is on `default`."""
         return items(self.at("networks")) or {
             "default": YamlEntry(self.entry.line, self.entry.col, YamlNode(*self.place, 1, None))
         }
 
     def texts(self, *path: str) -> list[YamlNode]:
-        """The texts of a list."""
+        """Return the scalar items of the list at a path of keys."""
         return [node for node in listed(self.at(*path)) if not isinstance(node.value, (dict, list))]
 
     def pairs(self, *path: str) -> dict[str, YamlNode]:
-        """Environment or labels."""
+        """Return the values of the mapping at a path of keys, such as environment or labels."""
         return {key: entry.value for key, entry in items(self.at(*path)).items()}
-
-    def reading(self) -> dict[str, Any]:
-        """What `docker stack config` shows of it, as plain data."""
-        return {
-            "image": self.image or None,
-            "mode": self.mode,
-            "replicas": self.replicas,
-            "ports": [
-                {key: value for key, value in _plain(port.node).items() if value is not None}
-                for port in self.ports
-            ],
-            "limits": _plain(self.at("deploy", "resources", "limits")),
-            "reservations": _plain(self.at("deploy", "resources", "reservations")),
-            "constraints": [
-                node.value for node in self.texts("deploy", "placement", "constraints")
-            ],
-            "networks": sorted(items(self.at("networks"))),
-            "environment": _plain(self.at("environment")),
-            "deploy_labels": _plain(self.at("deploy", "labels")),
-        }
-
-
-def _plain(node: YamlNode | None) -> Any:
-    return {} if node is None else node.plain()

@@ -1,6 +1,7 @@
-"""What a stack says, in the words of a scenario; each value keeps its line in the stack file.
+"""Translates a stack to scenario keys. Each value keeps its line in the stack file.
 
-The two languages share most words, since scenarios take Docker's. Here is what differs, and what the client takes but the engines refuse.
+Scenarios use Docker's own keys wherever possible. This module handles the differences, and reports
+settings that the Docker CLI accepts but the daemon rejects.
 """
 
 from __future__ import annotations
@@ -10,17 +11,18 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Network
 
+from netsim.core.messages import message
 from netsim.core.units import UnitError
+from netsim.importers.stack.finding_log import IGNORED, FindingLog
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import at, items, listed
-from netsim.importers.stack.notes import Notes
 from netsim.importers.stack.scalars import as_text
 from netsim.importers.stack.service import StackService
 from netsim.scenario.schema.services import parse_constraint
 from netsim.scenario.schema.types import NAME
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
 
-#: Networks that every node has, which a stack names as external ones.
+#: Networks that exist on every node. A stack refers to them as external networks.
 OF_NODES = ("host", "bridge", "none")
 _ZERO = re.compile(r"(0+(\.0*)?(ns|us|µs|ms|s|m|h)?)+")
 _LATIN = re.compile(r"[^a-zA-Z0-9_-]+")
@@ -30,15 +32,22 @@ _UPDATE = ("parallelism", "delay", "failure_action", "monitor", "max_failure_rat
 
 @dataclass(slots=True)
 class Translation:
-    """Services and networks of a stack as a scenario has them. ``names``: of services and networks, where they had to change."""
+    """Translates the services and networks of a stack to scenario keys.
+
+    Attributes:
+        stack: The stack to translate.
+        findings: Receives the settings that the Docker daemon rejects or ignores.
+        names: The name in the scenario of each service. Filled by `translate_services`.
+        port_owners: The first service that publishes each port and protocol.
+    """
 
     stack: Stack
-    notes: Notes
+    notes: FindingLog
     names: dict[str, str] = field(default_factory=dict)
     taken: dict[tuple[int, str], str] = field(default_factory=dict)
 
     def services(self) -> dict[str, YamlEntry]:
-        """All services, by name."""
+        """Return the scenario settings of all services by name."""
         for name in self.stack.services:
             self.names[name] = self._name(name)
         return {
@@ -54,12 +63,13 @@ class Translation:
         other = (_LATIN.sub("-", name).strip("-_") or "service")[:55]
         other = f"{other}-service" if other in _RESERVED or other in self.names.values() else other
         if name not in _RESERVED:
-            text = f"the engines refuse the service {name}: names are letters, digits, - and _"
-            self.notes.refuse(self.stack.services[name].place, text, f"{other} here")
+            detail = message("stack.invalid_service_name", service=name)
+            fix = message("stack_fix.rename_service", name=other)
+            self.notes.refuse(self.stack.services[name].place, detail, fix)
         return other
 
     def _service(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
-        """Word by word."""
+        """Yield the scenario keys of one service with their values."""
         place = service.entry
 
         def entry(
@@ -83,10 +93,8 @@ class Translation:
         meshed = [port for port in service.ports if port.mode != "host"]
         if dnsrr is not None and dnsrr.value == "dnsrr":
             if meshed:
-                text = f"the engines refuse {service.name}: endpoint_mode dnsrr has no virtual address for ports in the mesh"
-                self.notes.refuse(
-                    dnsrr, text, "publish them with mode: host, or leave out endpoint_mode"
-                )
+                detail = message("stack.dnsrr_with_ingress", service=service.name)
+                self.notes.refuse(dnsrr, detail, message("stack_fix.host_mode"))
             else:
                 yield "endpoint_mode", entry(dnsrr, "dnsrr")
         ports = list(self._ports(service))
@@ -108,14 +116,12 @@ class Translation:
             if outer in OF_NODES and self.stack.is_external("networks", name):
                 yield outer, replace(given, value=at(given.value, None))
                 continue
-            if (
-                name != "default"
-                and self.stack.network(name) is None
-                and name not in self.stack.sections["networks"]
-            ):
+            if name != "default" and name not in self.stack.sections["networks"]:
                 text = f'undefined network "{name}" at {service.name}'
                 self.notes.refuse(
-                    (given.value.file, given.line), text, f"declare it: networks: {{{name}: {{}}}}"
+                    (given.value.file, given.line),
+                    text,
+                    message("stack_fix.declare_network", network=name),
                 )
             aliases = [
                 one for one in listed(given.value.child("aliases")) if isinstance(one.value, str)
@@ -132,8 +138,10 @@ class Translation:
             key = (port.published or 0, port.protocol)
             other = self.taken.setdefault(key, service.name) if port.published else service.name
             if other != service.name and port.mode != "host":
-                text = f"the engines refuse {service.name}: {other} publishes port {port.published} already"
-                self.notes.refuse(port.node, text, "give one of them another port")
+                detail = message(
+                    "stack.port_conflict", service=service.name, other=other, port=port.published
+                )
+                self.notes.refuse(port.node, detail, message("stack_fix.change_port"))
                 continue
             words: dict[str, Scalar] = {
                 "target": port.target,
@@ -157,9 +165,11 @@ class Translation:
             try:
                 if not parse_constraint(node.value).startswith("node.id"):
                     constraints.append(node)
-            except UnitError as error:
-                text = f"the engines refuse the constraint {node.value} of {service.name}"
-                self.notes.refuse(node, text, f"write {error.expected}")
+            except UnitError:
+                detail = message(
+                    "stack.invalid_constraint", constraint=str(node.value), service=service.name
+                )
+                self.notes.refuse(node, detail, message("stack_fix.constraint_syntax"))
         if constraints:
             yield (
                 "constraints",
@@ -188,8 +198,8 @@ class Translation:
             for word, entry in items(given).items():
                 text = as_text(entry.value.value)
                 if word == "cpus" and not re.fullmatch(r"[0-9]*\.?[0-9]+", text):
-                    what = f"the engines refuse {text} processors of {service.name}"
-                    self.notes.refuse(entry.value, what, 'write a number of cores, like "0.5"')
+                    detail = message("stack.invalid_cpus", value=text, service=service.name)
+                    self.notes.refuse(entry.value, detail, message("stack_fix.cpus_syntax"))
                 elif word == "cpus" and float(text):
                     words[word] = replace(entry, value=at(entry.value, float(text)))
                 elif word == "memory" and int(text):
@@ -197,13 +207,13 @@ class Translation:
                 elif word == "pids" and text not in ("", "0"):
                     words[word] = entry
                 elif word in ("devices", "generic_resources"):
-                    what = f"{service.name} asks for devices: which nodes have them no file says, so it is placed as if all had"
-                    self.notes.add("DEVICES", (entry.value.file, entry.line), what)
+                    detail = message("stack.devices", service=service.name)
+                    self.notes.add("DEVICES", (entry.value.file, entry.line), detail)
             if words and given is not None:
                 yield part, YamlEntry(given.line, given.col, at(given, words))
 
     def _policies(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
-        """What happens when tasks end, are replaced, or are unwell."""
+        """Yield the restart, update, rollback and health check settings."""
         policy = service.at("deploy", "restart_policy")
         if policy is not None:
             yield "restart_policy", YamlEntry(policy.line, policy.col, at(policy, _filled(policy)))
@@ -219,7 +229,7 @@ class Translation:
             words = {key: entry for key, entry in _filled(check).items() if key != "test"}
             test = [as_text(node.value) for node in service.texts("healthcheck", "test")]
             if test[:1] == ["NONE"]:
-                words = {"disable": YamlEntry(check.line, check.col, at(check, True))}
+                words = {"disable": YamlEntry(check.line, check.col, at(check, value=True))}
             if test or words:
                 yield "healthcheck", YamlEntry(check.line, check.col, at(check, words))
         grace = service.at("stop_grace_period")
@@ -227,13 +237,13 @@ class Translation:
             yield "stop_grace_period", YamlEntry(grace.line, grace.col, grace)
 
     def _restart(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
-        """Compose's own word counts where deploy has no restart_policy, but for ``no``."""
+        """Translate Compose's `restart`, which applies if there is no `restart_policy`."""
         node = service.at("restart")
         assert node is not None
         name, _, most = str(node.value).partition(":")
         if name == "no":
-            text = f"restart: no at {service.name} is left out: the swarm replaces every task that ends"
-            self.notes.ignore(node, text, "write deploy.restart_policy.condition: none")
+            detail = message("stack.ignored_restart", service=service.name)
+            self.notes.add(IGNORED, node, detail, message("stack_fix.restart_policy"))
         elif name == "on-failure":
             words = {"condition": YamlEntry(node.line, node.col, at(node, "on-failure"))}
             if most.isdigit():
@@ -241,7 +251,7 @@ class Translation:
             yield "restart_policy", YamlEntry(node.line, node.col, at(node, words))
 
     def networks(self) -> dict[str, YamlEntry]:
-        """The networks that services use, by name."""
+        """Return the scenario settings of the networks in use, by name."""
         entries: dict[str, YamlEntry] = {}
         for service in self.stack.services.values():
             for name, given in service.networks.items():
@@ -262,15 +272,15 @@ class Translation:
             and driver.value not in (None, "", "overlay")
             and not self.stack.is_external("networks", name)
         ):
-            text = f"the engines refuse the driver {driver.value} of the network {name}: services need one that spans the swarm"
-            self.notes.refuse(driver, text, "write driver: overlay, or leave it out")
+            detail = message("stack.local_driver", driver=str(driver.value), network=name)
+            self.notes.refuse(driver, detail, message("stack_fix.overlay_driver"))
         for word in ("internal", "attachable"):
             if word in said and said[word].value is True:
                 yield word, YamlEntry(said[word].line, said[word].col, said[word])
         options = items(said.get("driver_opts"))
         encrypted, mtu = options.get("encrypted"), options.get("com.docker.network.driver.mtu")
         if encrypted is not None and as_text(encrypted.value.value).lower() not in ("false", "0"):
-            yield "encrypted", replace(encrypted, value=at(encrypted.value, True))
+            yield "encrypted", replace(encrypted, value=at(encrypted.value, value=True))
         if mtu is not None and as_text(mtu.value.value).isdigit():
             yield "mtu", replace(mtu, value=at(mtu.value, int(as_text(mtu.value.value))))
         for config in listed((said.get("ipam") or node).child("config")):
@@ -282,7 +292,7 @@ class Translation:
 
 
 def _filled(node: YamlNode) -> dict[str, YamlEntry]:
-    """Without what says nothing: durations of 0, which stand for the default, and words that are null."""
+    """Return a mapping's entries without nulls and zeros, which select the default."""
     return {
         key: entry
         for key, entry in items(node).items()
@@ -293,7 +303,7 @@ def _filled(node: YamlNode) -> dict[str, YamlEntry]:
 
 
 def network_name(name: str) -> str:
-    """A network's name here: Docker allows dots."""
+    """Convert a Docker network name, which can contain dots, to a scenario name."""
     plain = (_LATIN.sub("-", name).strip("-_") or "network")[:60]
     return f"{plain}-net" if plain in (*OF_NODES, "ingress", "docker_gwbridge") else plain
 

@@ -1,4 +1,8 @@
-"""A scenario as text, in blocks: one for each word at the top and for each service, so that importing again can tell who wrote it."""
+"""Formats a draft scenario as YAML.
+
+The file consists of blocks, one for each top-level key and each service. Checksums at its end let a
+later import recognize and preserve the blocks that the user has edited.
+"""
 
 from __future__ import annotations
 
@@ -9,32 +13,38 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
+from netsim.importers.stack.assumption_comments import format_comment
 from netsim.importers.stack.call_graph import StackCall
-from netsim.importers.stack.defaults import Sketch, place_of
+from netsim.importers.stack.draft import Sketch, place_of
+from netsim.scenario.problems import show_path
 
 _PLAIN = re.compile(r"[A-Za-z_./][\w./@%+-]*(?: [\w./@%+-]+)*|\d[\w./%]*")
 _WORDS = {"true", "false", "null", "yes", "no", "on", "off", "y", "n"}
 _TRACE = "# import: "
-#: Comments begin here, if there is room.
+_CHECKSUM_HEADING = "# Checksums. A later import uses them to keep the blocks that you have edited."
+#: The column at which trailing comments start.
 _COLUMN = 56
 
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """Some lines of a scenario. ``name``: like ``nodes`` or ``services.web``; an empty one for what stands before everything."""
+    """Consecutive lines of a scenario, named like `nodes` or `services.web`.
+
+    The header at the top of the file has an empty name.
+    """
 
     name: str
     lines: tuple[str, ...]
 
     @property
     def mark(self) -> str:
-        """Tells whether somebody changed it: blanks at ends do not count."""
+        """A checksum of the block that ignores trailing whitespace."""
         text = "\n".join(line.rstrip() for part in self.lines for line in part.split("\n")).strip()
         return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:8]
 
 
 def flow(value: object) -> str:
-    """A value in YAML on one line."""
+    """Format a value as YAML in flow style, on one line."""
     if isinstance(value, Mapping):
         return "{" + ", ".join(f"{flow(str(key))}: {flow(one)}" for key, one in value.items()) + "}"
     if isinstance(value, (list, tuple)):
@@ -47,13 +57,21 @@ def flow(value: object) -> str:
 
 
 def blocks(draft: Sketch, files: Sequence[str], env_files: Sequence[str]) -> list[Block]:
-    """The scenario that a sketch describes. ``files``: the stack files as the scenario names them; without any, it stands for itself."""
-    guesses = draft.measured | {guess.path: guess.comment for guess in draft.guesses}
-    beside = f"# Beside {' and '.join(files)}, where services and networks stand: here is only what no stack file says."
+    """Format a draft as blocks of YAML.
+
+    Args:
+        draft: The scenario to format.
+        files: The stack files that the scenario refers to. Empty for a standalone scenario.
+        env_files: The files with variables for the stack files.
+    """
+    guesses = draft.measured | {
+        show_path(guess.path): format_comment(guess) for guess in draft.guesses
+    }
+    origin = f"# Adds nodes, CPU times and load to the services in {' and '.join(files)}."
     head = [
-        beside if files else "# What runs in a swarm, as its engines told it.",
-        "# Each guess says how far the real value may be; replace those that matter by what you know or measure.",
-        *(f"# {remark[:1].upper()}{remark[1:]}." for remark in draft.remarks),
+        origin if files else "# Imported from a running swarm.",
+        '# Values marked "assumed" are estimates. Replace those that matter with measurements.',
+        *(f"# {remark}." for remark in draft.remarks),
         "netsim: 1",
         f"name: {flow(_name(files[0]) if files else 'swarm')}",
         *([f"stack: {flow(files[0] if len(files) == 1 else list(files))}"] if files else []),
@@ -79,7 +97,7 @@ def blocks(draft: Sketch, files: Sequence[str], env_files: Sequence[str]) -> lis
 
 
 def _name(file: str) -> str:
-    """A scenario's name after its stack file."""
+    """Derive a scenario name from the name of a stack file."""
     stem = os.path.splitext(os.path.basename(file))[0]
     return re.sub(r"[^A-Za-z0-9-]+", "-", stem)[:63].strip("-") or "stack"
 
@@ -110,7 +128,7 @@ def _service(
 
 
 def _line(text: str, guess: str | None) -> str:
-    """A value with its guess behind it, or above it where the line is long."""
+    """Append a comment to a line, or put it above the line if that is long."""
     if guess is None:
         return text
     if len(text) > _COLUMN:
@@ -119,7 +137,7 @@ def _line(text: str, guess: str | None) -> str:
 
 
 def text_of(parts: Sequence[Block], marks: Mapping[str, str] | None = None) -> str:
-    """All blocks, and at the end what each was when it was written. ``marks``: of blocks that somebody else has changed since."""
+    """Join blocks and append their checksums. `marks` has those of edited blocks."""
     lines: list[str] = []
     for part in parts:
         if part.name.startswith("services.") and not any(one == "services:" for one in lines):
@@ -127,7 +145,7 @@ def text_of(parts: Sequence[Block], marks: Mapping[str, str] | None = None) -> s
         lines += part.lines
     written = {part.name or "head": part.mark for part in parts} | dict(marks or {})
     told = [f"{name}={mark}" for name, mark in written.items()]
-    lines += ["", "# What import wrote, by which it knows later what you have changed since:"]
+    lines += ["", _CHECKSUM_HEADING]
     while told:
         line = _TRACE + told.pop(0)
         while told and len(line) + len(told[0]) < 118:
@@ -137,7 +155,7 @@ def text_of(parts: Sequence[Block], marks: Mapping[str, str] | None = None) -> s
 
 
 def read_blocks(text: str) -> tuple[list[Block], dict[str, str]]:
-    """The blocks of a scenario that was imported and perhaps changed, and the marks of what was written then."""
+    """Split an imported scenario into blocks, and return them with the stored checksums."""
     parts: list[tuple[str, list[str]]] = [("", [])]
     marks: dict[str, str] = {}
     for line in text.splitlines():
@@ -146,7 +164,7 @@ def read_blocks(text: str) -> tuple[list[Block], dict[str, str]]:
                 one.rsplit("=", 1) for one in line.removeprefix(_TRACE).split() if "=" in one
             )
             continue
-        if line.startswith("# What import wrote"):
+        if line.startswith((_CHECKSUM_HEADING, "# What import wrote")):
             continue
         top = re.match(r"([\w-]+)\s*:", line)
         inside = parts[-1][0].partition(".")[0] == "services"
@@ -175,7 +193,11 @@ def read_blocks(text: str) -> tuple[list[Block], dict[str, str]]:
 
 
 def again(new: Sequence[Block], text: str) -> tuple[str, list[str]]:
-    """New blocks in a file that was imported before: what somebody has changed or added since stays. The names of what stayed, too."""
+    """Merge new blocks into an earlier import, preserving what the user edited or added.
+
+    Returns:
+        The new text and the names of the preserved blocks.
+    """
     old, marks = read_blocks(text)
     there = {part.name: part for part in old}
     kept: list[str] = []

@@ -159,13 +159,13 @@ class Scenario(Strict):
         return self._warnings
 
     @property
-    def notes(self) -> tuple[Any, ...]:
-        """What was found in its stack files, each a `netsim.importers.stack.notes.Note`."""
+    def notes(self) -> tuple[Finding, ...]:
+        """The findings in the scenario's stack files."""
         return self._notes
 
     @property
-    def guesses(self) -> tuple[Any, ...]:
-        """Values beside its stack files that nobody knows yet, each a `netsim.importers.stack.guess_comments.Guessed`."""
+    def guesses(self) -> tuple[Assumption, ...]:
+        """The values in the scenario that an importer had to estimate."""
         return self._guesses
 
     @property

@@ -1,6 +1,7 @@
-"""What a scenario needs and a stack does not say, guessed: machines, what a request costs, who calls whom, and the load.
+"""Estimates what a stack file does not specify: nodes, CPU time per request, calls and load.
 
-Each guess has a range and a reason, so that it can be replaced by what is known, and varied to see whether it matters.
+Each assumption has a range and a reason, so that the user can replace it and the analysis can vary
+it to see whether it matters.
 """
 
 from __future__ import annotations
@@ -9,64 +10,56 @@ import os
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from netsim.core.units import format_exact_duration, parse_duration
-from netsim.importers.stack.call_graph import StackCall
+from netsim.core.formatting import format_list
+from netsim.importers.stack.call_graph import INFERRED, StackCall
 from netsim.importers.stack.entry_points import CallTree, Entrance, call_tree
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.nodes import machines_for
 from netsim.importers.stack.roles import role_of
 from netsim.importers.stack.translate import Translation, network_name
 from netsim.scenario.images import image_facts
+from netsim.scenario.assumptions import Assumption
 
-#: Requests per second where nobody says how many, and where language models answer them.
-USUAL_LOAD, LOAD_OF_MODELS = 50.0, 1.0
-#: A user waits so long for an answer, and for that of a language model.
-PATIENCE, OF_MODELS = "10s", "2m"
-#: The proxy of another stack in front of this one.
+#: Assumed load in req/s, for ordinary stacks and for stacks that serve a language model.
+DEFAULT_RPS, DEFAULT_LLM_RPS = 50.0, 1.0
+#: Assumed client timeout, for ordinary stacks and for stacks that serve a language model.
+DEFAULT_TIMEOUT, DEFAULT_LLM_TIMEOUT = "10s", "2m"
+#: Name of the service that stands for a reverse proxy in another stack.
 OUTER = "outer-proxy"
-
-
-@dataclass(frozen=True, slots=True)
-class Guess:
-    """A value that no file says. ``low`` and ``high``: where the real one surely is; equal where it is a choice and not a number."""
-
-    path: str
-    value: str
-    low: str
-    high: str
-    why: str
-
-    @property
-    def comment(self) -> str:
-        """As it stands behind the value."""
-        span = f" ({self.low} to {self.high})" if self.low != self.high else ""
-        return f"guess {self.value}{span}: {self.why}"
-
-    def to_dict(self) -> dict[str, str]:
-        """As JSON has it."""
-        return {
-            "path": self.path,
-            "value": self.value,
-            "low": self.low,
-            "high": self.high,
-            "why": self.why,
-        }
 
 
 @dataclass(slots=True)
 class Sketch:
-    """Words of a scenario beside a stack, and the guesses among them. ``calls``: of each service, with what shows them. ``networks`` and
-    ``swarm`` are filled where there is no stack file that the scenario could refer to; ``measured``: comments at values, by path."""
+    """The scenario that an import will write, before it is formatted as YAML.
+
+    Attributes:
+        nodes: The settings of each node group.
+        services: The settings of each service that are not in the stack file.
+        calls: The calls of each service, with their evidence.
+        load: The settings of each workload.
+        assumptions: The values that were estimated.
+        remarks: Sentences for the comment at the top of the file.
+        networks: The settings of each network. Empty if the scenario refers to a stack file.
+        swarm: The swarm's settings. Empty if the scenario refers to a stack file.
+        measured: A comment for each measured value, by its dotted path.
+    """
 
     nodes: dict[str, dict[str, object]]
     services: dict[str, dict[str, object]] = field(default_factory=dict)
     calls: dict[str, list[StackCall]] = field(default_factory=dict)
     load: dict[str, dict[str, object]] = field(default_factory=dict)
-    guesses: list[Guess] = field(default_factory=list)
+    guesses: list[Assumption] = field(default_factory=list)
     remarks: list[str] = field(default_factory=list)
     networks: dict[str, object] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)
     measured: dict[str, str] = field(default_factory=dict)
+
+    def assume(
+        self, path: str, value: str, reason: str, bounds: tuple[str, str] | None = None
+    ) -> None:
+        """Record that the value at a dotted path is an estimate, optionally with its range."""
+        low, high = bounds or (value, value)
+        self.guesses.append(Assumption(tuple(path.split(".")), value, low, high, reason))
 
 
 def sketch(
@@ -76,32 +69,38 @@ def sketch(
     size: tuple[int, int] | None = None,
     load: float | None = None,
 ) -> Sketch:
-    """Guess the rest of a scenario. ``size``: nodes and cores of each; ``load``: requests per second of all users."""
+    """Estimate everything that a scenario needs in addition to the stack file.
+
+    Args:
+        stack: The stack.
+        translation: The stack's services and networks as scenario keys.
+        graph: The calls between the services.
+        size: The number of nodes and the CPUs per node, or None to assume them.
+        load: The total load in req/s, or None to assume it.
+    """
     machines = machines_for(stack, size)
     draft = Sketch(machines.groups)
-    why = "; ".join(["no stack file says which machines there are", *machines.why])
+    why = "; ".join(["nodes are not in the stack file", *machines.why])
     for group, words in machines.groups.items() if size is None else ():
         count, cores = str(words["count"]), str(words["cores"])
-        draft.guesses.append(Guess(f"nodes.{group}.count", count, count, count, why))
-        draft.guesses.append(
-            Guess(f"nodes.{group}.cores", cores, "2", str(max(16, int(cores))), why)
-        )
+        draft.assume(f"nodes.{group}.count", count, why)
+        draft.assume(f"nodes.{group}.cores", cores, why, ("2", str(max(16, int(cores)))))
     ways = call_tree(stack, graph)
     _services(draft, stack, translation, ways)
     for name in machines.lost:
         draft.services.setdefault(translation.names[name], {})["replicas"] = 0
-        draft.remarks.append(f"{name} runs nowhere: no node can meet its constraints")
+        draft.remarks.append(f"{name} has 0 replicas here, because no node meets its constraints")
     models = any(role_of(stack.services[name]) == "model" for name in ways.calls)
-    _load(draft, stack, translation, ways, load, LOAD_OF_MODELS if models else USUAL_LOAD)
+    _load(draft, stack, translation, ways, load, DEFAULT_LLM_RPS if models else DEFAULT_RPS)
     if models:
         for words in draft.load.values():
-            words["timeout"] = OF_MODELS
+            words["timeout"] = DEFAULT_LLM_TIMEOUT
     _remarks(draft, stack, ways)
     return draft
 
 
 def _services(draft: Sketch, stack: Stack, translation: Translation, ways: CallTree) -> None:
-    """What requests cost at each service that gets some, and whom it calls for them."""
+    """Add the CPU time and calls of each service that receives requests."""
     for name, service in stack.services.items():
         words = draft.services.setdefault(translation.names[name], {})
         if name in ways.calls and not any(
@@ -111,8 +110,8 @@ def _services(draft: Sketch, stack: Stack, translation: Translation, ways: CallT
             low, value, high = image_facts()["roles"][role]["cpu"]
             words["work"] = {"cpu": {"exponential": {"mean": value}}}
             path = f"services.{translation.names[name]}.work.cpu.exponential.mean"
-            why = f"processor time of a request at {image_facts()['roles'][role]['what']}"
-            draft.guesses.append(Guess(path, value, low, high, why))
+            why = f"CPU time per request of {image_facts()['roles'][role]['description']}"
+            draft.assume(path, value, why, (low, high))
             calls = [replace(call, to=translation.names[call.to]) for call in ways.calls[name]]
             if len(calls) < 2 or role != "proxy":
                 draft.calls[translation.names[name]] = calls
@@ -121,7 +120,7 @@ def _services(draft: Sketch, stack: Stack, translation: Translation, ways: CallT
         if service.mode.endswith("-job"):
             words["image"] = {"job_duration": "30s"}
             path = f"services.{translation.names[name]}.image.job_duration"
-            draft.guesses.append(Guess(path, "30s", "1s", "1h", "how long a task of this job runs"))
+            draft.assume(path, "30s", "run time of one task of this job", ("1s", "1h"))
 
 
 def _load(
@@ -132,7 +131,7 @@ def _load(
     load: float | None,
     usual: float,
 ) -> None:
-    """Users at each entrance."""
+    """Add a workload for each entry point."""
     if not ways.entrances:
         return
     if ways.entrances[0].alone:
@@ -140,7 +139,7 @@ def _load(
         return
     outer = [one for one in ways.entrances if one.port is None]
     rate = (load or usual) / (1 if outer else len(ways.entrances))
-    why = "" if load else "no stack file says how many users there are"
+    why = "" if load else "the load is not in the stack file"
     entrances = ways.entrances
     if outer:
         _outer_proxy(draft, stack, translation, outer)
@@ -160,9 +159,9 @@ def _load(
 
 
 def _routes(draft: Sketch, proxy: str, targets: Sequence[str]) -> dict[str, object]:
-    """A proxy with several services behind it asks one of them for each request: equal parts, since no file says which."""
+    """Return routes that split a proxy's requests equally between its backends."""
     draft.remarks.append(
-        f"which part of the requests at {proxy} is for which service no file says: equal parts are taken (share: 70% in a route says another one)"
+        f'{proxy} is assumed to split its requests equally. Set "share" on a route to change that'
     )
     return {f"/{target}": {"calls": [{"to": target}]} for target in targets}
 
@@ -170,11 +169,11 @@ def _routes(draft: Sketch, proxy: str, targets: Sequence[str]) -> dict[str, obje
 def _by_themselves(
     draft: Sketch, translation: Translation, ways: CallTree, load: float | None, usual: float
 ) -> None:
-    """Workers that nobody asks: each asks others, together as often as users would."""
+    """Add workloads for background workers that call other services."""
     pairs = [(one.service, call.to) for one in ways.entrances for call in ways.calls[one.service]]
     for source, target in pairs:
         name = f"{translation.names[source]}-to-{translation.names[target]}"
-        why = f"how often {source} asks {target} no file says"
+        why = f"the rate of calls from {source} to {target} is not in the stack file"
         _workload(
             draft,
             name,
@@ -192,16 +191,16 @@ def _workload(draft: Sketch, name: str, source: str, target: str, rate: float, w
         "to": target,
         "rate": value,
         "connection": {"pool": 1000 if source == "outside" else 200},
-        "timeout": PATIENCE,
+        "timeout": DEFAULT_TIMEOUT,
     }
     if why:
-        draft.guesses.append(Guess(f"load.{name}.rate", value, value, value, why))
+        draft.assume(f"load.{name}.rate", value, why)
 
 
 def _outer_proxy(
     draft: Sketch, stack: Stack, translation: Translation, entrances: Sequence[Entrance]
 ) -> None:
-    """The proxy of another stack, which brings users over a network that both are on."""
+    """Add a reverse proxy from another stack that forwards requests to this one."""
     networks: list[str] = []
     for one in entrances:
         service = stack.services[one.service]
@@ -225,7 +224,7 @@ def _outer_proxy(
         )
     draft.services[OUTER] = words
     path = f"services.{OUTER}.work.cpu.exponential.mean"
-    draft.guesses.append(Guess(path, value, low, high, "processor time of a request at a proxy"))
+    draft.assume(path, value, "CPU time per request of a proxy", (low, high))
     if len(entrances) == 1:
         first = entrances[0]
         call = StackCall(
@@ -234,7 +233,7 @@ def _outer_proxy(
             first.why,
             stack.services[first.service].place[0],
             first.line,
-            "judged",
+            INFERRED,
             "request",
         )
         draft.calls[OUTER] = [call]
@@ -243,28 +242,18 @@ def _outer_proxy(
 def _remarks(draft: Sketch, stack: Stack, ways: CallTree) -> None:
     for call in ways.circles:
         draft.remarks.append(
-            f"{call.source} also calls {call.to} ({place_of(call.file, call.line)}), a circle that is left out here"
+            f"The call from {call.source} to {call.to} ({place_of(call.file, call.line)}) is omitted, "
+            "because it forms a cycle"
         )
     idle = [
         name for name, service in stack.services.items() if name not in ways.calls and service.count
     ]
     if idle and ways.entrances:
-        names = ", ".join(idle[:8]) + (" ..." if len(idle) > 8 else "")
         draft.remarks.append(
-            f"no user's request leads to {names}: what they do by themselves takes no time here"
+            f"No request reaches {format_list(idle, 'or', 8)}, so no CPU time is simulated there"
         )
 
 
 def place_of(file: str, line: int) -> str:
-    """``docker-stack.yml:12``."""
+    """Format a location as `docker-stack.yml:12`."""
     return f"{os.path.basename(file)}:{line}" if line else os.path.basename(file)
-
-
-def between(guess: Guess) -> tuple[str, str] | None:
-    """Both ends of a guess that is worth varying: a duration or a number that is no choice."""
-    return None if guess.low == guess.high else (guess.low, guess.high)
-
-
-def dearer(guess: Guess, factor: float) -> str:
-    """A duration that is so many times as long."""
-    return format_exact_duration(round(parse_duration(guess.value) * factor))

@@ -1,0 +1,76 @@
+"""Summarizes the assumptions made for a stack file in one finding."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.core.units import UnitError, parse_duration
+from netsim.importers.stack.assumption_comments import said
+from netsim.importers.stack.draft import OUTER
+from netsim.importers.stack.finding_log import make_finding
+from netsim.importers.stack.normalize import items
+from netsim.scenario.assumptions import Assumption
+from netsim.scenario.findings import Finding
+from netsim.scenario.yaml_tree import Node
+
+
+def summarize_assumptions(
+    tree: Node, assumptions: Sequence[Assumption], files: Sequence[str], source: str
+) -> Iterator[Finding]:
+    """Yield one finding for the assumed nodes, load and CPU time, unless all were replaced.
+
+    Args:
+        tree: The scenario.
+        assumptions: The assumptions that are still in effect.
+        files: The stack files.
+        source: The scenario file, or the stack file if it is run directly.
+    """
+    nodes = [item for item in assumptions if item.path[0] == "nodes"]
+    load = [item for item in assumptions if item.path[0] == "load"]
+    users = [item for item in load if said(tree, (*item.path[:2], "from")) == "outside"] or load
+    inputs = [
+        message(
+            "stack.assumed_nodes",
+            count=int(_leading_number(said(tree, (*item.path[:2], "count")) or "1")),
+            group=item.path[1],
+            cpus=_leading_number(item.value),
+        )
+        for item in nodes
+    ]
+    rate_per_s = sum(_leading_number(item.value) for item in users)
+    if users:
+        inputs.append(message("stack.assumed_load", rate_per_s=rate_per_s))
+    if OUTER in items(tree.child("services")) and load:
+        inputs.append(message("stack.assumed_proxy", service=OUTER))
+    inputs += _describe_largest_cpu_time(assumptions)
+    if not inputs:
+        return
+    if os.path.abspath(source) in map(os.path.abspath, files):
+        names = shlex.join(map(os.path.basename, files))
+        fix = message("stack_fix.import_command", files=names, rate_per_s=rate_per_s or 50)
+    else:
+        fix = message("stack_fix.replace_assumptions", file=os.path.basename(source))
+    yield make_finding("ASSUMED", (source, 0), message("stack.assumed", inputs=inputs), fix)
+
+
+def _describe_largest_cpu_time(assumptions: Sequence[Assumption]) -> Iterator[Message]:
+    services_by_cpu_ps: dict[int, list[str]] = {}
+    for item in assumptions:
+        if item.path[0] == "services" and "cpu" in item.path:
+            with suppress(UnitError):
+                cpu_ps = parse_duration(item.value)
+                services_by_cpu_ps.setdefault(cpu_ps, []).append(str(item.path[1]))
+    if services_by_cpu_ps:
+        cpu_ps, services = max(services_by_cpu_ps.items())
+        yield message("stack.assumed_cpu", cpu_s=cpu_ps / PS_PER_S, services=services)
+
+
+def _leading_number(text: str) -> float:
+    number = re.match(r"\d+\.?\d*", text)
+    return float(number[0]) if number else 0.0

@@ -1,0 +1,53 @@
+"""Creates and collects the findings about a stack file."""
+
+from __future__ import annotations
+
+from netsim.core.messages import Message, message
+from netsim.scenario.findings import REFUSED, WILL_NOT_DEPLOY, Finding, Severity
+from netsim.scenario.yaml_tree import Node
+
+#: A YAML value, or a file name and a line number.
+Location = Node | tuple[str, int]
+
+#: Code of a finding about a setting that `docker stack deploy` accepts but ignores.
+IGNORED = "IGNORED"
+
+#: Findings whose code is not listed are warnings.
+_SEVERITIES: dict[str, Severity] = {
+    **dict.fromkeys((REFUSED, WILL_NOT_DEPLOY, "HEALTH_OWN_NAME", "NO_NODE"), "error"),
+    **dict.fromkeys(
+        (IGNORED, "ASSUMED", "DEVICES", "NEEDED_BEFORE", "NEEDS_LABEL", "OVERRIDDEN"), "note"
+    ),
+}
+
+
+def make_finding(
+    code: str, location: Location, detail: Message, fix: Message | None = None
+) -> Finding:
+    """Create a finding with the severity that belongs to its code."""
+    file, line = location if isinstance(location, tuple) else (location.file, location.line)
+    severity = _SEVERITIES.get(code, "warning")
+    return Finding(code=code, severity=severity, file=file, line=line, detail=detail, fix=fix)
+
+
+class FindingLog(list[Finding]):
+    """The findings that were made while reading a stack, in order and without duplicates."""
+
+    def add(
+        self, code: str, location: Location, detail: Message, fix: Message | None = None
+    ) -> None:
+        """Record a finding unless it is already in the log."""
+        finding = make_finding(code, location, detail, fix)
+        if finding not in self:
+            self.append(finding)
+
+    def refuse(self, location: Location, detail: Message | str, fix: Message | None = None) -> None:
+        """Record a reason why Docker rejects the stack.
+
+        Args:
+            location: Where the problem is.
+            detail: What is wrong. A string is an error that is quoted from the Docker CLI.
+            fix: What to do about it.
+        """
+        quoted = message("stack.docker_error", error=detail) if isinstance(detail, str) else detail
+        self.add(REFUSED, location, quoted, fix)

@@ -1,0 +1,116 @@
+# Findings in stack files. The suggested fixes are in stack_fix.yaml.
+
+# Reasons why Docker rejects a stack.
+will_not_deploy: >-
+  docker stack deploy will reject this file.
+  {%- if export %} {{ export }}{% endif %}
+  {%- if missing_files %} Create {{ missing_files | listed(limit=3) }}.{% endif %}
+  {%- if error %} Line {{ line }}: {{ error }}{% if fix %} {{ fix }}{% endif %}{% endif %}
+  {%- if more %} netsim check lists {{ more | plural("more error") }}.{% endif %}
+docker_error: 'Docker reports "{{ error }}".'
+invalid_yaml: "The YAML is invalid: {{ problem }}."
+invalid_image: >-
+  The image name of {{ service }} is {{ '"%s"' % image if image else "empty" }}, because
+  {{ variables | listed(limit=3) }} {{ "is" if variables | length == 1 else "are" }} not set.
+missing_file: "The file {{ path }} for {{ kind }} {{ name }} does not exist."
+unterminated_command: "The command has an unclosed quote or ends with a backslash."
+invalid_service_name: >-
+  The service name {{ service }} is invalid. Only letters, digits, "-" and "_" are allowed.
+dnsrr_with_ingress: >-
+  {{ service }} uses endpoint_mode: dnsrr, so it has no VIP and cannot publish ports through the
+  routing mesh.
+port_conflict: "{{ service }} and {{ other }} both publish port {{ port }}."
+invalid_constraint: 'The placement constraint "{{ constraint }}" of {{ service }} is invalid.'
+invalid_cpus: '"{{ value }}" is not a valid number of CPUs for {{ service }}.'
+local_driver: >-
+  Network {{ network }} uses the {{ driver }} driver, but services need a swarm-scoped network.
+
+# Settings that docker stack ignores.
+ignored_key: "docker stack ignores the key {{ key }} of {{ service }}."
+ignored_port_address: >-
+  Swarm ignores the IP address in {{ port }} and opens the port on all interfaces of every node.
+ignored_restart: >-
+  Swarm ignores "restart: no" for {{ service }} and replaces every task that exits.
+ignored_labels: >-
+  Traefik does not see the labels of {{ service }}. In Swarm mode it reads deploy.labels.
+has_profile: >-
+  {{ service }} has a Compose profile and is not simulated.
+dotenv_not_read: >-
+  docker stack does not read .env, so {{ variables | listed(limit=3) }} will be empty.
+unset_variables: >-
+  {{ variables | listed(limit=3) }} {{ "is" if variables | length == 1 else "are" }} not set in the
+  environment and will be empty.
+devices: >-
+  {{ service }} reserves devices. The simulation assumes that every node has them.
+
+# Problems after deployment.
+empty_secrets: >-
+  {{ variables | listed(limit=3) }} will be empty, so {{ services | listed(limit=3) }} may not start.
+health_check_own_name: >-
+  {{ service }} never becomes healthy on its first start: its health check connects to {{ host }},
+  which does not resolve until the task is healthy.
+conflicting_constraints: >-
+  {{ service }} never starts: no node can have both {{ key }} == {{ first }} and
+  {{ key }} == {{ second }}.
+amd64_constraint: "{{ service }} never starts: Swarm reports the amd64 architecture as x86_64."
+needs_label: >-
+  {{ services | listed(limit=3) }} {{ "stays" if services | length == 1 else "stay" }} pending until
+  a node has {{ key }} == {{ value }}.
+no_common_network: "{{ caller }} calls {{ callee }}, but they have no network in common."
+pinned_data: >-
+  {{ service }} is pinned to one node and keeps its data there ({{ source }}). It is down whenever
+  that node is down.
+local_data: >-
+  {{ service }} keeps its data on one node's disk ({{ source }}). If it moves to another
+  node{{ " with " ~ label if label }}, it starts with no data.
+shared_volume: >-
+  {{ services | listed(limit=3) }} share the local volume {{ volume }}, but each node has a separate
+  copy of it.
+update_downtime: >-
+  Updating {{ services | listed("or", limit=6) }} causes downtime, because the only replica stops
+  before the new one starts.
+not_ready: >-
+  During an update, {{ services | listed(limit=6) }} can receive requests too early: the update
+  order is start-first, and there is no health check.
+slow_start: >-
+  {{ service }} runs "{{ command }}" at startup, and its health check can kill it before that ends.
+traefik_network: >-
+  {{ service }} is on {{ network_count }} networks. Traefik can pick one that it cannot reach and
+  return 504 Gateway Timeout.
+replicas_share_directory: >-
+  The {{ replicas }} replicas of {{ service }} write to the same directory ({{ source }}).
+  {%- if is_data_store %} Two database servers on one directory corrupt the data.{% endif %}
+replicas_diverge: >-
+  The {{ replicas }} replicas of {{ service }} do not replicate their data, so each request sees
+  only part of it.
+replicas_split_volume: >-
+  {{ service }} has {{ replicas }} replicas, but each node has a separate copy of {{ source }}.
+  Replicas on different nodes do not see each other's files.
+single_replica: >-
+  {{ services | listed(limit=6) }} {{ "has" if services | length == 1 else "each have" }} a single
+  replica. A node failure takes such a service down for 15-21 s plus startup time, or indefinitely
+  if no other node can run it.
+open_port: >-
+  {{ service }} publishes port {{ ports | listed }} on every node, which exposes
+  {{ {"docker": "the Docker API", "queue": "its messages"}.get(role, "its data") }} to anyone who
+  can reach one.
+socket_on_worker: >-
+  {{ service }} needs the Swarm API, which only managers serve, but it can be scheduled on a worker.
+relative_bind_mount: >-
+  Bind mounts such as {{ source }} ({{ services | listed(limit=3) }}) must exist on every node.
+  docker stack does not copy them, and a task fails without them.
+external_resources: >-
+  The external {{ kind }}{{ "s" if names | length > 1 }} {{ names | listed(limit=3) }} must exist
+  before you deploy.
+
+# Scenarios that include a stack file.
+not_in_stack: "The scenario defines the service {{ service }}, which is not in the stack file."
+overridden: >-
+  The scenario sets {{ path }} to {{ value }}, overriding {{ stack_value }} in
+  {{ file }}:{{ line }}.
+assumed: "The stack file does not specify these inputs, so netsim assumes: {{ inputs | join('; ') }}."
+assumed_nodes: >-
+  {{ count | plural("node" if group == "node" else group ~ " node") }} with {{ cpus | plural("CPU") }}
+assumed_load: "{{ rate_per_s | rps }}"
+assumed_proxy: "a reverse proxy in front of the stack ({{ service }})"
+assumed_cpu: "{{ cpu_s | duration }} of CPU time per request for {{ services | listed(limit=3) }}"

@@ -1,0 +1,89 @@
+# Suggested fixes for the findings in stack.yaml.
+
+export: >-
+  Run `{{ "set -a; . ./.env; set +a" if from_dotenv }}{{ "; " if from_dotenv and variables }}
+  {%- if variables %}export {{ variables | join("=... ") }}=...{% endif %}` first.
+source_dotenv: >-
+  Run `set -a; . ./.env; set +a` before you deploy, and set "env_file: .env" in the scenario.
+set_variables: "Export the variables, or give them defaults: ${NAME:-default}."
+escape_dollar: "Write $$ for a literal dollar sign."
+use_type: >-
+  Use {{ {"integer": "an integer", "number": "a number", "boolean": "true or false"}[expected] }}
+  instead of {{ '"%s"' % value if value else "an empty string" }}.
+create_file: "Create the file."
+valid_name: 'Use only letters, digits, ".", "-" and "_".'
+quote: "Put the value in quotes."
+unquote: "Remove the quotes."
+plain_list: "Use a plain list. Only docker compose supports this form."
+duration_unit: "Add a unit, such as 10s."
+port_syntax: >-
+  {{ {"empty": "Set the variables in the port, which are empty.",
+      "protocol": "Use tcp, udp or sctp as the protocol.",
+      "address": "Use an IP address before the ports, or remove it.",
+      "number": "Write TARGET or PUBLISHED:TARGET, with ports up to 65535.",
+      "range": "Use two port ranges of the same length."}[reason] }}
+add_key: "Add {{ key }}."
+newer_version: "This key needs Compose file version {{ version }} or later."
+did_you_mean: "Did you mean {{ name }}?"
+valid_keys: "Valid keys: {{ keys | join(', ') }}."
+remove_duplicate: "Remove the duplicate."
+use_version: 'Set version to "{{ version }}", or remove it.'
+forbidden_key: >-
+  {%- if key == "extends" %}Copy the inherited settings into the service.
+  {%- elif key.startswith("volume") %}Declare the volume under "volumes" and mount it by name.
+  {%- else %}Use deploy.resources.limits.{{ "cpus" if key.startswith("cpu") else "memory" }}.
+  {%- endif %}
+ignored_key: >-
+  {{ {"build": "Build and push the image before you deploy.",
+      "container_name": "Use the service name. Tasks are named STACK_SERVICE.SLOT.ID.",
+      "expose": "Remove it. Services on the same network can reach all of each other's ports.",
+      "links": "Remove it. Services on the same network find each other by name.",
+      "network_mode": "Use networks. For host networking, declare an external network named host.",
+     }.get(key, "Remove it, and make sure that the service works without it.") }}
+move_labels: "Move the labels to deploy.labels."
+restrict_port: "Block the port with a firewall, or publish it with mode: host on a dedicated node."
+volume_syntax: "Write SOURCE:TARGET or SOURCE:TARGET:ro."
+close_quotes: "Close the quote."
+memory_syntax: "Write a size such as 512M or 1G."
+rename_service: "Rename the service. The simulation calls it {{ name }}."
+host_mode: "Publish the ports with mode: host, or remove endpoint_mode."
+declare_network: 'Declare {{ network }} in the top-level "networks" section.'
+change_port: "Publish one of them on another port."
+constraint_syntax: "Write a constraint such as node.role == worker or node.labels.zone != a."
+cpus_syntax: 'Write a number such as "0.5".'
+restart_policy: "Set deploy.restart_policy.condition to none."
+overlay_driver: "Use driver: overlay, or remove the driver."
+check_localhost: "Connect to localhost in the health check."
+remove_constraint: "Remove one of the two constraints."
+use_x86_64: "Write node.platform.arch == x86_64."
+add_label: "Run `docker node update --label-add {{ label }}={{ value }} NODE`."
+attach_network: "Attach {{ service }} to {{ networks | listed('or') }}."
+replicate_data: "Replicate the data to a second node, or use shared storage."
+pin_or_share: >-
+  Pin {{ services | listed(limit=3) }} to one node (constraints: [node.hostname == NODE]), or use
+  shared storage.
+start_first: >-
+  Set update_config.order to start-first and add a health check for {{ services | listed(limit=6) }}.
+add_health_check: "Add a healthcheck, unless the image has one."
+add_start_period: "Add start_period to its healthcheck."
+traefik_label: >-
+  Add the label traefik.swarm.network={{ network }} (traefik.docker.network before Traefik 3.2.2).
+one_replica: "Set replicas: 1."
+share_or_one_replica: "Use shared storage, or set replicas: 1."
+add_replicas: >-
+  {% if stateless %}Set replicas: 2 for {{ stateless | listed(limit=6) }}.{% endif %}
+  {{- " " if stateless and stateful }}
+  {%- if stateful %}Do not add replicas to {{ stateful | listed("or", limit=6) }}, because each
+  would have separate data.{% endif %}
+unpublish_port: >-
+  Remove the published port. Other services can reach {{ service }}:{{ port }} without it, and ufw
+  does not block it.
+manager_constraint: "Add the placement constraint node.role == manager."
+use_configs: "Use configs, or pin the service to one node."
+create_external: >-
+  Run `docker {{ kind }} create {{ "-d overlay --attachable " ~ name if kind == "network"
+  else name ~ " FILE" }}`.
+import_command: >-
+  Enter your own values: `netsim import {{ files }} --nodes 3x4 --load {{ "%.4g" % rate_per_s }}/s
+  -o swarm.yaml`.
+replace_assumptions: 'Replace the values marked "assumed" in {{ file }}.'

@@ -1,0 +1,52 @@
+"""Converts a parsed stack to the form in which the Docker CLI's output was recorded."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.normalize import items
+from netsim.importers.stack.service import StackService
+from netsim.scenario.findings import REFUSED, Finding
+from netsim.scenario.yaml_tree import Node
+
+
+def list_refusals(stack: Stack) -> list[Finding]:
+    """Return the reasons why Docker rejects a stack, starting with the one that it prints."""
+    return [finding for finding in stack.notes if finding.code == REFUSED]
+
+
+def dump_service(service: StackService) -> dict[str, Any]:
+    """Return the settings of a service that `docker stack config` shows."""
+    return {
+        "image": service.image or None,
+        "mode": service.mode,
+        "replicas": service.replicas,
+        "ports": [
+            {key: value for key, value in _dump_node(port.node).items() if value is not None}
+            for port in service.ports
+        ],
+        "limits": _dump_node(service.at("deploy", "resources", "limits")),
+        "reservations": _dump_node(service.at("deploy", "resources", "reservations")),
+        "constraints": [node.value for node in service.texts("deploy", "placement", "constraints")],
+        "networks": sorted(items(service.at("networks"))),
+        "environment": _dump_node(service.at("environment")),
+        "deploy_labels": _dump_node(service.at("deploy", "labels")),
+    }
+
+
+def dump_networks(stack: Stack) -> dict[str, dict[str, Any]]:
+    """Return the settings of each network that `docker stack config` shows."""
+    networks = {}
+    for name, entry in stack.sections["networks"].items():
+        settings = (_dump_node(entry.value) or {}).items()
+        networks[name] = {
+            key: value for key, value in settings if key not in ("external", "labels") and value
+        }
+        if stack.is_external("networks", name):
+            networks[name] |= {"name": stack.outer_name("networks", name), "external": True}
+    return networks
+
+
+def _dump_node(node: Node | None) -> Any:
+    return {} if node is None else node.plain()
