@@ -147,22 +147,22 @@ def scenario(text: str, folder: Path) -> Verdict:
 
 def stack(text: str, folder: Path) -> Verdict:
     """A stack file, read and completed with guesses."""
-    from netsim.importers.stack.call_graph import call_graph
-    from netsim.importers.stack.draft import sketch
+    from netsim.importers.stack.call_graph import infer_calls
+    from netsim.importers.stack.draft import draft_scenario
     from netsim.importers.stack.finding_log import FindingLog
-    from netsim.importers.stack.lint import findings
-    from netsim.importers.stack.loader import read_texts
-    from netsim.importers.stack.translate import Translation
-    from netsim.importers.stack.writer import blocks, text_of
+    from netsim.importers.stack.lint import lint_stack
+    from netsim.importers.stack.loader import parse_stack
+    from netsim.importers.stack.translate import StackTranslator
+    from netsim.importers.stack.writer import format_blocks, join_blocks
 
     name = str(folder / "docker-stack.yml")
-    read = read_texts([(name, text)], {})
+    read = parse_stack([(name, text)], {})
     read.reading()
-    graph = call_graph(read)
-    findings(read, graph)
-    translation = Translation(read, FindingLog())
-    translation.services()
-    text_of(blocks(sketch(read, translation, graph), [name], []))
+    graph = infer_calls(read)
+    lint_stack(read, graph)
+    translation = StackTranslator(read, FindingLog())
+    translation.translate_services()
+    join_blocks(format_blocks(draft_scenario(read, translation, graph), [name], []))
     return Verdict("answered")
 
 

@@ -95,7 +95,10 @@ def check(
         return Checked(error.problems)
     limits = [limit.model_dump(mode="json") for limit in check_limits(model)]
     return Checked(
-        [], _counts(parsed, model), limits, [note.model_dump(mode="json") for note in parsed.notes]
+        [],
+        _counts(parsed, model),
+        limits,
+        [note.model_dump(mode="json") for note in parsed.findings],
     )
 
 

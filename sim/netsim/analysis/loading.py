@@ -53,9 +53,9 @@ def load(
     if not _VERSION_KEY.search(text):
         if _SERVICES_KEY.search(text):
             # Imported here because plain scenarios should not pay for importing it.
-            from netsim.importers.stack.importer import guessed
+            from netsim.importers.stack.importer import generate_scenario_yaml
 
-            text, name = guessed(file), f"scenario generated from {file}"
+            text, name = generate_scenario_yaml(file), f"scenario generated from {file}"
         else:
             reject_foreign_file(text, file)
     return loads(text, name, overrides, source=file)
@@ -93,6 +93,6 @@ def _include_stack(
     """Merge stack files into the tree. Return None if there are neither these nor assumptions."""
     if tree.child("stack") is None and "# guess " not in text:
         return None
-    from netsim.importers.stack.include import join
+    from netsim.importers.stack.include import include_stack
 
-    return join(tree, text, source, problems)
+    return include_stack(tree, text, source, problems)

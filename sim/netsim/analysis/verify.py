@@ -10,11 +10,11 @@ from typing import Any
 
 from netsim.core.old_formatting import quantity
 from netsim.core.time_units import PS_PER_S
-from netsim.importers.live.as_stack import short_names
-from netsim.importers.live.costs import rate_during, regression
+from netsim.importers.live.as_stack import strip_stack_prefixes
+from netsim.importers.live.costs import compute_recorded_rps, fit_cpu_time
 from netsim.importers.live.recording import Recording
-from netsim.importers.live.usage import use_of, use_of_services
-from netsim.importers.stack.assumption_comments import with_guesses
+from netsim.importers.live.usage import measure_service_usage, measure_usage
+from netsim.importers.stack.assumption_comments import replace_assumptions
 from netsim.results.io import REPORT_FILE, write_texts
 from netsim.results.result import Result
 from netsim.scenario.call_graph import count_requests_by_endpoint
@@ -151,7 +151,7 @@ def verify(
 
 def _load_factor(scenario: Scenario, recording: Recording) -> float | None:
     """By how much the load has to be multiplied to be that of the measurement; None where no file tells requests of that time."""
-    rate = rate_during(recording.swarm, recording.traffic)
+    rate = compute_recorded_rps(recording.swarm, recording.traffic)
     asked = sum(
         load.rate.points[0][1]
         for load in scenario.load.values()
@@ -182,19 +182,22 @@ def _idle(recording: Recording) -> dict[str, float]:
         return {}
     for full in recording.swarm.services:
         boxes = [box for box in recording.swarm.containers if box.service == full]
-        cost = regression(boxes, recording.traffic)
+        cost = fit_cpu_time(boxes, recording.traffic)
         if cost is not None:
-            idle[full] = cost.idle / len(boxes)
+            idle[full] = cost.idle_cpus / len(boxes)
     return idle
 
 
 def _services(scenario: Scenario, rates: dict[str, float], recording: Recording) -> Iterator[Row]:
-    short, idle = short_names(recording.swarm, list(recording.swarm.services)), _idle(recording)
-    for full, use in use_of_services(recording.swarm).items():
+    short, idle = (
+        strip_stack_prefixes(recording.swarm, list(recording.swarm.services)),
+        _idle(recording),
+    )
+    for full, use in measure_service_usage(recording.swarm).items():
         name = short.get(full, full)
         if rates.get(name):
             cores = rates[name] * scenario.services[name].work.cpu.mean / PS_PER_S
-            tasks = max(use.containers, recording.swarm.running.get(full, 0))
+            tasks = max(use.containers, recording.swarm.running_tasks.get(full, 0))
             used = use.cores - tasks * idle.get(full, 0.0)
             yield Row(name, "cores", cores, used, None, max(cores, used) > FEW_CORES)
 
@@ -203,10 +206,13 @@ def _nodes(
     scenario: Scenario, result: Result, rates: dict[str, float], recording: Recording
 ) -> Iterator[Row]:
     """Use by containers of services that get requests: what others do by themselves no model has."""
-    short, idle = short_names(recording.swarm, list(recording.swarm.services)), _idle(recording)
+    short, idle = (
+        strip_stack_prefixes(recording.swarm, list(recording.swarm.services)),
+        _idle(recording),
+    )
     used: dict[str, float] = {}
     for box in recording.swarm.containers:
-        use = use_of(box)
+        use = measure_usage(box)
         if use is not None and rates.get(short.get(box.service, "")):
             used[box.host] = used.get(box.host, 0.0) + use.cores - idle.get(box.service, 0.0)
     for group, spec in scenario.nodes.items():
@@ -226,19 +232,19 @@ def _users(scenario: Scenario, result: Result, recording: Recording) -> Iterator
     if traffic is None or not outside:
         return
     workloads = [result.data["workloads"][name] for name in outside]
-    rate = rate_during(recording.swarm, traffic)
+    rate = compute_recorded_rps(recording.swarm, traffic)
     if rate:
         served = sum(one["throughput_per_s"]["value"] or 0.0 for one in workloads)
         ends = _ends(workloads[0]["throughput_per_s"]) if len(outside) == 1 else None
         yield Row("requests", "/s", served, rate, ends)
-    if traffic.latency and len(outside) == 1:
-        away = 0.0 if traffic.clients else way_s(scenario, outside[0])
+    if traffic.latency_s and len(outside) == 1:
+        away = 0.0 if traffic.is_client_side else way_s(scenario, outside[0])
         for name in ("p50", "p90", "p99"):
             value = workloads[0]["latency_s"][name]["value"]
-            if value is not None and name in traffic.latency:
+            if value is not None and name in traffic.latency_s:
                 ends = _ends(workloads[0]["latency_s"][name], less=away)
                 yield Row(
-                    f"latency {name}", "s", max(0.0, value - away), traffic.latency[name], ends
+                    f"latency {name}", "s", max(0.0, value - away), traffic.latency_s[name], ends
                 )
 
 
@@ -262,7 +268,7 @@ def _by_its_cost(scenario: Scenario, row: Row) -> Row:
     """What a request would have to cost at a service for its use to fit, if that is a guess."""
     own = [
         one
-        for one in scenario.guesses
+        for one in scenario.assumptions
         if one.path[:2] == ("services", row.what) and "work" in one.path
     ]
     if row.unit != "cores" or not own or not row.model:
@@ -289,9 +295,9 @@ def _by_trials(
 ) -> list[Row]:
     """Each guess at both of its ends: the one that leaves least of an error explains it best."""
     best: dict[str, tuple[float, str]] = {}
-    for guess in [one for one in scenario.guesses if one.low != one.high][:MAX_TRIED]:
+    for guess in [one for one in scenario.assumptions if one.low != one.high][:MAX_TRIED]:
         for end in {guess.low, guess.high} - {guess.value}:
-            changed = with_guesses(scenario, {guess: end})
+            changed = replace_assumptions(scenario, {guess: end})
             try:
                 tried = rows_of(changed) if changed is not None else []
             except ScenarioError:

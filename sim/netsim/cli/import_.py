@@ -24,7 +24,7 @@ from netsim.cli.live import (
 
 if TYPE_CHECKING:
     from netsim.importers.logs.traffic import Traffic
-    from netsim.importers.stack.importer import Imported
+    from netsim.importers.stack.importer import ImportedStack
 
 
 @guarded
@@ -102,7 +102,7 @@ def command(
             else read_recording(folders[0])
         )
         traffic = known.traffic if live or log is None else read_requests(log, log_format, quiet)
-        imported: Imported = import_swarm(
+        imported: ImportedStack = import_swarm(
             known.swarm, *files, load=rate, env_files=env_files or (), traffic=traffic
         )
     else:
@@ -117,7 +117,7 @@ def command(
     if output is Format.JSON:
         typer.echo(json.dumps(imported.to_dict(), indent=1, ensure_ascii=False))
     elif out is None:
-        typer.echo(imported.text(os.getcwd())[0], nl=False)
+        typer.echo(imported.to_yaml(os.getcwd())[0], nl=False)
     if not quiet and out is not None:
         _tell(imported, out, kept)
 
@@ -128,12 +128,12 @@ def _from_files(
     rate: float | None,
     env_files: Sequence[Path],
     traffic: Traffic | None,
-) -> Imported:
+) -> ImportedStack:
     """Stack files alone, or with the requests of a log."""
-    from netsim.importers.live.load import put_traffic
+    from netsim.importers.live.load import apply_traffic
     from netsim.importers.stack.importer import import_stack
 
-    known = rate if traffic is None else rate or traffic.busiest()[0] or None
+    known = rate if traffic is None else rate or traffic.find_peak_rate()[0] or None
     try:
         imported = import_stack(*files, nodes=nodes, load=known, env_files=env_files)
     except ValueError as error:
@@ -141,11 +141,11 @@ def _from_files(
             raise
         raise UsageError(str(error)) from None
     if traffic is not None:
-        put_traffic(imported.sketch, traffic, rate)
+        apply_traffic(imported.draft, traffic, rate)
     return imported
 
 
-def _write(imported: Imported, out: Path) -> list[str]:
+def _write(imported: ImportedStack, out: Path) -> list[str]:
     """Write the scenario; returns the parts of an earlier one that stayed as somebody changed them."""
     from netsim.results.io import write_atomic
     from netsim.scenario.yaml_tree import read_text
@@ -153,7 +153,7 @@ def _write(imported: Imported, out: Path) -> list[str]:
     before = read_text(os.fspath(out)) if out.exists() else None
     if before is not None and "# import: " not in before:
         raise UsageError(f"{out} exists and was not written by import: name another file")
-    text, kept = imported.text(os.path.dirname(os.path.abspath(out)), before)
+    text, kept = imported.to_yaml(os.path.dirname(os.path.abspath(out)), before)
     try:
         write_atomic(out, text)
     except OSError as error:
@@ -161,18 +161,18 @@ def _write(imported: Imported, out: Path) -> list[str]:
     return kept
 
 
-def _tell(imported: Imported, out: Path, kept: list[str]) -> None:
+def _tell(imported: ImportedStack, out: Path, kept: list[str]) -> None:
     from netsim.report.messages import render
 
-    services, guesses = len(imported.stack.services), len(imported.guesses)
+    services, guesses = len(imported.stack.services), len(imported.assumptions)
     say(
         f"{out} is written: {services} services, {len(imported.graph)} calls between them, {guesses} guesses"
     )
     if kept:
         say(f"as you changed them: {', '.join(kept)}")
-    if imported.alone:
-        for note in imported.notes:
+    if imported.is_standalone:
+        for note in imported.findings:
             say(f"- {render(note.detail)}")
-    elif imported.notes:
-        say(f"{len(imported.notes)} remarks on the stack: netsim check {out} tells them")
+    elif imported.findings:
+        say(f"{len(imported.findings)} remarks on the stack: netsim check {out} tells them")
     say(f"Next: netsim run {out}")

@@ -76,7 +76,7 @@ def look_at(
     """What runs in a swarm, and its requests; what is missing goes to standard error. Raises `UsageError` if no manager answers."""
     from netsim.core.time_units import PS_PER_S
     from netsim.core.units import UnitError, parse_duration
-    from netsim.importers.live.docker_client import ask
+    from netsim.importers.live.docker_client import record_swarm
     from netsim.importers.live.recording import Recording
 
     try:
@@ -87,11 +87,11 @@ def look_at(
     if read is not None:
         read(5 * LATEST_S, True)  # what cannot be read is told before the wait
     every = max(2.0, span / LOOKS) if read is not None else 0.0
-    swarm = ask(
+    swarm = record_swarm(
         hosts or (),
         span,
         every,
-        tell=(lambda _: None) if quiet else lambda line: say(f"netsim: {line}"),
+        on_status=(lambda _: None) if quiet else lambda line: say(f"netsim: {line}"),
     )
     if prometheus is not None:
         from netsim.importers.live.prometheus import add_from_prometheus
@@ -110,10 +110,10 @@ def _reader(
     """How requests are read, of the last seconds if it is a counter of a Prometheus and no file; the second argument is ``quiet``."""
     if prometheus is None or log.exists():
         return lambda _, quiet: read_requests(log, form, quiet)
-    from netsim.importers.live.prometheus import requests_counted
+    from netsim.importers.live.prometheus import read_request_counter
 
     return lambda seconds, quiet: _told(
-        str(log), requests_counted(prometheus, str(log), seconds), quiet
+        str(log), read_request_counter(prometheus, str(log), seconds), quiet
     )
 
 
@@ -126,7 +126,7 @@ def read_requests(log: Path, form: str | None, quiet: bool) -> Traffic:
 
 def _told(name: str, traffic: Traffic, quiet: bool) -> Traffic:
     if not quiet:
-        say(f"netsim: {name}: {traffic.summary()}")
+        say(f"netsim: {name}: {traffic.describe()}")
         for hint in traffic.hints:
             say(f"netsim: {hint}")
     return traffic

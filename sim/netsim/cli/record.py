@@ -34,7 +34,7 @@ def command(
 
     Values of variables, tokens, commands and addresses of clients are never written.
     """
-    from netsim.importers.live.anonymize import hide_names, hide_routes
+    from netsim.importers.live.anonymize import anonymize_routes, anonymize_swarm
     from netsim.importers.live.recording import Recording
     from netsim.results.io import write_texts
 
@@ -42,10 +42,11 @@ def command(
     recording = look_at(hosts, seconds, prometheus, log, log_format, quiet)
     if hide:
         recording = Recording(
-            hide_names(recording.swarm), recording.traffic and hide_routes(recording.traffic)
+            anonymize_swarm(recording.swarm),
+            recording.traffic and anonymize_routes(recording.traffic),
         )
     with writing(folder):
-        write_texts(folder, recording.texts())
+        write_texts(folder, recording.serialize_files())
     if not quiet:
         say(
             f"{folder} is written: {len(recording.swarm.nodes)} nodes, {len(recording.swarm.services)} services"

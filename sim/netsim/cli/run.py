@@ -163,17 +163,17 @@ def command(
 
 def write_override(scenario: Scenario, result: Result, file: Path) -> None:
     """Advice of a result as a second stack file. Raises `UsageError` where there is no stack to add it to."""
-    from netsim.importers.stack.include import stack_of
-    from netsim.importers.stack.override import override_of
+    from netsim.importers.stack.include import read_scenario_stack
+    from netsim.importers.stack.override import build_override_file
     from netsim.results.io import write_atomic
 
-    stack = stack_of(scenario)
+    stack = read_scenario_stack(scenario)
     if stack is None:
         raise UsageError(
             "--override goes with a stack file, or with a scenario that has stack: docker-stack.yml"
         )
-    override = override_of(stack, (result.data.get("answer") or {}).get("advice", ()))
-    for text in override.left:
+    override = build_override_file(stack, (result.data.get("answer") or {}).get("advice", ()))
+    for text in override.omitted:
         say(f"netsim: no stack file can say this: {text}")
     if not override.text:
         say(

@@ -86,8 +86,8 @@ def build_result(
         **({"services": services} if services else {}),
         **({"queues": queue_numbers(complete)} if complete[0].queues else {}),
         **(
-            {"findings": [note.model_dump(mode="json") for note in scenario.notes]}
-            if scenario.notes
+            {"findings": [note.model_dump(mode="json") for note in scenario.findings]}
+            if scenario.findings
             else {}
         ),
         "expectations": [expectation_row(entry, scenario, k) for k, entry in enumerate(judged)],

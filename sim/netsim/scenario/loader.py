@@ -107,7 +107,7 @@ def parse_scenario(
         text += joined.text
     apply_overrides(tree, others, renamer)
     if joined is not None:
-        joined = joined.changed(tree)
+        joined = joined.update_assumptions(tree)
     text += with_series(tree, problems)
     by_node_names(tree)
     scenario = _validate(tree, problems)
@@ -133,7 +133,7 @@ def parse_scenario(
     known._source = source
     known._tree = tree
     if joined is not None:
-        known._notes, known._guesses = joined.notes, joined.guesses
+        known._findings, known._assumptions = joined.findings, joined.assumptions
     known._overrides = replace(asked, load=1.0)
     known._sha256 = hashlib.sha256(
         (text + asked.lines()).encode("utf-8", "surrogatepass")

@@ -11,7 +11,7 @@ from tests.helpers import ROOT
 
 RECORDED = ROOT / "tests" / "data" / "lab" / "forecasts"
 #: Predictions that miss their target. docs/validation.md explains why.
-KNOWN: dict[str, set[str]] = {
+KNOWN_MISSES: dict[str, set[str]] = {
     "shop": set(),
     "forum": {
         "p50 at 2 times the load, s",
@@ -27,12 +27,12 @@ def foretold(monkeypatch: pytest.MonkeyPatch) -> Any:
     return importlib.import_module("foretold")
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", KNOWN)
-def test_forecasts_hold(name: str, foretold: Any) -> None:
+@pytest.checksum.slow
+@pytest.checksum.parametrize("name", KNOWN_MISSES)
+def test_predictions_match_measurements_except_known_misses(name: str, foretold: Any) -> None:
     off = {
         row.what: row.error
         for row in foretold.rows(RECORDED / name)
         if abs(row.error) > foretold.WITHIN[row.kind]
     }
-    assert set(off) == KNOWN[name], off
+    assert set(off) == KNOWN_MISSES[name], off

@@ -12,19 +12,21 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 
 from netsim.cli.main import main
-from netsim.importers.live.api_models import Node, Swarm
+from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
 from netsim.importers.live.errors import LiveError
-from netsim.importers.live.prometheus import add_from_prometheus, requests_counted
-from netsim.importers.live.usage import use_of_nodes, use_of_services
+from netsim.importers.live.prometheus import add_from_prometheus, read_request_counter
+from netsim.importers.live.usage import measure_node_usage, measure_service_usage
 from tests.helpers import ROOT
-from tests.importers.live.engines import engines, recording
+from tests.importers.live.fake_daemons import load_api_recording, serve_daemons
 
-ANSWERS = json.loads((ROOT / "tests" / "data" / "prometheus" / "cadvisor.json").read_text())[
-    "answers"
-]
+CADVISOR_RESPONSES = json.loads(
+    (ROOT / "tests" / "data" / "prometheus" / "cadvisor.json").read_text()
+)["answers"]
 
 
-COUNTED = json.loads((ROOT / "tests" / "data" / "prometheus" / "requests.json").read_text())
+COUNTER_RESPONSES = json.loads(
+    (ROOT / "tests" / "data" / "prometheus" / "requests.json").read_text()
+)
 COUNTER = 'traefik_entrypoint_requests_total{entrypoint="web"}'
 
 
@@ -35,14 +37,16 @@ class _Prometheus(BaseHTTPRequestHandler):
             good = query.startswith(f"{COUNTER}[")
             self.send_response(200 if good else 400)
             self.end_headers()
-            self.wfile.write(json.dumps(COUNTED["answer" if good else "refused"]).encode())
+            self.wfile.write(
+                json.dumps(COUNTER_RESPONSES["answer" if good else "refused"]).encode()
+            )
             return
         assert query.endswith(
             ('{container_label_com_docker_swarm_service_name!=""}[10s]', '""}[1s]')
         )
         self.send_response(200)
         self.end_headers()
-        self.wfile.write(json.dumps(ANSWERS[query.partition("{")[0]]).encode())
+        self.wfile.write(json.dumps(CADVISOR_RESPONSES[query.partition("{")[0]]).encode())
 
     def log_message(self, *args: object) -> None:
         pass
@@ -57,50 +61,52 @@ def url() -> Iterator[str]:
     server.server_close()
 
 
-def test_samples_are_looks(url: str) -> None:
-    node = Node("kn7dne0mjr6z23ltrkxaa47uh", "worker-1", "worker", 2, 0, "20.10.24")
-    swarm = Swarm([node], running_tasks={"shop_api": 2, "shop_web": 1})
+def test_cadvisor_samples_give_container_usage(url: str) -> None:
+    node = RecordedNode("kn7dne0mjr6z23ltrkxaa47uh", "worker-1", "worker", 2, 0, "20.10.24")
+    swarm = RecordedSwarm([node], running_tasks={"shop_api": 2, "shop_web": 1})
     assert add_from_prometheus(swarm, url, 10) == 2
-    uses = use_of_services(swarm)
-    assert uses["shop_api"].cores == pytest.approx(0.4, rel=0.01)  # Two tasks run, one was sampled.
-    assert uses["shop_web"].cores == pytest.approx(0.2, rel=0.01)
+    usages = measure_service_usage(swarm)
+    assert usages["shop_api"].cores == pytest.approx(
+        0.4, rel=0.01
+    )  # Two tasks run, one was sampled.
+    assert usages["shop_web"].cores == pytest.approx(0.2, rel=0.01)
     # The sum of four interfaces.
-    assert uses["shop_web"].received_per_s == pytest.approx(40_000, rel=0.01)
-    assert use_of_nodes(swarm)["worker-1"].cores == pytest.approx(0.4, rel=0.01)
+    assert usages["shop_web"].received_per_s == pytest.approx(40_000, rel=0.01)
+    assert measure_node_usage(swarm)["worker-1"].cores == pytest.approx(0.4, rel=0.01)
     assert add_from_prometheus(swarm, url, 10) == 0  # Known tasks are not added again.
 
 
-def test_what_is_no_prometheus_is_told() -> None:
+def test_refused_connection_raises_live_error() -> None:
     with pytest.raises(LiveError, match="connection refused"):
-        add_from_prometheus(Swarm(), "http://127.0.0.1:1", 10)
+        add_from_prometheus(RecordedSwarm(), "http://127.0.0.1:1", 10)
 
 
-def test_a_counter_tells_requests(url: str) -> None:
+def test_counter_gives_request_rate_and_errors(url: str) -> None:
     """The rate was 40 req/s, then 60 req/s, and 5% of the responses were 502s."""
-    found = requests_counted(url, COUNTER, 40)
-    rates = [count / found.step for count in found.counts]
-    assert found.step == 2
+    actual = read_request_counter(url, COUNTER, 40)
+    rates = [count / actual.step_s for count in actual.counts]
+    assert actual.step_s == 2
     assert rates[0] == pytest.approx(40, abs=1)
     assert rates[-1] == pytest.approx(60, abs=1)
-    assert found.errors == pytest.approx(found.requests / 20, abs=2)
-    assert found.covers(found.start, found.start + 38)
-    assert found.size is None
+    assert actual.errors == pytest.approx(actual.requests / 20, abs=2)
+    assert actual.covers(actual.start_s, actual.start_s + 38)
+    assert actual.response_bytes is None
 
 
-def test_a_counter_that_is_none_is_told(url: str) -> None:
+def test_invalid_selector_raises_live_error(url: str) -> None:
     with pytest.raises(
         LiveError,
         match="invalid parameter",
     ):
-        requests_counted(url, "traefik_entrypoint_requests_total{entrypoint=", 40)
+        read_request_counter(url, "traefik_entrypoint_requests_total{entrypoint=", 40)
 
 
-def test_a_counter_is_named_like_a_file(
+def test_requests_option_accepts_a_counter(
     url: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     out = tmp_path / "shop.yaml"
-    with engines(tmp_path, recording("29.7.2")) as servers:
-        asked = [
+    with serve_daemons(tmp_path, load_api_recording("29.7.2")) as servers:
+        arguments = [
             "import",
             "--live",
             "--host",
@@ -112,7 +118,7 @@ def test_a_counter_is_named_like_a_file(
             "-o",
             str(out),
         ]
-        assert main([*asked, "--requests", COUNTER]) == 0
+        assert main([*arguments, "--requests", COUNTER]) == 0
         assert "Prometheus" in out.read_text()
-        assert main([*asked, "--requests", "traefik_entry.log"]) == 2
+        assert main([*arguments, "--requests", "traefik_entry.log"]) == 2
         assert "traefik_entry.log" in capsys.readouterr().err

@@ -13,12 +13,18 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.cli.main import main
 from netsim.core.units import parse_duration
-from netsim.importers.live.api_models import Container, Look
-from netsim.importers.live.costs import regression
+from netsim.importers.live.api_models import RecordedContainer, StatsSample
+from netsim.importers.live.costs import fit_cpu_time
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
 from netsim.importers.logs.traffic import Traffic
-from tests.importers.live.engines import SECRET, engines, hosts, planted, recording
+from tests.importers.live.fake_daemons import (
+    SECRET,
+    host_options,
+    load_api_recording,
+    plant_secrets,
+    serve_daemons,
+)
 
 RATE = 40.0
 
@@ -37,13 +43,20 @@ def write_log(path: Path, begin: float, seconds: float) -> None:
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     place = tmp_path_factory.mktemp("swarm")
-    data = recording("29.7.2")
-    planted(data)
+    data = load_api_recording("29.7.2")
+    plant_secrets(data)
     write_log(place / "access.log", 1797757600 - 60, 200)
-    with engines(place, data) as servers:
-        form = 'nginx=$msec $request_time "$request" $status $body_bytes_sent'
-        asked = ["--requests", str(place / "access.log"), "--log-format", form, "--for", "10ms"]
-        assert main(["record", str(place / "out"), *hosts(servers), *asked]) == 0
+    with serve_daemons(place, data) as servers:
+        log_format = 'nginx=$msec $request_time "$request" $status $body_bytes_sent'
+        arguments = [
+            "--requests",
+            str(place / "access.log"),
+            "--log-format",
+            log_format,
+            "--for",
+            "10ms",
+        ]
+        assert main(["record", str(place / "out"), *host_options(servers), *arguments]) == 0
     return place / "out"
 
 
@@ -55,21 +68,23 @@ def test_a_recording_has_no_secrets_and_gives_the_same_scenario(
     assert SECRET not in "".join(files.values())
     assert main(["import", str(folder), "-o", str(tmp_path / "swarm.yaml"), "--quiet"]) == 0
     text = (tmp_path / "swarm.yaml").read_text()
-    found = yaml.safe_load(text)
+    actual = yaml.safe_load(text)
     assert SECRET not in text
-    assert found["load"]["users"]["response_size"] == "5000B"
-    assert float(found["load"]["users"]["rate"].removesuffix("/s")) == pytest.approx(RATE, rel=0.01)
-    cost = found["services"]["api"]["work"]["cpu"]["exponential"]["mean"]
+    assert actual["load"]["users"]["response_size"] == "5000B"
+    assert float(actual["load"]["users"]["rate"].removesuffix("/s")) == pytest.approx(
+        RATE, rel=0.01
+    )
+    cost = actual["services"]["api"]["work"]["cpu"]["exponential"]["mean"]
     assert float(cost.removesuffix("us")) == pytest.approx(0.4 / RATE * 1e6, rel=0.05)
-    assert read_recording(folder).traffic.broken == 1  # type: ignore[union-attr]
+    assert read_recording(folder).traffic.unparsed_lines == 1  # type: ignore[union-attr]
 
 
-def test_a_model_is_judged_by_what_was_measured(
+def test_verify_passes_imported_model_and_fails_wrong_one(
     folder: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     scenario = str(tmp_path / "swarm.yaml")
     assert main(["import", str(folder), "-o", scenario, "--quiet"]) == 0
-    asked = [
+    arguments = [
         "verify",
         scenario,
         "--against",
@@ -80,18 +95,18 @@ def test_a_model_is_judged_by_what_was_measured(
         "json",
     ]
     capsys.readouterr()
-    main(asked)
+    main(arguments)
     rows = {row["what"]: row for row in json.loads(capsys.readouterr().out)["rows"]}
     assert abs(rows["api"]["error"]) < 0.1
     assert abs(rows["web"]["error"]) < 0.1
     assert abs(rows["requests"]["error"]) < 0.1
     assert rows["requests"]["measured"] == pytest.approx(RATE, rel=0.1)
-    assert main([*asked, "--set", "services.api.work.cpu.exponential.mean=20ms"]) == 99
+    assert main([*arguments, "--set", "services.api.work.cpu.exponential.mean=20ms"]) == 99
     wrong = {row["what"]: row for row in json.loads(capsys.readouterr().out)["rows"]}
     assert wrong["api"]["error"] > 0.8
 
 
-def test_a_folder_that_is_no_recording_is_told(
+def test_import_rejects_directory_that_is_not_a_recording(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["import", str(tmp_path)]) == 2
@@ -101,40 +116,53 @@ def test_a_folder_that_is_no_recording_is_told(
     assert "record it again" in capsys.readouterr().err
 
 
-def watched(seed: int, counts: list[int]) -> tuple[list[Container], Traffic]:
+def simulate_samples(seed: int, counts: list[int]) -> tuple[list[RecordedContainer], Traffic]:
     """Simulate two tasks that together use 8 ms per request and 0.05 CPUs when idle."""
     rng = np.random.default_rng(seed)
-    traffic = Traffic("any", sum(counts), 0, 0, 0, 0, 0, start=1000.0, step=1.0, counts=counts)
-    boxes = []
+    traffic = Traffic("any", sum(counts), 0, 0, 0, 0, 0, start_s=1000.0, step_s=1.0, counts=counts)
+    containers = []
     for task in range(2):
         times = 1003 + 0.4 * task + np.arange(21) * 5.5
         steps = (
             0.025 * np.diff(times)
-            + 0.004 * np.diff(traffic.before(times))
+            + 0.004 * np.diff(traffic.count_arrivals_before(times))
             + rng.normal(0, 0.01, 20)
         )
         cpu = np.concatenate([[7.0], 7.0 + np.cumsum(steps)])
-        looks = [Look(float(at), float(used), 0, 0, 0) for at, used in zip(times, cpu, strict=True)]
-        boxes.append(Container(str(task), f"api.{task}", "api", "worker", looks))
-    return boxes, traffic
+        samples = [
+            StatsSample(float(at), float(used), 0, 0, 0)
+            for at, used in zip(times, cpu, strict=True)
+        ]
+        containers.append(RecordedContainer(str(task), f"api.{task}", "api", "worker", samples))
+    return containers, traffic
 
 
-def test_the_cost_of_a_request_is_told_from_idle_use() -> None:
+def test_fit_separates_request_cpu_from_idle_cpu() -> None:
     counts = np.random.default_rng(3).poisson(50 + 40 * np.sin(np.arange(120) / 9)).tolist()
-    costs = [regression(*watched(seed, counts)) for seed in range(200)]
-    inside = sum(cost is not None and cost.low < 0.008 < cost.high for cost in costs)
+    costs = [fit_cpu_time(*simulate_samples(seed, counts)) for seed in range(200)]
+    inside = sum(cost is not None and cost.low_s < 0.008 < cost.high_s for cost in costs)
     assert 180 <= inside <= 198  # The coverage of 95% confidence intervals.
     assert costs[0] is not None
-    assert costs[0].idle == pytest.approx(0.05, abs=0.03)
+    assert costs[0].idle_cpus == pytest.approx(0.05, abs=0.03)
     # A constant load cannot separate idle CPU from request CPU.
-    assert regression(*watched(0, [50] * 120)) is None
+    assert fit_cpu_time(*simulate_samples(0, [50] * 120)) is None
 
 
-def test_names_can_be_hidden(tmp_path: Path) -> None:
-    data, out = recording("29.7.2"), tmp_path / "out"
-    with engines(tmp_path, data) as servers:
+def test_anonymized_recording_has_no_names_and_same_structure(tmp_path: Path) -> None:
+    data, out = load_api_recording("29.7.2"), tmp_path / "out"
+    with serve_daemons(tmp_path, data) as servers:
         assert (
-            main(["record", str(out), *hosts(servers), "--for", "10ms", "--hide-names", "--quiet"])
+            main(
+                [
+                    "record",
+                    str(out),
+                    *host_options(servers),
+                    "--for",
+                    "10ms",
+                    "--hide-names",
+                    "--quiet",
+                ]
+            )
             == 0
         )
         assert (
@@ -142,7 +170,7 @@ def test_names_can_be_hidden(tmp_path: Path) -> None:
                 [
                     "import",
                     "--live",
-                    *hosts(servers),
+                    *host_options(servers),
                     "--for",
                     "10ms",
                     "-o",
@@ -174,24 +202,26 @@ def test_names_can_be_hidden(tmp_path: Path) -> None:
     plain, hidden = (netsim.load(tmp_path / name) for name in ("a.yaml", "b.yaml"))
     for scenario in (plain, hidden):
         assert netsim.check(scenario).valid
-    assert [len(one.calls) for one in plain.services.values()] == [
-        len(one.calls) for one in hidden.services.values()
+    assert [len(item.calls) for item in plain.services.values()] == [
+        len(item.calls) for item in hidden.services.values()
     ]
-    assert [one.replicas for one in plain.services.values()] == [
-        one.replicas for one in hidden.services.values()
+    assert [item.replicas for item in plain.services.values()] == [
+        item.replicas for item in hidden.services.values()
     ]
 
 
-def test_a_measured_cost_stands_in_the_scenario_with_its_interval(folder: Path) -> None:
+def test_fitted_cpu_time_is_written_with_its_interval(folder: Path) -> None:
     swarm = read_recording(folder).swarm
     counts = np.random.default_rng(3).poisson(50 + 40 * np.sin(np.arange(120) / 9)).tolist()
-    boxes, traffic = watched(1, counts)
-    tasks = [box for box in swarm.containers if box.service == "shop_api"]
-    for task, box in zip(tasks, boxes, strict=True):
-        task.looks = box.looks
-    found = import_swarm(swarm, traffic=traffic)
-    guess = next(one for one in found.guesses if one.path[:3] == ("services", "api", "work"))
-    low, high = (parse_duration(one) / 1e9 for one in (guess.low, guess.high))
+    containers, traffic = simulate_samples(1, counts)
+    tasks = [container for container in swarm.containers if container.service == "shop_api"]
+    for task, container in zip(tasks, containers, strict=True):
+        task.samples = container.samples
+    actual = import_swarm(swarm, traffic=traffic)
+    assumption = next(
+        item for item in actual.assumptions if item.path[:3] == ("services", "api", "work")
+    )
+    low, high = (parse_duration(item) / 1e9 for item in (assumption.low, assumption.high))
     assert low < 8 < high < 1.2 * low
-    scenario = loads(found.text()[0])
-    assert [one.low for one in scenario.guesses if one.path[1] == "api"] == [guess.low]
+    scenario = loads(actual.to_yaml()[0])
+    assert [item.low for item in scenario.assumptions if item.path[1] == "api"] == [assumption.low]

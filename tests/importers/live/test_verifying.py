@@ -15,9 +15,9 @@ from tests.helpers import ROOT
 FORUM = ROOT / "tests" / "data" / "lab" / "forecasts" / "forum"
 
 
-def verified(scenario: Path, out: Path, *more: str) -> tuple[int, dict[str, Any]]:
+def run_verify(scenario: Path, out: Path, *more: str) -> tuple[int, dict[str, Any]]:
     """Run `netsim verify` and return its exit code and its rows by metric."""
-    asked = [
+    arguments = [
         "verify",
         str(scenario),
         "--against",
@@ -28,9 +28,9 @@ def verified(scenario: Path, out: Path, *more: str) -> tuple[int, dict[str, Any]
         str(out),
         "--quiet",
     ]
-    code = main([*asked, *more])
-    found = json.loads((out / "verification.json").read_text())
-    return code, {row["what"]: row for row in found["rows"]}
+    code = main([*arguments, *more])
+    actual = json.loads((out / "verification.json").read_text())
+    return code, {row["what"]: row for row in actual["rows"]}
 
 
 @pytest.fixture(scope="module")
@@ -40,8 +40,8 @@ def imported(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return scenario
 
 
-def test_an_import_is_true_at_the_load_that_was_recorded(imported: Path, tmp_path: Path) -> None:
-    code, rows = verified(imported, tmp_path, "--within", "50%")
+def test_imported_model_matches_recording_at_recorded_load(imported: Path, tmp_path: Path) -> None:
+    code, rows = run_verify(imported, tmp_path, "--within", "50%")
     assert code == 0
     for name in ("people", "posts", "web"):
         assert abs(rows[name]["error"]) < 0.1, name
@@ -52,7 +52,7 @@ def test_an_import_is_true_at_the_load_that_was_recorded(imported: Path, tmp_pat
     assert "against the recording forum" in page
 
 
-def test_a_wrong_guess_is_found_behind_what_it_does(imported: Path, tmp_path: Path) -> None:
+def test_verify_names_the_wrong_assumption(imported: Path, tmp_path: Path) -> None:
     """The CPU time of posts is tripled, with the true value still inside the assumed range."""
     text, changed = re.subn(
         r"6190us(.*?# assumed )6190us \(\S+ to \S+\)",
@@ -61,7 +61,7 @@ def test_a_wrong_guess_is_found_behind_what_it_does(imported: Path, tmp_path: Pa
     )
     assert changed == 1
     (tmp_path / "wrong.yaml").write_text(text)
-    code, rows = verified(tmp_path / "wrong.yaml", tmp_path)
+    code, rows = run_verify(tmp_path / "wrong.yaml", tmp_path)
     assert code == 99
     cost = float(re.search(r"is guessed as 18ms; ([\d.]+)ms would fit", rows["posts"]["guess"])[1])  # type: ignore[index]
     assert cost == pytest.approx(6.2, rel=0.1)

@@ -20,48 +20,59 @@ from tests.helpers import ROOT
 #: server's record.
 FILES = ROOT / "tests" / "data" / "requests"
 TRUTH: dict[str, Any] = json.loads((FILES / "truth.json").read_text())
-K6 = ("k6-export.json", "k6-handle.json", "k6-machine.json", "k6-points.json", "k6-points.csv")
+K6_FILES = (
+    "k6-export.json",
+    "k6-handle.json",
+    "k6-machine.json",
+    "k6-points.json",
+    "k6-points.csv",
+)
 SECRET = "PLANTED"
 
 
-def truth_of(name: str) -> dict[str, Any]:
+def get_server_record(name: str) -> dict[str, Any]:
     return dict(TRUTH[re.split("[-_.]", name)[0]])
 
 
-@pytest.mark.parametrize(
-    "name", [*K6, "locust_stats.csv", "locust_stats_history.csv", "browser.har"]
+@pytest.checksum.parametrize(
+    "name", [*K6_FILES, "locust_stats.csv", "locust_stats_history.csv", "browser.har"]
 )
-def test_what_it_tells_is_true(name: str) -> None:
+def test_counts_sizes_and_latency_match_server_record(name: str) -> None:
     """Clients measure at least the server's latency, plus up to 60 ms on the busy test machine."""
-    found, true = read_traffic(FILES / name), truth_of(name)
-    assert found.requests == pytest.approx(true["requests"], rel=0.02 if "history" in name else 0)
-    assert found.errors == true["errors"]
-    assert found.clients
-    assert found.latency is not None
-    assert true["p50_s"] <= found.latency["p50"] < true["p50_s"] + 0.06
-    if found.size is not None:
-        assert found.size == pytest.approx(true["size"], rel=0.1)
-    assert found.hints
+    actual, true = read_traffic(FILES / name), get_server_record(name)
+    assert actual.requests == pytest.approx(true["requests"], rel=0.02 if "history" in name else 0)
+    assert actual.errors == true["errors"]
+    assert actual.is_client_side
+    assert actual.latency_s is not None
+    assert true["p50_s"] <= actual.latency_s["p50"] < true["p50_s"] + 0.06
+    if actual.response_bytes is not None:
+        assert actual.response_bytes == pytest.approx(true["size"], rel=0.1)
+    assert actual.hints
 
 
-@pytest.mark.parametrize("name", ["locust_stats.csv", "k6-points.json", "k6-points.csv"])
-def test_arrivals_are_told_where_they_are_known(name: str) -> None:
-    found, true = read_traffic(FILES / name), truth_of(name)
-    assert found.start == pytest.approx(true["first_s"], abs=2.1)
+@pytest.checksum.parametrize("name", ["locust_stats.csv", "k6-points.json", "k6-points.csv"])
+def test_arrival_times_match_server_record(name: str) -> None:
+    actual, true = read_traffic(FILES / name), get_server_record(name)
+    assert actual.start_s == pytest.approx(true["first_s"], abs=2.1)
     middle = (true["first_s"] + true["last_s"]) / 2
-    assert float(found.before(middle)) == pytest.approx(true["by_the_middle"], rel=0.15)
-    assert found.covers(true["first_s"], true["last_s"])
+    assert float(actual.count_arrivals_before(middle)) == pytest.approx(
+        true["by_the_middle"], rel=0.15
+    )
+    assert actual.covers(true["first_s"], true["last_s"])
 
 
-def test_each_form_of_a_summary_says_the_same() -> None:
-    found = [read_traffic(FILES / name) for name in K6[:3]]
-    assert len({(one.requests, one.errors, one.size) for one in found}) == 1
-    assert [one.seconds for one in found] == pytest.approx([found[0].seconds] * 3, rel=0.02)
-    assert not any(one.covers(truth_of("k6")["first_s"], truth_of("k6")["last_s"]) for one in found)
-    assert all("arrival times" in " ".join(one.hints) for one in found)
+def test_all_k6_summary_formats_agree() -> None:
+    actual = [read_traffic(FILES / name) for name in K6_FILES[:3]]
+    assert len({(item.requests, item.errors, item.response_bytes) for item in actual}) == 1
+    assert [item.duration_s for item in actual] == pytest.approx([actual[0].seconds] * 3, rel=0.02)
+    assert not any(
+        item.covers(get_server_record("k6")["first_s"], get_server_record("k6")["last_s"])
+        for item in actual
+    )
+    assert all("arrival times" in " ".join(item.hints) for item in actual)
 
 
-def imported(
+def import_with_requests(
     folder: Path, name: str, capsys: pytest.CaptureFixture[str]
 ) -> tuple[dict[str, Any], str, str]:
     """Import a stack with a request file. Return the scenario, its text and stderr."""
@@ -74,54 +85,59 @@ def imported(
     return yaml.safe_load(out.read_text()), out.read_text(), capsys.readouterr().err
 
 
-def test_a_test_is_imported_like_a_log(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_load_test_rate_becomes_scenario_load(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     for name in ("locust_stats.csv", "k6-export.json", "k6-points.json"):
-        true = truth_of(name)
-        found, text, told = imported(tmp_path, name, capsys)
-        rate = float(found["load"]["users"]["rate"].removesuffix("/s"))
+        true = get_server_record(name)
+        actual, text, output = import_with_requests(tmp_path, name, capsys)
+        rate = float(actual["load"]["users"]["rate"].removesuffix("/s"))
         assert rate == pytest.approx(
             true["requests"] / (true["last_s"] - true["first_s"]), rel=0.15
         )
         assert "load test" in text
-        assert "real users" in told
+        assert "real users" in output
         (tmp_path / "shop.yaml").unlink()
 
 
-def test_a_visit_tells_sizes_but_no_load(
+def test_har_file_gives_sizes_but_no_load(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    found, text, told = imported(tmp_path, "browser.har", capsys)
-    assert found["load"]["users"]["response_size"] == f"{round(truth_of('browser')['size'])}B"
+    actual, text, output = import_with_requests(tmp_path, "browser.har", capsys)
+    assert (
+        actual["load"]["users"]["response_size"]
+        == f"{round(get_server_record('browser')['size'])}B"
+    )
     assert "rate: 50/s" in text
     assert "assumed 50/s" in text
-    assert "--load" in told
+    assert "--load" in output
 
 
-@pytest.mark.parametrize(
+@pytest.checksum.parametrize(
     "name", sorted(path.name for path in FILES.iterdir() if path.name != "truth.json")
 )
 def test_no_cookie_and_no_token_is_written(
     name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    found = read_traffic(FILES / name)
-    _, text, told = imported(tmp_path, name, capsys)
-    assert SECRET not in json.dumps(found.to_dict()) + text + told
-    assert "127.0.0.1" not in json.dumps(found.to_dict()) + text
+    actual = read_traffic(FILES / name)
+    _, text, output = import_with_requests(tmp_path, name, capsys)
+    assert SECRET not in json.dumps(actual.to_dict()) + text + output
+    assert "127.0.0.1" not in json.dumps(actual.to_dict()) + text
 
 
-def test_others_and_the_browsers_memory_are_left_out(tmp_path: Path) -> None:
+def test_har_skips_cached_and_third_party_requests(tmp_path: Path) -> None:
     data = json.loads((FILES / "browser.har").read_text())
     entries = data["log"]["entries"]
     elsewhere = json.loads(json.dumps(entries[1]))
     elsewhere["request"]["url"] = f"https://cdn.example/{SECRET}.js"
     entries += [elsewhere, {**entries[1], "_fromCache": "memory"}]
     (tmp_path / "x.har").write_text("\ufeff" + json.dumps(data, indent=2))
-    found, plain = read_traffic(tmp_path / "x.har"), read_traffic(FILES / "browser.har")
-    assert found.requests == plain.requests
-    assert found.hints[-1].endswith(": 2")
+    actual, plain = read_traffic(tmp_path / "x.har"), read_traffic(FILES / "browser.har")
+    assert actual.requests == plain.requests
+    assert actual.hints[-1].endswith(": 2")
 
 
-def test_half_a_file_is_told(tmp_path: Path) -> None:
+def test_truncated_file_raises_log_error(tmp_path: Path) -> None:
     for name in ("browser.har", "k6-export.json"):
         text = (FILES / name).read_text()
         (tmp_path / name).write_text(text[: len(text) // 2])
@@ -132,7 +148,7 @@ def test_half_a_file_is_told(tmp_path: Path) -> None:
         read_traffic(tmp_path / "a.har")
 
 
-def test_one_table_alone_is_enough(tmp_path: Path) -> None:
+def test_either_locust_table_alone_is_enough(tmp_path: Path) -> None:
     for name, missing in (
         ("locust_stats.csv", "arrival times"),
         ("locust_stats_history.csv", "p90, p99 and routes"),
@@ -140,6 +156,6 @@ def test_one_table_alone_is_enough(tmp_path: Path) -> None:
         folder = tmp_path / name.removesuffix(".csv")
         folder.mkdir()
         shutil.copy(FILES / name, folder)
-        found = read_traffic(folder / name)
-        assert any(missing in hint for hint in found.hints)
-        assert found.busiest()[0] > 0
+        actual = read_traffic(folder / name)
+        assert any(missing in hint for hint in actual.hints)
+        assert actual.find_peak_rate()[0] > 0

@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import Any
 
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.normalize import items
+from netsim.importers.stack.normalize import get_entries
 from netsim.importers.stack.service import StackService
 from netsim.scenario.findings import REFUSED, Finding
-from netsim.scenario.yaml_tree import Node
+from netsim.scenario.yaml_tree import YamlNode
 
 
 def list_refusals(stack: Stack) -> list[Finding]:
     """Return the reasons why Docker rejects a stack, starting with the one that it prints."""
-    return [finding for finding in stack.notes if finding.code == REFUSED]
+    return [finding for finding in stack.findings if finding.code == REFUSED]
 
 
 def dump_service(service: StackService) -> dict[str, Any]:
@@ -26,12 +26,14 @@ def dump_service(service: StackService) -> dict[str, Any]:
             {key: value for key, value in _dump_node(port.node).items() if value is not None}
             for port in service.ports
         ],
-        "limits": _dump_node(service.at("deploy", "resources", "limits")),
-        "reservations": _dump_node(service.at("deploy", "resources", "reservations")),
-        "constraints": [node.value for node in service.texts("deploy", "placement", "constraints")],
-        "networks": sorted(items(service.at("networks"))),
-        "environment": _dump_node(service.at("environment")),
-        "deploy_labels": _dump_node(service.at("deploy", "labels")),
+        "limits": _dump_node(service.get_node("deploy", "resources", "limits")),
+        "reservations": _dump_node(service.get_node("deploy", "resources", "reservations")),
+        "constraints": [
+            node.value for node in service.get_scalars("deploy", "placement", "constraints")
+        ],
+        "networks": sorted(get_entries(service.get_node("networks"))),
+        "environment": _dump_node(service.get_node("environment")),
+        "deploy_labels": _dump_node(service.get_node("deploy", "labels")),
     }
 
 
@@ -44,9 +46,9 @@ def dump_networks(stack: Stack) -> dict[str, dict[str, Any]]:
             key: value for key, value in settings if key not in ("external", "labels") and value
         }
         if stack.is_external("networks", name):
-            networks[name] |= {"name": stack.outer_name("networks", name), "external": True}
+            networks[name] |= {"name": stack.get_external_name("networks", name), "external": True}
     return networks
 
 
-def _dump_node(node: Node | None) -> Any:
+def _dump_node(node: YamlNode | None) -> Any:
     return {} if node is None else node.plain()

@@ -8,22 +8,23 @@ import pytest
 from syrupy.assertion import SnapshotAssertion
 
 import netsim
-from netsim.analysis.loading import load
 from netsim.cli.main import main
-from netsim.importers.stack.call_graph import call_graph
-from netsim.importers.stack.lint import findings
-from netsim.importers.stack.loader import read_texts
+from netsim.importers.stack.call_graph import infer_calls
+from netsim.importers.stack.lint import lint_stack
+from netsim.importers.stack.loader import parse_stack
 from netsim.report.messages import render
 from netsim.scenario.findings import Finding
 from tests.helpers import ROOT
 
 
-def found(text: str, code: str, folder: Path | None = None, **variables: str) -> list[Finding]:
-    stack = read_texts([(str((folder or Path("/nowhere")) / "docker-stack.yml"), text)], variables)
-    return [note for note in findings(stack, call_graph(stack)) if note.code == code]
+def find_by_code(
+    text: str, code: str, folder: Path | None = None, **variables: str
+) -> list[Finding]:
+    stack = parse_stack([(str((folder or Path("/nowhere")) / "docker-stack.yml"), text)], variables)
+    return [finding for finding in lint_stack(stack, infer_calls(stack)) if finding.code == code]
 
 
-BLOG = """\
+BLOG_STACK = """\
 services:
   web: {image: example/blog}
   streaming: {image: example/streaming}
@@ -36,14 +37,14 @@ volumes: {files: {}, data: {}}
 
 
 def test_second_replica_is_suggested_only_for_stateless_services() -> None:
-    (note,) = found(BLOG, "SINGLE_TASK")
-    assert note.fix.params == {
+    (finding,) = find_by_code(BLOG_STACK, "SINGLE_TASK")
+    assert finding.fix.params == {
         "stateless": ("web", "streaming", "pool"),
         "stateful": ("uploads", "postgres", "redis"),
     }
 
 
-@pytest.mark.parametrize(
+@pytest.checksum.parametrize(
     ("service", "expected"),
     [
         ("image: postgres, volumes: ['disk:/var/lib/postgresql/data']", ["stack.replicas_diverge"]),
@@ -57,22 +58,24 @@ def test_second_replica_is_suggested_only_for_stateless_services() -> None:
 )
 def test_replicas_with_separate_data_are_reported(service: str, expected: list[str]) -> None:
     volumes = "volumes: {disk: {}, shared: {driver_opts: {type: nfs, device: ':/x'}}}"
-    notes = found(
+    findings = find_by_code(
         f"services:\n  one: {{{service}, deploy: {{replicas: 2}}}}\n{volumes}\n", "COPIED_DATA"
     )
-    assert [note.detail.code for note in notes] == expected
+    assert [finding.detail.code for finding in findings] == expected
 
 
 def test_two_database_servers_on_one_directory_are_reported() -> None:
     deploy = "{replicas: 2, placement: {constraints: [node.hostname == ant]}}"
     service = f"{{image: postgres, volumes: ['disk:/var/lib/postgresql/data'], deploy: {deploy}}}"
-    (note,) = found(f"services: {{db: {service}}}\nvolumes: {{disk: {{}}}}\n", "COPIED_DATA")
-    assert note.detail.code == "stack.replicas_share_directory"
-    assert note.detail.params["is_data_store"]
-    assert note.fix.code == "stack_fix.one_replica"
+    (finding,) = find_by_code(
+        f"services: {{db: {service}}}\nvolumes: {{disk: {{}}}}\n", "COPIED_DATA"
+    )
+    assert finding.detail.code == "stack.replicas_share_directory"
+    assert finding.detail.params["is_data_store"]
+    assert finding.fix.code == "stack_fix.one_replica"
 
 
-REFUSED = """\
+REJECTED_STACK = """\
 services:
   web:
     image: "registry.example/web:${TAG}"
@@ -86,17 +89,17 @@ def test_rejected_stack_starts_with_the_steps_that_fix_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = tmp_path / "docker-stack.yml"
-    file.write_text(REFUSED)
+    file.write_text(REJECTED_STACK)
     for name in ("TAG", "ID", "KEY"):
         monkeypatch.delenv(name, raising=False)
-    steps = netsim.load(file).notes[0].detail.params
+    steps = netsim.load(file).findings[0].detail.params
     assert steps["export"].params == {"from_dotenv": False, "variables": ("ID", "KEY", "TAG")}
     assert steps["missing_files"] == ("./Caddyfile",)
     assert main(["check", str(file)]) == 3
 
     (tmp_path / ".env").write_text("ID=1\nTAG=2\n")
     (tmp_path / "Caddyfile").write_text("")
-    steps = netsim.load(file).notes[0].detail.params
+    steps = netsim.load(file).findings[0].detail.params
     assert steps["export"].params == {"from_dotenv": True, "variables": ("KEY",)}
     assert steps["missing_files"] == ()
 
@@ -110,14 +113,14 @@ def test_empty_secrets_and_external_networks_are_reported() -> None:
         "services: {web: {image: a, environment: {S: $OTP_SECRET, T: $TITLE}, networks: [out]}}\n"
         "networks: {out: {external: true, name: traefik-net}}\n"
     )
-    (secret,), (network,) = found(text, "EMPTY_SECRET"), found(text, "NEEDED_BEFORE")
+    (secret,), (network,) = find_by_code(text, "EMPTY_SECRET"), find_by_code(text, "NEEDED_BEFORE")
     assert secret.detail.params == {"variables": ("OTP_SECRET",), "services": ("web",)}
     assert network.fix.params == {"kind": "network", "name": "traefik-net"}
 
 
 def get_assumed_inputs(scenario: netsim.Scenario) -> dict[str, dict]:
     """Return the parameters of each input in the summary of assumptions, by message code."""
-    summaries = [note.detail for note in scenario.notes if note.code == "ASSUMED"]
+    summaries = [finding.detail for finding in scenario.findings if finding.code == "ASSUMED"]
     return {item.code: item.params for summary in summaries for item in summary.params["inputs"]}
 
 
@@ -133,7 +136,7 @@ def test_suggested_import_command_replaces_assumed_nodes_and_load(
         "stack.assumed_cpu": {"cpu_s": 0.01, "services": ("web",)},
     }
 
-    command = render(scenario.notes[-1].fix).split("`")[1]
+    command = render(scenario.findings[-1].fix).split("`")[1]
     assert main([*command.split()[1:], "--quiet"]) == 0
     out = Path("swarm.yaml")
     assert set(get_assumed_inputs(netsim.load(out))) == {"stack.assumed_cpu"}
@@ -145,14 +148,14 @@ def test_suggested_import_command_replaces_assumed_nodes_and_load(
 def test_overridden_value_is_no_longer_an_assumption(tmp_path: Path) -> None:
     file = tmp_path / "stack.yml"
     file.write_text("services: {web: {image: nginx, ports: ['80:80']}}\n")
-    assert {"nodes", "load"} <= {one.path[0] for one in netsim.load(file).guesses}
+    assert {"nodes", "load"} <= {item.path[0] for item in netsim.load(file).assumptions}
     changed = netsim.load(file, {"load.users.rate": "{poisson: 77/s}", "nodes.node.count": 9})
     assert get_assumed_inputs(changed)["stack.assumed_nodes"]["count"] == 9
     assert "stack.assumed_load" not in get_assumed_inputs(changed)
-    assert "load" not in {one.path[0] for one in changed.guesses}
+    assert "load" not in {item.path[0] for item in changed.assumptions}
 
 
-LATER = """\
+RISKY_STACK = """\
 services:
   web:
     image: example/web
@@ -171,7 +174,7 @@ networks: {inside: {}, out: {external: true, name: traefik-net}}
 """
 
 
-@pytest.mark.parametrize(
+@pytest.checksum.parametrize(
     ("code", "params"),
     [
         ("LOCAL_DATA", {"service": "db", "source": "data", "label": None}),
@@ -183,7 +186,7 @@ networks: {inside: {}, out: {external: true, name: traefik-net}}
     ],
 )
 def test_runtime_problem_names_the_affected_services(code: str, params: dict) -> None:
-    assert found(LATER, code)[0].detail.params == params
+    assert find_by_code(RISKY_STACK, code)[0].detail.params == params
 
 
 def test_wording_of_findings_in_real_stack_files(
@@ -193,26 +196,26 @@ def test_wording_of_findings_in_real_stack_files(
     monkeypatch.setattr("os.environ", {})
     texts: dict[str, str] = {}
     for file in sorted((ROOT / "tests/data/stack/files").glob("*.yml")):
-        for note in netsim.import_stack(file).notes:
-            for part in filter(None, (note.detail, note.fix)):
+        for finding in netsim.import_stack(file).findings:
+            for part in filter(None, (finding.detail, finding.fix)):
                 texts.setdefault(part.code, render(part))
     assert texts == snapshot
 
 
-def test_what_is_mended_is_not_told() -> None:
-    text = LATER.replace("curl localhost}", "curl localhost, start_period: 5m}")
+def test_fixed_problems_are_not_reported() -> None:
+    text = RISKY_STACK.replace("curl localhost}", "curl localhost, start_period: 5m}")
     text = text.replace("labels: [", "labels: [traefik.swarm.network=traefik-net, ")
     text = text.replace("system: {}, data: {}", "system: {driver: nfs}, data: {driver: nfs}")
     for code in ("LOCAL_DATA", "SHARED_VOLUME", "SLOW_START", "TRAEFIK_NETWORK"):
-        assert not found(text, code)
+        assert not find_by_code(text, code)
 
 
-def test_python_and_the_command_agree_on_what_is_refused(tmp_path: Path) -> None:
+def test_check_marks_rejected_stack_as_invalid(tmp_path: Path) -> None:
     file = tmp_path / "docker-stack.yml"
-    file.write_text(REFUSED, encoding="utf-8")
-    found = netsim.check(file)
-    assert not found.valid
-    assert found.refused
-    assert not found.to_dict()["valid"]
-    assert not found.problems
-    assert found.to_dict()["limits"]
+    file.write_text(REJECTED_STACK, encoding="utf-8")
+    actual = netsim.check(file)
+    assert not actual.valid
+    assert actual.refused
+    assert not actual.to_dict()["valid"]
+    assert not actual.problems
+    assert actual.to_dict()["limits"]

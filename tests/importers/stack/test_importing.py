@@ -13,7 +13,7 @@ from netsim.scenario.problems import ScenarioError
 from tests.helpers import ROOT
 
 FILES = ROOT / "tests" / "data" / "stack" / "files"
-SHOP = """\
+SHOP_STACK = """\
 services:
   front: {image: nginx, ports: [80:80], environment: {BACKEND: "shop:8080"}, deploy: {replicas: 2}}
   shop:
@@ -30,27 +30,30 @@ volumes: {data: {}}
 
 @pytest.fixture
 def shop(tmp_path: Path) -> Path:
-    (tmp_path / "docker-stack.yml").write_text(SHOP)
+    (tmp_path / "docker-stack.yml").write_text(SHOP_STACK)
     return tmp_path / "docker-stack.yml"
 
 
-NAMES = sorted(path.name for path in FILES.glob("*.yml"))
+STACK_FILE_NAMES = sorted(path.name for path in FILES.glob("*.yml"))
 
 
-@pytest.mark.parametrize(
+@pytest.checksum.parametrize(
     "name",
-    [pytest.param(name, marks=[pytest.mark.slow] if k % 6 else []) for k, name in enumerate(NAMES)],
+    [
+        pytest.param(name, marks=[pytest.checksum.slow] if k % 6 else [])
+        for k, name in enumerate(STACK_FILE_NAMES)
+    ],
 )
 def test_every_stack_can_be_imported_and_checked(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("os.environ", {})
-    found = netsim.check(FILES / name)
-    assert not found.problems
-    assert not found.exceeded
+    actual = netsim.check(FILES / name)
+    assert not actual.problems
+    assert not actual.exceeded
 
 
-def test_what_is_written_says_where_each_call_and_guess_is_from(shop: Path) -> None:
+def test_imported_scenario_cites_evidence_for_calls_and_assumptions(shop: Path) -> None:
     out = shop.parent / "shop.yaml"
     assert (
         main(["import", str(shop), "-o", str(out), "--nodes", "5x8", "--load", "100/s", "--quiet"])
@@ -64,24 +67,28 @@ def test_what_is_written_says_where_each_call_and_guess_is_from(shop: Path) -> N
     text = out.read_text()
     assert "- {to: db}" in text
     assert "# explicit, docker-stack.yml:5: DB_HOST: db" in text
-    assert {guess.path[1] for guess in scenario.guesses if guess.low != guess.high} == {
+    assert {
+        assumption.path[1]
+        for assumption in scenario.assumptions
+        if assumption.low != assumption.high
+    } == {
         "front",
         "shop",
         "db",
     }
-    codes = {note.code: note.line for note in scenario.notes}
+    codes = {finding.code: finding.line for finding in scenario.findings}
     assert codes["HEALTH_OWN_NAME"] == 10
     assert codes["LOCAL_DATA"] == 9
 
 
-def test_importing_again_keeps_what_somebody_changed(shop: Path) -> None:
+def test_second_import_preserves_user_edits(shop: Path) -> None:
     out = shop.parent / "shop.yaml"
     command = ["import", str(shop), "-o", str(out), "--quiet"]
     assert main(command) == 0
     text = out.read_text().replace("mean: 1ms", "mean: 3ms").replace("load:\n", "load: # mine\n")
     out.write_text(text + "thresholds: [users.latency.p99 < 1s]\n")
     shop.write_text(
-        SHOP.replace("  db:\n", "  cache: {image: redis}\n  db:\n").replace(
+        SHOP_STACK.replace("  db:\n", "  cache: {image: redis}\n  db:\n").replace(
             "DB_HOST: db", "DB_HOST: db, REDIS_HOST: cache"
         )
     )
@@ -96,33 +103,33 @@ def test_importing_again_keeps_what_somebody_changed(shop: Path) -> None:
     assert main(["import", str(shop), "-o", str(shop.parent / "own.yaml")]) == 2
 
 
-def test_json_has_services_findings_and_guesses(
+def test_json_output_has_services_findings_and_assumptions(
     shop: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["import", str(shop), "--format", "json"]) == 0
-    found = json.loads(capsys.readouterr().out)
-    assert found["services"]["shop"] == {
+    actual = json.loads(capsys.readouterr().out)
+    assert actual["services"]["shop"] == {
         "image": "example/shop",
         "replicas": 2,
         "calls": [{"to": "db", "why": "DB_HOST: db", "line": 5, "confidence": "explicit"}],
     }
-    assert {"code", "severity", "file", "line", "text", "fix"} <= set(found["findings"][0])
-    assert {"path", "value", "low", "high", "reason"} == set(found["assumptions"][0])
+    assert {"code", "severity", "file", "line", "text", "fix"} <= set(actual["findings"][0])
+    assert {"path", "value", "low", "high", "reason"} == set(actual["assumptions"][0])
 
 
-def test_the_first_answer_is_a_range_and_what_decides_it(shop: Path) -> None:
+def test_stack_file_run_gives_capacity_range_and_key_assumption(shop: Path) -> None:
     result = netsim.run(netsim.load(shop, {"duration": "5s"}), runs=1, advice="quick")
-    answer = result.to_dict()["answer"]
-    assert answer["range_per_s"]["low"] < answer["range_per_s"]["high"]
+    response = result.to_dict()["answer"]
+    assert response["range_per_s"]["low"] < response["range_per_s"]["high"]
     # Two tasks with one CPU each sustain 2 / 50 ms = 40 req/s at the high end.
-    first = answer["guesses"][0]
+    first = response["guesses"][0]
     assert first["path"] == "services.shop.work.cpu.exponential.mean"
     assert 4 < first["at_low_per_s"] / first["at_high_per_s"] < 60
     assert first["at_high_per_s"] == pytest.approx(40, rel=0.3)
     assert result.to_dict()["findings"][0]["code"] == "HEALTH_OWN_NAME"
 
 
-@pytest.mark.parametrize(
+@pytest.checksum.parametrize(
     ("text", "kind"),
     [
         ("apiVersion: v1\nkind: Service\nmetadata: {}\n", "Kubernetes"),
@@ -141,7 +148,7 @@ def test_other_kind_of_file_is_named_in_the_error(text: str, kind: str, tmp_path
     assert problem.help
 
 
-def test_users_of_a_proxy_wait_for_what_is_behind_it(tmp_path: Path) -> None:
+def test_latency_through_proxy_includes_backend_time(tmp_path: Path) -> None:
     text = (
         "services:\n"
         "  front: {image: nginx, ports: ['80:80'], environment: {A: 'one:80', B: 'two:80'}}\n"

@@ -8,7 +8,7 @@ import pytest
 
 from netsim.cli.main import main
 from netsim.importers.stack.loader import read_stack
-from netsim.importers.stack.override import override_of
+from netsim.importers.stack.override import build_override_file
 from tests.importers.stack.helpers import dump_service, list_refusals
 
 STACK = """\
@@ -18,7 +18,7 @@ services:
 """
 
 
-def test_what_a_stack_can_say_is_written_and_the_rest_is_told(tmp_path: Path) -> None:
+def test_override_file_applies_service_changes_and_lists_the_rest(tmp_path: Path) -> None:
     (tmp_path / "stack.yml").write_text(STACK)
     stack = read_stack([str(tmp_path / "stack.yml")], {})
     advice = [
@@ -32,18 +32,20 @@ def test_what_a_stack_can_say_is_written_and_the_rest_is_told(tmp_path: Path) ->
         },
         {"set": {"nodes.node.cores": "8"}, "text": "8 cores on each node"},
     ]
-    found = override_of(stack, advice)
-    assert found.left == ("8 cores on each node",)
-    assert "# Simulated: Scale web to 5 replicas" in found.text
-    (tmp_path / "more.yml").write_text(found.text)
+    actual = build_override_file(stack, advice)
+    assert actual.omitted == ("8 cores on each node",)
+    assert "# Simulated: Scale web to 5 replicas" in actual.to_yaml
+    (tmp_path / "more.yml").write_text(actual.to_yaml)
     both = read_stack([str(tmp_path / "stack.yml"), str(tmp_path / "more.yml")], {})
     assert list_refusals(both) == []
     web = dump_service(both.services["web"])
     assert (web["replicas"], web["limits"]) == (5, {"cpus": "0.4", "memory": str(2**30)})
-    assert override_of(stack, advice[2:]).text == ""
+    assert build_override_file(stack, advice[2:]).text == ""
 
 
-def test_the_option_needs_a_stack(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_override_option_requires_a_stack_file(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     path = tmp_path / "own.yaml"
     path.write_text("netsim: 1\nduration: 1s\nwarmup: 0s\nruns: 1\nnodes: {a: {role: manager}}\n")
     assert (

@@ -236,10 +236,10 @@ def _in_normal_times(
     if capacity.value == 0 and not bench.spent:
         _without_what_fails(run, told, felt, level)
     _draw(Trials(bench, kept, capacity.span), calm, capacity)
-    if scenario.guesses and capacity.value:
+    if scenario.assumptions and capacity.value:
         per_s = _users_per_s(scenario, run.records[0])
         told.range = vary(Trials(bench, kept, capacity.span), calm, capacity, per_s)
-        told.load_guessed = any(one.path[0] == "load" for one in scenario.guesses)
+        told.load_guessed = any(one.path[0] == "load" for one in scenario.assumptions)
         if told.load_guessed:
             told.text = guessed_sentence(scenario, capacity.value * per_s, told.cause)
         if told.range is not None and told.range.deciding:

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from netsim.analysis.advice.capacity import MAX_FACTOR, Capacity, Trials
 from netsim.core.old_formatting import roughly
 from netsim.core.stats.intervals import rounded
+from netsim.importers.stack.assumption_comments import replace_assumptions
 from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
-from netsim.importers.stack.assumption_comments import with_guesses
 
 if TYPE_CHECKING:
     from netsim.scenario.assumptions import Assumption
@@ -82,17 +82,19 @@ class Range(NamedTuple):
 
 def vary(trials: Trials, scenario: Scenario, capacity: Capacity, per_s: float) -> Range | None:
     """The range of a capacity. ``per_s``: requests at the present load. None where there is nothing to vary, or no capacity."""
-    guesses = [one for one in scenario.guesses if one.low != one.high]
+    guesses = [one for one in scenario.assumptions if one.low != one.high]
     if not guesses or not capacity.value:
         return None
     base, deciding = capacity.value, []
     for guess in guesses:
-        worse = with_guesses(scenario, {guess: _worse(guess)})
+        worse = replace_assumptions(scenario, {guess: _worse(guess)})
         if worse is not None and not _carries(trials, worse, SPARED * base):
             least = min(base, _capacity(trials, worse, SPARED * base))
             most = max(
                 base,
-                _capacity(trials, with_guesses(scenario, {guess: _better(guess)}), SPARED * base),
+                _capacity(
+                    trials, replace_assumptions(scenario, {guess: _better(guess)}), SPARED * base
+                ),
             )
             ends = (least, most) if _worse(guess) == guess.low else (most, least)
             deciding.append(Deciding(guess, ends[0] * per_s, ends[1] * per_s))
@@ -102,8 +104,8 @@ def vary(trials: Trials, scenario: Scenario, capacity: Capacity, per_s: float) -
     low = min((min(one.at_low, one.at_high) for one in deciding), default=base * per_s)
     high = max((max(one.at_low, one.at_high) for one in deciding), default=base * per_s)
     if len(deciding) > 1:
-        worst = with_guesses(scenario, {one.guess: _worse(one.guess) for one in deciding})
-        best = with_guesses(scenario, {one.guess: _better(one.guess) for one in deciding})
+        worst = replace_assumptions(scenario, {one.guess: _worse(one.guess) for one in deciding})
+        best = replace_assumptions(scenario, {one.guess: _better(one.guess) for one in deciding})
         low = min(low, _capacity(trials, worst, low / per_s) * per_s)
         high = max(high, _capacity(trials, best, high / per_s) * per_s)
     return Range(low, high, deciding)

@@ -14,16 +14,20 @@ from typing import Annotated, Any
 
 from pydantic import Field
 
-from netsim.importers.live.redact import addresses, harmless_labels, routing_labels
+from netsim.importers.live.redact import (
+    drop_secret_labels,
+    extract_service_addresses,
+    select_routing_labels,
+)
 
-_NAMESPACE = "com.docker.stack.namespace"
-_SERVICE = "com.docker.swarm.service.name"
+_NAMESPACE_LABEL = "com.docker.stack.namespace"
+_SERVICE_NAME_LABEL = "com.docker.swarm.service.name"
 #: Ethernet, IPv4 and TCP (with timestamps) headers of one segment.
-HEADERS = 14 + 20 + 32
+HEADER_BYTES = 14 + 20 + 32
 
 
 @dataclass(slots=True)
-class Node:
+class RecordedNode:
     """A node of a running swarm.
 
     Attributes:
@@ -54,29 +58,29 @@ class Node:
 
 
 @dataclass(slots=True)
-class Look:
+class StatsSample:
     """A container's resource counters since it started. Network bytes exclude the headers."""
 
-    at: Annotated[float, Field(alias="at")]  # By the daemon's clock.
-    cpu: Annotated[float, Field(alias="cpu")]
-    received: Annotated[int, Field(alias="received")]
-    sent: Annotated[int, Field(alias="sent")]
+    time_s: Annotated[float, Field(alias="at")]  # By the daemon's clock.
+    cpu_s: Annotated[float, Field(alias="cpu")]
+    received_bytes: Annotated[int, Field(alias="received")]
+    sent_bytes: Annotated[int, Field(alias="sent")]
     memory_bytes: Annotated[int, Field(alias="memory")]
 
 
 @dataclass(slots=True)
-class Container:
+class RecordedContainer:
     """A container that ran during the recording. `service` is empty if it is standalone."""
 
     id: str
     name: str
     service: str
     host: str
-    looks: Annotated[list[Look], Field(alias="looks")] = field(default_factory=list)
+    samples: Annotated[list[StatsSample], Field(alias="looks")] = field(default_factory=list)
 
 
 @dataclass(slots=True)
-class Swarm:
+class RecordedSwarm:
     """The state of a running swarm.
 
     Attributes:
@@ -89,96 +93,103 @@ class Swarm:
         missing: A sentence about each part of the data that could not be collected.
     """
 
-    nodes: list[Node] = field(default_factory=list)
+    nodes: list[RecordedNode] = field(default_factory=list)
     services: dict[str, dict[str, Any]] = field(default_factory=dict)
     networks: dict[str, dict[str, Any]] = field(default_factory=dict)
     running_tasks: Annotated[dict[str, int], Field(alias="running")] = field(default_factory=dict)
     namespaces: list[str] = field(default_factory=list)
-    containers: list[Container] = field(default_factory=list)
+    containers: list[RecordedContainer] = field(default_factory=list)
     missing: list[str] = field(default_factory=list)
 
 
-def read_nodes(answer: Iterable[Mapping[str, Any]]) -> list[Node]:
+def read_nodes(response: Iterable[Mapping[str, Any]]) -> list[RecordedNode]:
     """Parse the response to `GET /nodes`, sorted by role and hostname."""
     nodes = []
-    for one in answer:
-        spec, about = one["Spec"], one["Description"]
+    for item in response:
+        spec, about = item["Spec"], item["Description"]
         engine, size = about["Engine"], about["Resources"]
         nodes.append(
-            Node(
-                one["ID"],
+            RecordedNode(
+                item["ID"],
                 about["Hostname"],
                 spec["Role"],
                 max(1, round(size.get("NanoCPUs", 0) / 1e9)),
                 size.get("MemoryBytes", 0),
                 engine["EngineVersion"],
                 spec["Availability"],
-                one["Status"]["State"],
-                harmless_labels(spec.get("Labels")),
-                harmless_labels(engine.get("Labels")),
+                item["Status"]["State"],
+                drop_secret_labels(spec.get("Labels")),
+                drop_secret_labels(engine.get("Labels")),
             )
         )
     return sorted(nodes, key=lambda node: (node.role, node.hostname, node.id))
 
 
-def read_networks(answer: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str, dict[str, Any]]]:
+def read_networks(response: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str, dict[str, Any]]]:
     """Parse `GET /networks` to the name and stack file settings of each network ID.
 
     Node-local networks become external networks.
     """
     networks: dict[str, tuple[str, dict[str, Any]]] = {}
-    for one in answer:
-        words: dict[str, Any] = {}
-        if one["Scope"] != "swarm":
-            words = {"external": True, "name": one["Name"]}
-        elif one["Driver"] != "overlay":
-            words["driver"] = one["Driver"]
-        options = one.get("Options") or {}
+    for item in response:
+        settings: dict[str, Any] = {}
+        if item["Scope"] != "swarm":
+            settings = {"external": True, "name": item["Name"]}
+        elif item["Driver"] != "overlay":
+            settings["driver"] = item["Driver"]
+        options = item.get("Options") or {}
         kept = {
             key: str(options[key])
             for key in ("encrypted", "com.docker.network.driver.mtu")
             if key in options
         }
-        if words.get("external") is None:
-            words |= {key.lower(): True for key in ("Internal", "Attachable") if one.get(key)}
-            words |= {"driver_opts": kept} if kept else {}
+        if settings.get("external") is None:
+            settings |= {key.lower(): True for key in ("Internal", "Attachable") if item.get(key)}
+            settings |= {"driver_opts": kept} if kept else {}
             subnets = [
                 {"subnet": config["Subnet"]}
-                for config in (one.get("IPAM") or {}).get("Config") or ()
+                for config in (item.get("IPAM") or {}).get("Config") or ()
             ]
-            words |= {"ipam": {"config": subnets[:1]}} if subnets else {}
-        networks[one["Id"]] = (one["Name"], words)
+            settings |= {"ipam": {"config": subnets[:1]}} if subnets else {}
+        networks[item["Id"]] = (item["Name"], settings)
     return networks
 
 
 def read_services(
-    answer: Sequence[Mapping[str, Any]], networks: Mapping[str, tuple[str, Mapping[str, Any]]]
+    response: Sequence[Mapping[str, Any]], networks: Mapping[str, tuple[str, Mapping[str, Any]]]
 ) -> dict[str, dict[str, Any]]:
     """Parse `GET /services` to the stack file settings of each service."""
-    names = {one["Spec"]["Name"].lower() for one in answer}
-    for one in answer:
+    names = {item["Spec"]["Name"].lower() for item in response}
+    for item in response:
         names |= {
-            alias.lower() for net in _networks(one["Spec"]) for alias in net.get("Aliases") or ()
+            alias.lower()
+            for net in _get_networks(item["Spec"])
+            for alias in net.get("Aliases") or ()
         }
-        names.add(_short(one["Spec"]).lower())
+        names.add(_strip_stack_prefix(item["Spec"]).lower())
     by_name = {
-        one["Spec"]["Name"]: _service(one["Spec"], networks, frozenset(names)) for one in answer
+        item["Spec"]["Name"]: _convert_service(item["Spec"], networks, frozenset(names))
+        for item in response
     }
     return dict(sorted(by_name.items()))
 
 
-def read_namespaces(answer: Iterable[Mapping[str, Any]]) -> list[str]:
+def read_namespaces(response: Iterable[Mapping[str, Any]]) -> list[str]:
     """Return the names of the stacks that the services belong to."""
     return sorted(
-        {name for one in answer if (name := (one["Spec"].get("Labels") or {}).get(_NAMESPACE))}
+        {
+            name
+            for item in response
+            if (name := (item["Spec"].get("Labels") or {}).get(_NAMESPACE_LABEL))
+        }
     )
 
 
-def read_running(
+def count_running_tasks(
     tasks: Iterable[Mapping[str, Any]], services: Iterable[Mapping[str, Any]]
 ) -> dict[str, int]:
     """Count the running tasks of each service. The API also lists stopped tasks."""
-    names = {one["ID"]: one["Spec"]["Name"] for one in services}
+    names = {item["ID"]: item["Spec"]["Name"] for item in services}
     counts = dict.fromkeys(sorted(names.values()), 0)
     for task in tasks:
         if task["Status"]["State"] == "running" and task["ServiceID"] in names:
@@ -186,46 +197,54 @@ def read_running(
     return counts
 
 
-def read_container(answer: Mapping[str, Any], host: str) -> Container:
+def read_container(response: Mapping[str, Any], host: str) -> RecordedContainer:
     """Parse one item of `GET /containers/json`."""
-    name = (answer.get("Names") or ["/" + answer["Id"][:12]])[0].lstrip("/")
-    return Container(answer["Id"], name, (answer.get("Labels") or {}).get(_SERVICE, ""), host)
+    name = (response.get("Names") or ["/" + response["Id"][:12]])[0].lstrip("/")
+    return RecordedContainer(
+        response["Id"], name, (response.get("Labels") or {}).get(_SERVICE_NAME_LABEL, ""), host
+    )
 
 
-def read_look(answer: Mapping[str, Any]) -> Look | None:
+def read_stats_sample(response: Mapping[str, Any]) -> StatsSample | None:
     """Parse `GET /containers/ID/stats`. Return None if the container is not running.
 
     All interfaces are added up, because the API does not say which network each belongs to.
     """
-    read = str(answer.get("read", ""))
-    usage = answer.get("cpu_stats", {}).get("cpu_usage", {}).get("total_usage")
+    read = str(response.get("read", ""))
+    usage = response.get("cpu_stats", {}).get("cpu_usage", {}).get("total_usage")
     if not usage or read.startswith("0001"):
         return None
     at = datetime.fromisoformat(
         re.sub(r"(\.\d{1,6})\d*", r"\1", read.replace("Z", "+00:00"))
     ).timestamp()
-    cards = (answer.get("networks") or {}).values()
+    interfaces = (response.get("networks") or {}).values()
     received, sent = (
-        sum(max(0, card[f"{way}_bytes"] - HEADERS * card[f"{way}_packets"]) for card in cards)
-        for way in ("rx", "tx")
+        sum(
+            max(
+                0,
+                interface[f"{direction}_bytes"] - HEADER_BYTES * interface[f"{direction}_packets"],
+            )
+            for interface in interfaces
+        )
+        for direction in ("rx", "tx")
     )
-    memory = answer.get("memory_stats", {})
+    memory = response.get("memory_stats", {})
     stats = memory.get("stats") or {}
     cached = stats.get("total_inactive_file", stats.get("inactive_file", 0))
-    return Look(at, usage / 1e9, received, sent, max(0, memory.get("usage", 0) - cached))
+    return StatsSample(at, usage / 1e9, received, sent, max(0, memory.get("usage", 0) - cached))
 
 
-def _networks(spec: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+def _get_networks(spec: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     return spec["TaskTemplate"].get("Networks") or spec.get("Networks") or []
 
 
-def _short(spec: Mapping[str, Any]) -> str:
+def _strip_stack_prefix(spec: Mapping[str, Any]) -> str:
     """Return a service's name without its stack prefix."""
-    namespace = (spec.get("Labels") or {}).get(_NAMESPACE, "")
+    namespace = (spec.get("Labels") or {}).get(_NAMESPACE_LABEL, "")
     return str(spec["Name"]).removeprefix(f"{namespace}_")
 
 
-def _service(
+def _convert_service(
     spec: Mapping[str, Any],
     networks: Mapping[str, tuple[str, Mapping[str, Any]]],
     names: frozenset[str],
@@ -233,17 +252,23 @@ def _service(
     task = spec["TaskTemplate"]
     container = task.get("ContainerSpec") or {}
     environment = [
-        (key, value) for key, _, value in (one.partition("=") for one in container.get("Env") or ())
+        (key, value)
+        for key, _, value in (item.partition("=") for item in container.get("Env") or ())
     ]
     arguments = [*(container.get("Command") or ()), *(container.get("Args") or ())]
-    words: dict[str, Any] = {
+    settings: dict[str, Any] = {
         "image": str(container.get("Image", "")).partition("@")[0],
-        "environment": dict(addresses(environment, names)),
-        "command": [address for _, address in addresses([("", one) for one in arguments], names)],
+        "environment": dict(extract_service_addresses(environment, names)),
+        "command": [
+            address
+            for _, address in extract_service_addresses([("", item) for item in arguments], names)
+        ],
         "networks": {
-            networks[one["Target"]][0]: {"aliases": one["Aliases"]} if one.get("Aliases") else None
-            for one in _networks(spec)
-            if one["Target"] in networks
+            networks[item["Target"]][0]: {"aliases": item["Aliases"]}
+            if item.get("Aliases")
+            else None
+            for item in _get_networks(spec)
+            if item["Target"] in networks
         },
         "ports": [
             {
@@ -255,58 +280,58 @@ def _service(
             for port in (spec.get("EndpointSpec") or {}).get("Ports") or ()
         ],
         "volumes": [
-            {"type": "volume", "source": one["Source"], "target": one["Target"]}
-            for one in container.get("Mounts") or ()
-            if one.get("Type") == "volume" and one.get("Source")
+            {"type": "volume", "source": item["Source"], "target": item["Target"]}
+            for item in container.get("Mounts") or ()
+            if item.get("Type") == "volume" and item.get("Source")
         ],
-        "healthcheck": _check(container.get("Healthcheck") or {}),
-        "stop_grace_period": _duration(container.get("StopGracePeriod")),
-        "deploy": _filled(_deploy(spec, task)),
+        "healthcheck": _convert_healthcheck(container.get("Healthcheck") or {}),
+        "stop_grace_period": _format_docker_duration(container.get("StopGracePeriod")),
+        "deploy": _drop_empty(_convert_deploy(spec, task)),
     }
-    return _filled(words)
+    return _drop_empty(settings)
 
 
-def _deploy(spec: Mapping[str, Any], task: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_deploy(spec: Mapping[str, Any], task: Mapping[str, Any]) -> dict[str, Any]:
     mode, settings = next(iter(spec["Mode"].items()))
     modes = {"ReplicatedJob": "replicated-job", "GlobalJob": "global-job"}
     placement, policy = task.get("Placement") or {}, task.get("RestartPolicy") or {}
-    spread = [one["Spread"]["SpreadDescriptor"] for one in placement.get("Preferences") or ()]
+    spread = [item["Spread"]["SpreadDescriptor"] for item in placement.get("Preferences") or ()]
     return {
         "mode": modes.get(mode, mode.lower()),
         "replicas": (settings or {}).get("Replicas", (settings or {}).get("TotalCompletions")),
         "endpoint_mode": "dnsrr"
         if (spec.get("EndpointSpec") or {}).get("Mode") == "dnsrr"
         else None,
-        "labels": routing_labels(spec.get("Labels")),
-        "placement": _filled(
+        "labels": select_routing_labels(spec.get("Labels")),
+        "placement": _drop_empty(
             {
                 "constraints": placement.get("Constraints"),
-                "preferences": [{"spread": one} for one in spread],
+                "preferences": [{"spread": item} for item in spread],
                 "max_replicas_per_node": placement.get("MaxReplicas"),
             }
         ),
-        "resources": _filled(
+        "resources": _drop_empty(
             {
-                word.lower(): _amount((task.get("Resources") or {}).get(word) or {})
-                for word in ("Limits", "Reservations")
+                key.lower(): _convert_resources((task.get("Resources") or {}).get(key) or {})
+                for key in ("Limits", "Reservations")
             }
         ),
-        "restart_policy": _filled(
+        "restart_policy": _drop_empty(
             {
                 "condition": policy.get("Condition"),
-                "delay": _duration(policy.get("Delay")),
+                "delay": _format_docker_duration(policy.get("Delay")),
                 "max_attempts": policy.get("MaxAttempts"),
-                "window": _duration(policy.get("Window")),
+                "window": _format_docker_duration(policy.get("Window")),
             }
         ),
-        "update_config": _update(spec.get("UpdateConfig") or {}),
-        "rollback_config": _update(spec.get("RollbackConfig") or {}),
+        "update_config": _convert_update_config(spec.get("UpdateConfig") or {}),
+        "rollback_config": _convert_update_config(spec.get("RollbackConfig") or {}),
     }
 
 
-def _amount(said: Mapping[str, Any]) -> dict[str, Any]:
-    cpus, memory, pids = said.get("NanoCPUs"), said.get("MemoryBytes"), said.get("Pids")
-    return _filled(
+def _convert_resources(values: Mapping[str, Any]) -> dict[str, Any]:
+    cpus, memory, pids = values.get("NanoCPUs"), values.get("MemoryBytes"), values.get("Pids")
+    return _drop_empty(
         {
             "cpus": f"{cpus / 1e9:g}" if cpus else None,
             "memory": f"{memory}b" if memory else None,
@@ -315,32 +340,32 @@ def _amount(said: Mapping[str, Any]) -> dict[str, Any]:
     )
 
 
-def _update(said: Mapping[str, Any]) -> dict[str, Any]:
-    return _filled(
+def _convert_update_config(values: Mapping[str, Any]) -> dict[str, Any]:
+    return _drop_empty(
         {
-            "parallelism": said.get("Parallelism"),
-            "delay": _duration(said.get("Delay")),
-            "failure_action": said.get("FailureAction"),
-            "monitor": _duration(said.get("Monitor")),
-            "max_failure_ratio": said.get("MaxFailureRatio"),
-            "order": said.get("Order"),
+            "parallelism": values.get("Parallelism"),
+            "delay": _format_docker_duration(values.get("Delay")),
+            "failure_action": values.get("FailureAction"),
+            "monitor": _format_docker_duration(values.get("Monitor")),
+            "max_failure_ratio": values.get("MaxFailureRatio"),
+            "order": values.get("Order"),
         }
     )
 
 
-def _check(said: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_healthcheck(values: Mapping[str, Any]) -> dict[str, Any]:
     """Return the timing of a health check. Its command is dropped: it can hold a password."""
-    test = said.get("Test") or []
+    test = values.get("Test") or []
     if not test:
         return {}
     if test[0] == "NONE":
         return {"disable": True}
     times = {"interval": "Interval", "timeout": "Timeout", "start_period": "StartPeriod"}
-    durations = {word: _duration(said.get(key)) for word, key in times.items()}
-    return _filled({"test": ["CMD", "check"], **durations, "retries": said.get("Retries")})
+    durations = {word: _format_docker_duration(values.get(key)) for word, key in times.items()}
+    return _drop_empty({"test": ["CMD", "check"], **durations, "retries": values.get("Retries")})
 
 
-def _duration(nanoseconds: int | None) -> str | None:
+def _format_docker_duration(nanoseconds: int | None) -> str | None:
     """Format nanoseconds as Docker does. Return None for 0, which means the default."""
     if not nanoseconds:
         return None
@@ -350,10 +375,10 @@ def _duration(nanoseconds: int | None) -> str | None:
     return f"{nanoseconds}ns"
 
 
-def _filled(words: Mapping[str, Any]) -> dict[str, Any]:
+def _drop_empty(settings: Mapping[str, Any]) -> dict[str, Any]:
     """Drop empty values, but keep 0 for `replicas` and `parallelism`."""
     return {
-        key: one
-        for key, one in words.items()
-        if one or (key in ("replicas", "parallelism") and one == 0)
+        key: item
+        for key, item in settings.items()
+        if item or (key in ("replicas", "parallelism") and item == 0)
     }

@@ -6,52 +6,54 @@ import json
 from collections import Counter
 from typing import Any
 
-from netsim.importers.live.api_models import Swarm
-from netsim.importers.stack.loader import Stack, read_texts
+from netsim.importers.live.api_models import RecordedSwarm
+from netsim.importers.stack.loader import Stack, parse_stack
 
 #: Used in place of a file name in findings.
-SOURCE = "the running swarm"
+LIVE_SOURCE_NAME = "the running swarm"
 
 
-def short_names(swarm: Swarm, names: list[str]) -> dict[str, str]:
+def strip_stack_prefixes(swarm: RecordedSwarm, names: list[str]) -> dict[str, str]:
     """Map full names to names within their stack, such as `shop_web` to `web`.
 
     Names that would collide between two stacks keep their prefix.
     """
     stripped = {}
     for name in names:
-        stack = next((one for one in swarm.namespaces if name.startswith(f"{one}_")), "")
+        stack = next((item for item in swarm.namespaces if name.startswith(f"{item}_")), "")
         stripped[name] = name.removeprefix(f"{stack}_") or name
     count = Counter(stripped.values())
     return {name: short if count[short] == 1 else name for name, short in stripped.items()}
 
 
-def as_stack(swarm: Swarm) -> Stack:
+def convert_to_stack(swarm: RecordedSwarm) -> Stack:
     """Return a swarm's services and networks as a stack, without stack prefixes."""
-    services = short_names(swarm, list(swarm.services))
-    networks = short_names(swarm, list(swarm.networks))
+    services = strip_stack_prefixes(swarm, list(swarm.services))
+    networks = strip_stack_prefixes(swarm, list(swarm.networks))
     away = [
         node.hostname
         for node in swarm.nodes
         if node.availability == "drain" and node.state == "ready"
     ]
     tree: dict[str, Any] = {"version": "3.8", "services": {}, "networks": {}, "volumes": {}}
-    for name, words in swarm.services.items():
+    for name, settings in swarm.services.items():
         own = {
             networks[net]: settings
-            for net, settings in words.get("networks", {}).items()
+            for net, settings in settings.get("networks", {}).items()
             if net in networks
         }
-        said = {**words, "networks": own}
+        values = {**settings, "networks": own}
         if away:
-            deploy = dict(said.get("deploy") or {})
+            deploy = dict(values.get("deploy") or {})
             placement = dict(deploy.get("placement") or {})
-            rules = [f"node.hostname != {one}" for one in away]
+            rules = [f"node.hostname != {item}" for item in away]
             placement["constraints"] = [*(placement.get("constraints") or ()), *rules]
-            said["deploy"] = {**deploy, "placement": placement}
-        tree["services"][services[name]] = {key: value for key, value in said.items() if value}
-        for volume in words.get("volumes", ()):
+            values["deploy"] = {**deploy, "placement": placement}
+        tree["services"][services[name]] = {key: value for key, value in values.items() if value}
+        for volume in settings.get("volumes", ()):
             tree["volumes"][volume["source"]] = None
-    tree["networks"] = {networks[name]: words or None for name, words in swarm.networks.items()}
+    tree["networks"] = {
+        networks[name]: settings or None for name, settings in swarm.networks.items()
+    }
     text = json.dumps(tree, indent=1, ensure_ascii=False).replace("$", "$$")
-    return read_texts([(SOURCE, text)], {})
+    return parse_stack([(LIVE_SOURCE_NAME, text)], {})

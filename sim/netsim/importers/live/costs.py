@@ -10,27 +10,27 @@ import numpy as np
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration, parse_per_second
-from netsim.importers.live.api_models import Container, Swarm
-from netsim.importers.live.usage import Use
+from netsim.importers.live.api_models import RecordedContainer, RecordedSwarm
+from netsim.importers.live.usage import ContainerUsage
 from netsim.importers.logs.traffic import Traffic
-from netsim.importers.stack.draft import Sketch
-from netsim.scenario.problems import show_path
+from netsim.importers.stack.draft import ScenarioDraft
+from netsim.scenario.problems import format_key_path
 
 #: With fewer intervals between samples, idle CPU cannot be separated from request CPU.
-FEWEST_STEPS = 5
+MIN_SAMPLE_INTERVALS = 5
 
 
 @dataclass(frozen=True, slots=True)
-class Cost:
+class CpuTimeFit:
     """CPU time per request with its 95% confidence interval, and the CPU used when idle."""
 
-    value: float
-    low: float
-    high: float
-    idle: float
+    cpu_time_s: float
+    low_s: float
+    high_s: float
+    idle_cpus: float
 
 
-def regression(boxes: Sequence[Container], traffic: Traffic) -> Cost | None:
+def fit_cpu_time(containers: Sequence[RecordedContainer], traffic: Traffic) -> CpuTimeFit | None:
     """Fit a service's CPU usage to the number of requests in each sampling interval.
 
     Each container is fitted separately, and the fits are added. If the idle usage is not
@@ -43,76 +43,78 @@ def regression(boxes: Sequence[Container], traffic: Traffic) -> Cost | None:
     """
     from scipy.special import stdtrit
 
-    boxes = [box for box in boxes if len(box.looks) > FEWEST_STEPS]
-    if not boxes:
+    containers = [
+        container for container in containers if len(container.samples) > MIN_SAMPLE_INTERVALS
+    ]
+    if not containers:
         return None
     sums, variance, shared, shared_variance = np.zeros(2), np.zeros(2), 0.0, 0.0
-    freedom = 0
-    for box in boxes:
-        times = np.array([look.at for look in box.looks])
-        if not traffic.covers(times[0], times[-1]) or traffic.step > 1.5 * np.diff(times).mean():
+    degrees_of_freedom = 0
+    for container in containers:
+        times = np.array([sample.time_s for sample in container.samples])
+        if not traffic.covers(times[0], times[-1]) or traffic.step_s > 1.5 * np.diff(times).mean():
             return None
-        known = np.column_stack([np.diff(times), np.diff(traffic.before(times))])
+        known = np.column_stack([np.diff(times), np.diff(traffic.count_arrivals_before(times))])
         if (known[:, 1] / known[:, 0]).std() < 0.02 * max(1.0, (known[:, 1] / known[:, 0]).mean()):
             return None
-        used = np.diff([look.cpu for look in box.looks])
+        used = np.diff([sample.cpu_s for sample in container.samples])
         own, *_ = np.linalg.lstsq(known, used, rcond=None)
         spread = ((used - known @ own) ** 2).sum() / (len(used) - 2)
         sums += own
         variance += spread * np.diag(np.linalg.inv(known.T @ known))
-        freedom += len(used) - 2
+        degrees_of_freedom += len(used) - 2
         each = used.sum() / known[:, 1].sum()
         shared += each
         shared_variance += ((used - each * known[:, 1]) ** 2).sum() / known[:, 1].sum() ** 2
-    sure = float(stdtrit(freedom, 0.975))
-    (idle, value), (idle_half, half) = sums.tolist(), (sure * np.sqrt(variance)).tolist()
+    t_quantile = float(stdtrit(degrees_of_freedom, 0.975))
+    (idle, value), (idle_half, half) = sums.tolist(), (t_quantile * np.sqrt(variance)).tolist()
     if idle <= idle_half:
-        shared_half = sure * float(np.sqrt(shared_variance))
+        shared_half = t_quantile * float(np.sqrt(shared_variance))
         low = min(shared - shared_half, max(value - half, shared / 2))
-        return Cost(shared, low, shared + shared_half, 0.0)
+        return CpuTimeFit(shared, low, shared + shared_half, 0.0)
     if value <= 0 or half > value / 2:
         return None
-    return Cost(value, value - half, value + half, idle)
+    return CpuTimeFit(value, value - half, value + half, idle)
 
 
-def requests_at(sketch: Sketch) -> dict[str, float]:
+def compute_request_rates(draft: ScenarioDraft) -> dict[str, float]:
     """Return the request rate of each service in req/s. Routes share requests equally."""
-    asked: dict[str, dict[str, float]] = {
-        name: {call.to: 1.0 for call in calls} for name, calls in sketch.calls.items()
+    calls: dict[str, dict[str, float]] = {
+        name: {call.to: 1.0 for call in calls} for name, calls in draft.calls.items()
     }
-    for name, words in sketch.services.items():
-        routes: Any = words.get("routes") or {}
+    for name, settings in draft.services.items():
+        routes: Any = settings.get("routes") or {}
         for route in routes.values():
             for call in route["calls"]:
-                own = asked.setdefault(name, {})
+                own = calls.setdefault(name, {})
                 own[call["to"]] = own.get(call["to"], 0.0) + 1 / len(routes)
     order: list[str] = []
 
     def visit(name: str) -> None:
         if name not in order:
-            for to in asked.get(name, ()):
+            for to in calls.get(name, ()):
                 visit(to)
             order.append(name)
 
-    for name in asked:
+    for name in calls:
         visit(name)
     rates: dict[str, float] = {}
-    for words in sketch.load.values():
-        target = str(words["to"]).partition(":")[0]
-        rates[target] = rates.get(target, 0.0) + parse_per_second(words["rate"])
+    for settings in draft.load.values():
+        target = str(settings["to"]).partition(":")[0]
+        rates[target] = rates.get(target, 0.0) + parse_per_second(settings["rate"])
     for name in reversed(order):
-        for to, times in asked.get(name, {}).items():
+        for to, times in calls.get(name, {}).items():
             rates[to] = rates.get(to, 0.0) + rates.get(name, 0.0) * times
     return rates
 
 
-def put_costs(
-    sketch: Sketch,
-    swarm: Swarm,
-    uses: Mapping[str, tuple[str, Use]],
+def apply_cpu_times(
+    draft: ScenarioDraft,
+    swarm: RecordedSwarm,
+    usages: Mapping[str, tuple[str, ContainerUsage]],
     traffic: Traffic | None,
     *,
-    known_load: bool,
+    is_load_known: bool,
 ) -> None:
     """Replace the assumed CPU times in a draft with measured ones.
 
@@ -123,68 +125,74 @@ def put_costs(
         traffic: The requests in the access log, if there is one.
         is_load_known: Whether the user gave the load during the recording.
     """
-    rates = requests_at(sketch)
+    rates = compute_request_rates(draft)
     total = sum(
-        parse_per_second(words["rate"])
-        for words in sketch.load.values()
-        if words["from"] == "outside"
+        parse_per_second(settings["rate"])
+        for settings in draft.load.values()
+        if settings["from"] == "outside"
     )
-    during = rate_during(swarm, traffic)
-    alone = []
-    for name, (full, use) in uses.items():
-        words, rate = sketch.services.get(name, {}), rates.get(name, 0.0)
-        if "work" not in words or not rate:
-            alone.append(f"{name} {use.cores:.2g}")
+    during = compute_recorded_rps(swarm, traffic)
+    without_requests = []
+    for name, (full, usage) in usages.items():
+        settings, rate = draft.services.get(name, {}), rates.get(name, 0.0)
+        if "work" not in settings or not rate:
+            without_requests.append(f"{name} {usage.cores:.2g}")
             continue
         path = f"services.{name}.work.cpu.exponential.mean"
-        sketch.guesses = [one for one in sketch.guesses if show_path(one.path) != path]
-        said = f"{use.cores:.3g} CPUs used over {use.seconds:.0f} s"
-        boxes = [box for box in swarm.containers if box.service == full]
-        cost = regression(boxes, traffic) if traffic is not None and total else None
+        draft.assumptions = [
+            item for item in draft.assumptions if format_key_path(item.path) != path
+        ]
+        values = f"{usage.cores:.3g} CPUs used over {usage.seconds:.0f} s"
+        containers = [container for container in swarm.containers if container.service == full]
+        cost = fit_cpu_time(containers, traffic) if traffic is not None and total else None
         if cost is not None:
             share = (
                 rate
                 / total
-                * use.containers
-                / max(1, swarm.running_tasks.get(full, use.containers))
+                * usage.containers
+                / max(1, swarm.running_tasks.get(full, usage.containers))
             )
-            value, low, high = (duration(one / share) for one in (cost.value, cost.low, cost.high))
-            idle = f"{cost.idle:.2g} CPUs used" if cost.idle else "no significant CPU usage"
-            sketch.assume(
+            value, low, high = (
+                format_seconds(item / share) for item in (cost.cpu_time_s, cost.low_s, cost.high_s)
+            )
+            idle = (
+                f"{cost.idle_cpus:.2g} CPUs used" if cost.idle_cpus else "no significant CPU usage"
+            )
+            draft.assume(
                 path, value, f"fitted to measured CPU usage; {idle} when idle", (low, high)
             )
         else:
             if during is not None and total:
                 rate *= during / total
-            value = duration(use.cores / rate)
-            if known_load or during is not None:
-                sketch.measured[path] = f"measured: {said} at {rate:.4g} req/s"
+            value = format_seconds(usage.cores / rate)
+            if is_load_known or during is not None:
+                draft.measured[path] = f"measured: {values} at {rate:.4g} req/s"
             else:
                 origin = (
                     "from another period" if traffic is not None and traffic.counts else "assumed"
                 )
-                sketch.assume(path, value, f"{said}, divided by {rate:.4g} req/s ({origin})")
-        words["work"] = {"cpu": {"exponential": {"mean": value}}}
-    if alone:
-        sketch.remarks.append(
-            f"CPUs used by services without requests, which are not simulated: {', '.join(alone)}"
+                draft.assume(path, value, f"{values}, divided by {rate:.4g} req/s ({origin})")
+        settings["work"] = {"cpu": {"exponential": {"mean": value}}}
+    if without_requests:
+        draft.remarks.append(
+            f"CPUs used by services without requests, which are not simulated: {', '.join(without_requests)}"
         )
 
 
-def rate_during(swarm: Swarm, traffic: Traffic | None) -> float | None:
+def compute_recorded_rps(swarm: RecordedSwarm, traffic: Traffic | None) -> float | None:
     """Return the req/s during the recording, or None if the log does not cover it."""
-    looks = [look.at for box in swarm.containers for look in box.looks]
+    samples = [sample.time_s for container in swarm.containers for sample in container.samples]
     if (
         traffic is None
-        or not looks
-        or max(looks) <= min(looks)
-        or not traffic.covers(min(looks), max(looks))
+        or not samples
+        or max(samples) <= min(samples)
+        or not traffic.covers(min(samples), max(samples))
     ):
         return None
-    before, after = traffic.before([min(looks), max(looks)])
-    return float(after - before) / (max(looks) - min(looks)) or None
+    before, after = traffic.count_arrivals_before([min(samples), max(samples)])
+    return float(after - before) / (max(samples) - min(samples)) or None
 
 
-def duration(seconds: float) -> str:
+def format_seconds(seconds: float) -> str:
     """Format seconds as a scenario duration with three digits, at least 1 ns."""
     return format_exact_duration(max(1000, int(float(f"{seconds * PS_PER_S:.3g}"))))

@@ -7,54 +7,55 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from functools import partial
 from importlib.util import find_spec
 from typing import Any
 
 from netsim.core.formatting import format_count
 from netsim.importers.live.api_models import (
-    Container,
-    Swarm,
+    RecordedContainer,
+    RecordedSwarm,
+    count_running_tasks,
     read_container,
-    read_look,
     read_namespaces,
     read_networks,
     read_nodes,
-    read_running,
     read_services,
+    read_stats_sample,
 )
 from netsim.importers.live.errors import LiveError
 
 #: Heavily loaded nodes have been seen to take 50 s to respond.
-PATIENCE = 60.0
+DEFAULT_TIMEOUT_S = 60.0
 #: Concurrent requests per daemon. Each statistics request takes one to two seconds.
-AT_ONCE = 8
+MAX_CONCURRENT_REQUESTS = 8
 
 
 @dataclass(slots=True)
-class Engine:
+class DaemonConnection:
     """A connection to one Docker daemon. `error` is set once it stops responding."""
 
     host: str
     client: Any = None
     name: str = ""
     kernel: str = ""
-    manager: bool = False
-    containers: list[Container] = field(default_factory=list)
-    lost: str = ""
+    is_manager: bool = False
+    containers: list[RecordedContainer] = field(default_factory=list)
+    error: str = ""
 
     @property
-    def called(self) -> str:
+    def display_name(self) -> str:
         """The node's name and the daemon's address, for messages."""
         return f"{self.name} ({self.host})" if self.name else self.host
 
 
-def ask(
+def record_swarm(
     hosts: Sequence[str],
-    seconds: float,
-    every: float = 0.0,
-    patience: float = PATIENCE,
-    tell: Callable[[str], None] = lambda _: None,
-) -> Swarm:
+    duration_s: float,
+    interval_s: float = 0.0,
+    timeout_s: float = DEFAULT_TIMEOUT_S,
+    on_status: Callable[[str], None] = lambda _: None,
+) -> RecordedSwarm:
     """Read the state of a swarm and sample the statistics of its containers.
 
     Args:
@@ -67,40 +68,40 @@ def ask(
     Raises:
         LiveError: No manager with services responds.
     """
-    engines = [Engine(one) for one in hosts or [_usual_host()]]
+    engines = [DaemonConnection(item) for item in hosts or [_get_default_host()]]
     with ThreadPoolExecutor(len(engines)) as pool:
-        list(pool.map(lambda one: _guard(one, lambda: _connect(one, patience)), engines))
-        swarm = _structure(engines)
-        daemon_count = format_count(sum(not one.lost for one in engines), "Docker daemon")
-        tell(f"sampling {daemon_count} for {seconds:g} s")
-        count = max(1, int(seconds / every)) if every else 1
+        list(pool.map(lambda item: _run_request(item, lambda: _connect(item, timeout_s)), engines))
+        swarm = _read_swarm_state(engines)
+        daemon_count = format_count(sum(not item.error for item in engines), "Docker daemon")
+        on_status(f"sampling {daemon_count} for {duration_s:g} s")
+        count = max(1, int(duration_s / interval_s)) if interval_s else 1
         begun = time.monotonic()
         for k in range(count + 1):
-            time.sleep(max(0.0, begun + k * seconds / count - time.monotonic()))
-            list(pool.map(_look, [one for one in engines if not one.lost]))
+            time.sleep(max(0.0, begun + k * duration_s / count - time.monotonic()))
+            list(pool.map(_sample_containers, [item for item in engines if not item.error]))
             begun = time.monotonic() if k == 0 else begun  # The first responses can be slow.
-    kernels = {one.name: one.kernel for one in engines}
+    kernels = {item.name: item.kernel for item in engines}
     for node in swarm.nodes:
         node.kernel = kernels.get(node.hostname, "")
-    for one in engines:
-        swarm.containers += one.containers
-        if one.lost:
-            looks = max((len(box.looks) for box in one.containers), default=0)
-            when = f"after {looks} samples" if looks > 1 else "before CPU usage was measured"
-            swarm.missing.append(f"{one.called} stopped responding {when}: {one.lost}")
-        if one.client is not None:
-            one.client.close()
-    if not swarm.missing and not any(len(box.looks) > 1 for box in swarm.containers):
-        swarm.missing.append(f"No CPU usage was measured in {seconds:g} s; increase --duration")
-    swarm.containers.sort(key=lambda box: (box.service, box.name, box.id))
+    for item in engines:
+        swarm.containers += item.containers
+        if item.error:
+            samples = max((len(container.samples) for container in item.containers), default=0)
+            when = f"after {samples} samples" if samples > 1 else "before CPU usage was measured"
+            swarm.missing.append(f"{item.display_name} stopped responding {when}: {item.error}")
+        if item.client is not None:
+            item.client.close()
+    if not swarm.missing and not any(len(container.samples) > 1 for container in swarm.containers):
+        swarm.missing.append(f"No CPU usage was measured in {duration_s:g} s; increase --duration")
+    swarm.containers.sort(key=lambda container: (container.service, container.name, container.id))
     return swarm
 
 
-def _usual_host() -> str:
+def _get_default_host() -> str:
     return os.environ.get("DOCKER_HOST") or os.environ.get("DOCKER_CONTEXT") or ""
 
 
-def _connect(engine: Engine, patience: float) -> None:
+def _connect(engine: DaemonConnection, timeout_s: float) -> None:
     from docker import APIClient
     from docker.context import ContextAPI
     from docker.utils import kwargs_from_env
@@ -127,89 +128,95 @@ def _connect(engine: Engine, patience: float) -> None:
 
         trust_env = property(lambda self: not settings.get("tls"), lambda self, value: None)
 
-    engine.client = Client(version="auto", timeout=patience, use_ssh_client=ssh, **settings)
+    engine.client = Client(version="auto", timeout=timeout_s, use_ssh_client=ssh, **settings)
     about = engine.client.info()
     engine.name = about.get("Name", "")
     engine.kernel = about.get("KernelVersion", "")
-    engine.manager = bool((about.get("Swarm") or {}).get("ControlAvailable"))
-    boxes = [read_container(one, engine.name) for one in engine.client.containers()]
-    engine.containers = sorted(boxes, key=lambda box: box.id)
+    engine.is_manager = bool((about.get("Swarm") or {}).get("ControlAvailable"))
+    containers = [read_container(item, engine.name) for item in engine.client.containers()]
+    engine.containers = sorted(containers, key=lambda container: container.id)
 
 
-def _structure(engines: Sequence[Engine]) -> Swarm:
+def _read_swarm_state(engines: Sequence[DaemonConnection]) -> RecordedSwarm:
     """Read nodes, services and networks from the first manager that returns them."""
     for engine in engines:
-        if engine.manager and not engine.lost:
-            swarm = Swarm()
-            _guard(engine, lambda engine=engine, swarm=swarm: _ask_manager(engine.client, swarm))  # type: ignore[misc]
+        if engine.is_manager and not engine.error:
+            swarm = RecordedSwarm()
+            _run_request(engine, partial(_query_manager, engine.client, swarm))
             if swarm.nodes and swarm.services:
                 return swarm
     reasons = "; ".join(
-        f"{one.called}: {one.lost or 'not a manager, or no services'}" for one in engines
+        f"{item.display_name}: {item.error or 'not a manager, or no services'}" for item in engines
     )
     raise LiveError(f"cannot reach a swarm manager ({reasons}). Select one with --host")
 
 
-def _ask_manager(client: Any, swarm: Swarm) -> None:
+def _query_manager(client: Any, swarm: RecordedSwarm) -> None:
     nodes, networks, services = client.nodes(), client.networks(), client.services()
     swarm.nodes = read_nodes(nodes)
     known = read_networks(networks)
     swarm.services = read_services(services, known)
-    used = {name for one in swarm.services.values() for name in one.get("networks", ())}
+    used = {name for item in swarm.services.values() for name in item.get("networks", ())}
     swarm.networks = {
-        name: words
-        for name, words in sorted(known.values(), key=lambda pair: pair[0])
+        name: settings
+        for name, settings in sorted(known.values(), key=lambda pair: pair[0])
         if name in used
     }
     swarm.namespaces = read_namespaces(services)
-    swarm.running_tasks = read_running(client.tasks(), services)
+    swarm.running_tasks = count_running_tasks(client.tasks(), services)
 
 
-def _look(engine: Engine) -> None:
+def _sample_containers(engine: DaemonConnection) -> None:
     """Take one more sample of each running container on a daemon."""
 
-    def one(box: Container) -> None:
+    def item(container: RecordedContainer) -> None:
         from docker.errors import NotFound
 
-        if engine.lost:
+        if engine.error:
             return
         try:
-            look = read_look(engine.client.stats(box.id, stream=False))
+            sample = read_stats_sample(engine.client.stats(container.id, stream=False))
         except NotFound:
             return
-        if look is not None and (not box.looks or look.at > box.looks[-1].at):
-            box.looks.append(look)
+        if sample is not None and (
+            not container.samples or sample.time_s > container.samples[-1].time_s
+        ):
+            container.samples.append(sample)
 
-    with ThreadPoolExecutor(AT_ONCE) as pool:
-        list(pool.map(lambda box: _guard(engine, lambda: one(box)), engine.containers))
+    with ThreadPoolExecutor(MAX_CONCURRENT_REQUESTS) as pool:
+        list(
+            pool.map(
+                lambda container: _run_request(engine, lambda: item(container)), engine.containers
+            )
+        )
 
 
-def _guard(engine: Engine, question: Callable[[], None]) -> None:
+def _run_request(engine: DaemonConnection, request: Callable[[], None]) -> None:
     """Run a request and record its failure, after which the daemon is not queried again."""
     from requests.exceptions import RequestException
 
     try:
-        question()
+        request()
     except LiveError:
         raise
     except (OSError, RequestException, ValueError, KeyError, TypeError) as error:
-        engine.lost = engine.lost or _why(error)
+        engine.error = engine.error or describe_connection_error(error)
     except Exception as error:
         if not type(error).__module__.startswith(("docker.", "paramiko", "urllib3")):
             raise
-        engine.lost = engine.lost or _why(error)
+        engine.error = engine.error or describe_connection_error(error)
 
 
-def _why(error: BaseException) -> str:
+def describe_connection_error(error: BaseException) -> str:
     """Return the root cause of an error in a few words. Libraries wrap it several times."""
-    chain = list(_causes(error))
-    for one in chain:
-        if "Timeout" in type(one).__name__ or isinstance(one, TimeoutError):
+    chain = list(_iter_causes(error))
+    for item in chain:
+        if "Timeout" in type(item).__name__ or isinstance(item, TimeoutError):
             return "the request timed out"
-        if isinstance(one, OSError) and one.strerror:
-            return one.strerror.lower()
-    for one in chain:
-        status = getattr(getattr(one, "response", None), "status_code", None)
+        if isinstance(item, OSError) and item.strerror:
+            return item.strerror.lower()
+    for item in chain:
+        status = getattr(getattr(item, "response", None), "status_code", None)
         if status is not None:
             return f"HTTP status {status}"
     if isinstance(chain[0], (KeyError, TypeError, ValueError)) and not isinstance(
@@ -219,7 +226,7 @@ def _why(error: BaseException) -> str:
     return "the connection was closed"
 
 
-def _causes(error: BaseException, depth: int = 0) -> Iterable[BaseException]:
+def _iter_causes(error: BaseException, depth: int = 0) -> Iterable[BaseException]:
     if depth < 8:
         for inner in (
             *error.args,
@@ -228,5 +235,5 @@ def _causes(error: BaseException, depth: int = 0) -> Iterable[BaseException]:
             error.__context__,
         ):
             if isinstance(inner, BaseException):
-                yield from _causes(inner, depth + 1)
+                yield from _iter_causes(inner, depth + 1)
     yield error

@@ -8,20 +8,20 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from netsim.core.messages import Renderer
-from netsim.importers.live.api_models import Swarm
-from netsim.importers.live.as_stack import as_stack, short_names
-from netsim.importers.live.costs import put_costs
-from netsim.importers.live.load import put_traffic
-from netsim.importers.live.nodes import engine_of, is_known, machines_of
-from netsim.importers.live.service_times import put_times
-from netsim.importers.live.usage import Use, use_of_nodes, use_of_services
+from netsim.importers.live.api_models import RecordedSwarm
+from netsim.importers.live.as_stack import convert_to_stack, strip_stack_prefixes
+from netsim.importers.live.costs import apply_cpu_times
+from netsim.importers.live.load import apply_traffic
+from netsim.importers.live.nodes import find_common_release, group_nodes, is_known_release
+from netsim.importers.live.service_times import apply_response_times
+from netsim.importers.live.usage import ContainerUsage, measure_node_usage, measure_service_usage
 from netsim.importers.logs.traffic import Traffic
-from netsim.importers.stack.importer import Imported, import_read
-from netsim.importers.stack.include import read_beside
+from netsim.importers.stack.importer import ImportedStack, import_parsed_stack
+from netsim.importers.stack.include import read_stack_with_env_files
 
 
 @dataclass(slots=True)
-class ImportedSwarm(Imported):
+class ImportedSwarm(ImportedStack):
     """An imported swarm with its measurements.
 
     Attributes:
@@ -29,20 +29,20 @@ class ImportedSwarm(Imported):
         missing: A sentence about each part of the data that could not be collected.
     """
 
-    uses: tuple[dict[str, Use], dict[str, Use]] = ({}, {})
+    usages: tuple[dict[str, ContainerUsage], dict[str, ContainerUsage]] = ({}, {})
     missing: tuple[str, ...] = ()
 
     def to_dict(self, render: Renderer | None = None) -> dict[str, Any]:
         """Return what `netsim import --format json` prints. `render` adds the text of findings."""
         services, nodes = (
-            {name: use.to_dict() for name, use in uses.items()} for uses in self.uses
+            {name: usage.to_dict() for name, usage in usages.items()} for usages in self.usages
         )
         measured = {"services": services, "nodes": nodes, "missing": list(self.missing)}
-        return {**Imported.to_dict(self, render), "measured": measured}
+        return {**ImportedStack.to_dict(self, render), "measured": measured}
 
 
 def import_swarm(
-    swarm: Swarm,
+    swarm: RecordedSwarm,
     *sources: str | os.PathLike[str],
     load: float | None = None,
     env_files: Sequence[str | os.PathLike[str]] = (),
@@ -61,74 +61,84 @@ def import_swarm(
     Raises:
         ScenarioError: One of the sources is not a stack file.
     """
-    known = load or (traffic.busiest()[0] if traffic is not None else 0.0) or None
-    files = [os.fspath(one) for one in env_files]
-    stack = read_beside([os.fspath(one) for one in sources], files) if sources else as_stack(swarm)
-    plain = import_read(stack, load=known, env_files=files)
-    sketch = plain.sketch
-    sketch.nodes, remarks = machines_of(swarm)
-    sketch.guesses = [guess for guess in sketch.guesses if guess.path[0] != "nodes"]
+    known = load or (traffic.find_peak_rate()[0] if traffic is not None else 0.0) or None
+    files = [os.fspath(item) for item in env_files]
+    stack = (
+        read_stack_with_env_files([os.fspath(item) for item in sources], files)
+        if sources
+        else convert_to_stack(swarm)
+    )
+    plain = import_parsed_stack(stack, load=known, env_files=files)
+    draft = plain.draft
+    draft.nodes, remarks = group_nodes(swarm)
+    draft.assumptions = [
+        assumption for assumption in draft.assumptions if assumption.path[0] != "nodes"
+    ]
     # The labels of the nodes are known.
-    plain.notes = [note for note in plain.notes if note.code != "NEEDS_LABEL"]
-    sketch.remarks = [*swarm.missing, *remarks, *sketch.remarks]
-    engine = engine_of(swarm)
-    if is_known(engine):
-        sketch.swarm = {"engine": engine}
+    plain.findings = [finding for finding in plain.findings if finding.code != "NEEDS_LABEL"]
+    draft.remarks = [*swarm.missing, *remarks, *draft.remarks]
+    engine = find_common_release(swarm)
+    if is_known_release(engine):
+        draft.swarm = {"engine": engine}
     else:
-        sketch.remarks.append(
-            f"The swarm runs Docker Engine {engine}, which netsim has no data for"
-        )
+        draft.remarks.append(f"The swarm runs Docker Engine {engine}, which netsim has no data for")
     names = {
         full: plain.names.get(short, short)
-        for full, short in short_names(swarm, list(swarm.services)).items()
+        for full, short in strip_stack_prefixes(swarm, list(swarm.services)).items()
     }
-    uses = {
-        names[full]: (full, use) for full, use in use_of_services(swarm).items() if full in names
+    usages = {
+        names[full]: (full, usage)
+        for full, usage in measure_service_usage(swarm).items()
+        if full in names
     }
     if traffic is not None:
-        put_traffic(sketch, traffic, load)
-    put_costs(sketch, swarm, uses, traffic, known_load=load is not None)
+        apply_traffic(draft, traffic, load)
+    apply_cpu_times(draft, swarm, usages, traffic, is_load_known=load is not None)
     if traffic is not None:
-        put_times(
-            sketch,
+        apply_response_times(
+            draft,
             traffic,
-            {names[full]: cores for full, cores in _limits(swarm).items() if full in names},
+            {names[full]: cores for full, cores in _get_cpu_limits(swarm).items() if full in names},
         )
     for full, count in swarm.running_tasks.items():
         deployed = swarm.services[full].get("deploy", {}).get("replicas")
-        if not count and deployed and names[full] in sketch.services:
-            sketch.services[names[full]]["replicas"] = 0
-            sketch.remarks.append(f"{names[full]} has 0 replicas here, because none was running")
+        if not count and deployed and names[full] in draft.services:
+            draft.services[names[full]]["replicas"] = 0
+            draft.remarks.append(f"{names[full]} has 0 replicas here, because none was running")
     if not sources:
-        sketch.services = {
-            name: {**plain.services[name], **sketch.services.get(name, {})}
+        draft.services = {
+            name: {**plain.services[name], **draft.services.get(name, {})}
             for name in plain.services
-        } | {name: words for name, words in sketch.services.items() if name not in plain.services}
-        sketch.networks = dict(plain.networks)
-        sketch.calls = {
-            name: [replace(one, line=0) for one in calls] for name, calls in sketch.calls.items()
+        } | {
+            name: settings
+            for name, settings in draft.services.items()
+            if name not in plain.services
         }
-        plain.notes = [note.model_copy(update={"line": 0}) for note in plain.notes]
+        draft.networks = dict(plain.networks)
+        draft.calls = {
+            name: [replace(item, line=0) for item in calls] for name, calls in draft.calls.items()
+        }
+        plain.findings = [finding.model_copy(update={"line": 0}) for finding in plain.findings]
     return ImportedSwarm(
         stack,
         plain.graph,
-        sketch,
-        plain.notes,
+        draft,
+        plain.findings,
         tuple(files),
         plain.names,
         plain.services,
         plain.networks,
         not sources,
-        ({name: use for name, (_, use) in uses.items()}, use_of_nodes(swarm)),
+        ({name: usage for name, (_, usage) in usages.items()}, measure_node_usage(swarm)),
         tuple(swarm.missing),
     )
 
 
-def _limits(swarm: Swarm) -> dict[str, float]:
+def _get_cpu_limits(swarm: RecordedSwarm) -> dict[str, float]:
     """Return the CPU limit of each service that has one."""
     limits = {}
-    for full, words in swarm.services.items():
-        cores = words.get("deploy", {}).get("resources", {}).get("limits", {}).get("cpus")
+    for full, settings in swarm.services.items():
+        cores = settings.get("deploy", {}).get("resources", {}).get("limits", {}).get("cpus")
         if cores:
             limits[full] = float(cores)
     return limits

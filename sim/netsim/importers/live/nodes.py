@@ -6,16 +6,16 @@ import json
 import re
 
 from netsim.core.units import UnitError, format_memory
-from netsim.importers.live.api_models import Node, Swarm
+from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
 from netsim.scenario.engine_versions import list_releases
 from netsim.scenario.schema.nodes import parse_kernel_version
 
 
-def machines_of(swarm: Swarm) -> tuple[dict[str, dict[str, object]], list[str]]:
+def group_nodes(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]], list[str]]:
     """Return the node groups of a swarm and remarks about them, omitting down nodes."""
     remarks = []
-    asked = set(re.findall(r"engine\.labels\.([\w.-]+)", json.dumps(swarm.services)))
-    groups: dict[tuple[object, ...], list[Node]] = {}
+    calls = set(re.findall(r"engine\.labels\.([\w.-]+)", json.dumps(swarm.services)))
+    groups: dict[tuple[object, ...], list[RecordedNode]] = {}
     for node in swarm.nodes:
         if node.state != "ready":
             remarks.append(f"Node {node.hostname} is {node.state} and was omitted")
@@ -26,47 +26,47 @@ def machines_of(swarm: Swarm) -> tuple[dict[str, dict[str, object]], list[str]]:
             remarks.append(
                 f"Node {node.hostname} is drained, so a constraint excludes it from every service"
             )
-        labels = tuple((key, value) for key, value in node.engine_labels.items() if key in asked)
+        labels = tuple((key, value) for key, value in node.engine_labels.items() if key in calls)
         key = (
             node.role,
             node.cores,
             node.memory_bytes,
-            release(node.engine),
-            kernel_of(node),
+            shorten_to_release(node.engine),
+            get_kernel_version(node),
             labels,
         )
         groups.setdefault(key, []).append(node)
-    newest = engine_of(swarm)
+    newest = find_common_release(swarm)
     by_name: dict[str, dict[str, object]] = {}
     for (role, cores, memory, engine, kernel, given), nodes in groups.items():
-        same = sum(one.startswith(str(role)) for one in by_name)
-        name = f"{role}-{_letters(same)}" if same else str(role)
-        words: dict[str, object] = {"count": len(nodes)}
+        same = sum(item.startswith(str(role)) for item in by_name)
+        name = f"{role}-{_format_letter_suffix(same)}" if same else str(role)
+        settings: dict[str, object] = {"count": len(nodes)}
         if role == "manager":
-            words["role"] = "manager"
-        words["cores"] = cores
+            settings["role"] = "manager"
+        settings["cores"] = cores
         if memory:
-            words["memory"] = format_memory(float(str(memory)))
+            settings["memory"] = format_memory(float(str(memory)))
         if kernel:
-            words["kernel"] = kernel
-        words["hostnames"] = [node.hostname for node in nodes]
-        labels_here = _labels([node.labels for node in nodes])
+            settings["kernel"] = kernel
+        settings["hostnames"] = [node.hostname for node in nodes]
+        labels_here = _merge_labels([node.labels for node in nodes])
         if labels_here:
-            words["labels"] = labels_here
+            settings["labels"] = labels_here
         if given:
-            words["engine_labels"] = dict(given)  # type: ignore[call-overload]
-        if engine != newest and is_known(str(engine)):
-            words["engine"] = engine
-        by_name[name] = words
+            settings["engine_labels"] = dict(given)  # type: ignore[call-overload]
+        if engine != newest and is_known_release(str(engine)):
+            settings["engine"] = engine
+        by_name[name] = settings
     return by_name, remarks
 
 
-def release(version: str) -> str:
+def shorten_to_release(version: str) -> str:
     """Shorten a version such as 29.7.2 to its release, 29.7."""
     return ".".join(version.split(".")[:2])
 
 
-def kernel_of(node: Node) -> str:
+def get_kernel_version(node: RecordedNode) -> str:
     """Return a node's Linux version, such as 5.10, or an empty string if it is unknown."""
     try:
         return parse_kernel_version(node.kernel)
@@ -74,23 +74,29 @@ def kernel_of(node: Node) -> str:
         return ""
 
 
-def engine_of(swarm: Swarm) -> str:
+def find_common_release(swarm: RecordedSwarm) -> str:
     """Return the Docker Engine release that most nodes run."""
-    releases = sorted(release(node.engine) for node in swarm.nodes if node.state == "ready")
+    releases = sorted(
+        shorten_to_release(node.engine) for node in swarm.nodes if node.state == "ready"
+    )
     return max(releases, key=releases.count, default="")
 
 
-def is_known(engine: str) -> bool:
+def is_known_release(engine: str) -> bool:
     """Return whether netsim has data for a Docker Engine release."""
     return engine in list_releases()
 
 
-def _letters(number: int) -> str:
+def _format_letter_suffix(number: int) -> str:
     """Convert a number to a suffix: a to z, then two letters."""
-    return chr(97 + number) if number < 26 else _letters(number // 26 - 1) + chr(97 + number % 26)
+    return (
+        chr(97 + number)
+        if number < 26
+        else _format_letter_suffix(number // 26 - 1) + chr(97 + number % 26)
+    )
 
 
-def _labels(nodes: list[dict[str, str]]) -> dict[str, object]:
+def _merge_labels(nodes: list[dict[str, str]]) -> dict[str, object]:
     """Return each label as one value if all nodes agree, otherwise as a list."""
     common: dict[str, object] = {}
     for key in sorted({key for labels in nodes for key in labels}):

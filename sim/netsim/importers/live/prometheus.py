@@ -9,14 +9,19 @@ from typing import Any
 
 import numpy as np
 
-from netsim.importers.live.api_models import HEADERS, Container, Look, Swarm
-from netsim.importers.live.docker_client import _why
+from netsim.importers.live.api_models import (
+    HEADER_BYTES,
+    RecordedContainer,
+    RecordedSwarm,
+    StatsSample,
+)
+from netsim.importers.live.docker_client import describe_connection_error
 from netsim.importers.live.errors import LiveError
 from netsim.importers.logs.traffic import Traffic
 
-_LABEL = "container_label_com_docker_swarm_"
+_SWARM_LABEL_PREFIX = "container_label_com_docker_swarm_"
 #: The cAdvisor metric for each counter in a sample.
-_METRICS = {
+_CADVISOR_METRICS = {
     "cpu": "container_cpu_usage_seconds_total",
     "memory": "container_memory_working_set_bytes",
     "received": "container_network_receive_bytes_total",
@@ -26,12 +31,14 @@ _METRICS = {
 }
 
 #: Labels in which various programs store the HTTP status.
-_STATUS = ("code", "status", "status_code", "http_response_status_code")
+_STATUS_LABELS = ("code", "status", "status_code", "http_response_status_code")
 
-Samples = dict[str, dict[float, float]]
+SamplesByContainer = dict[str, dict[float, float]]
 
 
-def add_from_prometheus(swarm: Swarm, url: str, seconds: float, patience: float = 30.0) -> int:
+def add_from_prometheus(
+    swarm: RecordedSwarm, url: str, duration_s: float, timeout_s: float = 30.0
+) -> int:
     """Add samples for the tasks whose Docker daemon was not queried.
 
     Args:
@@ -46,44 +53,54 @@ def add_from_prometheus(swarm: Swarm, url: str, seconds: float, patience: float 
     Raises:
         LiveError: The query fails, or Prometheus has no cAdvisor metrics of services.
     """
-    seen = {box.name for box in swarm.containers if len(box.looks) > 1}
+    seen = {container.name for container in swarm.containers if len(container.samples) > 1}
     hosts = {node.id: node.hostname for node in swarm.nodes}
     labels: dict[str, dict[str, str]] = {}
     series = {
-        kind: _asked(url, metric, seconds, patience, labels) for kind, metric in _METRICS.items()
+        kind: _query_container_metric(url, metric, duration_s, timeout_s, labels)
+        for kind, metric in _CADVISOR_METRICS.items()
     }
     if not series["cpu"]:
         raise LiveError(
-            f"{url} has no {_METRICS['cpu']} for any service: scrape cAdvisor on the nodes"
+            f"{url} has no {_CADVISOR_METRICS['cpu']} for any service: scrape cAdvisor on the nodes"
         )
     swarm.containers = [
-        box for box in swarm.containers if box.name in seen or box.name not in series["cpu"]
+        container
+        for container in swarm.containers
+        if container.name in seen or container.name not in series["cpu"]
     ]
     added = 0
     for name, cpu in sorted(series["cpu"].items()):
-        said = labels[name]
+        values = labels[name]
         if name in seen or len(cpu) < 2:
             continue
         times = sorted(cpu)
-        rest = {kind: _at(samples.get(name, {}), times) for kind, samples in series.items()}
+        rest = {
+            kind: _interpolate_samples(samples.get(name, {}), times)
+            for kind, samples in series.items()
+        }
         received, sent = (
-            np.maximum(0, rest[way] - HEADERS * rest[f"{way} packets"])
-            for way in ("received", "sent")
+            np.maximum(0, rest[direction] - HEADER_BYTES * rest[f"{direction} packets"])
+            for direction in ("received", "sent")
         )
-        looks = [
-            Look(at, cpu[at], int(received[k]), int(sent[k]), int(rest["memory"][k]))
+        samples = [
+            StatsSample(at, cpu[at], int(received[k]), int(sent[k]), int(rest["memory"][k]))
             for k, at in enumerate(times)
         ]
-        host = hosts.get(said.get(f"{_LABEL}node_id", ""), "")
-        identity = said.get("id", name).rpartition("/")[2]
+        host = hosts.get(values.get(f"{_SWARM_LABEL_PREFIX}node_id", ""), "")
+        identity = values.get("id", name).rpartition("/")[2]
         swarm.containers.append(
-            Container(identity, name, said[f"{_LABEL}service_name"], host, looks)
+            RecordedContainer(
+                identity, name, values[f"{_SWARM_LABEL_PREFIX}service_name"], host, samples
+            )
         )
         added += 1
     return added
 
 
-def requests_counted(url: str, counter: str, seconds: float, patience: float = 30.0) -> Traffic:
+def read_request_counter(
+    url: str, counter: str, duration_s: float, timeout_s: float = 30.0
+) -> Traffic:
     """Return the requests that all series of a Prometheus counter have counted.
 
     Args:
@@ -95,29 +112,29 @@ def requests_counted(url: str, counter: str, seconds: float, patience: float = 3
     Raises:
         LiveError: The query fails or returns fewer than two samples.
     """
-    series = _series(url, counter, seconds, patience)
+    series = _query_series(url, counter, duration_s, timeout_s)
     samples = [
-        np.array([(float(at), float(value)) for at, value in one["values"]]) for one in series
+        np.array([(float(at), float(value)) for at, value in item["values"]]) for item in series
     ]
-    series = [one for one, its in zip(series, samples, strict=True) if len(its) > 1]
-    samples = [one for one in samples if len(one) > 1]
+    series = [item for item, its in zip(series, samples, strict=True) if len(its) > 1]
+    samples = [item for item in samples if len(item) > 1]
     if not samples:
         raise LiveError(
-            f"{url} has fewer than two samples of {counter} in the last {seconds:.0f} s: "
+            f"{url} has fewer than two samples of {counter} in the last {duration_s:.0f} s: "
             "check the selector, or increase --duration"
         )
-    step = float(np.median(np.concatenate([np.diff(one[:, 0]) for one in samples])))
+    step = float(np.median(np.concatenate([np.diff(item[:, 0]) for item in samples])))
     edges = np.arange(
-        min(one[0, 0] for one in samples), max(one[-1, 0] for one in samples) + step / 2, step
+        min(item[0, 0] for item in samples), max(item[-1, 0] for item in samples) + step / 2, step
     )
     counts, errors = np.zeros(len(edges) - 1), 0.0
-    for about, (times, values) in zip(series, (one.T for one in samples), strict=True):
+    for about, (times, values) in zip(series, (item.T for item in samples), strict=True):
         # A counter that decreases was reset to 0.
         risen = np.concatenate(
             [[0.0], np.cumsum(np.where(np.diff(values) < 0, values[1:], np.diff(values)))]
         )
         counts += np.diff(np.interp(edges, times, risen))
-        if any(about["metric"].get(label, "").startswith("5") for label in _STATUS):
+        if any(about["metric"].get(label, "").startswith("5") for label in _STATUS_LABELS):
             errors += float(risen[-1])
     hint = "a counter has no response sizes or response times: use an access log for those"
     arrivals = np.diff(np.concatenate([[0.0], np.cumsum(counts)]).round()).astype(int).tolist()
@@ -129,19 +146,21 @@ def requests_counted(url: str, counter: str, seconds: float, patience: float = 3
         round(errors),
         0,
         0,
-        start=float(edges[0]),
-        step=step,
+        start_s=float(edges[0]),
+        step_s=step,
         counts=arrivals,
         hints=[hint],
     )
 
 
-def _asked(
-    url: str, metric: str, seconds: float, patience: float, labels: dict[str, dict[str, str]]
-) -> Samples:
+def _query_container_metric(
+    url: str, metric: str, duration_s: float, timeout_s: float, labels: dict[str, dict[str, str]]
+) -> SamplesByContainer:
     """Return each container's samples by time, summed over its CPUs or interfaces."""
-    samples: Samples = {}
-    for series in _series(url, f'{metric}{{{_LABEL}service_name!=""}}', seconds, patience):
+    samples: SamplesByContainer = {}
+    for series in _query_series(
+        url, f'{metric}{{{_SWARM_LABEL_PREFIX}service_name!=""}}', duration_s, timeout_s
+    ):
         about = series["metric"]
         labels.setdefault(about["name"], about)
         mine = samples.setdefault(about["name"], {})
@@ -150,24 +169,30 @@ def _asked(
     return samples
 
 
-def _series(url: str, selector: str, seconds: float, patience: float) -> list[dict[str, Any]]:
+def _query_series(
+    url: str, selector: str, duration_s: float, timeout_s: float
+) -> list[dict[str, Any]]:
     """Return all series that match a selector, with their recent samples."""
     import requests
 
-    query = f"{selector}[{max(1, round(seconds))}s]"
+    query = f"{selector}[{max(1, round(duration_s))}s]"
     try:
-        answer = requests.get(f"{url.rstrip('/')}/api/v1/query", {"query": query}, timeout=patience)
-        data: Any = answer.json()
+        response = requests.get(
+            f"{url.rstrip('/')}/api/v1/query", {"query": query}, timeout=timeout_s
+        )
+        data: Any = response.json()
     except ValueError:
         raise LiveError(f"{url} is not a Prometheus API: check the URL") from None
     except requests.RequestException as error:
-        raise LiveError(f"cannot query Prometheus at {url}: {_why(error)}") from None
+        raise LiveError(
+            f"cannot query Prometheus at {url}: {describe_connection_error(error)}"
+        ) from None
     if data.get("status") != "success":
-        reason = data.get("error", answer.status_code)
+        reason = data.get("error", response.status_code)
         raise LiveError(f"Prometheus at {url} rejected the query {selector}: {reason}")
     return list(data["data"]["result"])
 
 
-def _at(samples: dict[float, float], times: list[float]) -> Any:
+def _interpolate_samples(samples: dict[float, float], times: list[float]) -> Any:
     known = sorted(samples)
     return np.interp(times, known, [samples[at] for at in known]) if known else np.zeros(len(times))

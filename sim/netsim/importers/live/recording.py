@@ -14,34 +14,34 @@ from typing import Any
 
 from pydantic import TypeAdapter
 
-from netsim.importers.live.api_models import Swarm
+from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.errors import LiveError
 from netsim.importers.logs.traffic import Traffic
 from netsim.scenario.sanitize import sanitize_strings
 
 #: The version of the file format.
-VERSION = 1
-SWARM, REQUESTS = "swarm.json", "requests.json"
+FORMAT_VERSION = 1
+SWARM_FILE, REQUESTS_FILE = "swarm.json", "requests.json"
 
 
 @dataclass(frozen=True, slots=True)
 class Recording:
     """A recorded swarm and its traffic. `traffic` is None if no log was recorded."""
 
-    swarm: Swarm
+    swarm: RecordedSwarm
     traffic: Traffic | None = None
 
-    def texts(self) -> dict[str, str]:
+    def serialize_files(self) -> dict[str, str]:
         """Return the contents of the recording's files by name."""
-        files = {SWARM: _text(self.swarm)}
+        files = {SWARM_FILE: _format_versioned_json(self.swarm)}
         if self.traffic is not None:
-            files[REQUESTS] = _text(self.traffic)
+            files[REQUESTS_FILE] = _format_versioned_json(self.traffic)
         return files
 
 
 def is_recording(path: str | os.PathLike[str]) -> bool:
     """Return whether a path is the directory of a recording."""
-    return (Path(path) / SWARM).is_file()
+    return (Path(path) / SWARM_FILE).is_file()
 
 
 def read_recording(path: str | os.PathLike[str]) -> Recording:
@@ -51,15 +51,19 @@ def read_recording(path: str | os.PathLike[str]) -> Recording:
         LiveError: The directory is not a recording, or has another format version.
     """
     try:
-        swarm = TypeAdapter(Swarm).validate_python(_read(Path(path) / SWARM))
-        requests = Path(path) / REQUESTS
+        swarm = TypeAdapter(RecordedSwarm).validate_python(
+            _read_versioned_json(Path(path) / SWARM_FILE)
+        )
+        requests = Path(path) / REQUESTS_FILE
         if not requests.exists():
             return Recording(swarm)
-        return Recording(swarm, TypeAdapter(Traffic).validate_python(_read(requests)))
+        return Recording(
+            swarm, TypeAdapter(Traffic).validate_python(_read_versioned_json(requests))
+        )
     except OSError as error:
         reason = (error.strerror or "unknown error").lower()
         raise LiveError(
-            f"{path} is not a recording ({SWARM}: {reason}): create one with `netsim record`"
+            f"{path} is not a recording ({SWARM_FILE}: {reason}): create one with `netsim record`"
         ) from None
     except (ValueError, TypeError, KeyError, AttributeError):
         raise LiveError(
@@ -67,13 +71,16 @@ def read_recording(path: str | os.PathLike[str]) -> Recording:
         ) from None
 
 
-def _read(path: Path) -> dict[str, Any]:
+def _read_versioned_json(path: Path) -> dict[str, Any]:
     data = sanitize_strings(json.loads(path.read_text(encoding="utf-8")))
-    if data.pop("netsim-recording") != VERSION:
+    if data.pop("netsim-recording") != FORMAT_VERSION:
         raise ValueError("another version")
     return dict(data)
 
 
-def _text(content: Swarm | Traffic) -> str:
+def _format_versioned_json(content: RecordedSwarm | Traffic) -> str:
     data = TypeAdapter(type(content)).dump_python(content, by_alias=True)
-    return json.dumps({"netsim-recording": VERSION, **data}, ensure_ascii=False, indent=1) + "\n"
+    return (
+        json.dumps({"netsim-recording": FORMAT_VERSION, **data}, ensure_ascii=False, indent=1)
+        + "\n"
+    )

@@ -5,36 +5,42 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 
-from netsim.importers.stack.addresses import hosts_in
+from netsim.importers.stack.addresses import find_addresses
 
-_SECRET = re.compile(
+_SECRET_NAME = re.compile(
     r"pass|secret|token|credential|auth|private|api.?key|access.?key|\bkey\b|cert|dsn",
     re.IGNORECASE,
 )
-_PLAIN = re.compile(r"[\w.:/-]{0,40}")
-_RANDOM = re.compile(r"(?=\w*\d)(?=\w*[A-Za-z])[\w-]{16,}")
-_TRAEFIK = re.compile(
+_SIMPLE_VALUE = re.compile(r"[\w.:/-]{0,40}")
+_TOKEN_LIKE_VALUE = re.compile(r"(?=\w*\d)(?=\w*[A-Za-z])[\w-]{16,}")
+_ROUTING_LABEL = re.compile(
     r"traefik\.(enable|http\.routers\.[\w@-]+\.rule|http\.services\.[\w@-]+\..*server\.port)"
 )
 
 
-def harmless_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
+def drop_secret_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
     """Return the node labels whose names and values do not look like secrets."""
     return {
         name: value
         for name, value in sorted((labels or {}).items())
-        if _PLAIN.fullmatch(value) and not _SECRET.search(name) and not _RANDOM.search(value)
+        if _SIMPLE_VALUE.fullmatch(value)
+        and not _SECRET_NAME.search(name)
+        and not _TOKEN_LIKE_VALUE.search(value)
     }
 
 
-def routing_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
+def select_routing_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
     """Return Traefik's routing labels. Its other labels can hold credentials."""
     return {
-        name: value for name, value in sorted((labels or {}).items()) if _TRAEFIK.fullmatch(name)
+        name: value
+        for name, value in sorted((labels or {}).items())
+        if _ROUTING_LABEL.fullmatch(name)
     }
 
 
-def addresses(pairs: Iterable[tuple[str, str]], known: frozenset[str]) -> list[tuple[str, str]]:
+def extract_service_addresses(
+    pairs: Iterable[tuple[str, str]], known: frozenset[str]
+) -> list[tuple[str, str]]:
     """Extract the addresses of known services, without credentials and paths.
 
     Args:
@@ -43,7 +49,7 @@ def addresses(pairs: Iterable[tuple[str, str]], known: frozenset[str]) -> list[t
     """
     named = []
     for key, text in pairs:
-        for host, port in hosts_in(text, key):
+        for host, port in find_addresses(text, key):
             plain = host.lower().rstrip(".")
             if plain.removeprefix("tasks.") in known:
                 named.append((key, f"tcp://{plain}" + (f":{port}" if port else "")))

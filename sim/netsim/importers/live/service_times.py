@@ -9,19 +9,21 @@ import numpy as np
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
-from netsim.importers.live.costs import duration, requests_at
+from netsim.importers.live.costs import compute_request_rates, format_seconds
 from netsim.importers.logs.traffic import Traffic
-from netsim.importers.stack.draft import Sketch
+from netsim.importers.stack.draft import ScenarioDraft
 
 #: The number of random requests in a fit, and the quantiles that are compared.
-DRAWN, TOLD = 4000, {"p50": 0.5, "p90": 0.9, "p99": 0.99}
+SAMPLE_COUNT, FITTED_QUANTILES = 4000, {"p50": 0.5, "p90": 0.9, "p99": 0.99}
 #: The CFS bandwidth control period that Docker uses for CPU limits.
-PERIOD_S = 0.1
+CFS_PERIOD_S = 0.1
 #: Bounds of the coefficient of variation. A fit beyond them reflects some other effect.
-LEAST, MOST = 0.05, 3.0
+MIN_CV, MAX_CV = 0.05, 3.0
 
 
-def put_times(sketch: Sketch, traffic: Traffic, limits: Mapping[str, float]) -> None:
+def apply_response_times(
+    draft: ScenarioDraft, traffic: Traffic, limits: Mapping[str, float]
+) -> None:
     """Fit the services behind the only entry point to the response times in a log.
 
     The CPU time of each service becomes lognormal, and the entry service gets an I/O wait for the
@@ -34,42 +36,44 @@ def put_times(sketch: Sketch, traffic: Traffic, limits: Mapping[str, float]) -> 
         traffic: The requests.
         limits: The CPU limit of each service that has one.
     """
-    users = [words for words in sketch.load.values() if words["from"] == "outside"]
-    times = traffic.quiet
-    if traffic.clients:
-        sketch.remarks.append(
+    users = [settings for settings in draft.load.values() if settings["from"] == "outside"]
+    times = traffic.low_load_latency_s
+    if traffic.is_client_side:
+        draft.remarks.append(
             "I/O wait is not simulated, because the response times were measured by clients"
         )
         return
     if times is None or len(users) != 1 or not 0 < times["p50"] < times["p99"]:
         return
-    entrance, rates = str(users[0]["to"]).partition(":")[0], requests_at(sketch)
+    entry_point, rates = str(users[0]["to"]).partition(":")[0], compute_request_rates(draft)
     means = {}
     for name in rates:
-        work: Any = sketch.services.get(name, {}).get("work") or {}
+        work: Any = draft.services.get(name, {}).get("work") or {}
         if "exponential" in work.get("cpu", ()):
             means[name] = work["cpu"]["exponential"]["mean"]
-    if entrance not in means:
+    if entry_point not in means:
         return
-    costs = [
-        parse_duration(mean) / PS_PER_S * rates[name] / rates[entrance]
+    cpu_times_s = [
+        parse_duration(mean) / PS_PER_S * rates[name] / rates[entry_point]
         for name, mean in means.items()
     ]
-    differ, waits_s, waits_differ = fit(costs, times, [limits.get(name, 1.0) for name in means])
+    cv, waits_s, wait_cv = fit_service_times(
+        cpu_times_s, times, [limits.get(name, 1.0) for name in means]
+    )
     for name, mean in means.items():
-        sketch.services[name]["work"] = {"cpu": {"lognormal": {"mean": mean, "cv": differ}}}
-        _rename(sketch, f"services.{name}.work.cpu.")
+        draft.services[name]["work"] = {"cpu": {"lognormal": {"mean": mean, "cv": cv}}}
+        _move_comments_to_lognormal(draft, f"services.{name}.work.cpu.")
     if waits_s > 0:
-        waits = {"lognormal": {"mean": duration(waits_s), "cv": waits_differ}}
-        sketch.services[entrance]["work"]["io_wait"] = waits  # type: ignore[index]
-        sketch.remarks.append(
-            f"At low load, responses take {duration(waits_s)} longer than their CPU time. "
-            f"This is simulated as I/O wait in {entrance}"
+        waits = {"lognormal": {"mean": format_seconds(waits_s), "cv": wait_cv}}
+        draft.services[entry_point]["work"]["io_wait"] = waits  # type: ignore[index]
+        draft.remarks.append(
+            f"At low load, responses take {format_seconds(waits_s)} longer than their CPU time. "
+            f"This is simulated as I/O wait in {entry_point}"
         )
 
 
-def fit(
-    costs: Sequence[float], times: Mapping[str, float], limits: Sequence[float]
+def fit_service_times(
+    cpu_times_s: Sequence[float], times: Mapping[str, float], limits: Sequence[float]
 ) -> tuple[float, float, float]:
     """Fit lognormal CPU times and an I/O wait to response time quantiles, on a log scale.
 
@@ -85,41 +89,46 @@ def fit(
 
     rng = np.random.default_rng(1)
     normal, begins = (
-        rng.standard_normal((len(costs) + 1, DRAWN)),
-        PERIOD_S * rng.random((len(costs), DRAWN)),
+        rng.standard_normal((len(cpu_times_s) + 1, SAMPLE_COUNT)),
+        CFS_PERIOD_S * rng.random((len(cpu_times_s), SAMPLE_COUNT)),
     )
-    wanted = np.log([times[name] for name in TOLD])
-    free_s = max(times["p50"] - sum(costs), times["p50"] / 100)
+    expected = np.log([times[name] for name in FITTED_QUANTILES])
+    free_s = max(times["p50"] - sum(cpu_times_s), times["p50"] / 100)
 
-    def drawn(differ: float, row: Any) -> Any:
-        width = np.log1p(differ**2)
+    def scale_to_lognormal(cv: float, row: Any) -> Any:
+        width = np.log1p(cv**2)
         return np.exp(np.sqrt(width) * row - width / 2)
 
-    def said(point: Any) -> tuple[float, float, float]:
-        differ, waits_differ = np.clip(np.exp(point[[0, 2]]), LEAST, MOST)
-        return float(differ), float(free_s * np.exp(point[1])), float(waits_differ)
+    def decode_parameters(point: Any) -> tuple[float, float, float]:
+        cv, wait_cv = np.clip(np.exp(point[[0, 2]]), MIN_CV, MAX_CV)
+        return float(cv), float(free_s * np.exp(point[1])), float(wait_cv)
 
-    def off(point: Any) -> float:
-        differ, waits_s, waits_differ = said(point)
-        total = waits_s * drawn(waits_differ, normal[-1])
-        for cost, row, begin, cores in zip(costs, normal, begins, limits, strict=False):
-            total += limited(cost * drawn(differ, row), begin, cores)
-        return float(((np.log(np.quantile(total, list(TOLD.values()))) - wanted) ** 2).sum())
+    def compute_error(point: Any) -> float:
+        cv, waits_s, wait_cv = decode_parameters(point)
+        total = waits_s * scale_to_lognormal(wait_cv, normal[-1])
+        for cost, row, start_s, cores in zip(cpu_times_s, normal, begins, limits, strict=False):
+            total += compute_throttled_time(cost * scale_to_lognormal(cv, row), start_s, cores)
+        return float(
+            ((np.log(np.quantile(total, list(FITTED_QUANTILES.values()))) - expected) ** 2).sum()
+        )
 
     first = np.log([0.4, 1.0, 1.0])
     around = first + np.vstack([np.zeros(3), np.diag([0.5, 0.5, 0.5])])
     best = minimize(
-        off, first, method="Nelder-Mead", options={"initial_simplex": around, "xatol": 0.01}
+        compute_error,
+        first,
+        method="Nelder-Mead",
+        options={"initial_simplex": around, "xatol": 0.01},
     )
-    differ, waits_s, waits_differ = said(best.x)
+    cv, waits_s, wait_cv = decode_parameters(best.x)
     return (
-        float(f"{differ:.2g}"),
+        float(f"{cv:.2g}"),
         waits_s if waits_s > times["p50"] / 50 else 0.0,
-        float(f"{waits_differ:.2g}"),
+        float(f"{wait_cv:.2g}"),
     )
 
 
-def limited(work: Any, begin: Any, cores: float) -> Any:
+def compute_throttled_time(work: Any, start_s: Any, cores: float) -> Any:
     """Return the elapsed seconds of work that is throttled by a CPU limit.
 
     Args:
@@ -129,18 +138,18 @@ def limited(work: Any, begin: Any, cores: float) -> Any:
     """
     if cores >= 1:
         return work
-    budget, left = cores * PERIOD_S, PERIOD_S - begin
+    budget, left = cores * CFS_PERIOD_S, CFS_PERIOD_S - start_s
     first = np.minimum(budget, left)
     periods, rest = np.divmod(work - first, budget)
-    return np.where(work <= first, work, left + periods * PERIOD_S + rest)
+    return np.where(work <= first, work, left + periods * CFS_PERIOD_S + rest)
 
 
-def _rename(sketch: Sketch, path: str) -> None:
+def _move_comments_to_lognormal(draft: ScenarioDraft, path: str) -> None:
     """Move the comments about an exponential mean to the lognormal mean that replaces it."""
     old, new = f"{path}exponential.mean", f"{path}lognormal.mean"
-    sketch.guesses = [
-        one._replace(path=tuple(new.split("."))) if ".".join(map(str, one.path)) == old else one
-        for one in sketch.guesses
+    draft.assumptions = [
+        item._replace(path=tuple(new.split("."))) if ".".join(map(str, item.path)) == old else item
+        for item in draft.assumptions
     ]
-    if old in sketch.measured:
-        sketch.measured[new] = sketch.measured.pop(old)
+    if old in draft.measured:
+        draft.measured[new] = draft.measured.pop(old)

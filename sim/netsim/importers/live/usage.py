@@ -6,11 +6,11 @@ from collections.abc import Callable, Iterable
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from netsim.importers.live.api_models import Container, Swarm
+from netsim.importers.live.api_models import RecordedContainer, RecordedSwarm
 
 
 @dataclass(frozen=True, slots=True)
-class Use:
+class ContainerUsage:
     """The resource usage of one or more containers.
 
     Attributes:
@@ -36,9 +36,9 @@ class Use:
             for key, value in asdict(self).items()
         }
 
-    def times(self, factor: float) -> Use:
+    def scale(self, factor: float) -> ContainerUsage:
         """Scale the usage to account for containers that were not measured."""
-        return Use(
+        return ContainerUsage(
             self.cores * factor,
             self.received_per_s * factor,
             self.sent_per_s * factor,
@@ -48,49 +48,57 @@ class Use:
         )
 
 
-def use_of(box: Container) -> Use | None:
+def measure_usage(container: RecordedContainer) -> ContainerUsage | None:
     """Return a container's usage, or None if it restarted or has fewer than two samples."""
-    if len(box.looks) < 2:
+    if len(container.samples) < 2:
         return None
-    a, b = box.looks[0], box.looks[-1]
-    seconds = b.at - a.at
-    if seconds <= 0 or b.cpu < a.cpu:
+    a, b = container.samples[0], container.samples[-1]
+    seconds = b.time_s - a.time_s
+    if seconds <= 0 or b.cpu_s < a.cpu_s:
         return None
-    received, sent = max(0, b.received - a.received), max(0, b.sent - a.sent)
-    return Use(
-        (b.cpu - a.cpu) / seconds, received / seconds, sent / seconds, b.memory_bytes, seconds
+    received, sent = (
+        max(0, b.received_bytes - a.received_bytes),
+        max(0, b.sent_bytes - a.sent_bytes),
+    )
+    return ContainerUsage(
+        (b.cpu_s - a.cpu_s) / seconds, received / seconds, sent / seconds, b.memory_bytes, seconds
     )
 
 
-def _summed(boxes: Iterable[Container]) -> Use | None:
-    uses = [use for box in boxes if (use := use_of(box)) is not None]
-    if not uses:
+def _sum_usage(containers: Iterable[RecordedContainer]) -> ContainerUsage | None:
+    usages = [usage for container in containers if (usage := measure_usage(container)) is not None]
+    if not usages:
         return None
-    return Use(
-        sum(one.cores for one in uses),
-        sum(one.received_per_s for one in uses),
-        sum(one.sent_per_s for one in uses),
-        sum(one.memory for one in uses),
-        max(one.seconds for one in uses),
-        len(uses),
+    return ContainerUsage(
+        sum(item.cores for item in usages),
+        sum(item.received_per_s for item in usages),
+        sum(item.sent_per_s for item in usages),
+        sum(item.memory for item in usages),
+        max(item.seconds for item in usages),
+        len(usages),
     )
 
 
-def _grouped(swarm: Swarm, key: Callable[[Container], str]) -> dict[str, Use]:
-    names = dict.fromkeys(key(box) for box in swarm.containers)
-    uses = {name: _summed(box for box in swarm.containers if key(box) == name) for name in names}
-    return {name: use for name, use in uses.items() if name and use is not None}
+def _sum_usage_by(
+    swarm: RecordedSwarm, key: Callable[[RecordedContainer], str]
+) -> dict[str, ContainerUsage]:
+    names = dict.fromkeys(key(container) for container in swarm.containers)
+    usages = {
+        name: _sum_usage(container for container in swarm.containers if key(container) == name)
+        for name in names
+    }
+    return {name: usage for name, usage in usages.items() if name and usage is not None}
 
 
-def use_of_services(swarm: Swarm) -> dict[str, Use]:
+def measure_service_usage(swarm: RecordedSwarm) -> dict[str, ContainerUsage]:
     """Return the usage by full service name, extrapolated to all running tasks."""
-    groups = _grouped(swarm, lambda box: box.service)
+    groups = _sum_usage_by(swarm, lambda container: container.service)
     return {
-        name: use.times(max(1.0, swarm.running_tasks.get(name, 0) / use.containers))
-        for name, use in groups.items()
+        name: usage.scale(max(1.0, swarm.running_tasks.get(name, 0) / usage.containers))
+        for name, usage in groups.items()
     }
 
 
-def use_of_nodes(swarm: Swarm) -> dict[str, Use]:
+def measure_node_usage(swarm: RecordedSwarm) -> dict[str, ContainerUsage]:
     """Return the total usage of the containers on each node, by hostname."""
-    return _grouped(swarm, lambda box: box.host)
+    return _sum_usage_by(swarm, lambda container: container.host)

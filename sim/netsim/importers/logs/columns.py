@@ -12,20 +12,20 @@ import numpy as np
 from numpy.typing import NDArray
 
 from netsim.core.arrays import Floats
-from netsim.importers.logs.fast_reader import each
-from netsim.importers.logs.formats import Format
+from netsim.importers.logs.fast_reader import parse_each
+from netsim.importers.logs.formats import LogFormat
 
-_UNITS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
+_SECONDS_PER_UNIT = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 _MONTHS = {
     name: k for k, name in enumerate(b"Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(), 1)
 }
-_OWN = re.compile(r"\d+|[0-9a-fA-F-]{16,}|(?=[^/]*\d)[\w.~=%-]{12,}|.*[@%:].*|.{40,}")
+_ID_SEGMENT = re.compile(r"\d+|[0-9a-fA-F-]{16,}|(?=[^/]*\d)[\w.~=%-]{12,}|.*[@%:].*|.{40,}")
 #: Routes beyond this number are counted as `/*`.
 MAX_ROUTES = 20_000
 
 
 @dataclass(slots=True)
-class Columns:
+class RequestColumns:
     """One array for each property of the requests in a log. Unknown values are NaN.
 
     Attributes:
@@ -41,19 +41,19 @@ class Columns:
         is_new_connection: Whether the request is the first on its connection.
     """
 
-    arrival: Floats
-    total: Floats
-    backend: Floats
-    queue: Floats
-    size: Floats
+    arrival_s: Floats
+    total_s: Floats
+    backend_s: Floats
+    queue_s: Floats
+    size_bytes: Floats
     status: NDArray[np.int64]
     route: NDArray[np.int64]
-    left: NDArray[np.bool_]
-    stream: NDArray[np.bool_]
-    opened: NDArray[np.bool_]
+    is_aborted: NDArray[np.bool_]
+    is_stream: NDArray[np.bool_]
+    is_new_connection: NDArray[np.bool_]
 
 
-class _Seconds(dict[bytes, float]):
+class _TimestampCache(dict[bytes, float]):
     """Converts timestamps such as `20/Dec/2026:07:30:51 +0000` to Unix time, with a cache.
 
     A timestamp without a time zone is taken as UTC.
@@ -78,7 +78,7 @@ class _Seconds(dict[bytes, float]):
         return seconds
 
 
-class Routes(dict[bytes, int]):
+class RouteIndex(dict[bytes, int]):
     """Numbers request paths by route. Path segments that look like IDs become `*`."""
 
     def __init__(self) -> None:
@@ -88,7 +88,9 @@ class Routes(dict[bytes, int]):
     def __missing__(self, path: bytes) -> int:
         text = path.decode("utf-8", "replace")
         text = re.sub(r"^[a-z]+://[^/]*", "", text) or "/"
-        name = "/".join("*" if _OWN.fullmatch(part) else part for part in text.split("/")[:6])
+        name = "/".join(
+            "*" if _ID_SEGMENT.fullmatch(part) else part for part in text.split("/")[:6]
+        )
         number = self.names.setdefault(
             name if len(self.names) < MAX_ROUTES else "/*", len(self.names)
         )
@@ -97,90 +99,104 @@ class Routes(dict[bytes, int]):
         return number
 
 
-class Reader:
+class FieldParser:
     """Converts the text fields of one log format to columns."""
 
-    def __init__(self, form: Format) -> None:
-        self.form, self.facts = form, form.facts
-        self.seconds, self.routes = _Seconds(), Routes()
-        left = self.facts.get("left") or {}
-        self.left_status = tuple(left.get("status", ()))
-        self.left_flags = re.compile(left["flags"].encode()) if "flags" in left else None
+    def __init__(self, log_format: LogFormat) -> None:
+        self.log_format, self.program_info = log_format, log_format.program_info
+        self.seconds, self.routes = _TimestampCache(), RouteIndex()
+        left = self.program_info.get("left") or {}
+        self.aborted_statuses = tuple(left.get("status", ()))
+        self.aborted_flags = re.compile(left["flags"].encode()) if "flags" in left else None
 
-    def read(self, fields: dict[str, Sequence[bytes]]) -> Columns:
+    def read(self, fields: dict[str, Sequence[bytes]]) -> RequestColumns:
         """Convert the fields to columns, skipping lines for connections without a request."""
         count = len(next(iter(fields.values())))
-        total, backend = self._times(fields, "total", count), self._times(fields, "backend", count)
-        queue = self._times(fields, "queue", count)
+        total, backend = (
+            self._parse_durations(fields, "total", count),
+            self._parse_durations(fields, "backend", count),
+        )
+        queue = self._parse_durations(fields, "queue", count)
         if "connect" in fields:
             read, connect = (
-                self._times(fields, "read", count),
-                self._times(fields, "connect", count),
+                self._parse_durations(fields, "read", count),
+                self._parse_durations(fields, "connect", count),
             )
             backend = total - read - queue - connect
-        if self.facts.get("works"):
+        if self.program_info.get("works"):
             backend = total
-        if self.form.program == "traefik-json":
+        if self.log_format.program == "traefik-json":
             backend = np.where(backend > 0, backend, np.nan)
         status = (
-            np.nan_to_num(numbers(fields["status"])).astype(np.int64)
+            np.nan_to_num(parse_numbers(fields["status"])).astype(np.int64)
             if "status" in fields
             else np.zeros(count, np.int64)
         )
         stream = status == 101
         if "upgrade" in fields:
-            stream |= np.array([bool(one) for one in fields["upgrade"]])
-        if self.form.program == "traefik-json":
+            stream |= np.array([bool(item) for item in fields["upgrade"]])
+        if self.log_format.program == "traefik-json":
             stream |= status == 0
-        left = np.isin(status, self.left_status) & ~stream
-        if self.left_flags is not None and "flags" in fields:
-            search = self.left_flags.search
-            left |= each(fields["flags"], lambda text: search(text) is not None, np.bool_) & ~stream
-        routes = each(fields["path"], self.routes.__getitem__, np.int64)
-        size = numbers(fields["size"]) if "size" in fields else np.full(count, np.nan)
-        first = float(self.form.units.get("nth") or 0)  # Some programs count from 0, others from 1.
-        opened = numbers(fields["nth"]) <= first if "nth" in fields else np.zeros(count, np.bool_)
-        arrival = self._arrival(fields, total, count)
-        columns = Columns(
+        left = np.isin(status, self.aborted_statuses) & ~stream
+        if self.aborted_flags is not None and "flags" in fields:
+            search = self.aborted_flags.search
+            left |= (
+                parse_each(fields["flags"], lambda text: search(text) is not None, np.bool_)
+                & ~stream
+            )
+        routes = parse_each(fields["path"], self.routes.__getitem__, np.int64)
+        size = parse_numbers(fields["size"]) if "size" in fields else np.full(count, np.nan)
+        first = float(
+            self.log_format.units.get("nth") or 0
+        )  # Some programs count from 0, others from 1.
+        opened = (
+            parse_numbers(fields["nth"]) <= first if "nth" in fields else np.zeros(count, np.bool_)
+        )
+        arrival = self._parse_arrivals(fields, total, count)
+        columns = RequestColumns(
             arrival, total, backend, queue, size, status, routes, left, stream, opened
         )
-        asked = each(fields["path"], bool, np.bool_)
+        requested = parse_each(fields["path"], bool, np.bool_)
         # Squid logs a connection without a request with the method "-".
-        if self.form.program == "squid":
-            asked &= np.array(fields["method"], dtype="S8") != b"-"
-        if not asked.all():
-            columns = Columns(*(getattr(columns, name)[asked] for name in Columns.__slots__))
+        if self.log_format.program == "squid":
+            requested &= np.array(fields["method"], dtype="S8") != b"-"
+        if not requested.all():
+            columns = RequestColumns(
+                *(getattr(columns, name)[requested] for name in RequestColumns.__slots__)
+            )
         return columns
 
-    def _times(self, fields: dict[str, Sequence[bytes]], name: str, count: int) -> Floats:
+    def _parse_durations(self, fields: dict[str, Sequence[bytes]], name: str, count: int) -> Floats:
         if name not in fields:
             return np.full(count, np.nan)
-        unit = self.form.units[name]
+        unit = self.log_format.units[name]
         if unit == "list" and not isinstance(fields[name], np.ndarray):
-            return np.array([_sum(text) for text in fields[name]])
-        times = numbers(fields[name]) * _UNITS.get(unit, 1.0)
+            return np.array([_sum_backend_times(text) for text in fields[name]])
+        times = parse_numbers(fields[name]) * _SECONDS_PER_UNIT.get(unit, 1.0)
         return np.where(times < 0, np.nan, times)
 
-    def _arrival(self, fields: dict[str, Sequence[bytes]], total: Floats, count: int) -> Floats:
+    def _parse_arrivals(
+        self, fields: dict[str, Sequence[bytes]], total: Floats, count: int
+    ) -> Floats:
         """Return the arrival times, subtracting the duration from end-of-request timestamps."""
         if "start" in fields:
-            return numbers(fields["start"]) * 1e-3
+            return parse_numbers(fields["start"]) * 1e-3
         if "at" not in fields:
             return np.full(count, np.nan)
-        texts, unit = fields["at"], self.form.units["at"]
+        texts, unit = fields["at"], self.log_format.units["at"]
         if unit == "s":
-            times = numbers(texts)
+            times = parse_numbers(texts)
         elif unit == "clf":
-            times = each(texts, self.seconds.__getitem__, np.float64)
+            times = parse_each(texts, self.seconds.__getitem__, np.float64)
         elif unit == "haproxy":
             times = np.array([self.seconds[text[:20]] + float(text[20:] or 0) for text in texts])
         else:
-            times = np.array([self._iso(text) for text in texts])
-        if self.facts["stamp"] == "end":
+            times = np.array([self._parse_iso_time(text) for text in texts])
+        if self.program_info["stamp"] == "end":
             times = times - np.nan_to_num(total)
         return times
 
-    def _iso(self, text: bytes) -> float:
+    def _parse_iso_time(self, text: bytes) -> float:
         match = re.match(rb"([^.Z+]{19})(\.\d+)?(.*)", text)
         if match is None:
             return np.nan
@@ -188,7 +204,7 @@ class Reader:
         return self.seconds[match[1] + b" " + zone] + float(match[2] or 0)
 
 
-def numbers(texts: Sequence[bytes]) -> Floats:
+def parse_numbers(texts: Sequence[bytes]) -> Floats:
     """Convert texts to floats. A dash or an empty text becomes NaN."""
     if isinstance(texts, np.ndarray):
         return texts
@@ -199,15 +215,15 @@ def numbers(texts: Sequence[bytes]) -> Floats:
     return column.astype(np.float64)
 
 
-def _sum(text: bytes) -> float:
+def _sum_backend_times(text: bytes) -> float:
     """Add the times of several backends that were tried in turn, such as `0.000, 0.203`."""
-    parts = [float(one) for one in re.findall(rb"[\d.]+", text)]
+    parts = [float(item) for item in re.findall(rb"[\d.]+", text)]
     return sum(parts) if parts else np.nan
 
 
-def resolution(form: Format) -> float:
+def get_timestamp_resolution_s(log_format: LogFormat) -> float:
     """Return the resolution of a format's timestamps in seconds, or NaN if it has none."""
-    units: dict[str, Any] = form.units
+    units: dict[str, Any] = log_format.units
     if "start" in units:
         return 1e-3
     return {"clf": 1.0, "s": 1e-3, "iso": 1e-3, "haproxy": 1e-3}.get(units.get("at", ""), np.nan)

@@ -15,17 +15,17 @@ from typing import Any
 
 import numpy as np
 
-from netsim.importers.logs.formats import Format, programs
+from netsim.importers.logs.formats import LogFormat, load_log_programs
 
 #: Field types that are text. All others are numbers.
-_TEXTS = ("request", "at clf", "flags", "method", "path")
+_TEXT_FIELDS = ("request", "at clf", "flags", "method", "path")
 #: Field types that pandas cannot split reliably.
-_OTHERS = ("at iso", "at haproxy")
-_PATH, _ASKED = re.compile(rb'[^ ?"\n]*'), re.compile(rb'[A-Z]+ ([^ ?"\n]*)')
+_UNSPLITTABLE_FIELDS = ("at iso", "at haproxy")
+_PATH, _REQUEST_LINE = re.compile(rb'[^ ?"\n]*'), re.compile(rb'[A-Z]+ ([^ ?"\n]*)')
 
 
 @dataclass(frozen=True, slots=True)
-class Repeated(Sequence[bytes]):
+class EncodedTexts(Sequence[bytes]):
     """A dictionary-encoded column: the distinct `texts`, and an index into them per line."""
 
     texts: list[bytes]
@@ -41,23 +41,23 @@ class Repeated(Sequence[bytes]):
         return map(self.texts.__getitem__, self.codes.tolist())
 
 
-def each(texts: Sequence[bytes], read: Callable[[bytes], Any], kind: Any) -> Any:
+def parse_each(texts: Sequence[bytes], read: Callable[[bytes], Any], kind: Any) -> Any:
     """Apply a parser to every text and return an array. Repeated texts are parsed once."""
-    if isinstance(texts, Repeated):
+    if isinstance(texts, EncodedTexts):
         return np.fromiter(map(read, texts.texts), kind, len(texts.texts))[texts.codes]
     return np.fromiter(map(read, texts), kind, len(texts))
 
 
 @cache
-def _places(program: str, text: str) -> tuple[int, dict[str, int]] | None:
+def _locate_columns(program: str, text: str) -> tuple[int, dict[str, int]] | None:
     """Return a format's column count and each field's column, or None if not splittable."""
-    facts = programs()[program]
-    token = re.compile(facts["token"])
+    program_info = load_log_programs()[program]
+    token = re.compile(program_info["token"])
     count, places = 0, dict[str, int]()
     for part in re.findall(r'"[^"]*"|\S+', text):
-        kind = facts["fields"].get(part.strip('[]"'), "")
-        if kind in _OTHERS or (
-            not kind and any(one in facts["fields"] for one in token.findall(part))
+        kind = program_info["fields"].get(part.strip('[]"'), "")
+        if kind in _UNSPLITTABLE_FIELDS or (
+            not kind and any(item in program_info["fields"] for item in token.findall(part))
         ):
             return None
         if kind:
@@ -66,54 +66,58 @@ def _places(program: str, text: str) -> tuple[int, dict[str, int]] | None:
     return count, places
 
 
-def split(block: bytes, form: Format) -> dict[str, Any] | None:
+def split_block(block: bytes, log_format: LogFormat) -> dict[str, Any] | None:
     """Split a block into fields. Return None unless the result must equal that of the regex."""
-    known = None if form.pattern is None else _places(form.program, form.name)
+    known = (
+        None if log_format.pattern is None else _locate_columns(log_format.program, log_format.name)
+    )
     if known is None or b"\n\n" in block or block.startswith(b"\n"):
         return None
     count, places = known
-    kinds = {f"{name} {unit}".strip(): name for name, unit in form.units.items()}
+    kinds = {f"{name} {unit}".strip(): name for name, unit in log_format.units.items()}
     if "request" in places:
         kinds = {kind: name for kind, name in kinds.items() if kind not in ("method", "path")} | {
             "request": "path"
         }
-    if form.program == "squid" or not set(kinds) <= set(places):
+    if log_format.program == "squid" or not set(kinds) <= set(places):
         return None
     columns = {places[kind]: kind for kind in kinds}
     types: dict[int, Any] = {
-        place: "category" if kind in _TEXTS else np.float64 for place, kind in columns.items()
+        place: "category" if kind in _TEXT_FIELDS else np.float64 for place, kind in columns.items()
     }
     if "at clf" in kinds:
         types[places["at clf"] + 1] = "category"
-    table = _read(block, count, types)
+    table = _read_columns(block, count, types)
     if table is None or len(table) != block.count(b"\n") + (not block.endswith(b"\n")):
         return None
     fields: dict[str, Any] = {}
     for place, kind in columns.items():
-        if kind not in _TEXTS:
+        if kind not in _TEXT_FIELDS:
             fields[kinds[kind]] = table[place].to_numpy()
             continue
-        texts = _texts(table[place])
+        texts = _decode_categories(table[place])
         if "" in table[place].cat.categories:  # A truncated line.
             return None
         if kind == "at clf":
-            zones = _texts(table[place + 1]).texts
+            zones = _decode_categories(table[place + 1]).texts
             if len(zones) != 1:
                 return None
-            texts = Repeated(
-                [one and one.strip(b"[") + b" " + zones[0].strip(b"]") for one in texts.texts],
+            texts = EncodedTexts(
+                [item and item.strip(b"[") + b" " + zones[0].strip(b"]") for item in texts.texts],
                 texts.codes,
             )
         elif kind == "request":
-            asked = [_ASKED.match(one) for one in texts.texts]
-            texts = Repeated([b"" if one is None else one[1] for one in asked], texts.codes)
+            requested = [_REQUEST_LINE.match(item) for item in texts.texts]
+            texts = EncodedTexts(
+                [b"" if item is None else item[1] for item in requested], texts.codes
+            )
         elif kind == "path":
-            texts = Repeated([_PATH.match(one)[0] for one in texts.texts], texts.codes)  # type: ignore[index]
+            texts = EncodedTexts([_PATH.match(item)[0] for item in texts.texts], texts.codes)  # type: ignore[index]
         fields[kinds[kind]] = texts
     return fields
 
 
-def _read(block: bytes, count: int, types: dict[int, Any]) -> Any:
+def _read_columns(block: bytes, count: int, types: dict[int, Any]) -> Any:
     """Read the needed columns. Return None if a number is invalid, as in a truncated line."""
     import pandas as pd
 
@@ -139,12 +143,12 @@ def _read(block: bytes, count: int, types: dict[int, Any]) -> Any:
     return table
 
 
-def _texts(column: Any) -> Repeated:
+def _decode_categories(column: Any) -> EncodedTexts:
     """Convert a categorical column. A missing value becomes an empty text."""
     texts, codes = (
-        [one.encode("latin-1") for one in column.cat.categories],
+        [item.encode("latin-1") for item in column.cat.categories],
         column.cat.codes.to_numpy(np.int64),
     )
     if (codes < 0).any():
         texts, codes = [*texts, b""], np.where(codes < 0, len(texts), codes)
-    return Repeated(texts, codes)
+    return EncodedTexts(texts, codes)

@@ -10,11 +10,11 @@ from typing import Any
 from netsim.core.data_files import table
 from netsim.core.errors import NetsimError
 
-_REQUEST = r'(?:(?P<method>[A-Z]+) (?P<path>[^ ?"\n]*))?[^"\n]*+'
-_CLF = r"\[?(?P<{0}>\d\d/[A-Z][a-z]{{2}}/\d{{4}}:\d\d:\d\d:\d\d [+-]\d{{4}})\]?"
+_REQUEST_LINE = r'(?:(?P<method>[A-Z]+) (?P<path>[^ ?"\n]*))?[^"\n]*+'
+_CLF_TIMESTAMP = r"\[?(?P<{0}>\d\d/[A-Z][a-z]{{2}}/\d{{4}}:\d\d:\d\d:\d\d [+-]\d{{4}})\]?"
 _NUMBER = r"(?P<{0}>-?\d[\d.]*|-)"
-_TEXTS = {
-    "at clf": _CLF,
+_FIELD_PATTERNS = {
+    "at clf": _CLF_TIMESTAMP,
     "at haproxy": r"(?P<{0}>\d\d/[A-Z][a-z]{{2}}/\d{{4}}:\d\d:\d\d:\d\d\.\d{{3}})",
     "at iso": r"(?P<{0}>\d{{4}}-\d\d-\d\dT\d\d:\d\d:\d\d[\d.]*(?:Z|[+-]\d\d:?\d\d))",
     "backend list": r"(?P<{0}>(?:-|[\d.]+)(?:(?:, | : )(?:-|[\d.]+))*)",
@@ -24,7 +24,7 @@ _TEXTS = {
     "flags": r"(?P<{0}>\S*)",
 }
 #: Timestamp types in order of preference.
-_FINEST = ("start ms", "at s", "at iso", "at haproxy", "at clf")
+_TIMESTAMP_PREFERENCE = ("start ms", "at s", "at iso", "at haproxy", "at clf")
 
 
 class LogError(NetsimError, ValueError):
@@ -32,7 +32,7 @@ class LogError(NetsimError, ValueError):
 
 
 @dataclass(frozen=True, slots=True)
-class Format:
+class LogFormat:
     """A log format.
 
     Attributes:
@@ -50,19 +50,19 @@ class Format:
     paths: dict[str, str] = field(default_factory=dict)
 
     @property
-    def facts(self) -> dict[str, Any]:
+    def program_info(self) -> dict[str, Any]:
         """The program's entry in `data/access_logs.yaml`."""
-        facts: dict[str, Any] = programs()[self.program]
-        return facts
+        program_info: dict[str, Any] = load_log_programs()[self.program]
+        return program_info
 
 
 @cache
-def programs() -> dict[str, Any]:
+def load_log_programs() -> dict[str, Any]:
     """Return the contents of `data/access_logs.yaml`."""
     return table("access_logs.yaml")
 
 
-def read_format(program: str, text: str) -> Format:
+def compile_log_format(program: str, text: str) -> LogFormat:
     """Compile a log format.
 
     Args:
@@ -72,53 +72,60 @@ def read_format(program: str, text: str) -> Format:
     Raises:
         LogError: The program is unknown, or the format has no usable field.
     """
-    facts = programs().get(program)
-    if facts is None or "token" not in facts:
+    program_info = load_log_programs().get(program)
+    if program_info is None or "token" not in program_info:
         known = ", ".join(
-            name for name, one in programs().items() if "token" in one and name != "any"
+            name for name, item in load_log_programs().items() if "token" in item and name != "any"
         )
         raise LogError(f"unknown program {program} in --log-format: use one of {known}")
-    text = facts["formats"].get(text, text)
-    several = [re.escape(one) for one in facts["fields"] if not re.fullmatch(facts["token"], one)]
-    tokens = re.compile("|".join([*sorted(several, key=len, reverse=True), facts["token"]]))
-    given = [facts["fields"].get(one, "") for one in tokens.findall(text)]
-    kinds = _chosen(given)
+    text = program_info["formats"].get(text, text)
+    several = [
+        re.escape(item)
+        for item in program_info["fields"]
+        if not re.fullmatch(program_info["token"], item)
+    ]
+    tokens = re.compile("|".join([*sorted(several, key=len, reverse=True), program_info["token"]]))
+    given = [program_info["fields"].get(item, "") for item in tokens.findall(text)]
+    kinds = _select_fields(given)
     if not any(kinds):
         raise LogError(
             f"the log format {text} has no {program} field that netsim can use, "
-            f"such as {next(iter(facts['fields']))}"
+            f"such as {next(iter(program_info['fields']))}"
         )
-    literals = [" +".join(re.escape(part) for part in one.split(" ")) for one in tokens.split(text)]
+    literals = [
+        " +".join(re.escape(part) for part in item.split(" ")) for item in tokens.split(text)
+    ]
     last = max(k for k, kind in enumerate(kinds) if kind)
     units: dict[str, str] = {}
     pieces = ["^", literals[0]]
-    for said, kind, literal in zip(given[: last + 1], kinds, literals[1:], strict=False):
+    for record, kind, literal in zip(given[: last + 1], kinds, literals[1:], strict=False):
         name, _, unit = kind.partition(" ")
-        if said.startswith("at ") and not kind:
+        if record.startswith("at ") and not kind:
             pieces.append(
-                re.sub(r"\?P<[^>]*>", "?:", _TEXTS.get(said, _NUMBER).format("other")) + literal
+                re.sub(r"\?P<[^>]*>", "?:", _FIELD_PATTERNS.get(record, _NUMBER).format("other"))
+                + literal
             )
         elif not kind:
-            pieces.append(_up_to(literal))
+            pieces.append(_build_skip_pattern(literal))
         elif name == "request":
-            pieces.append(_REQUEST + literal)
+            pieces.append(_REQUEST_LINE + literal)
             units |= {"method": "", "path": ""}
         else:
-            pieces.append(_TEXTS.get(kind, _NUMBER).format(name) + literal)
+            pieces.append(_FIELD_PATTERNS.get(kind, _NUMBER).format(name) + literal)
             units[name] = unit
-    return Format(
+    return LogFormat(
         program, text, units, re.compile("".join(pieces).encode() + rb"[^\n]*", re.MULTILINE)
     )
 
 
-def _up_to(literal: str) -> str:
+def _build_skip_pattern(literal: str) -> str:
     """Return a regex that skips to a literal without backtracking, so bad lines are cheap."""
     if literal == " +":
         return r"[^ \n]*+ +"
     return f"(?>[^\\n]*?{literal})" if literal else ""
 
 
-def _chosen(kinds: list[str]) -> list[str]:
+def _select_fields(kinds: list[str]) -> list[str]:
     """Keep one occurrence of each field, the most precise or else the first. Blank the rest."""
     order = {unit: k for k, unit in enumerate(("ns", "us", "ms", "s", "list"))}
     chosen: dict[str, int] = {}
@@ -130,7 +137,9 @@ def _chosen(kinds: list[str]) -> list[str]:
         if name not in chosen:
             chosen[name] = k
         elif name == "at":
-            chosen[name] = min(chosen[name], k, key=lambda one: _FINEST.index(kinds[one]))
+            chosen[name] = min(
+                chosen[name], k, key=lambda item: _TIMESTAMP_PREFERENCE.index(kinds[item])
+            )
         elif unit and order[unit] < order[kinds[chosen[name]].partition(" ")[2]]:
             chosen[name] = k
     if "request" in chosen:
@@ -139,30 +148,30 @@ def _chosen(kinds: list[str]) -> list[str]:
 
 
 @cache
-def usual_formats() -> tuple[Format, ...]:
+def list_default_formats() -> tuple[LogFormat, ...]:
     """Return the default formats of all programs, those with the most fields first."""
     formats = [
-        read_format(program, name)
-        for program, facts in programs().items()
-        if "token" in facts
-        for name in facts["formats"]
+        compile_log_format(program, name)
+        for program, program_info in load_log_programs().items()
+        if "token" in program_info
+        for name in program_info["formats"]
     ]
     alike = {"at", "method", "path", "status", "size"}
     formats = [
-        one
-        for one in formats
-        if one.program == "any" or "at" not in one.units or set(one.units) - alike
+        item
+        for item in formats
+        if item.program == "any" or "at" not in item.units or set(item.units) - alike
     ]
     formats += [
-        by_paths(program)
-        for program, facts in programs().items()
-        if "json" in facts and "file" not in facts
+        build_json_format(program)
+        for program, program_info in load_log_programs().items()
+        if "json" in program_info and "file" not in program_info
     ]
-    return tuple(sorted(formats, key=lambda one: -len(one.units)))
+    return tuple(sorted(formats, key=lambda item: -len(item.units)))
 
 
-def by_paths(program: str) -> Format:
+def build_json_format(program: str) -> LogFormat:
     """Return the format of a program that logs one JSON object per request."""
-    paths = programs()[program]["json"]
+    paths = load_log_programs()[program]["json"]
     units = {kind.partition(" ")[0]: kind.partition(" ")[2] for kind in paths.values()}
-    return Format(program, "json", units, None, paths)
+    return LogFormat(program, "json", units, None, paths)

@@ -5,31 +5,35 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from netsim.importers.logs.formats import Format
+from netsim.importers.logs.formats import LogFormat
 
 
-def fields_of(objects: Iterable[Any], form: Format) -> tuple[dict[str, Sequence[bytes]], int]:
+def extract_json_fields(
+    objects: Iterable[Any], log_format: LogFormat
+) -> tuple[dict[str, Sequence[bytes]], int]:
     """Return one sequence per field, and the number of records that are not requests."""
-    ways = [(path.split("."), kind.partition(" ")[0]) for path, kind in form.paths.items()]
-    needed = [path.split(".") for path in form.facts["known_by"]]
-    only = (form.facts.get("only") or {}).items()
-    fields: dict[str, list[bytes]] = {name: [] for _, name in ways}
+    field_paths = [
+        (path.split("."), kind.partition(" ")[0]) for path, kind in log_format.paths.items()
+    ]
+    needed = [path.split(".") for path in log_format.program_info["known_by"]]
+    only = (log_format.program_info.get("only") or {}).items()
+    fields: dict[str, list[bytes]] = {name: [] for _, name in field_paths}
     others = 0
-    for said in objects:
-        if any(at(said, [path]) != wanted for path, wanted in only):
-            others += all(at(said, [path]) is not None for path, _ in only)
+    for record in objects:
+        if any(get_nested_value(record, [path]) != expected for path, expected in only):
+            others += all(get_nested_value(record, [path]) is not None for path, _ in only)
             continue
-        if any(at(said, path) is None for path in needed):
+        if any(get_nested_value(record, path) is None for path in needed):
             continue
-        for path, name in ways:
-            value = at(said, path)
+        for path, name in field_paths:
+            value = get_nested_value(record, path)
             text = "" if value is None else str(value)
             fields[name].append((text.partition("?")[0] if name == "path" else text).encode())
     return fields if fields["path"] else {}, others  # type: ignore[return-value]
 
 
-def at(said: Any, path: Sequence[str]) -> Any:
+def get_nested_value(record: Any, path: Sequence[str]) -> Any:
     """Return the value at a path in a JSON record, or None."""
     for part in path:
-        said = said.get(part) if isinstance(said, dict) else None
-    return said
+        record = record.get(part) if isinstance(record, dict) else None
+    return record

@@ -18,23 +18,29 @@ from typing import Any, BinaryIO
 import numpy as np
 
 from netsim.core.process_pool import count_usable_cores, create_process_pool
-from netsim.importers.logs.columns import Columns, Reader
-from netsim.importers.logs.fast_reader import split
-from netsim.importers.logs.formats import Format, LogError, programs, read_format, usual_formats
-from netsim.importers.logs.json_logs import fields_of
+from netsim.importers.logs.columns import FieldParser, RequestColumns
+from netsim.importers.logs.fast_reader import split_block
+from netsim.importers.logs.formats import (
+    LogError,
+    LogFormat,
+    compile_log_format,
+    list_default_formats,
+    load_log_programs,
+)
+from netsim.importers.logs.json_logs import extract_json_fields
 from netsim.scenario.sanitize import sanitize_strings
 
 #: The size of a block, and of the sample from which the format is detected.
-BLOCK, FIRST = 16 << 20, 256 << 10
+BLOCK_BYTES, DETECTION_BYTES = 16 << 20, 256 << 10
 #: Larger files are read by several processes.
-LARGE = 200 << 20
-_COLOURS = re.compile(rb"\x1b\[[\d;]*m")
+PARALLEL_THRESHOLD_BYTES = 200 << 20
+_ANSI_COLOR = re.compile(rb"\x1b\[[\d;]*m")
 #: The prefix that `docker service logs` adds to each line.
-_TASK = re.compile(rb"^[\w.-]+@[\w.-]+ +\| ", re.MULTILINE)
+_TASK_PREFIX = re.compile(rb"^[\w.-]+@[\w.-]+ +\| ", re.MULTILINE)
 
 
 @dataclass(slots=True)
-class Log:
+class AccessLog:
     """A parsed access log.
 
     Attributes:
@@ -45,24 +51,24 @@ class Log:
         unparsed_lines: The number of lines that do not match the format.
     """
 
-    form: Format
-    columns: Columns
+    log_format: LogFormat
+    columns: RequestColumns
     routes: list[str]
-    lines: int
-    broken: int
+    line_count: int
+    unparsed_lines: int
 
 
 @dataclass(slots=True)
-class _Part:
+class _ParsedBlock:
     """The requests in one block of a log. `columns` is None if no line matches."""
 
-    columns: Columns | None
+    columns: RequestColumns | None
     routes: list[str]
-    lines: int
+    line_count: int
     matched: int
 
 
-def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
+def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> AccessLog:
     """Read an access log, which can be gzip-compressed.
 
     Args:
@@ -75,13 +81,19 @@ def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
     parts, lines, matched = [], 0, 0
     names: dict[str, int] = {}
     try:
-        with _opened(path) as file:
-            blocks = _blocks(file)
+        with _open_log(path) as file:
+            blocks = _iter_blocks(file)
             first = next(blocks, b"")
-            forms = _asked(form, first) if form else recognise(first, os.fspath(path))
-            large = os.path.getsize(path) > LARGE
-            for part in _parts(chain([first], blocks), forms, count_usable_cores() if large else 1):
-                lines, matched = lines + part.lines, matched + part.matched
+            forms = (
+                _resolve_log_format(log_format, first)
+                if log_format
+                else detect_log_format(first, os.fspath(path))
+            )
+            large = os.path.getsize(path) > PARALLEL_THRESHOLD_BYTES
+            for part in _parse_blocks(
+                chain([first], blocks), forms, count_usable_cores() if large else 1
+            ):
+                lines, matched = lines + part.line_count, matched + part.matched
                 if part.columns is not None:
                     own = np.array(
                         [names.setdefault(name, len(names)) for name in part.routes], np.int64
@@ -97,48 +109,55 @@ def read_log(path: str | os.PathLike[str], form: str | None = None) -> Log:
             f"none of the {lines} lines in {path} matches the {forms.program} format {forms.name}: "
             "check --log-format"
         )
-    joined = Columns(
-        *(np.concatenate([getattr(one, name) for one in parts]) for name in Columns.__slots__)
+    joined = RequestColumns(
+        *(
+            np.concatenate([getattr(item, name) for item in parts])
+            for name in RequestColumns.__slots__
+        )
     )
-    return Log(forms, joined, sanitize_strings(list(names)), lines, lines - matched)
+    return AccessLog(forms, joined, sanitize_strings(list(names)), lines, lines - matched)
 
 
-def _parts(blocks: Iterable[bytes], form: Format, cores: int) -> Iterator[_Part]:
+def _parse_blocks(
+    blocks: Iterable[bytes], log_format: LogFormat, cores: int
+) -> Iterator[_ParsedBlock]:
     """Parse the blocks in order, a few ahead in worker processes if there are several CPUs."""
     if cores == 1:
         for block in blocks:
-            yield _part(block, form)
+            yield _parse_block(block, log_format)
         return
-    waiting: deque[Future[_Part]] = deque()
+    waiting: deque[Future[_ParsedBlock]] = deque()
     with create_process_pool(cores, gc.disable) as pool:
         for block in blocks:
-            waiting.append(pool.submit(_part, block, form))
+            waiting.append(pool.submit(_parse_block, block, log_format))
             if len(waiting) > 2 * cores:
                 yield waiting.popleft().result()
         while waiting:
             yield waiting.popleft().result()
 
 
-def _part(block: bytes, form: Format) -> _Part:
-    fields, lines = _fields(block, form, quick=True)
+def _parse_block(block: bytes, log_format: LogFormat) -> _ParsedBlock:
+    fields, lines = _extract_fields(block, log_format, use_pandas=True)
     matched = len(next(iter(fields.values()), ()))
-    reader = Reader(form)
+    reader = FieldParser(log_format)
     columns = reader.read(fields) if matched else None
-    return _Part(columns, list(reader.routes.names), lines, matched)
+    return _ParsedBlock(columns, list(reader.routes.names), lines, matched)
 
 
-def recognise(text: bytes, name: str = "the log") -> Format:
+def detect_log_format(text: bytes, name: str = "the log") -> LogFormat:
     """Return the default format that matches the most lines, preferring more fields.
 
     Raises:
         LogError: No default format matches.
     """
-    text = _COLOURS.sub(b"", text[:FIRST].rpartition(b"\n")[0] or text[:FIRST])
+    text = _ANSI_COLOR.sub(
+        b"", text[:DETECTION_BYTES].rpartition(b"\n")[0] or text[:DETECTION_BYTES]
+    )
     best, most = None, 0
-    for form in usual_formats():
-        count = len(next(iter(_fields(text, form)[0].values()), ()))
+    for log_format in list_default_formats():
+        count = len(next(iter(_extract_fields(text, log_format)[0].values()), ()))
         if count > most * 1.1:
-            best, most = form, count
+            best, most = log_format, count
     if best is None:
         raise LogError(
             f"cannot detect the format of {name}: specify it, for example with "
@@ -147,33 +166,36 @@ def recognise(text: bytes, name: str = "the log") -> Format:
     return best
 
 
-def _asked(form: str, first: bytes) -> Format:
+def _resolve_log_format(log_format: str, first: bytes) -> LogFormat:
     """Compile a `--log-format`. For a bare program name, pick its best matching format."""
-    program, _, text = form.partition("=")
-    facts = programs().get(program) or {}
-    if text or not facts.get("formats"):
-        return read_format(program, text)
-    formats = [read_format(program, name) for name in facts["formats"]]
+    program, _, text = log_format.partition("=")
+    program_info = load_log_programs().get(program) or {}
+    if text or not program_info.get("formats"):
+        return compile_log_format(program, text)
+    formats = [compile_log_format(program, name) for name in program_info["formats"]]
     return max(
-        formats, key=lambda one: len(next(iter(_fields(first[:FIRST], one)[0].values()), ()))
+        formats,
+        key=lambda item: len(
+            next(iter(_extract_fields(first[:DETECTION_BYTES], item)[0].values()), ())
+        ),
     )
 
 
-def _opened(path: str | os.PathLike[str]) -> BinaryIO | gzip.GzipFile:
+def _open_log(path: str | os.PathLike[str]) -> BinaryIO | gzip.GzipFile:
     with open(path, "rb") as file:
         packed = file.read(2) == b"\x1f\x8b"
     return gzip.open(path, "rb") if packed else open(path, "rb")
 
 
-def _blocks(file: Any) -> Iterator[bytes]:
+def _iter_blocks(file: Any) -> Iterator[bytes]:
     """Yield large blocks that end at line boundaries."""
     rest = b""
-    while block := file.read(BLOCK):
-        whole, newline, tail = (rest + block).rpartition(b"\n")
+    while block := file.read(BLOCK_BYTES):
+        total, newline, tail = (rest + block).rpartition(b"\n")
         rest = tail if newline else rest + block
         if newline:
-            yield whole + b"\n"
-        elif len(rest) > 4 * BLOCK:
+            yield total + b"\n"
+        elif len(rest) > 4 * BLOCK_BYTES:
             raise LogError(
                 "the file has no line breaks: pass an access log with one request per line"
             )
@@ -181,27 +203,27 @@ def _blocks(file: Any) -> Iterator[bytes]:
         yield rest
 
 
-def _fields(
-    block: bytes, form: Format, *, quick: bool = False
+def _extract_fields(
+    block: bytes, log_format: LogFormat, *, use_pandas: bool = False
 ) -> tuple[dict[str, Sequence[bytes]], int]:
     """Return one sequence per field for the matching lines, and the total number of lines."""
     if b"\x1b[" in block:
-        block = _COLOURS.sub(b"", block)
-    if _TASK.match(block):
-        block = _TASK.sub(b"", block)
+        block = _ANSI_COLOR.sub(b"", block)
+    if _TASK_PREFIX.match(block):
+        block = _TASK_PREFIX.sub(b"", block)
     lines = block.count(b"\n") - block.count(b"\n\n") + (not block.endswith(b"\n"))
-    if form.pattern is None:
-        fields, others = fields_of(_objects(block), form)
+    if log_format.pattern is None:
+        fields, others = extract_json_fields(_iter_json_records(block), log_format)
         return fields, lines - others
-    columns = split(block, form) if quick else None
+    columns = split_block(block, log_format) if use_pandas else None
     if columns is not None:
         return columns, lines
-    rows = form.pattern.findall(block)
-    names = list(form.pattern.groupindex)
+    rows = log_format.pattern.findall(block)
+    names = list(log_format.pattern.groupindex)
     return dict(zip(names, zip(*rows, strict=True), strict=True)) if rows else {}, lines
 
 
-def _objects(block: bytes) -> Iterator[Any]:
+def _iter_json_records(block: bytes) -> Iterator[Any]:
     """Yield the JSON value in each line that has one."""
     for line in block.splitlines():
         start = line.find(b"{")

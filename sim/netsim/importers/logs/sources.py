@@ -15,27 +15,27 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from netsim.importers.logs.columns import Reader
-from netsim.importers.logs.formats import LogError, by_paths
-from netsim.importers.logs.json_logs import fields_of
-from netsim.importers.logs.load_test_summaries import k6_summary, locust
-from netsim.importers.logs.reader import Log, read_log
-from netsim.importers.logs.traffic import Traffic, traffic_of
+from netsim.importers.logs.columns import FieldParser
+from netsim.importers.logs.formats import LogError, build_json_format
+from netsim.importers.logs.json_logs import extract_json_fields
+from netsim.importers.logs.load_test_summaries import read_k6_summary, read_locust_tables
+from netsim.importers.logs.reader import AccessLog, read_log
+from netsim.importers.logs.traffic import Traffic, summarize_log
 
 #: The number of bytes at the start of a file from which its kind is detected.
-FIRST = 4096
+DETECTION_BYTES = 4096
 
 
 @dataclass(frozen=True, slots=True)
-class Source:
+class TrafficFileKind:
     """A kind of file, with a pattern that matches its start and a function that reads it."""
 
     name: str
-    begins: re.Pattern[bytes]
+    signature: re.Pattern[bytes]
     read: Callable[[Path], Traffic]
 
 
-def read_traffic(path: str | os.PathLike[str], form: str | None = None) -> Traffic:
+def read_traffic(path: str | os.PathLike[str], log_format: str | None = None) -> Traffic:
     """Read the requests in an access log, load test result or HAR file.
 
     Args:
@@ -48,16 +48,16 @@ def read_traffic(path: str | os.PathLike[str], form: str | None = None) -> Traff
     place = Path(path)
     try:
         with place.open("rb") as file:
-            first = file.read(FIRST).removeprefix(b"\xef\xbb\xbf")
-        for source in SOURCES if form is None else ():
-            if source.begins.match(first):
-                return _read(source, place)
+            first = file.read(DETECTION_BYTES).removeprefix(b"\xef\xbb\xbf")
+        for source in FILE_KINDS if log_format is None else ():
+            if source.signature.match(first):
+                return _read_known_kind(source, place)
     except OSError as error:
         raise LogError(f"cannot read {path}: {(error.strerror or 'an error').lower()}") from None
-    return traffic_of(read_log(path, form))
+    return summarize_log(read_log(path, log_format))
 
 
-def _read(source: Source, path: Path) -> Traffic:
+def _read_known_kind(source: TrafficFileKind, path: Path) -> Traffic:
     try:
         return source.read(path)
     except (ValueError, TypeError, LookupError, AttributeError, ArithmeticError):
@@ -67,38 +67,40 @@ def _read(source: Source, path: Path) -> Traffic:
         ) from None
 
 
-def _har(path: Path) -> Traffic:
+def _read_har(path: Path) -> Traffic:
     """Read one page load from a HAR file, without cached and third-party requests."""
     entries = json.loads(path.read_text(encoding="utf-8-sig"))["log"]["entries"]
-    hosts = [_host(one) for one in entries]
+    hosts = [_get_host(item) for item in entries]
     own = [
-        one for one, host in zip(entries, hosts, strict=True) if host == hosts[0] and not _kept(one)
+        item
+        for item, host in zip(entries, hosts, strict=True)
+        if host == hosts[0] and not _is_cached(item)
     ]
-    log = _requests("har", map(_with_size, own), len(own))
+    log = _summarize_records("har", map(_fill_body_size, own), len(own))
     if len(own) < len(entries):
         log.hints.append(f"cached and third-party requests were ignored: {len(entries) - len(own)}")
-    return replace(log, start=0.0, step=1.0, counts=[], quiet=None)
+    return replace(log, start_s=0.0, step_s=1.0, counts=[], low_load_latency_s=None)
 
 
-def _host(entry: Any) -> str:
+def _get_host(entry: Any) -> str:
     return str(entry["request"]["url"]).partition("://")[2].partition("/")[0].rpartition("@")[2]
 
 
-def _kept(entry: Any) -> bool:
+def _is_cached(entry: Any) -> bool:
     """Return whether a response came from the browser's cache."""
     return bool(entry.get("_fromCache") or (entry.get("cache") or {}).get("beforeRequest"))
 
 
-def _with_size(entry: Any) -> Any:
+def _fill_body_size(entry: Any) -> Any:
     """Fill in a body size of -1, which browsers write if they did not measure it."""
-    answer = entry["response"]
-    if answer.get("bodySize", -1) < 0:
-        size = answer.get("_transferSize") or (answer.get("content") or {}).get("size")
-        return {**entry, "response": {**answer, "bodySize": size}}
+    response = entry["response"]
+    if response.get("bodySize", -1) < 0:
+        size = response.get("_transferSize") or (response.get("content") or {}).get("size")
+        return {**entry, "response": {**response, "bodySize": size}}
     return entry
 
 
-def _k6_csv(path: Path) -> Traffic:
+def _read_k6_csv(path: Path) -> Traffic:
     def rows() -> Iterator[Any]:
         with path.open(newline="", encoding="utf-8") as file:
             for row in csv.DictReader(file):
@@ -111,36 +113,40 @@ def _k6_csv(path: Path) -> Traffic:
                 )
                 yield {**row, "timestamp": seconds}
 
-    return _requests("k6-csv", rows())
+    return _summarize_records("k6-csv", rows())
 
 
-def _requests(program: str, objects: Iterable[Any], count: int | None = None) -> Traffic:
+def _summarize_records(program: str, objects: Iterable[Any], count: int | None = None) -> Traffic:
     """Summarize requests given as records. `count` is their total number, if known."""
-    form = by_paths(program)
-    fields, _ = fields_of(objects, form)
+    log_format = build_json_format(program)
+    fields, _ = extract_json_fields(objects, log_format)
     if not fields:
         raise ValueError("no request")
-    reader = Reader(form)
+    reader = FieldParser(log_format)
     columns = reader.read(fields)
     lines = len(columns.status) if count is None else count
-    return traffic_of(
-        Log(form, columns, list(reader.routes.names), lines, lines - len(columns.status))
+    return summarize_log(
+        AccessLog(
+            log_format, columns, list(reader.routes.names), lines, lines - len(columns.status)
+        )
     )
 
 
-SOURCES = (
-    Source(
+FILE_KINDS = (
+    TrafficFileKind(
         "a k6 summary",
         re.compile(
             rb'\s*\{\s*"(?:root_group|metrics|options|state|setup_data|config|metadata|results)"\s*:'
         ),
-        k6_summary,
+        read_k6_summary,
     ),
-    Source("a k6 CSV file", re.compile(rb"metric_name,timestamp,metric_value"), _k6_csv),
-    Source(
+    TrafficFileKind(
+        "a k6 CSV file", re.compile(rb"metric_name,timestamp,metric_value"), _read_k6_csv
+    ),
+    TrafficFileKind(
         "a Locust CSV file",
         re.compile(rb"Type,Name,Request Count,|Timestamp,User Count,Type,Name,"),
-        locust,
+        read_locust_tables,
     ),
-    Source("a HAR file", re.compile(rb'\s*\{\s*"log"\s*:\s*\{'), _har),
+    TrafficFileKind("a HAR file", re.compile(rb'\s*\{\s*"log"\s*:\s*\{'), _read_har),
 )

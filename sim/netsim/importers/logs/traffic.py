@@ -9,17 +9,17 @@ from typing import Annotated, Any
 import numpy as np
 from pydantic import Field, TypeAdapter
 
-from netsim.importers.logs.columns import Columns, resolution
-from netsim.importers.logs.formats import Format
-from netsim.importers.logs.reader import Log
+from netsim.importers.logs.columns import RequestColumns, get_timestamp_resolution_s
+from netsim.importers.logs.formats import LogFormat
+from netsim.importers.logs.reader import AccessLog
 
-HOUR = 3600.0
+SECONDS_PER_HOUR = 3600.0
 #: The maximum number of time steps. Longer logs get longer steps.
 MAX_STEPS = 100_000
 #: Only this many routes are kept, those with the most requests.
-TOLD = 20
+MAX_REPORTED_ROUTES = 20
 #: A path segment with fewer requests is replaced by `*`.
-FEW = 5
+MIN_SEGMENT_REQUESTS = 5
 
 
 @dataclass(slots=True)
@@ -51,58 +51,69 @@ class Traffic:
 
     program: str
     requests: int
-    lines: Annotated[int, Field(alias="lines")]
-    broken: Annotated[int, Field(alias="broken")]
+    line_count: Annotated[int, Field(alias="lines")]
+    unparsed_lines: Annotated[int, Field(alias="broken")]
     errors: int
-    left: Annotated[int, Field(alias="left")]
+    aborted: Annotated[int, Field(alias="left")]
     streams: int
-    start: Annotated[float, Field(alias="start")] = 0.0
-    step: Annotated[float, Field(alias="step")] = 1.0
+    start_s: Annotated[float, Field(alias="start")] = 0.0
+    step_s: Annotated[float, Field(alias="step")] = 1.0
     counts: list[int] = field(default_factory=list)
-    size: Annotated[float | None, Field(alias="size")] = None
-    latency: Annotated[dict[str, float] | None, Field(alias="latency")] = None
-    backend: Annotated[dict[str, float] | None, Field(alias="backend")] = None
-    quiet: Annotated[dict[str, float] | None, Field(alias="quiet")] = None
+    response_bytes: Annotated[float | None, Field(alias="size")] = None
+    latency_s: Annotated[dict[str, float] | None, Field(alias="latency")] = None
+    backend_latency_s: Annotated[dict[str, float] | None, Field(alias="backend")] = None
+    low_load_latency_s: Annotated[dict[str, float] | None, Field(alias="quiet")] = None
     connections: int | None = None
-    clients: Annotated[bool, Field(alias="clients")] = False
+    is_client_side: Annotated[bool, Field(alias="clients")] = False
     routes: dict[str, dict[str, Any]] = field(default_factory=dict)
     hints: list[str] = field(default_factory=list)
 
     @property
-    def seconds(self) -> float:
+    def duration_s(self) -> float:
         """The time from the first arrival to the last."""
-        return self.step * len(self.counts)
+        return self.step_s * len(self.counts)
 
     @property
     def origin(self) -> str:
         """Where the requests were counted, as a phrase for a comment."""
-        return "in a load test" if self.clients else "in the log" if self.lines else "in Prometheus"
+        return (
+            "in a load test"
+            if self.is_client_side
+            else "in the log"
+            if self.line_count
+            else "in Prometheus"
+        )
 
-    def summary(self) -> str:
+    def describe(self) -> str:
         """Describe the number of requests in one line."""
-        if not self.lines:
+        if not self.line_count:
             return f"{self.requests:,} requests, {self.errors:,} failed"
-        return f"{self.requests:,} requests, {self.left:,} aborted, {self.broken:,} unparsed lines"
+        return f"{self.requests:,} requests, {self.aborted:,} aborted, {self.unparsed_lines:,} unparsed lines"
 
-    def busiest(self) -> tuple[float, str]:
+    def find_peak_rate(self) -> tuple[float, str]:
         """Return the req/s of the busiest hour, or of all of a short log, and name that period."""
-        if self.seconds < 2 * HOUR:
-            return self.requests / self.seconds if self.counts else 0.0, f"{self.seconds:.0f} s"
-        steps = max(1, round(HOUR / self.step))
+        if self.duration_s < 2 * SECONDS_PER_HOUR:
+            return (
+                self.requests / self.duration_s if self.counts else 0.0,
+                f"{self.duration_s:.0f} s",
+            )
+        steps = max(1, round(SECONDS_PER_HOUR / self.step_s))
         total = np.concatenate([[0], np.cumsum(self.counts)])
         return float((total[steps:] - total[:-steps]).max()) / (
-            steps * self.step
+            steps * self.step_s
         ), "the busiest hour"
 
-    def before(self, times: Any) -> Any:
+    def count_arrivals_before(self, times: Any) -> Any:
         """Return the cumulative number of arrivals at each of the given Unix times."""
-        edges = self.start + self.step * np.arange(len(self.counts) + 1)
+        edges = self.start_s + self.step_s * np.arange(len(self.counts) + 1)
         return np.interp(times, edges, np.concatenate([[0], np.cumsum(self.counts)]))
 
     def covers(self, begin: float, end: float) -> bool:
         """Return whether the log spans a period. It may end early, since servers buffer logs."""
         return (
-            bool(self.counts) and self.start <= begin + 5 and self.start + self.seconds >= end - 15
+            bool(self.counts)
+            and self.start_s <= begin + 5
+            and self.start_s + self.duration_s >= end - 15
         )
 
     def to_dict(self) -> dict[str, Any]:
@@ -110,104 +121,125 @@ class Traffic:
         return dict(TypeAdapter(Traffic).dump_python(self, by_alias=True))
 
 
-def traffic_of(log: Log) -> Traffic:
+def summarize_log(log: AccessLog) -> Traffic:
     """Summarize a parsed access log."""
     columns = log.columns
-    plain = ~columns.stream & ~columns.left
+    plain = ~columns.is_stream & ~columns.is_aborted
     traffic = Traffic(
-        log.form.program,
+        log.log_format.program,
         len(columns.status),
-        log.lines,
-        log.broken,
+        log.line_count,
+        log.unparsed_lines,
         int((columns.status >= 500).sum()),
-        int(columns.left.sum()),
-        int(columns.stream.sum()),
-        size=_mean(columns.size[plain]),
-        latency=quantiles(columns.total[plain]),
-        backend=quantiles(columns.backend[plain]),
-        connections=int(columns.opened.sum()) if "nth" in log.form.units else None,
-        clients=log.form.facts.get("seen_by") == "clients",
-        hints=hints(log.form),
+        int(columns.is_aborted.sum()),
+        int(columns.is_stream.sum()),
+        response_bytes=_compute_mean(columns.size_bytes[plain]),
+        latency_s=summarize_times(columns.total_s[plain]),
+        backend_latency_s=summarize_times(columns.backend_s[plain]),
+        connections=int(columns.is_new_connection.sum()) if "nth" in log.log_format.units else None,
+        is_client_side=log.log_format.program_info.get("seen_by") == "clients",
+        hints=list_missing_fields(log.log_format),
     )
-    known = columns.arrival[~np.isnan(columns.arrival)]
+    known = columns.arrival_s[~np.isnan(columns.arrival_s)]
     if len(known):
         first, last = float(np.floor(known.min())), float(known.max())
-        traffic.start, traffic.step = first, float(max(1, np.ceil((last - first + 1) / MAX_STEPS)))
-        counts = np.bincount(((known - first) // traffic.step).astype(np.int64))
-        traffic.counts = counts.tolist()
-        traffic.quiet = quantiles(
-            columns.total[plain & _in_quiet(columns.arrival, first, traffic.step, counts)]
+        traffic.start_s, traffic.step_s = (
+            first,
+            float(max(1, np.ceil((last - first + 1) / MAX_STEPS))),
         )
-    traffic.routes = _routes(columns, log.routes, plain)
+        counts = np.bincount(((known - first) // traffic.step_s).astype(np.int64))
+        traffic.counts = counts.tolist()
+        traffic.low_load_latency_s = summarize_times(
+            columns.total_s[
+                plain & _mask_low_load(columns.arrival_s, first, traffic.step_s, counts)
+            ]
+        )
+    traffic.routes = _summarize_routes(columns, log.routes, plain)
     return traffic
 
 
-def _in_quiet(arrival: Any, first: float, step: float, counts: Any) -> Any:
+def _mask_low_load(arrival: Any, first: float, step: float, counts: Any) -> Any:
     """Return a mask of the half of the requests that arrived in the quietest steps."""
-    beside = counts[
+    step_counts = counts[
         ((np.where(np.isnan(arrival), first, arrival) - first) // step).astype(np.int64)
     ]
-    return (beside <= np.median(beside)) & ~np.isnan(arrival)
+    return (step_counts <= np.median(step_counts)) & ~np.isnan(arrival)
 
 
-def _routes(columns: Columns, names: list[str], plain: Any) -> dict[str, dict[str, Any]]:
-    told = without_rare_parts(names, np.bincount(columns.route, minlength=len(names)))
-    numbers = {name: k for k, name in enumerate(dict.fromkeys(told))}
-    route = np.array([numbers[name] for name in told])[columns.route]
+def _summarize_routes(
+    columns: RequestColumns, names: list[str], plain: Any
+) -> dict[str, dict[str, Any]]:
+    values = mask_rare_segments(names, np.bincount(columns.route, minlength=len(names)))
+    numbers = {name: k for k, name in enumerate(dict.fromkeys(values))}
+    route = np.array([numbers[name] for name in values])[columns.route]
     counts, kept = np.bincount(route, minlength=len(numbers)), list(numbers)
     routes = {}
-    for k in np.argsort(-counts, kind="stable")[:TOLD]:
+    for k in np.argsort(-counts, kind="stable")[:MAX_REPORTED_ROUTES]:
         mine = route == k
         routes[kept[k]] = {
             "share": round(float(counts[k] / counts.sum()), 5),
-            "size": _mean(columns.size[mine & plain]),
-            "latency": quantiles(columns.total[mine & plain]),
+            "size": _compute_mean(columns.size_bytes[mine & plain]),
+            "latency": summarize_times(columns.total_s[mine & plain]),
             "errors": int((columns.status[mine] >= 500).sum()),
         }
     return routes
 
 
-def without_rare_parts(names: list[str], counts: Any) -> list[str]:
+def mask_rare_segments(names: list[str], counts: Any) -> list[str]:
     """Replace rare path segments with `*`, because they can be names or keys."""
     parts = [name.split("/") for name in names]
     for place in range(1, max(map(len, parts), default=0)):
         seen: Counter[tuple[str, ...]] = Counter()
-        for one, count in zip(parts, counts.tolist(), strict=True):
-            if place < len(one):
-                seen[tuple(one[: place + 1])] += count
-        for one in parts:
-            if place < len(one) and one[place] and seen[tuple(one[: place + 1])] < FEW:
-                one[place] = "*"
-    return ["/".join(one) for one in parts]
+        for item, count in zip(parts, counts.tolist(), strict=True):
+            if place < len(item):
+                seen[tuple(item[: place + 1])] += count
+        for item in parts:
+            if (
+                place < len(item)
+                and item[place]
+                and seen[tuple(item[: place + 1])] < MIN_SEGMENT_REQUESTS
+            ):
+                item[place] = "*"
+    return ["/".join(item) for item in parts]
 
 
-def hints(form: Format) -> list[str]:
+def list_missing_fields(log_format: LogFormat) -> list[str]:
     """List what a log format lacks, each with the field to add."""
-    on, units, stamp = form.facts.get("switch_on") or {}, form.units, form.facts["stamp"]
+    on, units, stamp = (
+        log_format.program_info.get("switch_on") or {},
+        log_format.units,
+        log_format.program_info["stamp"],
+    )
     missing = []
-    if not resolution(form) < 1 or (stamp == "end" and "total" not in units):
+    if not get_timestamp_resolution_s(log_format) < 1 or (stamp == "end" and "total" not in units):
         missing.append(("arrival", "exact arrival times"))
-    if "total" not in units and not form.facts.get("works"):
+    if "total" not in units and not log_format.program_info.get("works"):
         missing.append(("total", "response times"))
     if (
         "backend" not in units
         and "connect" not in units
         and "total" in units
-        and not form.facts.get("works")
+        and not log_format.program_info.get("works")
     ):
         missing.append(("backend", "backend response times"))
     if "left" in on:
         missing.append(("left", "record of aborted requests"))
-    told = [f"the log has no {what}: add {on[key]}" for key, what in missing if key in on]
-    told += [f"the file does not show {what}" for what in form.facts.get("unknown", ())]
+    values = [f"the log has no {what}: add {on[key]}" for key, what in missing if key in on]
+    values += [
+        f"the file does not show {what}" for what in log_format.program_info.get("unknown", ())
+    ]
     if units.get("at") == "haproxy":
-        told.append("the timestamps have no time zone and are read as UTC")
-    if {"backend", "total"} & set(units) and "queue" not in units and "seen_by" not in form.facts:
-        told.append("backend times include queueing: use quiet periods, or HAProxy's %Tw")
-    return told
+        values.append("the timestamps have no time zone and are read as UTC")
+    if (
+        {"backend", "total"} & set(units)
+        and "queue" not in units
+        and "seen_by" not in log_format.program_info
+    ):
+        values.append("backend times include queueing: use quiet periods, or HAProxy's %Tw")
+    return values
 
 
-def quantiles(values: Any) -> dict[str, float] | None:
+def summarize_times(values: Any) -> dict[str, float] | None:
     """Return the mean, p50, p90 and p99 of the values that are not NaN, or None."""
     values = values[~np.isnan(values)]
     if not len(values):
@@ -219,6 +251,6 @@ def quantiles(values: Any) -> dict[str, float] | None:
     }
 
 
-def _mean(values: Any) -> float | None:
+def _compute_mean(values: Any) -> float | None:
     values = values[~np.isnan(values)]
     return float(f"{values.mean():.4g}") if len(values) else None

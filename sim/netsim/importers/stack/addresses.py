@@ -7,65 +7,69 @@ from collections.abc import Iterator
 
 _HOST = r"[A-Za-z0-9][A-Za-z0-9_.-]*"
 _URL = re.compile(r"[a-z][a-z0-9+.-]*:(?://)+(?:[^/@\s,]*@)?([^/?#\s\"'`;|)]+)", re.IGNORECASE)
-_AT = re.compile(rf"@(?:[a-z]+)?\(?({_HOST}(?::\d+)?)\)?")
-_PORT = re.compile(rf"(?<![\w.@/:-])({_HOST}):(\d{{2,5}})(?![\w.])")
-_OPTION = re.compile(
+_AFTER_CREDENTIALS = re.compile(rf"@(?:[a-z]+)?\(?({_HOST}(?::\d+)?)\)?")
+_HOST_AND_PORT = re.compile(rf"(?<![\w.@/:-])({_HOST}):(\d{{2,5}})(?![\w.])")
+_HOST_OPTION = re.compile(
     rf"(?:^|\s)(?:-h|-H|--host|--hostname|--server)[= ]\s*({_HOST})(?::(\d+))?(?=\s|$)"
 )
-_PROBE = re.compile(rf"\bnc (?:-\w+ )*({_HOST}) (\d{{2,5}})")
-_BACKWARDS = re.compile(rf"(?<![\w.:-])\d{{1,2}}:({_HOST})(?![\w:])")
-_KEYED = re.compile(
+_NETCAT_PROBE = re.compile(rf"\bnc (?:-\w+ )*({_HOST}) (\d{{2,5}})")
+_ID_AND_HOST = re.compile(rf"(?<![\w.:-])\d{{1,2}}:({_HOST})(?![\w:])")
+_KEY_VALUE_ADDRESS = re.compile(
     r"(?:host|hostname|server|data source|addr|address|endpoint|upstream|backend)"
     rf"[\w.-]*\s*[=:]\s*['\"]?({_HOST})(?::(\d+))?",
     re.IGNORECASE,
 )
-_NAMES = re.compile(rf"{_HOST}(?::\d+)?(?:[,;\s]+{_HOST}(?::\d+)?)*")
+_HOST_LIST = re.compile(rf"{_HOST}(?::\d+)?(?:[,;\s]+{_HOST}(?::\d+)?)*")
 #: Names of variables and options that hold an address: DB_HOST, --redis.server, ELASTIC_NODES.
-_HOLDS = re.compile(
+_ADDRESS_KEY = re.compile(
     r"(?:^|[_.\s-])(?:HOSTS?|HOSTNAME|SERVERS?|ADDR|ADDRESS(?:ES)?|URLS?|URIS?|ENDPOINTS?|"
     r"BROKERS?|NODES?|BACKENDS?|UPSTREAMS?|TARGETS?|PEERS?|SEEDS?|MASTER|PRIMARY|LEADER|DSN|"
     r"CONNECT|DISCOVERY|BOOTSTRAP|GATEWAY|PROXY|SERVICE|H)\d*"
     r"(?:$|[_.\s-](?:NAME|ADDR|HOST|URL|TCP|IP|API|INTERNAL|\d+)$)",
     re.IGNORECASE,
 )
-_CAMEL = re.compile(r"(?<=[a-z])(?=[A-Z])")
+_CAMEL_CASE_BOUNDARY = re.compile(r"(?<=[a-z])(?=[A-Z])")
 #: Names of variables that hold the address of a client or of the service itself, not of a callee.
-_OTHERWISE = re.compile(
+_NON_CALLEE_KEY = re.compile(
     r"ALLOWED|TRUSTED|CORS|ORIGIN|ADVERTISE|CALLBACK|REDIRECT|NO_PROXY|VIRTUAL_HOST|COOKIE|CSRF|"
     r"WHITELIST|LISTEN|BIND|CLUSTER_NAME|FORWARDED_ALLOW|LETSENCRYPT|NODE_NAME|CERT|SUBJECT",
     re.IGNORECASE,
 )
 
 
-def hosts_in(text: str, key: str = "") -> Iterator[tuple[str, int | None]]:
+def find_addresses(text: str, key: str = "") -> Iterator[tuple[str, int | None]]:
     """Yield the host and port of every address in a setting. The port can be None.
 
     Args:
         text: The value of a variable or option, or a line of a configuration file.
         key: The name of the variable or option, if there is one.
     """
-    if _OTHERWISE.search(key):
+    if _NON_CALLEE_KEY.search(key):
         return
     plain = text.strip().strip("\"'")
-    if key and _HOLDS.search(_CAMEL.sub("_", key)) and _NAMES.fullmatch(plain):
+    if (
+        key
+        and _ADDRESS_KEY.search(_CAMEL_CASE_BOUNDARY.sub("_", key))
+        and _HOST_LIST.fullmatch(plain)
+    ):
         for part in re.split(r"[,;\s]+", plain):
-            yield _split(part)
+            yield _split_host_port(part)
     for match in _URL.finditer(text):
         for part in match[1].split(","):
-            yield _split(part.rpartition("@")[2])
-    for pattern in (_AT, _KEYED):
+            yield _split_host_port(part.rpartition("@")[2])
+    for pattern in (_AFTER_CREDENTIALS, _KEY_VALUE_ADDRESS):
         for match in pattern.finditer(text):
-            yield _split(match[1])
-    for pattern in (_PORT, _PROBE):
+            yield _split_host_port(match[1])
+    for pattern in (_HOST_AND_PORT, _NETCAT_PROBE):
         for match in pattern.finditer(text):
             yield match[1], int(match[2])
-    for match in _OPTION.finditer(text):
+    for match in _HOST_OPTION.finditer(text):
         yield match[1], None
-    for match in _BACKWARDS.finditer(text):
+    for match in _ID_AND_HOST.finditer(text):
         yield match[1], None
 
 
-def _split(text: str) -> tuple[str, int | None]:
+def _split_host_port(text: str) -> tuple[str, int | None]:
     host, _, port = text.strip("[]()").partition(":")
     number = re.match(r"\d+", port)
     return host, int(number[0]) if number else None

@@ -9,12 +9,14 @@ from typing import Any
 from netsim.core.units import UnitError, parse_duration
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.yaml_tree import YamlNode
-from netsim.scenario.replace import replaced
+from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.yaml_tree import YamlNode
 
 # Scenarios that were imported earlier have the marker "guess".
-_COMMENT = re.compile(r"^(.*?)# (?:assumed|guess) (\S+)(?: \((\S+) to ([^)]+)\))?: (.*)$")
+_ASSUMPTION_COMMENT = re.compile(
+    r"^(.*?)# (?:assumed|guess) (\S+)(?: \((\S+) to ([^)]+)\))?: (.*)$"
+)
 
 
 def format_comment(assumption: Assumption) -> str:
@@ -25,28 +27,28 @@ def format_comment(assumption: Assumption) -> str:
     return f"assumed {assumption.value}{bounds}: {assumption.reason}"
 
 
-def guesses_in(text: str, tree: Node) -> tuple[Assumption, ...]:
+def parse_assumptions(text: str, tree: YamlNode) -> tuple[Assumption, ...]:
     """Return the assumptions that are marked in a scenario's text.
 
     A value that differs from its comment was replaced by the user and is no longer an assumption.
     """
     places: dict[int, list[tuple[PathTuple, str]]] = {}
-    for path, node in _leaves(tree, ()):
+    for path, node in _iter_scalars(tree, ()):
         places.setdefault(node.line, []).append((path, str(node.value)))
-    guesses = []
+    assumptions = []
     for number, line in enumerate(text.splitlines(), 1):
-        match = _COMMENT.match(line)
+        match = _ASSUMPTION_COMMENT.match(line)
         if match is None:
             continue
-        _, value, low, high, why = match.groups()
+        _, value, low, high, reason = match.groups()
         here = places.get(number if match[1].strip() else number + 1, ())
-        path = next((path for path, said in here if said == value), ())
+        path = next((path for path, text in here if text == value), ())
         if path:
-            guesses.append(Assumption(path, value, low or value, high or value, why))
-    return tuple(guesses)
+            assumptions.append(Assumption(path, value, low or value, high or value, reason))
+    return tuple(assumptions)
 
 
-def said(tree: YamlNode, path: PathTuple) -> str | None:
+def get_text_at(tree: YamlNode, path: PathTuple) -> str | None:
     """Return the value at a path of a scenario as text, or None if there is none."""
     node: YamlNode | None = tree
     for part in path:
@@ -54,18 +56,18 @@ def said(tree: YamlNode, path: PathTuple) -> str | None:
     return None if node is None else str(node.value)
 
 
-def _leaves(node: YamlNode, path: PathTuple) -> Iterator[tuple[PathTuple, YamlNode]]:
+def _iter_scalars(node: YamlNode, path: PathTuple) -> Iterator[tuple[PathTuple, YamlNode]]:
     if isinstance(node.value, dict):
         for key, entry in node.value.items():
-            yield from _leaves(entry.value, (*path, key))
+            yield from _iter_scalars(entry.value, (*path, key))
     elif isinstance(node.value, list):
-        for k, one in enumerate(node.value):
-            yield from _leaves(one, (*path, k))
+        for k, item in enumerate(node.value):
+            yield from _iter_scalars(item, (*path, k))
     else:
         yield path, node
 
 
-def with_guesses(scenario: Scenario, values: Mapping[Assumption, str]) -> Scenario | None:
+def replace_assumptions(scenario: Scenario, values: Mapping[Assumption, str]) -> Scenario | None:
     """Return a copy of a scenario with other values for some assumptions.
 
     Args:
@@ -77,9 +79,9 @@ def with_guesses(scenario: Scenario, values: Mapping[Assumption, str]) -> Scenar
     """
 
     by_path: dict[PathTuple, Any] = {}
-    for guess, text in values.items():
+    for assumption, text in values.items():
         # A validated distribution stores its mean directly, whatever its kind.
-        path = tuple(part for part in guess.path if part not in ("exponential", "lognormal"))
+        path = tuple(part for part in assumption.path if part not in ("exponential", "lognormal"))
         try:
             by_path[path] = int(text) if text.isdigit() else parse_duration(text)
         except UnitError:

@@ -11,17 +11,17 @@ from contextlib import suppress
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration
-from netsim.importers.stack.assumption_comments import said
-from netsim.importers.stack.draft import OUTER
+from netsim.importers.stack.assumption_comments import get_text_at
+from netsim.importers.stack.draft import OUTER_PROXY_NAME
 from netsim.importers.stack.finding_log import make_finding
-from netsim.importers.stack.normalize import items
+from netsim.importers.stack.normalize import get_entries
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.findings import Finding
-from netsim.scenario.yaml_tree import Node
+from netsim.scenario.yaml_tree import YamlNode
 
 
 def summarize_assumptions(
-    tree: Node, assumptions: Sequence[Assumption], files: Sequence[str], source: str
+    tree: YamlNode, assumptions: Sequence[Assumption], files: Sequence[str], source: str
 ) -> Iterator[Finding]:
     """Yield one finding for the assumed nodes, load and CPU time, unless all were replaced.
 
@@ -33,11 +33,13 @@ def summarize_assumptions(
     """
     nodes = [item for item in assumptions if item.path[0] == "nodes"]
     load = [item for item in assumptions if item.path[0] == "load"]
-    users = [item for item in load if said(tree, (*item.path[:2], "from")) == "outside"] or load
+    users = [
+        item for item in load if get_text_at(tree, (*item.path[:2], "from")) == "outside"
+    ] or load
     inputs = [
         message(
             "stack.assumed_nodes",
-            count=int(_leading_number(said(tree, (*item.path[:2], "count")) or "1")),
+            count=int(_leading_number(get_text_at(tree, (*item.path[:2], "count")) or "1")),
             group=item.path[1],
             cpus=_leading_number(item.value),
         )
@@ -46,8 +48,8 @@ def summarize_assumptions(
     rate_per_s = sum(_leading_number(item.value) for item in users)
     if users:
         inputs.append(message("stack.assumed_load", rate_per_s=rate_per_s))
-    if OUTER in items(tree.child("services")) and load:
-        inputs.append(message("stack.assumed_proxy", service=OUTER))
+    if OUTER_PROXY_NAME in get_entries(tree.child("services")) and load:
+        inputs.append(message("stack.assumed_proxy", service=OUTER_PROXY_NAME))
     inputs += _describe_largest_cpu_time(assumptions)
     if not inputs:
         return

@@ -12,9 +12,9 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
-from netsim.importers.stack.addresses import hosts_in
+from netsim.importers.stack.addresses import find_addresses
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.normalize import listed
+from netsim.importers.stack.normalize import get_items
 from netsim.importers.stack.roles import (
     STORES,
     WATCHERS,
@@ -29,15 +29,15 @@ from netsim.scenario.yaml_tree import YamlNode, read_text
 
 EXPLICIT, INFERRED, ASSUMED = "explicit", "inferred", "assumed"
 #: Only this many characters of a configuration file are searched.
-MAX_TEXT = 500_000
-_SETTINGS = re.compile(
+MAX_CONFIG_CHARS = 500_000
+_CONFIG_FILE_NAME = re.compile(
     r"\.(conf|cfg|ya?ml|json|toml|ini|properties|env|tmpl|template|xml|js|hcl)$|Caddyfile|nginx",
     re.IGNORECASE,
 )
 _OPTION = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
-_USED = re.compile(r"\$\{?(\w+)")
-_STORES = re.compile(r"set-config|config set|\becho\b|\bsed\b|envsubst|\btee\b|printf")
-_TRAEFIK = re.compile(
+_VARIABLE_USE = re.compile(r"\$\{?(\w+)")
+_WRITES_CONFIG = re.compile(r"set-config|config set|\becho\b|\bsed\b|envsubst|\btee\b|printf")
+_TRAEFIK_LABEL = re.compile(
     r"traefik\.(enable$|http\.|tcp\.|udp\.|frontend|port|backend|\w+\.frontend|\w+\.port)"
 )
 
@@ -59,41 +59,41 @@ class StackCall:
 
     source: str
     to: str
-    why: str
+    evidence: str
     file: str
     line: int
-    sure: str
+    confidence: str
     kind: str
     port: int | None = None
 
 
 @dataclass(slots=True)
-class Graph:
+class CallCollector:
     """Collects calls between services. The first evidence for each pair wins."""
 
     stack: Stack
     roles: dict[str, str]
-    found: dict[tuple[str, str], StackCall] = field(default_factory=dict)
+    calls: dict[tuple[str, str], StackCall] = field(default_factory=dict)
 
     def add(
         self,
         source: str,
         to: str,
         node: YamlNode | tuple[str, int],
-        why: str,
-        sure: str,
+        evidence: str,
+        confidence: str,
         port: int | None = None,
     ) -> None:
         """Record a call, unless it is a self-call or already known. Passwords are masked."""
-        if source == to or (source, to) in self.found:
+        if source == to or (source, to) in self.calls:
             return
         file, line = node if isinstance(node, tuple) else (node.file, node.line)
-        shown = re.sub(r"(://[^:/@\s]*:)[^@\s]*@", r"\1***@", " ".join(why.split()))
-        self.found[source, to] = StackCall(
-            source, to, shown[:160], file, line, sure, self._kind(source, to), port
+        shown = re.sub(r"(://[^:/@\s]*:)[^@\s]*@", r"\1***@", " ".join(evidence.split()))
+        self.calls[source, to] = StackCall(
+            source, to, shown[:160], file, line, confidence, self._classify_call(source, to), port
         )
 
-    def _kind(self, source: str, to: str) -> str:
+    def _classify_call(self, source: str, to: str) -> str:
         if self.roles[to] == "queue":
             return "queue"
         watching = self.roles[source] in WATCHERS and self.roles[source] not in (
@@ -110,35 +110,37 @@ class Graph:
         )
         return "background" if background else "request"
 
-    def asked_by(self, name: str) -> list[str]:
+    def list_callers(self, name: str) -> list[str]:
         """Return the services that call the given one."""
-        return [source for source, to in self.found if to == name]
+        return [source for source, to in self.calls if to == name]
 
-    def asks(self, name: str) -> list[str]:
+    def list_callees(self, name: str) -> list[str]:
         """Return the services that the given one calls."""
-        return [to for source, to in self.found if source == name]
+        return [to for source, to in self.calls if source == name]
 
 
-def call_graph(stack: Stack) -> list[StackCall]:
+def infer_calls(stack: Stack) -> list[StackCall]:
     """Return all calls between the services of a stack, in file order."""
-    graph = Graph(stack, {name: role_of(service) for name, service in stack.services.items()})
-    _written(graph)
-    _labels(graph)
-    _judged(graph)
+    graph = CallCollector(
+        stack, {name: role_of(service) for name, service in stack.services.items()}
+    )
+    _add_explicit_calls(graph)
+    _add_traefik_calls(graph)
+    _add_inferred_calls(graph)
     order = {name: k for k, name in enumerate(stack.services)}
-    return sorted(graph.found.values(), key=lambda call: (order[call.source], call.line))
+    return sorted(graph.calls.values(), key=lambda call: (order[call.source], call.line))
 
 
-def names_of(stack: Stack) -> dict[str, str]:
+def map_aliases_to_services(stack: Stack) -> dict[str, str]:
     """Map every lowercase service name, alias and hostname to the name of its service."""
     owners: dict[str, str] = {}
     for name, service in stack.services.items():
-        names = [service.text("container_name"), service.text("hostname")]
+        names = [service.get_text("container_name"), service.get_text("hostname")]
         for network in service.networks.values():
             aliases = network.value.child("aliases")
             names += [
-                str(one.value)
-                for one in (
+                str(name.value)
+                for name in (
                     aliases.value if aliases is not None and isinstance(aliases.value, list) else ()
                 )
             ]
@@ -148,7 +150,7 @@ def names_of(stack: Stack) -> dict[str, str]:
     return owners | {name.lower(): name for name in stack.services}
 
 
-def _meant(names: dict[str, str], host: str) -> str | None:
+def _resolve_host(names: dict[str, str], host: str) -> str | None:
     """Return the service for a host name such as `web`, `tasks.web` or `shop_web`, or None."""
     plain = host.lower().rstrip(".").removeprefix("tasks.")
     if plain in names:
@@ -159,42 +161,51 @@ def _meant(names: dict[str, str], host: str) -> str | None:
     return None
 
 
-def _written(graph: Graph) -> None:
-    names = names_of(graph.stack)
+def _add_explicit_calls(graph: CallCollector) -> None:
+    names = map_aliases_to_services(graph.stack)
     for name, service in graph.stack.services.items():
-        stored = _stored(service)
-        for key, text, node in _texts(graph.stack, service):
+        stored = _find_config_only_variables(service)
+        for key, text, node in _iter_setting_texts(graph.stack, service):
             if key in stored:
                 continue
-            for host, port in hosts_in(text, key):
-                target = _meant(names, host)
+            for host, port in find_addresses(text, key):
+                target = _resolve_host(names, host)
                 if target is not None:
                     graph.add(name, target, node, f"{key}: {text}" if key else text, EXPLICIT, port)
 
 
-def _stored(service: StackService) -> set[str]:
+def _find_config_only_variables(service: StackService) -> set[str]:
     """Return the variables that the service's script only copies into configuration."""
     lines = re.split(
         r"[;\n]|&&",
         " ".join(
-            str(node.value) for word in ("entrypoint", "command") for node in service.texts(word)
+            str(node.value)
+            for key in ("entrypoint", "command")
+            for node in service.get_scalars(key)
         ),
     )
     used = [line for line in lines if "$" in line]
-    stores = {name for line in used for name in _USED.findall(line) if _STORES.search(line)}
-    asked = {name for line in used for name in _USED.findall(line) if not _STORES.search(line)}
-    everything = set(service.pairs("environment")) if stores and not asked else set()
+    stores = {
+        name for line in used for name in _VARIABLE_USE.findall(line) if _WRITES_CONFIG.search(line)
+    }
+    asked = {
+        name
+        for line in used
+        for name in _VARIABLE_USE.findall(line)
+        if not _WRITES_CONFIG.search(line)
+    }
+    everything = set(service.get_mapping("environment")) if stores and not asked else set()
     return (stores | everything) - asked
 
 
-def _texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, YamlNode]]:
+def _iter_setting_texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, YamlNode]]:
     """Yield the key, text and YAML node of every setting that can contain an address."""
-    for key, node in service.pairs("environment").items():
+    for key, node in service.get_mapping("environment").items():
         if isinstance(node.value, str):
             yield key, node.value, node
     for word in ("entrypoint", "command"):
         before = ""
-        for node in service.texts(word):
+        for node in service.get_scalars(word):
             text = str(node.value)
             option = _OPTION.fullmatch(text)
             if option is not None and option[2] is not None:
@@ -202,20 +213,20 @@ def _texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, Yaml
             elif option is None:
                 yield before, text, node
             before = option[1] if option is not None and option[2] is None else ""
-    for path, _ in _settings(stack, service):
+    for path, _ in _iter_config_files(stack, service):
         try:
             text = read_text(path)
         except ScenarioError:
             continue
-        for number, line in enumerate(text[:MAX_TEXT].splitlines(), 1):
+        for number, line in enumerate(text[:MAX_CONFIG_CHARS].splitlines(), 1):
             if not line.lstrip().startswith(("#", "//", ";")):
                 key, _, value = line.partition("=")
                 yield (key.strip() if value else ""), line, YamlNode(path, number, 1, line)
 
 
-def _settings(stack: Stack, service: StackService) -> Iterator[tuple[str, YamlNode]]:
+def _iter_config_files(stack: Stack, service: StackService) -> Iterator[tuple[str, YamlNode]]:
     """Yield the local configuration files that the service mounts or uses as configs."""
-    for node in listed(service.at("configs")):
+    for node in get_items(service.get_node("configs")):
         source = node.child("source")
         entry = stack.sections["configs"].get(str(source.value)) if source is not None else None
         file = entry.value.child("file") if entry is not None else None
@@ -224,15 +235,15 @@ def _settings(stack: Stack, service: StackService) -> Iterator[tuple[str, YamlNo
     for mount in service.mounts:
         if mount.kind == "bind" and mount.source.startswith("."):
             path = os.path.join(stack.folder, mount.source)
-            if os.path.isfile(path) and _SETTINGS.search(path):
+            if os.path.isfile(path) and _CONFIG_FILE_NAME.search(path):
                 yield path, mount.node
             elif os.path.isdir(path):
                 for name in sorted(os.listdir(path))[:50]:
-                    if _SETTINGS.search(name) and os.path.isfile(os.path.join(path, name)):
+                    if _CONFIG_FILE_NAME.search(name) and os.path.isfile(os.path.join(path, name)):
                         yield os.path.join(path, name), mount.node
 
 
-def _labels(graph: Graph) -> None:
+def _add_traefik_calls(graph: CallCollector) -> None:
     """Add a call from Traefik to each service with Traefik labels on a shared network."""
     proxies = [
         name for name, service in graph.stack.services.items() if product_of(service) == "traefik"
@@ -240,8 +251,8 @@ def _labels(graph: Graph) -> None:
     for name, service in graph.stack.services.items():
         labels = {
             key: node
-            for key, node in service.pairs("deploy", "labels").items()
-            if _TRAEFIK.match(key)
+            for key, node in service.get_mapping("deploy", "labels").items()
+            if _TRAEFIK_LABEL.match(key)
         }
         routed = next(
             (node for key, node in labels.items() if "rule" in key),
@@ -261,7 +272,7 @@ def _labels(graph: Graph) -> None:
             "",
         )
         for proxy in proxies:
-            if proxy != name and graph.stack.shared_networks(proxy, name):
+            if proxy != name and graph.stack.list_shared_networks(proxy, name):
                 graph.add(
                     proxy,
                     name,
@@ -272,38 +283,42 @@ def _labels(graph: Graph) -> None:
                 )
 
 
-def _judged(graph: Graph) -> None:
+def _add_inferred_calls(graph: CallCollector) -> None:
     """Add the calls for which the file has evidence other than an address."""
     for name, service in graph.stack.services.items():
         depends = [
             (str(node.value), node)
-            for node in service.texts("depends_on")
+            for node in service.get_scalars("depends_on")
             if node.value in graph.stack.services
         ]
         depends += [
             (str(node.value).partition(":")[0], node)
-            for node in service.texts("links")
+            for node in service.get_scalars("links")
             if str(node.value).partition(":")[0] in graph.stack.services
         ]
         for target, node in depends:
-            every = asks_what_it_waits_for(service)
-            if every or _waits_to_ask(graph, name, target, [one for one, _ in depends]):
+            calls_all = asks_what_it_waits_for(service)
+            if calls_all or _is_dependency_called(
+                graph, name, target, [name for name, _ in depends]
+            ):
                 graph.add(name, target, node, f"depends_on: {target}", INFERRED)
     for name, service in graph.stack.services.items():
-        _by_product(graph, service)
-        _by_purpose(graph, service)
+        _add_calls_from_variable_names(graph, service)
+        _add_typical_calls(graph, service)
         if graph.roles[name] == "tunnel":
-            _behind_tunnel(graph, name)
+            _add_tunnel_call(graph, name)
         if graph.roles[name] == "proxy" and not [
-            to for to in graph.asks(name) if graph.roles[to] not in WATCHERS
+            to for to in graph.list_callees(name) if graph.roles[to] not in WATCHERS
         ]:
-            _behind(graph, name)
+            _add_proxy_calls(graph, name)
 
 
-def _waits_to_ask(graph: Graph, name: str, target: str, all_of_them: Iterable[str]) -> bool:
+def _is_dependency_called(
+    graph: CallCollector, name: str, target: str, dependencies: Iterable[str]
+) -> bool:
     """Return whether a service that depends on `target` is likely to call it."""
     role, other = graph.roles[name], graph.roles[target]
-    if (target, name) in graph.found or role in (*STORES, "exporter", "agent"):
+    if (target, name) in graph.calls or role in (*STORES, "exporter", "agent"):
         return False
     if role == "metrics":
         return other in ("exporter", "agent") or other == "app"
@@ -312,52 +327,53 @@ def _waits_to_ask(graph: Graph, name: str, target: str, all_of_them: Iterable[st
     if other in STORES:
         product = product_of(graph.stack.services[target])
         if any(
-            product and product_of(graph.stack.services[one]) == product for one in graph.asks(name)
+            product and product_of(graph.stack.services[name]) == product
+            for name in graph.list_callees(name)
         ):
             return False  # It already calls another store of the same product.
         # If another dependency calls the store, this service only waits for it.
         return role != "proxy" and not any(
-            target in graph.asks(one) for one in all_of_them if one != target
+            target in graph.list_callees(name) for name in dependencies if name != target
         )
     if role == "proxy":
         return other not in ("tunnel", *WATCHERS) or other == "dashboard"
     return role in ("tracing", "app") and (
-        other == "tracing" or (other == "app" and not graph.asked_by(target))
+        other == "tracing" or (other == "app" and not graph.list_callers(target))
     )
 
 
-def _by_purpose(graph: Graph, service: StackService) -> None:
+def _add_typical_calls(graph: CallCollector, service: StackService) -> None:
     """Add the calls that an image exists to make, such as Grafana to Prometheus.
 
     The callee must be unambiguous, except that Prometheus calls all exporters.
     """
     for role in usually_asks(service):
-        there = [
+        candidates = [
             name
             for name, other in graph.roles.items()
             if other == role
             and name != service.name
-            and graph.stack.shared_networks(name, service.name)
+            and graph.stack.list_shared_networks(name, service.name)
         ]
-        if any(graph.roles[one] == role for one in graph.asks(service.name)) or (
-            len(there) > 1 and role != "exporter"
+        if any(graph.roles[name] == role for name in graph.list_callees(service.name)) or (
+            len(candidates) > 1 and role != "exporter"
         ):
             continue
-        for name in there:
-            node = service.at("image") or service.place
+        for name in candidates:
+            node = service.get_node("image") or service.location
             graph.add(service.name, name, node, f"{service.image} normally calls it", ASSUMED)
 
 
-def _by_product(graph: Graph, service: StackService) -> None:
+def _add_calls_from_variable_names(graph: CallCollector, service: StackService) -> None:
     """Add calls implied by variable names such as KAFKA_TOPIC that hold no address.
 
     If several stores match, the one whose name is closest to the caller's is chosen.
     """
     if graph.roles[service.name] != "app":
         return
-    asked = {product_of(graph.stack.services[one]) for one in graph.asks(service.name)}
-    stored = _stored(service)
-    for key, node in service.pairs("environment").items():
+    used = {product_of(graph.stack.services[name]) for name in graph.list_callees(service.name)}
+    stored = _find_config_only_variables(service)
+    for key, node in service.get_mapping("environment").items():
         if key in stored:
             continue
         product = key.lower().partition("_")[0]
@@ -366,37 +382,42 @@ def _by_product(graph: Graph, service: StackService) -> None:
             for name, other in graph.stack.services.items()
             if product_of(other) == product
             and graph.roles[name] in STORES
-            and other.count
-            and graph.stack.shared_networks(name, service.name)
+            and other.task_count
+            and graph.stack.list_shared_networks(name, service.name)
         ]
-        if product and stores and product not in asked:
+        if product and stores and product not in used:
             target = max(stores, key=lambda name: len(os.path.commonprefix([name, service.name])))
             graph.add(service.name, target, node, f"{key} is set", INFERRED)
 
 
-def _behind_tunnel(graph: Graph, tunnel: str) -> None:
+def _add_tunnel_call(graph: CallCollector, tunnel: str) -> None:
     """Add a call from a tunnel such as cloudflared to the stack's proxy."""
     proxies = [
         name
         for name, role in graph.roles.items()
-        if role == "proxy" and graph.stack.shared_networks(tunnel, name)
+        if role == "proxy" and graph.stack.list_shared_networks(tunnel, name)
     ]
-    if proxies and not graph.asks(tunnel):
+    if proxies and not graph.list_callees(tunnel):
         service = graph.stack.services[tunnel]
         graph.add(
             tunnel,
             proxies[0],
-            service.at("image") or service.place,
+            service.get_node("image") or service.location,
             f"{tunnel} is a tunnel in front of a proxy",
             INFERRED,
         )
 
 
-def _behind(graph: Graph, proxy: str) -> None:
+def _add_proxy_calls(graph: CallCollector, proxy: str) -> None:
     """Add calls from an unconfigured proxy to the unpublished applications near it."""
     for name, service in graph.stack.services.items():
-        free = graph.roles[name] in ("app", "pages", "proxy") and not service.ports
-        callers = [one for one in graph.asked_by(name) if graph.roles[one] == "proxy"]
-        if free and not callers and graph.stack.shared_networks(proxy, name) and service.count:
-            node = graph.stack.services[proxy].place
+        is_unpublished = graph.roles[name] in ("app", "pages", "proxy") and not service.ports
+        callers = [name for name in graph.list_callers(name) if graph.roles[name] == "proxy"]
+        if (
+            is_unpublished
+            and not callers
+            and graph.stack.list_shared_networks(proxy, name)
+            and service.task_count
+        ):
+            node = graph.stack.services[proxy].location
             graph.add(proxy, name, node, f"{proxy} is the only proxy for {name}", INFERRED)

@@ -9,14 +9,14 @@ from functools import cache
 from typing import Any
 
 from netsim.core.messages import Message, message
-from netsim.importers.stack.interpolation import facts
+from netsim.importers.stack.interpolation import load_compose_schema
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import is_duration
+from netsim.scenario.problems import MAX_LISTED_NAMES, PathTuple, find_closest_name
 from netsim.scenario.yaml_tree import YamlNode
-from netsim.scenario.problems import MAX_LISTED, PathTuple, nearest
 
-_KIND = re.compile(r"(?:(list|names) of )?(.+?)(?: @(3\.\d+))?")
-_TYPES = {
+_TYPE_EXPRESSION = re.compile(r"(?:(list|names) of )?(.+?)(?: @(3\.\d+))?")
+_PYTHON_TYPES = {
     "integer": (int,),
     "number": (int, float),
     "string": (str,),
@@ -24,13 +24,13 @@ _TYPES = {
     "null": (type(None),),
 }
 #: Types of lists whose items must be unique.
-_ONCE = ("strings", "pairs", "published")
-_ORDERS = ('"start-first"', '"stop-first"')
-_NAME = re.compile(r"[a-zA-Z0-9._-]+")
+_UNIQUE_LIST_TYPES = ("strings", "pairs", "published")
+_UPDATE_ORDERS = ('"start-first"', '"stop-first"')
+_VALID_NAME = re.compile(r"[a-zA-Z0-9._-]+")
 
 
 @dataclass(frozen=True, slots=True)
-class Kind:
+class ComposeType:
     """One of the types that a value in a stack file can have.
 
     Attributes:
@@ -40,12 +40,12 @@ class Kind:
     """
 
     name: str
-    many: str
+    container: str
     since: tuple[int, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Wrong:
+class SchemaViolation:
     """A value that the Docker CLI rejects.
 
     Attributes:
@@ -58,8 +58,8 @@ class Wrong:
 
     path: PathTuple
     text: str
-    at: YamlNode | tuple[str, int]
-    typed: bool = False
+    location: YamlNode | tuple[str, int]
+    is_type_error: bool = False
     fix: Message | None = None
 
     @property
@@ -69,54 +69,61 @@ class Wrong:
 
 
 @cache
-def kinds(text: str) -> tuple[Kind, ...]:
+def parse_type_expression(text: str) -> tuple[ComposeType, ...]:
     """Parse a type expression such as `string | list of mount @3.2`."""
     parsed = []
-    for one in text.split(" | "):
-        match = _KIND.fullmatch(one)
+    for item in text.split(" | "):
+        match = _TYPE_EXPRESSION.fullmatch(item)
         assert match is not None
-        parsed.append(Kind(match[2], match[1] or "", number_of(match[3] or "3.0")))
+        parsed.append(
+            ComposeType(match[2], match[1] or "", parse_compose_version(match[3] or "3.0"))
+        )
     return tuple(parsed)
 
 
-def number_of(version: str) -> tuple[int, ...]:
+def parse_compose_version(version: str) -> tuple[int, ...]:
     """Parse a Compose file version, so that 3.10 sorts after 3.9."""
     return tuple(int(part) for part in version.split("."))
 
 
-def wrong_words(tree: YamlNode, version: str) -> list[Wrong]:
+def find_schema_violations(tree: YamlNode, version: str) -> list[SchemaViolation]:
     """Return all schema violations, starting with the one that the Docker CLI reports.
 
     The CLI reports the violation with the deepest path, and prefers type errors among those.
     """
-    notes = list(_Check(number_of(version)).value(tree, "file", ()))
+    findings = list(_SchemaValidator(parse_compose_version(version)).validate(tree, "file", ()))
     return sorted(
-        notes,
-        key=lambda one: (-sum(str(key).count(".") + 1 for key in one.path or ("",)), not one.typed),
+        findings,
+        key=lambda item: (
+            -sum(str(key).count(".") + 1 for key in item.path or ("",)),
+            not item.is_type_error,
+        ),
     )
 
 
 @dataclass(slots=True)
-class _Check:
+class _SchemaValidator:
     version: tuple[int, ...]
 
-    def value(
+    def validate(
         self, node: YamlNode, text: str, path: PathTuple, key: tuple[str, int] | None = None
-    ) -> Iterator[Wrong]:
+    ) -> Iterator[SchemaViolation]:
         """Yield the violations of a value whose type expression is `text`."""
         place = key or (node.file, node.line)
-        allowed = [kind for kind in kinds(text) if kind.since <= self.version]
+        allowed = [kind for kind in parse_type_expression(text) if kind.since <= self.version]
         for kind in allowed:
-            if self._fits(node, kind):
-                yield from self._inside(node, kind, path, place)
+            if self._has_type(node, kind):
+                yield from self._validate_contents(node, kind, path, place)
                 return
-        expected = f"must be a {_called(allowed[0])}"
-        yield Wrong(path, expected, place, typed=True, fix=_help(node, allowed[0]))
+        expected = f"must be a {_get_docker_type_name(allowed[0])}"
+        yield SchemaViolation(
+            path, expected, place, is_type_error=True, fix=_suggest_type_fix(node, allowed[0])
+        )
 
-    def _fits(self, node: YamlNode, kind: Kind) -> bool:
+    def _has_type(self, node: YamlNode, kind: ComposeType) -> bool:
         """Return whether a value has the given type, without looking at its contents."""
-        if kind.many:
-            return isinstance(node.value, list if kind.many == "list" else dict)
+        if kind.container:
+            return isinstance(node.value, list if kind.container == "list" else dict)
         if kind.name in ("any",):
             return True
         if kind.name == "strings":
@@ -124,116 +131,152 @@ class _Check:
         if kind.name == "pairs":
             if isinstance(node.value, list):
                 # Docker treats a list that contains only mappings as a malformed mapping.
-                return not node.value or not all(isinstance(one.value, dict) for one in node.value)
-            return isinstance(node.value, dict)
-        if kind.name in ("duration", "order", "port"):
-            return isinstance(node.value, str) or (kind.name == "port" and _is(node, "number"))
-        if kind.name in facts()["kinds"]:
-            words = facts()["kinds"][kind.name]
-            if isinstance(words, str):
-                return any(
-                    self._fits(node, one) for one in kinds(words) if one.since <= self.version
+                return not node.value or not all(
+                    isinstance(item.value, dict) for item in node.value
                 )
             return isinstance(node.value, dict)
-        return any(_is(node, one) for one in kind.name.replace(",", " or").split(" or "))
+        if kind.name in ("duration", "order", "port"):
+            return isinstance(node.value, str) or (
+                kind.name == "port" and _has_json_type(node, "number")
+            )
+        if kind.name in load_compose_schema()["kinds"]:
+            settings = load_compose_schema()["kinds"][kind.name]
+            if isinstance(settings, str):
+                return any(
+                    self._has_type(node, item)
+                    for item in parse_type_expression(settings)
+                    if item.since <= self.version
+                )
+            return isinstance(node.value, dict)
+        return any(
+            _has_json_type(node, item) for item in kind.name.replace(",", " or").split(" or ")
+        )
 
-    def _inside(
-        self, node: YamlNode, kind: Kind, path: PathTuple, place: tuple[str, int]
-    ) -> Iterator[Wrong]:
+    def _validate_contents(
+        self, node: YamlNode, kind: ComposeType, path: PathTuple, place: tuple[str, int]
+    ) -> Iterator[SchemaViolation]:
         value = node.value
         if (
-            kind.many == "list"
+            kind.container == "list"
             or kind.name == "strings"
             or (kind.name == "pairs" and isinstance(value, list))
         ):
             assert isinstance(value, list)
-            for k, one in enumerate(value):
-                yield from self.value(one, kind.name if kind.many else "string", (*path, k))
-            if kind.name in _ONCE:
-                yield from _repeated(value, path, place)
-        elif kind.many == "names":
+            for k, item in enumerate(value):
+                yield from self.validate(
+                    item, kind.name if kind.container else "string", (*path, k)
+                )
+            if kind.name in _UNIQUE_LIST_TYPES:
+                yield from _find_duplicates(value, path, place)
+        elif kind.container == "names":
             assert isinstance(value, dict)
             for name, entry in value.items():
-                at = (entry.value.file, entry.line)
-                if kind.name[0].islower() and " or " not in kind.name and not _NAME.fullmatch(name):
-                    yield Wrong(
+                location = (entry.value.file, entry.line)
+                if (
+                    kind.name[0].islower()
+                    and " or " not in kind.name
+                    and not _VALID_NAME.fullmatch(name)
+                ):
+                    yield SchemaViolation(
                         path,
                         f"Additional property {name} is not allowed",
-                        at,
+                        location,
                         fix=message("stack_fix.valid_name"),
                     )
-                yield from self.value(entry.value, kind.name, (*path, name), at)
+                yield from self.validate(entry.value, kind.name, (*path, name), location)
         elif kind.name == "pairs" and isinstance(value, dict):
             for name, entry in value.items():
-                if not isinstance(entry.value.value, (str, int, float, type(None))) or _is(
-                    entry.value, "boolean"
-                ):
-                    at = (entry.value.file, entry.line)
-                    fix = message("stack_fix.quote") if _is(entry.value, "boolean") else None
-                    yield Wrong(
-                        (*path, name), "must be a string, number or null", at, typed=True, fix=fix
+                if not isinstance(
+                    entry.value.value, (str, int, float, type(None))
+                ) or _has_json_type(entry.value, "boolean"):
+                    location = (entry.value.file, entry.line)
+                    fix = (
+                        message("stack_fix.quote")
+                        if _has_json_type(entry.value, "boolean")
+                        else None
+                    )
+                    yield SchemaViolation(
+                        (*path, name),
+                        "must be a string, number or null",
+                        location,
+                        is_type_error=True,
+                        fix=fix,
                     )
         elif kind.name == "duration" and not is_duration(str(value)):
-            yield Wrong(
+            yield SchemaViolation(
                 path,
                 "Does not match format 'duration'",
                 place,
                 fix=message("stack_fix.duration_unit"),
             )
-        elif kind.name == "order" and f'"{value}"' not in _ORDERS:
-            yield Wrong(path, f"must be one of the following: {', '.join(_ORDERS)}", place)
+        elif kind.name == "order" and f'"{value}"' not in _UPDATE_ORDERS:
+            yield SchemaViolation(
+                path, f"must be one of the following: {', '.join(_UPDATE_ORDERS)}", place
+            )
         elif kind.name == "port" and isinstance(reason := parse_ports(str(value)), str):
             fix = message(
                 "stack_fix.port_syntax", reason=reason if str(value).strip(":") else "empty"
             )
-            yield Wrong(path, "Does not match format 'ports'", place, fix=fix)
-        elif kind.name in facts()["kinds"]:
-            words = facts()["kinds"][kind.name]
-            if isinstance(words, str):
-                yield from self.value(node, words, path, place)
+            yield SchemaViolation(path, "Does not match format 'ports'", place, fix=fix)
+        elif kind.name in load_compose_schema()["kinds"]:
+            settings = load_compose_schema()["kinds"][kind.name]
+            if isinstance(settings, str):
+                yield from self.validate(node, settings, path, place)
             else:
-                yield from self._words(node, kind.name, words, path)
+                yield from self._validate_keys(node, kind.name, settings, path)
 
-    def _words(
-        self, node: YamlNode, kind: str, words: dict[str, str], path: PathTuple
-    ) -> Iterator[Wrong]:
+    def _validate_keys(
+        self, node: YamlNode, kind: str, settings: dict[str, str], path: PathTuple
+    ) -> Iterator[SchemaViolation]:
         assert isinstance(node.value, dict)
-        for word in facts()["needed"].get(kind, ()):
-            if word not in node.value:
-                yield Wrong(
+        for key in load_compose_schema()["needed"].get(kind, ()):
+            if key not in node.value:
+                yield SchemaViolation(
                     path,
-                    f"{word} is required",
+                    f"{key} is required",
                     (node.file, node.line),
-                    fix=message("stack_fix.add_key", key=word),
+                    fix=message("stack_fix.add_key", key=key),
                 )
-        known = {word for word in words if kinds(words[word])[-1].since <= self.version}
+        known = {
+            key
+            for key in settings
+            if parse_type_expression(settings[key])[-1].since <= self.version
+        }
         for name, entry in node.value.items():
-            at = (entry.value.file, entry.line)
+            location = (entry.value.file, entry.line)
             if name in known:
-                yield from self.value(entry.value, words[name], (*path, name), at)
+                yield from self.validate(entry.value, settings[name], (*path, name), location)
             elif not ("..." in known or ("x-" in known and name.startswith("x-"))):
                 fix = (
-                    message("stack_fix.newer_version", version=_since(words[name]))
-                    if name in words
-                    else _suggest_key(name, [word for word in words if word in known])
+                    message(
+                        "stack_fix.newer_version", version=_format_first_version(settings[name])
+                    )
+                    if name in settings
+                    else _suggest_key(name, [key for key in settings if key in known])
                 )
-                yield Wrong(path, f"Additional property {name} is not allowed", at, fix=fix)
+                yield SchemaViolation(
+                    path, f"Additional property {name} is not allowed", location, fix=fix
+                )
 
 
 def _suggest_key(name: str, valid_keys: list[str]) -> Message | None:
-    if closest := nearest(name, valid_keys):
+    if closest := find_closest_name(name, valid_keys):
         return message("stack_fix.did_you_mean", name=closest)
     return (
-        message("stack_fix.valid_keys", keys=valid_keys) if len(valid_keys) <= MAX_LISTED else None
+        message("stack_fix.valid_keys", keys=valid_keys)
+        if len(valid_keys) <= MAX_LISTED_NAMES
+        else None
     )
 
 
-def _repeated(values: list[YamlNode], path: PathTuple, place: tuple[str, int]) -> Iterator[Wrong]:
+def _find_duplicates(
+    values: list[YamlNode], path: PathTuple, place: tuple[str, int]
+) -> Iterator[SchemaViolation]:
     first: dict[str, int] = {}
-    for k, one in enumerate(values):
-        before = first.setdefault(repr(one.plain()), k)
+    for k, item in enumerate(values):
+        before = first.setdefault(repr(item.plain()), k)
         if before != k:
-            yield Wrong(
+            yield SchemaViolation(
                 path,
                 f"array items[{before},{k}] must be unique",
                 place,
@@ -241,32 +284,36 @@ def _repeated(values: list[YamlNode], path: PathTuple, place: tuple[str, int]) -
             )
 
 
-def _since(text: str) -> str:
-    return ".".join(str(part) for part in kinds(text)[-1].since)
+def _format_first_version(text: str) -> str:
+    return ".".join(str(part) for part in parse_type_expression(text)[-1].since)
 
 
-def _is(node: YamlNode, name: str) -> bool:
+def _has_json_type(node: YamlNode, name: str) -> bool:
     """Return whether a value has a JSON type. As in JSON, 3.0 counts as an integer."""
     value = node.value
     if isinstance(value, bool) or name == "boolean":
         return isinstance(value, bool) and name == "boolean"
     if name == "integer" and isinstance(value, float):
         return value.is_integer()
-    return isinstance(value, _TYPES[name])
+    return isinstance(value, _PYTHON_TYPES[name])
 
 
-def _called(kind: Kind) -> str:
+def _get_docker_type_name(kind: ComposeType) -> str:
     """Return the name that the Docker CLI uses for a type in its errors."""
-    if kind.many or kind.name in ("strings", "pairs"):
-        return "list" if kind.many == "list" or kind.name == "strings" else "mapping"
-    words: Any = facts()["kinds"].get(kind.name)
-    if words is not None:
-        return _called(kinds(words)[0]) if isinstance(words, str) else "mapping"
+    if kind.container or kind.name in ("strings", "pairs"):
+        return "list" if kind.container == "list" or kind.name == "strings" else "mapping"
+    settings: Any = load_compose_schema()["kinds"].get(kind.name)
+    if settings is not None:
+        return (
+            _get_docker_type_name(parse_type_expression(settings)[0])
+            if isinstance(settings, str)
+            else "mapping"
+        )
     return {"duration": "string", "order": "string", "port": "number"}.get(kind.name, kind.name)
 
 
-def _help(node: YamlNode, kind: Kind) -> Message | None:
-    called = _called(kind)
+def _suggest_type_fix(node: YamlNode, kind: ComposeType) -> Message | None:
+    called = _get_docker_type_name(kind)
     if called == "string" and isinstance(node.value, (int, float)):
         return message("stack_fix.quote")
     if called == "integer" and isinstance(node.value, str):

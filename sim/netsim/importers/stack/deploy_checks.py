@@ -8,24 +8,24 @@ from collections.abc import Iterator, Sequence
 
 from netsim.core.messages import Message, message
 from netsim.importers.stack.finding_log import make_finding
-from netsim.importers.stack.interpolation import env_file
+from netsim.importers.stack.interpolation import read_env_file
 from netsim.importers.stack.loader import Stack
 from netsim.scenario.findings import REFUSED, WILL_NOT_DEPLOY, Finding
 
 #: An image reference, following Docker's reference grammar.
-_IMAGE = re.compile(
+_IMAGE_REFERENCE = re.compile(
     r"([\w.-]+(:\d+)?/)?[a-z0-9]+([._/-]+[a-z0-9]+)*(:\w[\w.-]{0,127})?(@[\w+.-]+:[0-9a-fA-F]+)?"
 )
-_SECRET = re.compile(r"SECRET|PASS|TOKEN|KEY|SALT|CREDENTIAL", re.IGNORECASE)
+_SECRET_NAME = re.compile(r"SECRET|PASS|TOKEN|KEY|SALT|CREDENTIAL", re.IGNORECASE)
 EMPTY_SECRET = "EMPTY_SECRET"
 
 
-def refused_later(stack: Stack) -> Iterator[Finding]:
+def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
     """Yield the errors that appear only at deployment: invalid image names and missing files."""
     for name, service in stack.services.items():
-        empty = _unset_at(stack, ("services", name, "image"))
-        node = service.at("image")
-        if empty and node is not None and not _IMAGE.fullmatch(service.image):
+        empty = _list_unset_variables(stack, ("services", name, "image"))
+        node = service.get_node("image")
+        if empty and node is not None and not _IMAGE_REFERENCE.fullmatch(service.image):
             detail = message(
                 "stack.invalid_image", service=name, image=service.image, variables=empty
             )
@@ -42,7 +42,7 @@ def refused_later(stack: Stack) -> Iterator[Finding]:
                 yield make_finding(REFUSED, file, detail, message("stack_fix.create_file"))
 
 
-def will_not_deploy(stack: Stack, findings: Sequence[Finding]) -> Iterator[Finding]:
+def summarize_deploy_errors(stack: Stack, findings: Sequence[Finding]) -> Iterator[Finding]:
     """Yield one finding that lists the steps needed before Docker accepts the stack, if any."""
     refused = [finding for finding in findings if finding.code == REFUSED]
     if not refused:
@@ -50,7 +50,7 @@ def will_not_deploy(stack: Stack, findings: Sequence[Finding]) -> Iterator[Findi
     in_images = {
         name
         for service in stack.services
-        for name in _unset_at(stack, ("services", service, "image"))
+        for name in _list_unset_variables(stack, ("services", service, "image"))
     }
     needed = [*stack.required, *(name for name in stack.unset if name in in_images)]
     unset = [item for item in refused if item.fix and item.fix.code == "stack_fix.export"]
@@ -69,14 +69,14 @@ def will_not_deploy(stack: Stack, findings: Sequence[Finding]) -> Iterator[Findi
     yield make_finding(WILL_NOT_DEPLOY, (refused[0].file, refused[0].line), detail)
 
 
-def empty_secrets(stack: Stack) -> Iterator[Finding]:
+def find_empty_secrets(stack: Stack) -> Iterator[Finding]:
     """Yield a finding if variables that look like passwords or keys are not set."""
-    names = [name for name in stack.unset if _SECRET.search(name)]
+    names = [name for name in stack.unset if _SECRET_NAME.search(name)]
     if names:
         users = [
             name
             for name in stack.services
-            if set(names) & set(_unset_at(stack, ("services", name)))
+            if set(names) & set(_list_unset_variables(stack, ("services", name)))
         ]
         detail = message("stack.empty_secrets", variables=names, services=users)
         yield make_finding(
@@ -86,15 +86,15 @@ def empty_secrets(stack: Stack) -> Iterator[Finding]:
 
 def _suggest_export(stack: Stack, names: Sequence[str]) -> Message:
     """Suggest how to set variables for `docker stack deploy`, which does not read `.env`."""
-    dotenv = env_file(os.path.join(stack.folder, ".env"))
+    dotenv = read_env_file(os.path.join(stack.folder, ".env"))
     others = [name for name in names if not dotenv.get(name)]
     return message("stack_fix.export", from_dotenv=len(others) < len(names), variables=others)
 
 
-def _unset_at(stack: Stack, path: tuple[str, ...]) -> list[str]:
+def _list_unset_variables(stack: Stack, path: tuple[str, ...]) -> list[str]:
     """Return the unset variables that are used at or below a path."""
     return [
         name
-        for name, places in stack.unset_at.items()
+        for name, places in stack.unset_paths.items()
         if any(place[: len(path)] == path for place in places)
     ]

@@ -12,24 +12,24 @@ from dataclasses import dataclass, field, replace
 
 from netsim.core.formatting import format_list
 from netsim.importers.stack.call_graph import INFERRED, StackCall
-from netsim.importers.stack.entry_points import CallTree, Entrance, call_tree
+from netsim.importers.stack.entry_points import CallTree, StackEntryPoint, build_call_tree
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.nodes import machines_for
+from netsim.importers.stack.nodes import assume_nodes
 from netsim.importers.stack.roles import role_of
-from netsim.importers.stack.translate import Translation, network_name
-from netsim.scenario.images import image_facts
+from netsim.importers.stack.translate import StackTranslator, sanitize_network_name
 from netsim.scenario.assumptions import Assumption
+from netsim.scenario.images import image_facts
 
 #: Assumed load in req/s, for ordinary stacks and for stacks that serve a language model.
 DEFAULT_RPS, DEFAULT_LLM_RPS = 50.0, 1.0
 #: Assumed client timeout, for ordinary stacks and for stacks that serve a language model.
 DEFAULT_TIMEOUT, DEFAULT_LLM_TIMEOUT = "10s", "2m"
 #: Name of the service that stands for a reverse proxy in another stack.
-OUTER = "outer-proxy"
+OUTER_PROXY_NAME = "outer-proxy"
 
 
 @dataclass(slots=True)
-class Sketch:
+class ScenarioDraft:
     """The scenario that an import will write, before it is formatted as YAML.
 
     Attributes:
@@ -48,7 +48,7 @@ class Sketch:
     services: dict[str, dict[str, object]] = field(default_factory=dict)
     calls: dict[str, list[StackCall]] = field(default_factory=dict)
     load: dict[str, dict[str, object]] = field(default_factory=dict)
-    guesses: list[Assumption] = field(default_factory=list)
+    assumptions: list[Assumption] = field(default_factory=list)
     remarks: list[str] = field(default_factory=list)
     networks: dict[str, object] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)
@@ -59,16 +59,16 @@ class Sketch:
     ) -> None:
         """Record that the value at a dotted path is an estimate, optionally with its range."""
         low, high = bounds or (value, value)
-        self.guesses.append(Assumption(tuple(path.split(".")), value, low, high, reason))
+        self.assumptions.append(Assumption(tuple(path.split(".")), value, low, high, reason))
 
 
-def sketch(
+def draft_scenario(
     stack: Stack,
-    translation: Translation,
+    translator: StackTranslator,
     graph: Sequence[StackCall],
     size: tuple[int, int] | None = None,
     load: float | None = None,
-) -> Sketch:
+) -> ScenarioDraft:
     """Estimate everything that a scenario needs in addition to the stack file.
 
     Args:
@@ -78,87 +78,98 @@ def sketch(
         size: The number of nodes and the CPUs per node, or None to assume them.
         load: The total load in req/s, or None to assume it.
     """
-    machines = machines_for(stack, size)
-    draft = Sketch(machines.groups)
-    why = "; ".join(["nodes are not in the stack file", *machines.why])
-    for group, words in machines.groups.items() if size is None else ():
-        count, cores = str(words["count"]), str(words["cores"])
-        draft.assume(f"nodes.{group}.count", count, why)
-        draft.assume(f"nodes.{group}.cores", cores, why, ("2", str(max(16, int(cores)))))
-    ways = call_tree(stack, graph)
-    _services(draft, stack, translation, ways)
-    for name in machines.lost:
-        draft.services.setdefault(translation.names[name], {})["replicas"] = 0
+    machines = assume_nodes(stack, size)
+    draft = ScenarioDraft(machines.groups)
+    reason = "; ".join(["nodes are not in the stack file", *machines.reasons])
+    for group, settings in machines.groups.items() if size is None else ():
+        count, cores = str(settings["count"]), str(settings["cores"])
+        draft.assume(f"nodes.{group}.count", count, reason)
+        draft.assume(f"nodes.{group}.cores", cores, reason, ("2", str(max(16, int(cores)))))
+    tree = build_call_tree(stack, graph)
+    _add_services(draft, stack, translator, tree)
+    for name in machines.unschedulable:
+        draft.services.setdefault(translator.names[name], {})["replicas"] = 0
         draft.remarks.append(f"{name} has 0 replicas here, because no node meets its constraints")
-    models = any(role_of(stack.services[name]) == "model" for name in ways.calls)
-    _load(draft, stack, translation, ways, load, DEFAULT_LLM_RPS if models else DEFAULT_RPS)
+    models = any(role_of(stack.services[name]) == "model" for name in tree.calls)
+    _add_workloads(draft, stack, translator, tree, load, DEFAULT_LLM_RPS if models else DEFAULT_RPS)
     if models:
-        for words in draft.load.values():
-            words["timeout"] = DEFAULT_LLM_TIMEOUT
-    _remarks(draft, stack, ways)
+        for settings in draft.load.values():
+            settings["timeout"] = DEFAULT_LLM_TIMEOUT
+    _add_remarks(draft, stack, tree)
     return draft
 
 
-def _services(draft: Sketch, stack: Stack, translation: Translation, ways: CallTree) -> None:
+def _add_services(
+    draft: ScenarioDraft, stack: Stack, translator: StackTranslator, tree: CallTree
+) -> None:
     """Add the CPU time and calls of each service that receives requests."""
     for name, service in stack.services.items():
-        words = draft.services.setdefault(translation.names[name], {})
-        if name in ways.calls and not any(
-            one.alone and one.service == name for one in ways.entrances
+        settings = draft.services.setdefault(translator.names[name], {})
+        if name in tree.calls and not any(
+            entry_point.is_background and entry_point.service == name
+            for entry_point in tree.entry_points
         ):
             role = role_of(service)
             low, value, high = image_facts()["roles"][role]["cpu"]
-            words["work"] = {"cpu": {"exponential": {"mean": value}}}
-            path = f"services.{translation.names[name]}.work.cpu.exponential.mean"
-            why = f"CPU time per request of {image_facts()['roles'][role]['description']}"
-            draft.assume(path, value, why, (low, high))
-            calls = [replace(call, to=translation.names[call.to]) for call in ways.calls[name]]
+            settings["work"] = {"cpu": {"exponential": {"mean": value}}}
+            path = f"services.{translator.names[name]}.work.cpu.exponential.mean"
+            reason = f"CPU time per request of {image_facts()['roles'][role]['description']}"
+            draft.assume(path, value, reason, (low, high))
+            calls = [replace(call, to=translator.names[call.to]) for call in tree.calls[name]]
             if len(calls) < 2 or role != "proxy":
-                draft.calls[translation.names[name]] = calls
+                draft.calls[translator.names[name]] = calls
             else:
-                words["routes"] = _routes(draft, name, [call.to for call in calls])
+                settings["routes"] = _split_routes_equally(draft, name, [call.to for call in calls])
         if service.mode.endswith("-job"):
-            words["image"] = {"job_duration": "30s"}
-            path = f"services.{translation.names[name]}.image.job_duration"
+            settings["image"] = {"job_duration": "30s"}
+            path = f"services.{translator.names[name]}.image.job_duration"
             draft.assume(path, "30s", "run time of one task of this job", ("1s", "1h"))
 
 
-def _load(
-    draft: Sketch,
+def _add_workloads(
+    draft: ScenarioDraft,
     stack: Stack,
-    translation: Translation,
-    ways: CallTree,
+    translator: StackTranslator,
+    tree: CallTree,
     load: float | None,
-    usual: float,
+    default_rps: float,
 ) -> None:
     """Add a workload for each entry point."""
-    if not ways.entrances:
+    if not tree.entry_points:
         return
-    if ways.entrances[0].alone:
-        _by_themselves(draft, translation, ways, load, usual)
+    if tree.entry_points[0].is_background:
+        _add_background_workloads(draft, translator, tree, load, default_rps)
         return
-    outer = [one for one in ways.entrances if one.port is None]
-    rate = (load or usual) / (1 if outer else len(ways.entrances))
-    why = "" if load else "the load is not in the stack file"
-    entrances = ways.entrances
+    outer = [entry_point for entry_point in tree.entry_points if entry_point.port is None]
+    rate = (load or default_rps) / (1 if outer else len(tree.entry_points))
+    reason = "" if load else "the load is not in the stack file"
+    entry_points = tree.entry_points
     if outer:
-        _outer_proxy(draft, stack, translation, outer)
+        _add_outer_proxy(draft, stack, translator, outer)
         first = outer[0]
-        entrances = [Entrance(OUTER, 80, first.line, f"{first.service}: {first.why}")]
-    for entrance in entrances:
-        name = "users" if len(entrances) == 1 else f"users-of-{translation.names[entrance.service]}"
-        target = translation.names.get(entrance.service, entrance.service)
-        _workload(
+        entry_points = [
+            StackEntryPoint(OUTER_PROXY_NAME, 80, first.line, f"{first.service}: {first.evidence}")
+        ]
+    for entry_point in entry_points:
+        name = (
+            "users"
+            if len(entry_points) == 1
+            else f"users-of-{translator.names[entry_point.service]}"
+        )
+        target = translator.names.get(entry_point.service, entry_point.service)
+        _add_workload(
             draft,
             name,
             "outside",
-            f"{target}:{entrance.port}",
+            f"{target}:{entry_point.port}",
             rate,
-            why and f"{why}; {entrance.why}",
+            reason and f"{reason}; {entry_point.evidence}",
         )
 
 
-def _routes(draft: Sketch, proxy: str, targets: Sequence[str]) -> dict[str, object]:
+def _split_routes_equally(
+    draft: ScenarioDraft, proxy: str, targets: Sequence[str]
+) -> dict[str, object]:
     """Return routes that split a proxy's requests equally between its backends."""
     draft.remarks.append(
         f'{proxy} is assumed to split its requests equally. Set "share" on a route to change that'
@@ -166,25 +177,35 @@ def _routes(draft: Sketch, proxy: str, targets: Sequence[str]) -> dict[str, obje
     return {f"/{target}": {"calls": [{"to": target}]} for target in targets}
 
 
-def _by_themselves(
-    draft: Sketch, translation: Translation, ways: CallTree, load: float | None, usual: float
+def _add_background_workloads(
+    draft: ScenarioDraft,
+    translator: StackTranslator,
+    tree: CallTree,
+    load: float | None,
+    default_rps: float,
 ) -> None:
     """Add workloads for background workers that call other services."""
-    pairs = [(one.service, call.to) for one in ways.entrances for call in ways.calls[one.service]]
+    pairs = [
+        (entry_point.service, call.to)
+        for entry_point in tree.entry_points
+        for call in tree.calls[entry_point.service]
+    ]
     for source, target in pairs:
-        name = f"{translation.names[source]}-to-{translation.names[target]}"
-        why = f"the rate of calls from {source} to {target} is not in the stack file"
-        _workload(
+        name = f"{translator.names[source]}-to-{translator.names[target]}"
+        reason = f"the rate of calls from {source} to {target} is not in the stack file"
+        _add_workload(
             draft,
             name,
-            translation.names[source],
-            translation.names[target],
-            (load or usual) / len(pairs),
-            why,
+            translator.names[source],
+            translator.names[target],
+            (load or default_rps) / len(pairs),
+            reason,
         )
 
 
-def _workload(draft: Sketch, name: str, source: str, target: str, rate: float, why: str) -> None:
+def _add_workload(
+    draft: ScenarioDraft, name: str, source: str, target: str, rate: float, reason: str
+) -> None:
     value = f"{rate:.4g}/s"
     draft.load[name] = {
         "from": source,
@@ -193,67 +214,74 @@ def _workload(draft: Sketch, name: str, source: str, target: str, rate: float, w
         "connection": {"pool": 1000 if source == "outside" else 200},
         "timeout": DEFAULT_TIMEOUT,
     }
-    if why:
-        draft.assume(f"load.{name}.rate", value, why)
+    if reason:
+        draft.assume(f"load.{name}.rate", value, reason)
 
 
-def _outer_proxy(
-    draft: Sketch, stack: Stack, translation: Translation, entrances: Sequence[Entrance]
+def _add_outer_proxy(
+    draft: ScenarioDraft,
+    stack: Stack,
+    translator: StackTranslator,
+    entry_points: Sequence[StackEntryPoint],
 ) -> None:
     """Add a reverse proxy from another stack that forwards requests to this one."""
     networks: list[str] = []
-    for one in entrances:
-        service = stack.services[one.service]
+    for entry_point in entry_points:
+        service = stack.services[entry_point.service]
         shared = [name for name in service.networks if stack.is_external("networks", name)] or list(
             service.networks
         )
         networks += (
-            [network_name(shared[0])]
-            if not set(map(network_name, service.networks)) & set(networks)
+            [sanitize_network_name(shared[0])]
+            if not set(map(sanitize_network_name, service.networks)) & set(networks)
             else []
         )
     low, value, high = image_facts()["roles"]["proxy"]["cpu"]
-    words: dict[str, object] = {
+    settings: dict[str, object] = {
         "networks": networks,
         "ports": ["80:80"],
         "work": {"cpu": {"exponential": {"mean": value}}},
     }
-    if len(entrances) > 1:
-        words["routes"] = _routes(
-            draft, OUTER, [translation.names[one.service] for one in entrances]
+    if len(entry_points) > 1:
+        settings["routes"] = _split_routes_equally(
+            draft,
+            OUTER_PROXY_NAME,
+            [translator.names[entry_point.service] for entry_point in entry_points],
         )
-    draft.services[OUTER] = words
-    path = f"services.{OUTER}.work.cpu.exponential.mean"
+    draft.services[OUTER_PROXY_NAME] = settings
+    path = f"services.{OUTER_PROXY_NAME}.work.cpu.exponential.mean"
     draft.assume(path, value, "CPU time per request of a proxy", (low, high))
-    if len(entrances) == 1:
-        first = entrances[0]
+    if len(entry_points) == 1:
+        first = entry_points[0]
         call = StackCall(
-            OUTER,
-            translation.names[first.service],
-            first.why,
-            stack.services[first.service].place[0],
+            OUTER_PROXY_NAME,
+            translator.names[first.service],
+            first.evidence,
+            stack.services[first.service].location[0],
             first.line,
             INFERRED,
             "request",
         )
-        draft.calls[OUTER] = [call]
+        draft.calls[OUTER_PROXY_NAME] = [call]
 
 
-def _remarks(draft: Sketch, stack: Stack, ways: CallTree) -> None:
-    for call in ways.circles:
+def _add_remarks(draft: ScenarioDraft, stack: Stack, tree: CallTree) -> None:
+    for call in tree.cyclic_calls:
         draft.remarks.append(
-            f"The call from {call.source} to {call.to} ({place_of(call.file, call.line)}) is omitted, "
+            f"The call from {call.source} to {call.to} ({format_location(call.file, call.line)}) is omitted, "
             "because it forms a cycle"
         )
     idle = [
-        name for name, service in stack.services.items() if name not in ways.calls and service.count
+        name
+        for name, service in stack.services.items()
+        if name not in tree.calls and service.task_count
     ]
-    if idle and ways.entrances:
+    if idle and tree.entry_points:
         draft.remarks.append(
             f"No request reaches {format_list(idle, 'or', 8)}, so no CPU time is simulated there"
         )
 
 
-def place_of(file: str, line: int) -> str:
+def format_location(file: str, line: int) -> str:
     """Format a location as `docker-stack.yml:12`."""
     return f"{os.path.basename(file)}:{line}" if line else os.path.basename(file)

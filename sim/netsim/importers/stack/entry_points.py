@@ -8,16 +8,16 @@ from dataclasses import dataclass, field
 from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.roles import role_of
-from netsim.importers.stack.service import Port, StackService
+from netsim.importers.stack.service import StackPort, StackService
 
 #: Roles of services that serve users.
-_ANSWERING = ("proxy", "app", "pages", "model")
+_USER_FACING_ROLES = ("proxy", "app", "pages", "model")
 #: Ports that users typically connect to, the most likely first.
-_USUAL = (80, 443, 8080, 8443, 8000, 3000)
+_COMMON_PORTS = (80, 443, 8080, 8443, 8000, 3000)
 
 
 @dataclass(frozen=True, slots=True)
-class Entrance:
+class StackEntryPoint:
     """A service at which requests enter the stack.
 
     Attributes:
@@ -31,8 +31,8 @@ class Entrance:
     service: str
     port: int | None
     line: int
-    why: str
-    alone: bool = False
+    evidence: str
+    is_background: bool = False
 
 
 @dataclass(slots=True)
@@ -45,104 +45,129 @@ class CallTree:
         cyclic_calls: The calls that were omitted because they close a cycle.
     """
 
-    entrances: list[Entrance]
+    entry_points: list[StackEntryPoint]
     calls: dict[str, list[StackCall]] = field(default_factory=dict)
-    circles: list[StackCall] = field(default_factory=list)
+    cyclic_calls: list[StackCall] = field(default_factory=list)
 
 
-def call_tree(stack: Stack, graph: Sequence[StackCall]) -> CallTree:
+def build_call_tree(stack: Stack, graph: Sequence[StackCall]) -> CallTree:
     """Find the entry points of a stack and follow the calls from there."""
     running = {
         name
         for name, service in stack.services.items()
-        if service.count or "global" in service.mode
+        if service.task_count or "global" in service.mode
     }
     calls = [
         call
         for call in graph
         if call.kind != "background"
         and {call.source, call.to} <= running
-        and stack.shared_networks(call.source, call.to)
+        and stack.list_shared_networks(call.source, call.to)
     ]
-    tree = CallTree(_entrances(stack, calls, running))
-    for entrance in tree.entrances:
-        _follow(entrance.service, calls, tree, [])
+    tree = CallTree(_find_entry_points(stack, calls, running))
+    for entry_point in tree.entry_points:
+        _follow_calls(entry_point.service, calls, tree, [])
     return tree
 
 
-def _follow(name: str, calls: Sequence[StackCall], tree: CallTree, behind: list[str]) -> None:
+def _follow_calls(
+    name: str, calls: Sequence[StackCall], tree: CallTree, ancestors: list[str]
+) -> None:
     if name in tree.calls:
         return
     tree.calls[name] = []
     for call in calls:
         if call.source != name:
             continue
-        if call.to in (*behind, name):
-            tree.circles.append(call)
+        if call.to in (*ancestors, name):
+            tree.cyclic_calls.append(call)
             continue
         tree.calls[name].append(call)
-        _follow(call.to, calls, tree, [*behind, name])
+        _follow_calls(call.to, calls, tree, [*ancestors, name])
 
 
-def _entrances(stack: Stack, calls: Sequence[StackCall], running: set[str]) -> list[Entrance]:
+def _find_entry_points(
+    stack: Stack, calls: Sequence[StackCall], running: set[str]
+) -> list[StackEntryPoint]:
     services = {name: service for name, service in stack.services.items() if name in running}
     called = {call.to for call in calls}
     ported = [
-        Entrance(name, port.published, port.node.line, f"port {port.published} is published")
+        StackEntryPoint(name, port.published, port.node.line, f"port {port.published} is published")
         for name, service in services.items()
-        if role_of(service) in _ANSWERING and (port := users_port(service)) is not None
+        if role_of(service) in _USER_FACING_ROLES
+        and (port := pick_public_port(service)) is not None
     ]
-    first = [one for one in ported if one.service not in called] or ported
+    first = [candidate for candidate in ported if candidate.service not in called] or ported
     if first:
         return first
-    for reach in (_labelled, _shown):
-        entrances = [
-            one
+    for reach in (_find_traefik_entry_point, _find_external_network_entry_point):
+        entry_points = [
+            candidate
             for name, service in services.items()
-            if (one := reach(stack, name, service)) is not None
+            if (candidate := reach(stack, name, service)) is not None
         ]
-        outer = [one for one in entrances if one.service not in called] or entrances
+        outer = [
+            candidate for candidate in entry_points if candidate.service not in called
+        ] or entry_points
         if outer:
             return outer
-    workers = [one for one in services if role_of(services[one]) == "app" and one not in called]
-    working = [one for one in workers if any(call.source == one for call in calls)]
+    workers = [
+        candidate
+        for candidate in services
+        if role_of(services[candidate]) == "app" and candidate not in called
+    ]
+    working = [
+        candidate for candidate in workers if any(call.source == candidate for call in calls)
+    ]
     if working:
         return [
-            Entrance(one, None, services[one].entry.line, "it is a background worker", alone=True)
-            for one in working
+            StackEntryPoint(
+                candidate,
+                None,
+                services[candidate].entry.line,
+                "it is a background worker",
+                is_background=True,
+            )
+            for candidate in working
         ]
     return [
-        Entrance(name, port.published, port.node.line, f"port {port.published} is published")
+        StackEntryPoint(name, port.published, port.node.line, f"port {port.published} is published")
         for name, service in services.items()
-        if (port := users_port(service)) is not None
+        if (port := pick_public_port(service)) is not None
     ][:1]
 
 
-def users_port(service: StackService) -> Port | None:
+def pick_public_port(service: StackService) -> StackPort | None:
     """Return the published TCP port that users most likely connect to, or None."""
     ports = [port for port in service.ports if port.published and port.protocol == "tcp"]
     return min(
         ports,
-        key=lambda p: _USUAL.index(p.published) if p.published in _USUAL else 99,
+        key=lambda p: _COMMON_PORTS.index(p.published) if p.published in _COMMON_PORTS else 99,
         default=None,
     )
 
 
-def _labelled(stack: Stack, name: str, service: StackService) -> Entrance | None:
+def _find_traefik_entry_point(
+    stack: Stack, name: str, service: StackService
+) -> StackEntryPoint | None:
     """Return an entry point if the service has labels for a Traefik in another stack."""
-    for key, node in service.pairs("deploy", "labels").items():
+    for key, node in service.get_mapping("deploy", "labels").items():
         if key.startswith("traefik.") and ("rule" in key or key.endswith("port")):
-            return Entrance(name, None, node.line, "it has labels for a Traefik in another stack")
+            return StackEntryPoint(
+                name, None, node.line, "it has labels for a Traefik in another stack"
+            )
     return None
 
 
-def _shown(stack: Stack, name: str, service: StackService) -> Entrance | None:
+def _find_external_network_entry_point(
+    stack: Stack, name: str, service: StackService
+) -> StackEntryPoint | None:
     """Return an entry point if a proxy can reach the service on an external network."""
     outer = [
         entry.line
         for network, entry in service.networks.items()
         if stack.is_external("networks", network)
     ]
-    if role_of(service) not in _ANSWERING or not outer:
+    if role_of(service) not in _USER_FACING_ROLES or not outer:
         return None
-    return Entrance(name, None, outer[0], "a proxy can reach it on an external network")
+    return StackEntryPoint(name, None, outer[0], "a proxy can reach it on an external network")

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from netsim.core.messages import Message, message
 from netsim.scenario.findings import REFUSED, WILL_NOT_DEPLOY, Finding, Severity
-from netsim.scenario.yaml_tree import Node
+from netsim.scenario.yaml_tree import YamlNode
 
 #: A YAML value, or a file name and a line number.
-Location = Node | tuple[str, int]
+Location = YamlNode | tuple[str, int]
 
 #: Code of a finding about a setting that `docker stack deploy` accepts but ignores.
 IGNORED = "IGNORED"

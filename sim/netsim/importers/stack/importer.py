@@ -8,22 +8,22 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from netsim.core.messages import Renderer
-from netsim.importers.stack.call_graph import StackCall, call_graph
-from netsim.importers.stack.draft import Sketch, sketch
+from netsim.importers.stack.call_graph import StackCall, infer_calls
+from netsim.importers.stack.draft import ScenarioDraft, draft_scenario
 from netsim.importers.stack.finding_log import FindingLog
-from netsim.importers.stack.include import read_beside
-from netsim.importers.stack.lint import all_notes
+from netsim.importers.stack.include import read_stack_with_env_files
+from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.nodes import parse_nodes
-from netsim.importers.stack.translate import Translation
-from netsim.importers.stack.writer import again, blocks, text_of
+from netsim.importers.stack.nodes import parse_cluster_size
+from netsim.importers.stack.translate import StackTranslator
+from netsim.importers.stack.writer import format_blocks, join_blocks, merge_with_previous_import
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.findings import Finding
-from netsim.scenario.problems import Problem, ScenarioError, show_path
+from netsim.scenario.problems import Problem, ScenarioError, format_key_path
 
 
 @dataclass(slots=True)
-class Imported:
+class ImportedStack:
     """An imported stack, with its findings and a draft scenario.
 
     Attributes:
@@ -40,20 +40,20 @@ class Imported:
 
     stack: Stack
     graph: list[StackCall]
-    sketch: Sketch
-    notes: list[Finding]
+    draft: ScenarioDraft
+    findings: list[Finding]
     env_files: tuple[str, ...] = ()
     names: Mapping[str, str] = field(default_factory=dict)
     services: Mapping[str, Any] = field(default_factory=dict)
     networks: Mapping[str, Any] = field(default_factory=dict)
-    alone: bool = False
+    is_standalone: bool = False
 
     @property
-    def guesses(self) -> list[Assumption]:
+    def assumptions(self) -> list[Assumption]:
         """The values that had to be estimated."""
-        return self.sketch.guesses
+        return self.draft.assumptions
 
-    def text(self, folder: str = "", before: str | None = None) -> tuple[str, list[str]]:
+    def to_yaml(self, folder: str = "", previous: str | None = None) -> tuple[str, list[str]]:
         """Format the scenario as YAML.
 
         Args:
@@ -63,16 +63,31 @@ class Imported:
         Returns:
             The YAML text and the names of the preserved blocks.
         """
-        files = [] if self.alone else [_beside(path, folder) for path in self.stack.files]
-        parts = blocks(self.sketch, files, [_beside(path, folder) for path in self.env_files])
-        return (text_of(parts), []) if before is None else again(parts, before)
+        files = (
+            []
+            if self.is_standalone
+            else [_make_relative(path, folder) for path in self.stack.files]
+        )
+        parts = format_blocks(
+            self.draft, files, [_make_relative(path, folder) for path in self.env_files]
+        )
+        return (
+            (join_blocks(parts), [])
+            if previous is None
+            else merge_with_previous_import(parts, previous)
+        )
 
     def to_dict(self, render: Renderer | None = None) -> dict[str, Any]:
         """Return what `netsim import --format json` prints. `render` adds the text of findings."""
         services: dict[str, Any] = {}
         for name, service in self.stack.services.items():
             calls = [
-                {"to": call.to, "why": call.why, "line": call.line, "confidence": call.sure}
+                {
+                    "to": call.to,
+                    "why": call.evidence,
+                    "line": call.line,
+                    "confidence": call.confidence,
+                }
                 for call in self.graph
                 if call.source == name
             ]
@@ -83,9 +98,12 @@ class Imported:
             }
         return {
             "services": services,
-            "findings": [note.model_dump(mode="json", context=render) for note in self.notes],
+            "findings": [
+                finding.model_dump(mode="json", context=render) for finding in self.findings
+            ],
             "assumptions": [
-                guess._asdict() | {"path": show_path(guess.path)} for guess in self.guesses
+                assumption._asdict() | {"path": format_key_path(assumption.path)}
+                for assumption in self.assumptions
             ],
         }
 
@@ -95,7 +113,7 @@ def import_stack(
     nodes: str | None = None,
     load: float | None = None,
     env_files: Sequence[str | os.PathLike[str]] = (),
-) -> Imported:
+) -> ImportedStack:
     """Read stack files and estimate the other inputs of a scenario.
 
     Args:
@@ -111,42 +129,44 @@ def import_stack(
     Raises:
         ScenarioError: A file is not a stack file, or `nodes` has the wrong format.
     """
-    size = None if nodes is None else parse_nodes(nodes)
+    size = None if nodes is None else parse_cluster_size(nodes)
     if nodes is not None and size is None:
         expected = "COUNTxCPUS, such as 3x4 for three nodes with four CPUs each"
         raise ScenarioError(
             [Problem("--nodes", 0, 0, "WRONG_TYPE", "", f"expected {expected}, got {nodes}")]
         )
-    files = [os.fspath(one) for one in env_files]
-    return import_read(read_beside([os.fspath(one) for one in sources], files), size, load, files)
+    files = [os.fspath(path) for path in env_files]
+    return import_parsed_stack(
+        read_stack_with_env_files([os.fspath(path) for path in sources], files), size, load, files
+    )
 
 
-def import_read(
+def import_parsed_stack(
     stack: Stack,
     size: tuple[int, int] | None = None,
     load: float | None = None,
     env_files: Sequence[str] = (),
-) -> Imported:
+) -> ImportedStack:
     """Import a stack that is already parsed. `size` is the node count and CPUs per node."""
-    graph = call_graph(stack)
-    notes = FindingLog(stack.notes)
-    translation = Translation(stack, notes)
+    graph = infer_calls(stack)
+    findings = FindingLog(stack.findings)
+    translator = StackTranslator(stack, findings)
     services, networks = (
         {name: entry.value.plain() for name, entry in part.items()}
-        for part in (translation.services(), translation.networks())
+        for part in (translator.translate_services(), translator.translate_networks())
     )
-    sketched = sketch(stack, translation, graph, size, load)
-    told = all_notes(stack, graph, notes)
-    return Imported(
-        stack, graph, sketched, told, tuple(env_files), translation.names, services, networks
+    draft = draft_scenario(stack, translator, graph, size, load)
+    all_findings = collect_findings(stack, graph, findings)
+    return ImportedStack(
+        stack, graph, draft, all_findings, tuple(env_files), translator.names, services, networks
     )
 
 
-def guessed(path: str) -> str:
+def generate_scenario_yaml(path: str) -> str:
     """Return the YAML of a scenario for a stack file in which all other inputs are assumed."""
-    return import_stack(path).text(os.path.dirname(path))[0]
+    return import_stack(path).to_yaml(os.path.dirname(path))[0]
 
 
-def _beside(path: str, folder: str) -> str:
+def _make_relative(path: str, folder: str) -> str:
     """Return a path relative to a directory, with forward slashes."""
     return os.path.relpath(path, folder or ".").replace(os.sep, "/")

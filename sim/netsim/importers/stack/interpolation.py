@@ -19,19 +19,19 @@ from netsim.importers.stack.finding_log import IGNORED, FindingLog
 from netsim.scenario.problems import PathTuple, ScenarioError
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
-_NAME = r"[_a-zA-Z][_a-zA-Z0-9]*(?::?[-?][^}]*)?"
-_VARIABLE = re.compile(rf"\$(?:(\$)|({_NAME})|\{{({_NAME})\}}|())")
-_TRUE, _FALSE = ("y", "yes", "true", "on"), ("n", "no", "false", "off")
+_EXPRESSION = r"[_a-zA-Z][_a-zA-Z0-9]*(?::?[-?][^}]*)?"
+_VARIABLE = re.compile(rf"\$(?:(\$)|({_EXPRESSION})|\{{({_EXPRESSION})\}}|())")
+_TRUE_WORDS, _FALSE_WORDS = ("y", "yes", "true", "on"), ("n", "no", "false", "off")
 
 
 @cache
-def facts() -> Any:
+def load_compose_schema() -> Any:
     """Return the contents of `data/compose.yaml`."""
     return table("compose.yaml")
 
 
 @dataclass(slots=True)
-class Variables:
+class Interpolator:
     """Substitutes variables in a YAML tree and tracks those that are missing.
 
     Attributes:
@@ -43,45 +43,48 @@ class Variables:
     """
 
     values: Mapping[str, str]
-    notes: FindingLog
+    findings: FindingLog
     unset: dict[str, YamlNode] = field(default_factory=dict)
-    unset_at: dict[str, list[PathTuple]] = field(default_factory=dict)
+    unset_paths: dict[str, list[PathTuple]] = field(default_factory=dict)
     required: list[str] = field(default_factory=list)
 
-    def replaced(self, node: YamlNode, path: PathTuple = ()) -> YamlNode:
+    def interpolate(self, node: YamlNode, path: PathTuple = ()) -> YamlNode:
         """Return the tree with all variables substituted and cast to the type of their key."""
         if isinstance(node.value, dict):
             below = {
-                key: YamlEntry(one.line, one.col, self.replaced(one.value, (*path, key)))
-                for key, one in node.value.items()
+                key: YamlEntry(child.line, child.col, self.interpolate(child.value, (*path, key)))
+                for key, child in node.value.items()
             }
             return replace(node, value=below)
         if isinstance(node.value, list):
             return replace(
-                node, value=[self.replaced(one, (*path, k)) for k, one in enumerate(node.value)]
+                node,
+                value=[self.interpolate(child, (*path, k)) for k, child in enumerate(node.value)],
             )
         if not isinstance(node.value, str) or "$" not in node.value:
             return node
-        text = self._text(node, path)
-        return node if text == node.value else replace(node, value=self._cast(text, node, path))
+        text = self._interpolate_text(node, path)
+        return (
+            node if text == node.value else replace(node, value=self._cast_value(text, node, path))
+        )
 
-    def tell_unset(self, folder: str) -> None:
+    def log_unset_variables(self, folder: str) -> None:
         """Log the unset variables, which the Docker CLI silently replaces with empty strings."""
-        dotenv = env_file(os.path.join(folder, ".env"))
+        dotenv = read_env_file(os.path.join(folder, ".env"))
         in_dotenv = [name for name in self.unset if name in dotenv]
         others = [name for name in self.unset if name not in dotenv]
         if in_dotenv:
             detail = message("stack.dotenv_not_read", variables=in_dotenv)
-            self.notes.add(
+            self.findings.add(
                 IGNORED, self.unset[in_dotenv[0]], detail, message("stack_fix.source_dotenv")
             )
         if others:
             detail = message("stack.unset_variables", variables=others)
-            self.notes.add(
+            self.findings.add(
                 "UNSET", self.unset[others[0]], detail, message("stack_fix.set_variables")
             )
 
-    def _text(self, node: YamlNode, path: PathTuple) -> str:
+    def _interpolate_text(self, node: YamlNode, path: PathTuple) -> str:
         """Substitute in one string. Like the Docker CLI, report an error only for the last variable."""
         error: tuple[str, Message] | None = None
 
@@ -92,26 +95,26 @@ class Variables:
             name = match[2] or match[3]
             if not name:
                 error = (
-                    f"invalid interpolation format for {dotted(path)}",
+                    f"invalid interpolation format for {format_docker_path(path)}",
                     message("stack_fix.escape_dollar"),
                 )
                 return ""
-            filled, missing = self._value(name, node)
+            filled, missing = self._evaluate_expression(name, node)
             if name in self.unset:
-                self.unset_at.setdefault(name, []).append(path)
+                self.unset_paths.setdefault(name, []).append(path)
             fix = message("stack_fix.export", from_dotenv=False, variables=self.required[-1:])
-            error = (f"{dotted(path)}: {missing}", fix) if missing else None
+            error = (f"{format_docker_path(path)}: {missing}", fix) if missing else None
             return filled
 
         text = _VARIABLE.sub(value, str(node.value))
         if error:
-            self.notes.refuse(node, *error)
+            self.findings.refuse(node, *error)
         return text
 
-    def _value(self, said: str, node: YamlNode) -> tuple[str, str]:
+    def _evaluate_expression(self, expression: str, node: YamlNode) -> tuple[str, str]:
         """Return the value of an expression, and Docker's error if it is missing."""
         for sign in (":-", "-", ":?", "?"):
-            name, sign_there, rest = said.partition(sign)
+            name, sign_there, rest = expression.partition(sign)
             if not sign_there:
                 continue
             value = self.values.get(name)
@@ -122,22 +125,24 @@ class Variables:
             if name not in self.required:
                 self.required.append(name)
             return "", f"required variable {name} is missing a value: {rest}"
-        if said not in self.values:
-            self.unset.setdefault(said, node)
-        return self.values.get(said, ""), ""
+        if expression not in self.values:
+            self.unset.setdefault(expression, node)
+        return self.values.get(expression, ""), ""
 
-    def _cast(self, text: str, node: YamlNode, path: PathTuple) -> Scalar:
-        kind = _kind_at(tuple(str(part) for part in path))
+    def _cast_value(self, text: str, node: YamlNode, path: PathTuple) -> Scalar:
+        kind = _get_cast_type(tuple(str(part) for part in path))
         if kind is None:
             return text
-        value = _as_kind(text, kind)
+        value = _cast_text(text, kind)
         if value is None:
             fix = message("stack_fix.use_type", expected=kind, value=text)
-            self.notes.refuse(node, f"{dotted(path)}: failed to cast to expected type", fix)
+            self.findings.refuse(
+                node, f"{format_docker_path(path)}: failed to cast to expected type", fix
+            )
         return value
 
 
-def env_file(path: str) -> dict[str, str]:
+def read_env_file(path: str) -> dict[str, str]:
     """Read `NAME=VALUE` lines, dropping quotes and `export`. A missing file has no variables."""
     variables = dict[str, str]()
     try:
@@ -153,11 +158,11 @@ def env_file(path: str) -> dict[str, str]:
 
 
 @cache
-def _kind_at(path: tuple[str, ...]) -> str | None:
+def _get_cast_type(path: tuple[str, ...]) -> str | None:
     """Return the type to which an interpolated string at this path is cast, or None."""
-    for kind, ways in facts()["after_variables"].items():
-        for way in ways:
-            parts = way.split(".")
+    for kind, patterns in load_compose_schema()["after_variables"].items():
+        for pattern in patterns:
+            parts = pattern.split(".")
             if len(parts) == len(path) and all(
                 a in ("*", b) for a, b in zip(parts, path, strict=True)
             ):
@@ -165,15 +170,17 @@ def _kind_at(path: tuple[str, ...]) -> str | None:
     return None
 
 
-def _as_kind(text: str, kind: str) -> Scalar:
+def _cast_text(text: str, kind: str) -> Scalar:
     if kind == "boolean":
-        return True if text.lower() in _TRUE else False if text.lower() in _FALSE else None
+        return (
+            True if text.lower() in _TRUE_WORDS else False if text.lower() in _FALSE_WORDS else None
+        )
     try:
         return int(text) if kind == "integer" else float(text)
     except ValueError:
         return None
 
 
-def dotted(path: PathTuple) -> str:
+def format_docker_path(path: PathTuple) -> str:
     """Format a path as the Docker CLI does: `services.web.command.[]`."""
     return ".".join("[]" if isinstance(part, int) else part for part in path)

@@ -7,37 +7,37 @@ from collections.abc import Iterator, Sequence
 
 from netsim.core.messages import Message, message
 from netsim.core.units import UnitError
-from netsim.importers.stack.addresses import hosts_in
-from netsim.importers.stack.call_graph import EXPLICIT, StackCall, names_of
+from netsim.importers.stack.addresses import find_addresses
+from netsim.importers.stack.call_graph import EXPLICIT, StackCall, map_aliases_to_services
 from netsim.importers.stack.deploy_checks import (
     EMPTY_SECRET,
-    empty_secrets,
-    refused_later,
-    will_not_deploy,
+    find_deploy_errors,
+    find_empty_secrets,
+    summarize_deploy_errors,
 )
 from netsim.importers.stack.finding_log import make_finding
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.roles import STORES, WATCHERS, keeps_data, product_of, role_of
 from netsim.importers.stack.service import Mount, StackService
-from netsim.scenario.schema.services import parse_constraint
 from netsim.scenario.findings import REFUSED, Finding
+from netsim.scenario.schema.services import parse_constraint
 
 #: Mount targets that hold persistent data.
-_DATA = re.compile(r"/var/lib/|/data\b|/db\b|/bitnami|/storage|/var/opt")
-_SOCKET = "/var/run/docker.sock"
+_DATA_PATH = re.compile(r"/var/lib/|/data\b|/db\b|/bitnami|/storage|/var/opt")
+_DOCKER_SOCKET = "/var/run/docker.sock"
 #: Names of variables that list the members of a cluster.
-_MEMBERS = re.compile(r"HOSTS|SEED|JOIN|PEER|NODES|CLUSTER|DISCOVERY|MEMBER", re.IGNORECASE)
+_MEMBER_LIST_KEY = re.compile(r"HOSTS|SEED|JOIN|PEER|NODES|CLUSTER|DISCOVERY|MEMBER", re.IGNORECASE)
 #: Startup commands that can take minutes.
-_SLOW = re.compile(
+_SLOW_COMMAND = re.compile(
     r"[\w:]{0,30}(migrate|precompile)\b|(npm|yarn|pip|bundle) (ci|install|build)|npm run build"
 )
 #: Mount targets that are configuration rather than data: single files and system directories.
-_SETTING = re.compile(r"\.\w{2,10}$|file$|^/(etc|host|rootfs|proc|sys|dev|run|var/run)\b")
-_SYSTEM = ("/etc", "/proc", "/sys", "/dev", "/run", "/var/run", "/usr", "/lib")
+_CONFIG_PATH = re.compile(r"\.\w{2,10}$|file$|^/(etc|host|rootfs|proc|sys|dev|run|var/run)\b")
+_SYSTEM_DIRECTORIES = ("/etc", "/proc", "/sys", "/dev", "/run", "/var/run", "/usr", "/lib")
 #: Roles whose ports should not be reachable from outside the swarm.
-_PRIVATE = ("database", "cache", "queue", "search", "docker")
+_PRIVATE_ROLES = ("database", "cache", "queue", "search", "docker")
 #: Programs that use the Swarm API through the Docker socket.
-_MANAGING = (
+_SWARM_API_CLIENTS = (
     "traefik",
     "portainer",
     "visualizer",
@@ -49,50 +49,52 @@ _MANAGING = (
 )
 
 
-def all_notes(stack: Stack, calls: Sequence[StackCall], notes: Sequence[Finding]) -> list[Finding]:
+def collect_findings(
+    stack: Stack, calls: Sequence[StackCall], findings: Sequence[Finding]
+) -> list[Finding]:
     """Return the given findings together with all others, deployment errors first."""
-    every = list(dict.fromkeys([*notes, *refused_later(stack), *findings(stack, calls)]))
+    unique = list(dict.fromkeys([*findings, *find_deploy_errors(stack), *lint_stack(stack, calls)]))
     first = {REFUSED: 0, EMPTY_SECRET: 1, "NEEDED_BEFORE": 2}
     return [
-        *will_not_deploy(stack, every),
-        *sorted(every, key=lambda note: first.get(note.code, 3)),
+        *summarize_deploy_errors(stack, unique),
+        *sorted(unique, key=lambda finding: first.get(finding.code, 3)),
     ]
 
 
-def findings(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
+def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
     """Return what can go wrong after the stack is deployed, the worst first."""
-    notes = [
-        *empty_secrets(stack),
-        *_never_healthy(stack),
-        *_unmet(stack),
-        *_cut_off(stack, calls),
-        *_copies(stack),
-        *_local_data(stack),
-        *_shared_volumes(stack),
-        *_traefik_networks(stack),
-        *_slow_starts(stack),
-        *_single(stack),
-        *_updates(stack),
-        *_open(stack),
-        *_sockets(stack),
-        *_folders(stack),
-        *_outer(stack),
+    findings = [
+        *find_empty_secrets(stack),
+        *_find_self_referencing_health_checks(stack),
+        *_find_unmet_constraints(stack),
+        *_find_unreachable_callees(stack, calls),
+        *_find_diverging_replicas(stack),
+        *_find_local_data(stack),
+        *_find_shared_local_volumes(stack),
+        *_find_ambiguous_traefik_networks(stack),
+        *_find_slow_starts(stack),
+        *_find_single_replicas(stack),
+        *_find_update_downtime(stack),
+        *_find_exposed_ports(stack),
+        *_find_swarm_api_clients_on_workers(stack),
+        *_find_relative_bind_mounts(stack),
+        *_find_external_resources(stack),
     ]
-    return list(dict.fromkeys(notes))
+    return list(dict.fromkeys(findings))
 
 
-def fixed_place(service: StackService) -> str | None:
+def find_pinning_constraint(service: StackService) -> str | None:
     """Return the constraint that pins a service to one node, or None."""
-    for node in service.texts("deploy", "placement", "constraints"):
+    for node in service.get_scalars("deploy", "placement", "constraints"):
         if re.match(r"\s*node\.(hostname|id)\s*==", str(node.value)):
             return str(node.value)
     return None
 
 
-def constraints(service: StackService) -> list[tuple[str, str, str, int]]:
+def parse_constraints(service: StackService) -> list[tuple[str, str, str, int]]:
     """Return the key, operator, value and line of each valid placement constraint."""
     rules = []
-    for node in service.texts("deploy", "placement", "constraints"):
+    for node in service.get_scalars("deploy", "placement", "constraints"):
         try:
             key, operator, value = parse_constraint(node.value).split(" ", 2)
         except UnitError:
@@ -101,37 +103,37 @@ def constraints(service: StackService) -> list[tuple[str, str, str, int]]:
     return rules
 
 
-def _note(
+def _make_service_finding(
     code: str, service: StackService, line: int, detail: Message, fix: Message | None
 ) -> Finding:
-    return make_finding(code, (service.place[0], line), detail, fix)
+    return make_finding(code, (service.location[0], line), detail, fix)
 
 
-def _never_healthy(stack: Stack) -> Iterator[Finding]:
+def _find_self_referencing_health_checks(stack: Stack) -> Iterator[Finding]:
     """Find health checks that use the service's name, which resolves only later."""
-    names = names_of(stack)
+    names = map_aliases_to_services(stack)
     for name, service in stack.services.items():
-        test = service.texts("healthcheck", "test")
-        if not test or service.text("healthcheck", "disable") == "True":
+        test = service.get_scalars("healthcheck", "test")
+        if not test or service.get_text("healthcheck", "disable") == "True":
             continue
-        own = service.text("hostname").lower()  # This name is in the container's /etc/hosts.
-        for host, _ in hosts_in(" ".join(str(node.value) for node in test)):
+        own = service.get_text("hostname").lower()  # This name is in the container's /etc/hosts.
+        for host, _ in find_addresses(" ".join(str(node.value) for node in test)):
             if names.get(host.lower().removeprefix("tasks.")) == name and host.lower() != own:
                 detail = message("stack.health_check_own_name", service=name, host=host)
                 fix = message("stack_fix.check_localhost")
-                yield _note("HEALTH_OWN_NAME", service, test[-1].line, detail, fix)
+                yield _make_service_finding("HEALTH_OWN_NAME", service, test[-1].line, detail, fix)
                 break
 
 
-def _unmet(stack: Stack) -> Iterator[Finding]:
+def _find_unmet_constraints(stack: Stack) -> Iterator[Finding]:
     """Find constraints that no node can meet, and node labels that must be added."""
     labels: dict[tuple[str, str], list[tuple[StackService, int]]] = {}
     for name, service in stack.services.items():
-        wanted: dict[str, str] = {}
-        for key, operator, value, line in constraints(service):
+        expected: dict[str, str] = {}
+        for key, operator, value, line in parse_constraints(service):
             if operator != "==":
                 continue
-            other = wanted.setdefault(key, value)
+            other = expected.setdefault(key, value)
             if other.casefold() != value.casefold():
                 detail = message(
                     "stack.conflicting_constraints",
@@ -140,142 +142,158 @@ def _unmet(stack: Stack) -> Iterator[Finding]:
                     first=other,
                     second=value,
                 )
-                yield _note(
+                yield _make_service_finding(
                     "NO_NODE", service, line, detail, message("stack_fix.remove_constraint")
                 )
             elif key == "node.platform.arch" and value == "amd64":
                 detail = message("stack.amd64_constraint", service=name)
-                yield _note("NO_NODE", service, line, detail, message("stack_fix.use_x86_64"))
+                yield _make_service_finding(
+                    "NO_NODE", service, line, detail, message("stack_fix.use_x86_64")
+                )
             elif key.startswith(("node.labels.", "engine.labels.")):
                 labels.setdefault((key, value), []).append((service, line))
-    for (key, value), askers in labels.items():
-        names = [service.name for service, _ in askers]
+    for (key, value), services in labels.items():
+        names = [service.name for service, _ in services]
         detail = message("stack.needs_label", services=names, key=key, value=value)
         fix = message("stack_fix.add_label", label=key.partition("labels.")[2], value=value)
-        yield _note("NEEDS_LABEL", *askers[0], detail, fix if key.startswith("node.") else None)
+        yield _make_service_finding(
+            "NEEDS_LABEL", *services[0], detail, fix if key.startswith("node.") else None
+        )
 
 
-def _cut_off(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Finding]:
+def _find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Finding]:
     for call in calls:
-        if call.sure == EXPLICIT and not stack.shared_networks(call.source, call.to):
+        if call.confidence == EXPLICIT and not stack.list_shared_networks(call.source, call.to):
             detail = message("stack.no_common_network", caller=call.source, callee=call.to)
             networks = list(stack.services[call.source].networks)
             fix = message("stack_fix.attach_network", service=call.to, networks=networks)
             yield make_finding("NO_COMMON_NETWORK", (call.file, call.line), detail, fix)
 
 
-def _local_data(stack: Stack) -> Iterator[Finding]:
+def _find_local_data(stack: Stack) -> Iterator[Finding]:
     """Find services that keep data on one node's disk. Data stores come first."""
     for name, service in sorted(stack.services.items(), key=lambda item: not keeps_data(item[1])):
-        mount = next((one for one in service.mounts if _holds_data(stack, service, one)), None)
-        if mount is None and role_of(service) not in WATCHERS and service.count < 2:
-            own = _own_data(stack, service)
+        mount = next(
+            (item for item in service.mounts if _is_local_data_mount(stack, service, item)), None
+        )
+        if mount is None and role_of(service) not in WATCHERS and service.task_count < 2:
+            own = _find_writable_local_mount(stack, service)
             mount = own if own is not None and own.kind == "volume" else None
         if mount is None or "global" in service.mode:
             continue
-        if fixed_place(service):
+        if find_pinning_constraint(service):
             detail = message("stack.pinned_data", service=name, source=mount.source)
-            yield _note(
+            yield _make_service_finding(
                 "PINNED_DATA", service, mount.node.line, detail, message("stack_fix.replicate_data")
             )
         else:
             labels = [
                 f"{key} == {value}"
-                for key, op, value, _ in constraints(service)
+                for key, op, value, _ in parse_constraints(service)
                 if "labels" in key and op == "=="
             ]
             label = labels[0] if labels else None
             detail = message("stack.local_data", service=name, source=mount.source, label=label)
             fix = message("stack_fix.pin_or_share", services=[name])
-            yield _note("LOCAL_DATA", service, mount.node.line, detail, fix)
+            yield _make_service_finding("LOCAL_DATA", service, mount.node.line, detail, fix)
 
 
-def _shared_volumes(stack: Stack) -> Iterator[Finding]:
+def _find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
     """Find local volumes that services on different nodes expect to share."""
     users: dict[str, list[tuple[StackService, Mount]]] = {}
     for service in stack.services.values():
         for mount in service.mounts:
-            if mount.kind == "volume" and mount.source and _on_one_disk(stack, mount):
+            if mount.kind == "volume" and mount.source and _is_node_local(stack, mount):
                 users.setdefault(mount.source, []).append((service, mount))
     for volume, mounts in users.items():
         names = list(dict.fromkeys(service.name for service, _ in mounts))
-        places = {fixed_place(service) for service, _ in mounts}
+        places = {find_pinning_constraint(service) for service, _ in mounts}
         if len(names) > 1 and (None in places or len(places) > 1):
             detail = message("stack.shared_volume", services=names, volume=volume)
             fix = message("stack_fix.pin_or_share", services=names)
-            yield _note("SHARED_VOLUME", mounts[0][0], mounts[0][1].node.line, detail, fix)
+            yield _make_service_finding(
+                "SHARED_VOLUME", mounts[0][0], mounts[0][1].node.line, detail, fix
+            )
 
 
-def _updates(stack: Stack) -> Iterator[Finding]:
+def _find_update_downtime(stack: Stack) -> Iterator[Finding]:
     """Find services whose rolling update makes requests fail."""
-    away, early = list[StackService](), list[StackService]()
+    with_downtime, without_health_check = list[StackService](), list[StackService]()
     for service in stack.services.values():
-        if service.mode != "replicated" or not service.count or role_of(service) in WATCHERS:
+        if service.mode != "replicated" or not service.task_count or role_of(service) in WATCHERS:
             continue
-        first = service.text("deploy", "update_config", "order") == "start-first"
-        if service.count == 1 and not first:
-            away.append(service)
-        elif first and service.at("healthcheck") is None:
-            early.append(service)
-    if away:
-        detail = message("stack.update_downtime", services=[one.name for one in away])
-        free = [one.name for one in away if not keeps_data(one) and not _own_data(stack, one)]
-        fix = message("stack_fix.start_first", services=free) if free else None
-        yield _note("UPDATE_DOWNTIME", away[0], away[0].entry.line, detail, fix)
-    if early:
-        detail = message("stack.not_ready", services=[one.name for one in early])
-        yield _note(
+        first = service.get_text("deploy", "update_config", "order") == "start-first"
+        if service.task_count == 1 and not first:
+            with_downtime.append(service)
+        elif first and service.get_node("healthcheck") is None:
+            without_health_check.append(service)
+    if with_downtime:
+        detail = message("stack.update_downtime", services=[item.name for item in with_downtime])
+        stateless = [
+            item.name
+            for item in with_downtime
+            if not keeps_data(item) and not _find_writable_local_mount(stack, item)
+        ]
+        fix = message("stack_fix.start_first", services=stateless) if stateless else None
+        yield _make_service_finding(
+            "UPDATE_DOWNTIME", with_downtime[0], with_downtime[0].entry.line, detail, fix
+        )
+    if without_health_check:
+        detail = message("stack.not_ready", services=[item.name for item in without_health_check])
+        yield _make_service_finding(
             "NOT_READY",
-            early[0],
-            early[0].entry.line,
+            without_health_check[0],
+            without_health_check[0].entry.line,
             detail,
             message("stack_fix.add_health_check"),
         )
 
 
-def _slow_starts(stack: Stack) -> Iterator[Finding]:
+def _find_slow_starts(stack: Stack) -> Iterator[Finding]:
     """Find slow startup commands whose health check has no start period."""
     for name, service in stack.services.items():
         command = " ".join(
-            str(node.value) for word in ("entrypoint", "command") for node in service.texts(word)
+            str(node.value)
+            for key in ("entrypoint", "command")
+            for node in service.get_scalars(key)
         )
-        work, check = _SLOW.search(command), service.at("healthcheck")
+        work, check = _SLOW_COMMAND.search(command), service.get_node("healthcheck")
         if (
             work
             and check is not None
-            and service.texts("healthcheck", "test")
-            and not service.text("healthcheck", "start_period")
+            and service.get_scalars("healthcheck", "test")
+            and not service.get_text("healthcheck", "start_period")
         ):
             detail = message("stack.slow_start", service=name, command=work[0])
-            yield _note(
+            yield _make_service_finding(
                 "SLOW_START", service, check.line, detail, message("stack_fix.add_start_period")
             )
 
 
-def _traefik_networks(stack: Stack) -> Iterator[Finding]:
+def _find_ambiguous_traefik_networks(stack: Stack) -> Iterator[Finding]:
     """Find services for which Traefik can pick a network that it is not on."""
     for name, service in stack.services.items():
-        labels = service.pairs("deploy", "labels")
+        labels = service.get_mapping("deploy", "labels")
         routed = next(
             (node for key, node in labels.items() if re.match(r"traefik\.http\..*rule$", key)), None
         )
-        told = {"traefik.docker.network", "traefik.swarm.network"} & set(labels)
-        if routed is not None and len(service.networks) > 1 and not told:
-            outer = [one for one in service.networks if stack.is_external("networks", one)]
-            network = stack.outer_name("networks", outer[0]) if outer else "NETWORK"
+        network_labels = {"traefik.docker.network", "traefik.swarm.network"} & set(labels)
+        if routed is not None and len(service.networks) > 1 and not network_labels:
+            outer = [item for item in service.networks if stack.is_external("networks", item)]
+            network = stack.get_external_name("networks", outer[0]) if outer else "NETWORK"
             detail = message(
                 "stack.traefik_network", service=name, network_count=len(service.networks)
             )
             fix = message("stack_fix.traefik_label", network=network)
-            yield _note("TRAEFIK_NETWORK", service, routed.line, detail, fix)
+            yield _make_service_finding("TRAEFIK_NETWORK", service, routed.line, detail, fix)
 
 
-def _holds_data(stack: Stack, service: StackService, mount: Mount) -> bool:
-    known = role_of(service) in (*STORES, "metrics") and bool(_DATA.search(mount.target))
-    return known and _on_one_disk(stack, mount)
+def _is_local_data_mount(stack: Stack, service: StackService, mount: Mount) -> bool:
+    known = role_of(service) in (*STORES, "metrics") and bool(_DATA_PATH.search(mount.target))
+    return known and _is_node_local(stack, mount)
 
 
-def _on_one_disk(stack: Stack, mount: Mount) -> bool:
+def _is_node_local(stack: Stack, mount: Mount) -> bool:
     """Return whether data written to a mount stays on the node's own disk."""
     if mount.kind == "volume":
         entry = stack.sections["volumes"].get(mount.source)
@@ -285,119 +303,127 @@ def _on_one_disk(stack: Stack, mount: Mount) -> bool:
             options is not None and options.value
         )
     inside = mount.target.startswith("/etc") or "socket" in mount.target
-    return mount.kind == "bind" and not inside and mount.source != _SOCKET
+    return mount.kind == "bind" and not inside and mount.source != _DOCKER_SOCKET
 
 
-def _own_data(stack: Stack, service: StackService) -> Mount | None:
+def _find_writable_local_mount(stack: Stack, service: StackService) -> Mount | None:
     """Return a writable node-local mount of a service that is not configuration, or None."""
     for mount in service.mounts:
         read_only = mount.node.child("read_only")
         settings = mount.kind == "bind" and (
-            _SETTING.search(mount.target) or mount.source.startswith(_SYSTEM) or mount.source == "/"
+            _CONFIG_PATH.search(mount.target)
+            or mount.source.startswith(_SYSTEM_DIRECTORIES)
+            or mount.source == "/"
         )
         written = not settings and (read_only is None or read_only.value is not True)
-        if mount.source and written and _on_one_disk(stack, mount):
+        if mount.source and written and _is_node_local(stack, mount):
             return mount
     return None
 
 
-def _copies(stack: Stack) -> Iterator[Finding]:
+def _find_diverging_replicas(stack: Stack) -> Iterator[Finding]:
     """Find replicas that keep separate data or write to the same directory."""
     for name, service in stack.services.items():
-        store, mount = keeps_data(service), _own_data(stack, service)
-        if service.mode != "replicated" or service.count < 2 or not (store or mount):
+        store, mount = keeps_data(service), _find_writable_local_mount(stack, service)
+        if service.mode != "replicated" or service.task_count < 2 or not (store or mount):
             continue
-        if role_of(service) in WATCHERS or _finds_its_own(stack, service):
+        if role_of(service) in WATCHERS or _is_clustered(stack, service):
             continue
         line = service.entry.line if mount is None else mount.node.line
         fix = message("stack_fix.one_replica") if store else None
-        if mount is not None and fixed_place(service):
+        if mount is not None and find_pinning_constraint(service):
             detail = message(
                 "stack.replicas_share_directory",
                 service=name,
-                replicas=service.count,
+                replicas=service.task_count,
                 source=mount.source,
                 is_data_store=store,
             )
         elif store or mount is None:
-            detail = message("stack.replicas_diverge", service=name, replicas=service.count)
+            detail = message("stack.replicas_diverge", service=name, replicas=service.task_count)
         else:
             detail = message(
                 "stack.replicas_split_volume",
                 service=name,
-                replicas=service.count,
+                replicas=service.task_count,
                 source=mount.source,
             )
             fix = message("stack_fix.share_or_one_replica")
-        yield _note("COPIED_DATA", service, line, detail, fix)
+        yield _make_service_finding("COPIED_DATA", service, line, detail, fix)
 
 
-def _finds_its_own(stack: Stack, service: StackService) -> bool:
+def _is_clustered(stack: Stack, service: StackService) -> bool:
     """Return whether the replicas form a cluster: they refer to their own service."""
-    names = names_of(stack)
-    said = [
-        *service.pairs("environment").values(),
-        *service.texts("command"),
-        *service.texts("entrypoint"),
+    names = map_aliases_to_services(stack)
+    values = [
+        *service.get_mapping("environment").values(),
+        *service.get_scalars("command"),
+        *service.get_scalars("entrypoint"),
     ]
-    text = " ".join(str(node.value) for node in said)
-    named = {names.get(host.lower().removeprefix("tasks.")) for host, _ in hosts_in(text)}
+    text = " ".join(str(node.value) for node in values)
+    named = {names.get(host.lower().removeprefix("tasks.")) for host, _ in find_addresses(text)}
     own = re.compile(rf"(?<![\w.-]){re.escape(service.name)}(?![\w-])")
     members = [
         str(node.value)
-        for key, node in service.pairs("environment").items()
-        if _MEMBERS.search(key)
+        for key, node in service.get_mapping("environment").items()
+        if _MEMBER_LIST_KEY.search(key)
     ]
     return service.name in named or f"tasks.{service.name}" in text or any(map(own.search, members))
 
 
-def _single(stack: Stack) -> Iterator[Finding]:
+def _find_single_replicas(stack: Stack) -> Iterator[Finding]:
     """Find services with one replica, which are down until Swarm reschedules the task."""
-    alone = [
+    single_replica = [
         service
         for service in stack.services.values()
         if service.mode == "replicated"
-        and service.count == 1
-        and not fixed_place(service)
+        and service.task_count == 1
+        and not find_pinning_constraint(service)
         and role_of(service) not in WATCHERS
     ]
-    if not alone:
+    if not single_replica:
         return
-    kept = [one.name for one in alone if keeps_data(one) or _own_data(stack, one)]
-    free = [one.name for one in alone if one.name not in kept]
-    detail = message("stack.single_replica", services=[one.name for one in alone])
-    fix = message("stack_fix.add_replicas", stateless=free, stateful=kept)
-    yield _note("SINGLE_TASK", alone[0], alone[0].entry.line, detail, fix)
+    stateful = [
+        item.name
+        for item in single_replica
+        if keeps_data(item) or _find_writable_local_mount(stack, item)
+    ]
+    stateless = [item.name for item in single_replica if item.name not in stateful]
+    detail = message("stack.single_replica", services=[item.name for item in single_replica])
+    fix = message("stack_fix.add_replicas", stateless=stateless, stateful=stateful)
+    yield _make_service_finding(
+        "SINGLE_TASK", single_replica[0], single_replica[0].entry.line, detail, fix
+    )
 
 
-def _open(stack: Stack) -> Iterator[Finding]:
+def _find_exposed_ports(stack: Stack) -> Iterator[Finding]:
     for name, service in stack.services.items():
         role = role_of(service)
-        ports = [port for port in service.ports if role in _PRIVATE and port.published]
+        ports = [port for port in service.ports if role in _PRIVATE_ROLES and port.published]
         if ports:
             detail = message(
                 "stack.open_port", service=name, ports=[port.published for port in ports], role=role
             )
             fix = message("stack_fix.unpublish_port", service=name, port=ports[0].target)
-            yield _note("OPEN_PORT", service, ports[0].node.line, detail, fix)
+            yield _make_service_finding("OPEN_PORT", service, ports[0].node.line, detail, fix)
 
 
-def _sockets(stack: Stack) -> Iterator[Finding]:
+def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
     """Find services that need the Swarm API but can be scheduled on a worker."""
     for name, service in stack.services.items():
-        socket = next((mount for mount in service.mounts if mount.source == _SOCKET), None)
-        manages = product_of(service) in _MANAGING or any(
-            part in service.image for part in _MANAGING
+        socket = next((mount for mount in service.mounts if mount.source == _DOCKER_SOCKET), None)
+        manages = product_of(service) in _SWARM_API_CLIENTS or any(
+            part in service.image for part in _SWARM_API_CLIENTS
         )
         if socket is None or not manages or "agent" in service.image:
             continue
         on_managers = any(
             key == "node.role" and (op, value) == ("==", "manager")
-            for key, op, value, _ in constraints(service)
+            for key, op, value, _ in parse_constraints(service)
         )
-        if not on_managers and not fixed_place(service):
+        if not on_managers and not find_pinning_constraint(service):
             detail = message("stack.socket_on_worker", service=name)
-            yield _note(
+            yield _make_service_finding(
                 "SOCKET_ON_WORKER",
                 service,
                 socket.node.line,
@@ -406,18 +432,20 @@ def _sockets(stack: Stack) -> Iterator[Finding]:
             )
 
 
-def _folders(stack: Stack) -> Iterator[Finding]:
+def _find_relative_bind_mounts(stack: Stack) -> Iterator[Finding]:
     """Find relative bind mounts, which exist only on the machine that deploys."""
     mounts = [
         (service, mount)
         for service in stack.services.values()
         for mount in service.mounts
-        if mount.kind == "bind" and mount.source.startswith(".") and not fixed_place(service)
+        if mount.kind == "bind"
+        and mount.source.startswith(".")
+        and not find_pinning_constraint(service)
     ]
     if mounts:
         names = list(dict.fromkeys(service.name for service, _ in mounts))
         detail = message("stack.relative_bind_mount", services=names, source=mounts[0][1].source)
-        yield _note(
+        yield _make_service_finding(
             "FOLDER_ON_NODES",
             mounts[0][0],
             mounts[0][1].node.line,
@@ -426,13 +454,13 @@ def _folders(stack: Stack) -> Iterator[Finding]:
         )
 
 
-def _outer(stack: Stack) -> Iterator[Finding]:
+def _find_external_resources(stack: Stack) -> Iterator[Finding]:
     """Find the external networks, configs and secrets that must exist before deployment."""
     for section in ("networks", "configs", "secrets"):
         outer = [name for name in stack.sections[section] if stack.is_external(section, name)]
         if outer:
             entry = stack.sections[section][outer[0]]
-            names = [stack.outer_name(section, name) for name in outer]
+            names = [stack.get_external_name(section, name) for name in outer]
             detail = message("stack.external_resources", kind=section[:-1], names=names)
             fix = message("stack_fix.create_external", kind=section[:-1], name=names[0])
             yield make_finding("NEEDED_BEFORE", (entry.value.file, entry.line), detail, fix)

@@ -12,18 +12,18 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from netsim.core.messages import message
-from netsim.importers.stack.compose_schema import wrong_words
+from netsim.importers.stack.compose_schema import find_schema_violations
 from netsim.importers.stack.finding_log import IGNORED, FindingLog
-from netsim.importers.stack.interpolation import Variables, facts
-from netsim.importers.stack.merge import merged_services
-from netsim.importers.stack.normalize import Normal, items, listed, pairs
-from netsim.importers.stack.scalars import DIALECT, as_text
+from netsim.importers.stack.interpolation import Interpolator, load_compose_schema
+from netsim.importers.stack.merge import merge_services
+from netsim.importers.stack.normalize import Normalizer, get_entries, get_items, normalize_pairs
+from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT, format_scalar
 from netsim.importers.stack.service import StackService
-from netsim.scenario.yaml_tree import YamlEntry, YamlNode, decode_text, parse_yaml, read_text
 from netsim.scenario.findings import Finding
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode, decode_text, parse_yaml, read_text
 
-SECTIONS = ("networks", "volumes", "configs", "secrets")
+RESOURCE_SECTIONS = ("networks", "volumes", "configs", "secrets")
 
 
 @dataclass(slots=True)
@@ -44,10 +44,10 @@ class Stack:
     files: tuple[str, ...]
     services: dict[str, StackService]
     sections: dict[str, dict[str, YamlEntry]]
-    notes: tuple[Finding, ...]
+    findings: tuple[Finding, ...]
     unset: Mapping[str, YamlNode] = field(default_factory=dict)
     version: str = ""
-    unset_at: Mapping[str, Sequence[PathTuple]] = field(default_factory=dict)
+    unset_paths: Mapping[str, Sequence[PathTuple]] = field(default_factory=dict)
     required: Sequence[str] = ()
 
     @property
@@ -61,24 +61,24 @@ class Stack:
         external = None if node is None else node.value.child("external")
         return external is not None and external.value not in (None, False)
 
-    def outer_name(self, section: str, name: str) -> str:
+    def get_external_name(self, section: str, name: str) -> str:
         """Return the name that a resource has outside the stack, which defaults to its key."""
         entry = self.sections[section].get(name)
         if entry is None:
             return name
-        for way in (("name",), ("external", "name")):
+        for keys in (("name",), ("external", "name")):
             node: YamlNode | None = entry.value
-            for part in way:
+            for part in keys:
                 node = None if node is None else node.child(part)
             if node is not None and node.value:
                 return str(node.value)
         return name
 
-    def shared_networks(self, one: str, other: str) -> list[str]:
+    def list_shared_networks(self, first: str, other: str) -> list[str]:
         """Return the external names of the networks that two services are both on."""
         mine, theirs = (
-            {self.outer_name("networks", name) for name in self.services[party].networks}
-            for party in (one, other)
+            {self.get_external_name("networks", name) for name in self.services[service].networks}
+            for service in (first, other)
         )
         return sorted(mine & theirs)
 
@@ -93,63 +93,68 @@ def read_stack(paths: Sequence[str], variables: Mapping[str, str] | None = None)
     Raises:
         ScenarioError: A file cannot be read or is not a stack file.
     """
-    return read_texts([(path, read_text(path)) for path in paths], variables)
+    return parse_stack([(path, read_text(path)) for path in paths], variables)
 
 
-def read_texts(
+def parse_stack(
     texts: Sequence[tuple[str, str]], variables: Mapping[str, str] | None = None
 ) -> Stack:
     """Read and merge stack files given as pairs of file name and text. See `read_stack`."""
-    notes = FindingLog()
-    known = Variables(dict(os.environ) if variables is None else variables, notes)
-    normal = Normal(os.path.dirname(os.path.abspath(texts[0][0])), known.values, notes)
+    findings = FindingLog()
+    interpolator = Interpolator(dict(os.environ) if variables is None else variables, findings)
+    normalizer = Normalizer(
+        os.path.dirname(os.path.abspath(texts[0][0])), interpolator.values, findings
+    )
     services: dict[str, YamlEntry] = {}
-    sections: dict[str, dict[str, YamlEntry]] = {section: {} for section in SECTIONS}
+    sections: dict[str, dict[str, YamlEntry]] = {section: {} for section in RESOURCE_SECTIONS}
     version, written = None, ""
     for file, text in texts:
-        tree = _tree(file, text, notes)
-        said = tree.child("version")
-        written = written or ("" if said is None else as_text(said.value))
-        declared = _version(tree)
+        tree = _parse_yaml(file, text, findings)
+        declared_text = tree.child("version")
+        written = written or ("" if declared_text is None else format_scalar(declared_text.value))
+        declared = _get_compose_version(tree)
         if version not in (None, declared):
-            notes.refuse(
+            findings.refuse(
                 tree, f"version mismatched between two composefiles : {version} and {declared}"
             )
         version = version or declared
-        _forbidden(tree, notes)
-        tree = known.replaced(tree)
-        _refused_words(tree, version, notes)
-        _left_out(tree, notes)
+        _log_forbidden_keys(tree, findings)
+        tree = interpolator.interpolate(tree)
+        _log_schema_violations(tree, version, findings)
+        _log_ignored_keys(tree, findings)
         own = {
-            name: replace(entry, value=normal.service(entry.value))
-            for name, entry in items(tree.child("services")).items()
-            if isinstance(entry.value.value, dict) and not _has_profile(name, entry, notes)
+            name: replace(entry, value=normalizer.normalize_service(entry.value))
+            for name, entry in get_entries(tree.child("services")).items()
+            if isinstance(entry.value.value, dict) and not _has_profile(name, entry, findings)
         }
-        services = merged_services(services, own) if services else own
-        for section in SECTIONS:
-            sections[section] |= items(tree.child(section))
-    known.tell_unset(normal.folder)
+        services = merge_services(services, own) if services else own
+        for section in RESOURCE_SECTIONS:
+            sections[section] |= get_entries(tree.child(section))
+    interpolator.log_unset_variables(normalizer.folder)
     by_name = {name: StackService(name, entry) for name, entry in services.items()}
     return Stack(
         tuple(file for file, _ in texts),
         by_name,
         sections,
-        tuple(notes),
-        known.unset,
+        tuple(findings),
+        interpolator.unset,
         written,
-        known.unset_at,
-        known.required,
+        interpolator.unset_paths,
+        interpolator.required,
     )
 
 
-def _tree(file: str, text: str, notes: FindingLog) -> YamlNode:
+def _parse_yaml(file: str, text: str, findings: FindingLog) -> YamlNode:
     problems: list[Problem] = []
     tree = parse_yaml(
-        decode_text(text.encode("utf-8", "surrogatepass"), file), file, problems, dialect=DIALECT
+        decode_text(text.encode("utf-8", "surrogatepass"), file),
+        file,
+        problems,
+        dialect=DOCKER_YAML_DIALECT,
     )
     for problem in problems:
         detail = message("stack.invalid_yaml", problem=problem.message)
-        notes.refuse((problem.file, problem.line), detail)
+        findings.refuse((problem.file, problem.line), detail)
     if not isinstance(tree.value, dict):
         raise ScenarioError(
             [
@@ -166,57 +171,57 @@ def _tree(file: str, text: str, notes: FindingLog) -> YamlNode:
     return tree
 
 
-def _version(tree: YamlNode) -> str:
+def _get_compose_version(tree: YamlNode) -> str:
     """Return the Compose file version. A missing version or "3" means the latest."""
     node = tree.child("version")
-    said = "" if node is None or node.value is None else str(node.value)
-    return facts()["versions"][-1] if said in ("", "3") else said
+    declared_text = "" if node is None or node.value is None else str(node.value)
+    return load_compose_schema()["versions"][-1] if declared_text in ("", "3") else declared_text
 
 
-def _forbidden(tree: YamlNode, notes: FindingLog) -> None:
-    for name, service in items(tree.child("services")).items():
-        for word in facts()["forbidden"]:
-            entry = items(service.value).get(word)
+def _log_forbidden_keys(tree: YamlNode, findings: FindingLog) -> None:
+    for name, service in get_entries(tree.child("services")).items():
+        for key in load_compose_schema()["forbidden"]:
+            entry = get_entries(service.value).get(key)
             if entry is not None:
-                text = f"services.{name}.{word}: Configuration contains forbidden properties"
-                notes.refuse(
+                text = f"services.{name}.{key}: Configuration contains forbidden properties"
+                findings.refuse(
                     (entry.value.file, entry.line),
                     text,
-                    message("stack_fix.forbidden_key", key=word),
+                    message("stack_fix.forbidden_key", key=key),
                 )
 
 
-def _refused_words(tree: YamlNode, version: str, notes: FindingLog) -> None:
-    if version not in facts()["versions"]:
+def _log_schema_violations(tree: YamlNode, version: str, findings: FindingLog) -> None:
+    if version not in load_compose_schema()["versions"]:
         node = tree.child("version")
-        newest = facts()["versions"][-1]
+        newest = load_compose_schema()["versions"][-1]
         if isinstance(node and node.value, str):
-            notes.refuse(
+            findings.refuse(
                 node or tree,
                 f"unsupported Compose file version: {version}",
                 message("stack_fix.use_version", version=newest),
             )
         version = newest
-    for wrong in wrong_words(tree, version):
-        notes.refuse(wrong.at, wrong.docker_error, wrong.fix)
+    for violation in find_schema_violations(tree, version):
+        findings.refuse(violation.location, violation.docker_error, violation.fix)
 
 
-def _left_out(tree: YamlNode, notes: FindingLog) -> None:
+def _log_ignored_keys(tree: YamlNode, findings: FindingLog) -> None:
     """Log the settings that `docker stack` accepts but ignores."""
-    for name, service in items(tree.child("services")).items():
-        for word in facts()["ignored"]:
-            entry = items(service.value).get(word)
+    for name, service in get_entries(tree.child("services")).items():
+        for key in load_compose_schema()["ignored"]:
+            entry = get_entries(service.value).get(key)
             if entry is not None and entry.value.value not in (None, False):
-                detail = message("stack.ignored_key", key=word, service=name)
-                fix = message("stack_fix.ignored_key", key=word)
-                notes.add(IGNORED, (entry.value.file, entry.line), detail, fix)
-        outer = pairs(service.value.child("labels") or YamlNode("", 0, 0, {}))
+                detail = message("stack.ignored_key", key=key, service=name)
+                fix = message("stack_fix.ignored_key", key=key)
+                findings.add(IGNORED, (entry.value.file, entry.line), detail, fix)
+        outer = normalize_pairs(service.value.child("labels") or YamlNode("", 0, 0, {}))
         traefik = next(
-            (entry for key, entry in items(outer).items() if key.startswith("traefik.")), None
+            (entry for key, entry in get_entries(outer).items() if key.startswith("traefik.")), None
         )
         if traefik is not None:
             detail = message("stack.ignored_labels", service=name)
-            notes.add(
+            findings.add(
                 IGNORED,
                 (traefik.value.file, traefik.line),
                 detail,
@@ -224,9 +229,9 @@ def _left_out(tree: YamlNode, notes: FindingLog) -> None:
             )
 
 
-def _has_profile(name: str, entry: YamlEntry, notes: FindingLog) -> bool:
+def _has_profile(name: str, entry: YamlEntry, findings: FindingLog) -> bool:
     profiles = entry.value.child("profiles")
-    if profiles is None or not listed(profiles):
+    if profiles is None or not get_items(profiles):
         return False
-    notes.add(IGNORED, profiles, message("stack.has_profile", service=name))
+    findings.add(IGNORED, profiles, message("stack.has_profile", service=name))
     return True

@@ -15,92 +15,97 @@ from dataclasses import dataclass, replace
 from netsim.core.messages import message
 from netsim.importers.stack.finding_log import IGNORED, FindingLog
 from netsim.importers.stack.ports import parse_ports
-from netsim.importers.stack.scalars import as_text, memory
+from netsim.importers.stack.scalars import format_scalar, parse_memory_bytes
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
 
-def at(node: YamlNode, value: Scalar | list[YamlNode] | dict[str, YamlEntry]) -> YamlNode:
+def with_value(node: YamlNode, value: Scalar | list[YamlNode] | dict[str, YamlEntry]) -> YamlNode:
     """Return a node with another value at the same position in the file."""
     return replace(node, value=value)
 
 
-def mapping(node: YamlNode, values: Mapping[str, Scalar]) -> YamlNode:
+def make_mapping(node: YamlNode, values: Mapping[str, Scalar]) -> YamlNode:
     """Return a mapping node whose entries all have the position of `node`."""
-    return at(
+    return with_value(
         node,
-        {key: YamlEntry(node.line, node.col, at(node, value)) for key, value in values.items()},
+        {
+            key: YamlEntry(node.line, node.col, with_value(node, value))
+            for key, value in values.items()
+        },
     )
 
 
-def items(node: YamlNode | None) -> dict[str, YamlEntry]:
+def get_entries(node: YamlNode | None) -> dict[str, YamlEntry]:
     """Return the entries of a mapping node, or nothing for any other node."""
     return node.value if node is not None and isinstance(node.value, dict) else {}
 
 
-def listed(node: YamlNode | None) -> list[YamlNode]:
+def get_items(node: YamlNode | None) -> list[YamlNode]:
     """Return the items of a list node, or nothing for any other node."""
     return node.value if node is not None and isinstance(node.value, list) else []
 
 
 @dataclass(slots=True)
-class Normal:
+class Normalizer:
     """Converts services to the long syntax. Relative paths start at `folder`."""
 
     folder: str
     values: Mapping[str, str]
-    notes: FindingLog
+    findings: FindingLog
 
-    def service(self, node: YamlNode) -> YamlNode:
+    def normalize_service(self, node: YamlNode) -> YamlNode:
         """Return a service with all of its settings in the long syntax."""
-        ways: dict[str, Callable[[YamlNode], YamlNode]] = {
-            "ports": self._ports,
-            "labels": _labels,
-            "environment": pairs,
-            "networks": _networks,
-            "volumes": self._volumes,
-            "configs": _references,
-            "secrets": _references,
-            "command": self._command,
-            "entrypoint": self._command,
-            "depends_on": _names,
-            "build": _build,
-            "deploy": self._deploy,
-            "healthcheck": _healthcheck,
+        normalizers: dict[str, Callable[[YamlNode], YamlNode]] = {
+            "ports": self._normalize_ports,
+            "labels": _normalize_labels,
+            "environment": normalize_pairs,
+            "networks": _normalize_networks,
+            "volumes": self._normalize_volumes,
+            "configs": _normalize_references,
+            "secrets": _normalize_references,
+            "command": self._normalize_command,
+            "entrypoint": self._normalize_command,
+            "depends_on": _normalize_depends_on,
+            "build": _normalize_build,
+            "deploy": self._normalize_deploy,
+            "healthcheck": _normalize_healthcheck,
         }
-        words = {
-            key: replace(entry, value=ways[key](entry.value)) if key in ways else entry
-            for key, entry in items(node).items()
+        settings = {
+            key: replace(entry, value=normalizers[key](entry.value))
+            if key in normalizers
+            else entry
+            for key, entry in get_entries(node).items()
             if entry.value.value is not None
         }
-        environment = self._environment(words.get("env_file"), words.get("environment"))
+        environment = self._merge_environment(settings.get("env_file"), settings.get("environment"))
         if environment is not None:
-            words["environment"] = environment
-        return at(node, words)
+            settings["environment"] = environment
+        return with_value(node, settings)
 
-    def _ports(self, node: YamlNode) -> YamlNode:
+    def _normalize_ports(self, node: YamlNode) -> YamlNode:
         entries = []
-        for one in listed(node):
-            if isinstance(one.value, dict):
-                given = one.value.get("published")
+        for item in get_items(node):
+            if isinstance(item.value, dict):
+                given = item.value.get("published")
                 if (
                     given is not None
                     and isinstance(given.value.value, str)
                     and given.value.value.isdigit()
                 ):
-                    given = replace(given, value=at(given.value, int(given.value.value)))
-                    one = at(one, {**one.value, "published": given})
-                entries.append(one)
+                    given = replace(given, value=with_value(given.value, int(given.value.value)))
+                    item = with_value(item, {**item.value, "published": given})
+                entries.append(item)
                 continue
-            ports = parse_ports(as_text(one.value))
+            ports = parse_ports(format_scalar(item.value))
             if isinstance(ports, str):
                 continue  # Schema validation has already reported this.
             if ports.address and ports.address.strip("[]") not in ("0.0.0.0", "::"):
-                detail = message("stack.ignored_port_address", port=as_text(one.value))
-                self.notes.add(IGNORED, one, detail, message("stack_fix.restrict_port"))
+                detail = message("stack.ignored_port_address", port=format_scalar(item.value))
+                self.findings.add(IGNORED, item, detail, message("stack_fix.restrict_port"))
             entries += [
-                mapping(
-                    one,
+                make_mapping(
+                    item,
                     {
                         "mode": "ingress",
                         "target": p.target,
@@ -110,82 +115,88 @@ class Normal:
                 )
                 for p in ports.ports
             ]
-        return at(node, entries)
+        return with_value(node, entries)
 
-    def _volumes(self, node: YamlNode) -> YamlNode:
+    def _normalize_volumes(self, node: YamlNode) -> YamlNode:
         volumes = []
-        for one in listed(node):
-            if isinstance(one.value, str):
-                parts = _parts(one.value)
+        for item in get_items(node):
+            if isinstance(item.value, str):
+                parts = _split_volume_spec(item.value)
                 if not all(parts) or len(parts) > 3:
-                    why = "too many colons" if all(parts) else "empty section between colons"
-                    self.notes.refuse(
-                        one,
-                        f"invalid volume {one.value!r}: {why}",
+                    reason = "too many colons" if all(parts) else "empty section between colons"
+                    self.findings.refuse(
+                        item,
+                        f"invalid volume {item.value!r}: {reason}",
                         message("stack_fix.volume_syntax"),
                     )
                     continue
-                one = _volume(one, parts)
-            volumes.append(one)
-        return at(node, volumes)
+                item = _parse_volume(item, parts)
+            volumes.append(item)
+        return with_value(node, volumes)
 
-    def _command(self, node: YamlNode) -> YamlNode:
+    def _normalize_command(self, node: YamlNode) -> YamlNode:
         if isinstance(node.value, list):
             return node
         try:
-            words = shlex.split(as_text(node.value))
+            settings = shlex.split(format_scalar(node.value))
         except ValueError:
-            self.notes.refuse(
+            self.findings.refuse(
                 node, message("stack.unterminated_command"), message("stack_fix.close_quotes")
             )
-            words = as_text(node.value).split()
-        return at(node, [at(node, word) for word in words])
+            settings = format_scalar(node.value).split()
+        return with_value(node, [with_value(node, key) for key in settings])
 
-    def _deploy(self, node: YamlNode) -> YamlNode:
-        words = dict(items(node))
-        if "labels" in words:
-            words["labels"] = replace(words["labels"], value=_labels(words["labels"].value))
-        resources = dict(items(node.child("resources")))
+    def _normalize_deploy(self, node: YamlNode) -> YamlNode:
+        settings = dict(get_entries(node))
+        if "labels" in settings:
+            settings["labels"] = replace(
+                settings["labels"], value=_normalize_labels(settings["labels"].value)
+            )
+        resources = dict(get_entries(node.child("resources")))
         for part in ("limits", "reservations"):
             given = resources[part].value if part in resources else None
             if given is not None:
-                resources[part] = replace(resources[part], value=self._amount(given))
+                resources[part] = replace(resources[part], value=self._normalize_resources(given))
         if resources:
-            words["resources"] = replace(
-                words["resources"], value=at(words["resources"].value, resources)
+            settings["resources"] = replace(
+                settings["resources"], value=with_value(settings["resources"].value, resources)
             )
-        return at(node, words)
+        return with_value(node, settings)
 
-    def _amount(self, node: YamlNode) -> YamlNode:
+    def _normalize_resources(self, node: YamlNode) -> YamlNode:
         """Convert memory to bytes and CPUs to text."""
-        words = dict(items(node))
-        for key, entry in items(node).items():
+        settings = dict(get_entries(node))
+        for key, entry in get_entries(node).items():
             if key == "memory":
-                size = memory(as_text(entry.value.value))
+                size = parse_memory_bytes(format_scalar(entry.value.value))
                 if size is None:
-                    text = f"memory: invalid suffix or number in {as_text(entry.value.value)}"
-                    self.notes.refuse(entry.value, text, message("stack_fix.memory_syntax"))
-                    del words[key]
+                    text = f"memory: invalid suffix or number in {format_scalar(entry.value.value)}"
+                    self.findings.refuse(entry.value, text, message("stack_fix.memory_syntax"))
+                    del settings[key]
                 else:
-                    words[key] = replace(entry, value=at(entry.value, str(size)))
+                    settings[key] = replace(entry, value=with_value(entry.value, str(size)))
             elif key == "cpus":
-                words[key] = replace(entry, value=at(entry.value, as_text(entry.value.value)))
-        return at(node, words)
+                settings[key] = replace(
+                    entry, value=with_value(entry.value, format_scalar(entry.value.value))
+                )
+        return with_value(node, settings)
 
-    def _environment(self, files: YamlEntry | None, given: YamlEntry | None) -> YamlEntry | None:
+    def _merge_environment(
+        self, files: YamlEntry | None, given: YamlEntry | None
+    ) -> YamlEntry | None:
         """Merge `env_file` and `environment`. An empty value is taken from the shell."""
         entries: dict[str, YamlEntry] = {}
-        for one in () if files is None else listed(files.value) or [files.value]:
-            entries |= self._of_file(one)
-        for name, entry in items(None if given is None else given.value).items():
+        for item in () if files is None else get_items(files.value) or [files.value]:
+            entries |= self._read_env_file(item)
+        for name, entry in get_entries(None if given is None else given.value).items():
             value = entry.value
             if value.value in (None, "") and name in self.values:
-                value = at(value, self.values[name])
+                value = with_value(value, self.values[name])
             entries[name] = replace(entry, value=value)
         first = given or files
-        return None if first is None else replace(first, value=at(first.value, entries))
+        return None if first is None else replace(first, value=with_value(first.value, entries))
 
-    def _of_file(self, name: YamlNode) -> dict[str, YamlEntry]:
+    def _read_env_file(self, name: YamlNode) -> dict[str, YamlEntry]:
         path = os.path.join(self.folder, os.path.expanduser(str(name.value)))
         try:
             text = read_text(path)
@@ -193,7 +204,7 @@ class Normal:
             detail = message(
                 "stack.missing_file", path=str(name.value), kind="the key", name="env_file"
             )
-            self.notes.refuse(name, detail, message("stack_fix.create_file"))
+            self.findings.refuse(name, detail, message("stack_fix.create_file"))
             return {}
         entries = {}
         for line, said in enumerate(text.splitlines(), 1):
@@ -207,78 +218,88 @@ class Normal:
         return entries
 
 
-def pairs(node: YamlNode) -> YamlNode:
+def normalize_pairs(node: YamlNode) -> YamlNode:
     """Convert a mapping, or a list of `KEY=VALUE` strings, to a mapping of strings."""
     entries: dict[str, YamlEntry] = {}
     if isinstance(node.value, dict):
         for key, entry in node.value.items():
             value = entry.value
             if not isinstance(value.value, (dict, list, type(None))):
-                value = at(value, as_text(value.value))
+                value = with_value(value, format_scalar(value.value))
             entries[key] = replace(entry, value=value)
-        return at(node, entries)
-    for one in listed(node):
-        if isinstance(one.value, dict):  # "- KEY: VALUE", which the Docker CLI rejects.
-            entries |= items(pairs(one))
+        return with_value(node, entries)
+    for item in get_items(node):
+        if isinstance(item.value, dict):  # "- KEY: VALUE", which the Docker CLI rejects.
+            entries |= get_entries(normalize_pairs(item))
             continue
-        key, equals, after = as_text(one.value).partition("=")
-        entries[key] = YamlEntry(one.line, one.col, at(one, after if equals else None))
-    return at(node, entries)
+        key, equals, after = format_scalar(item.value).partition("=")
+        entries[key] = YamlEntry(item.line, item.col, with_value(item, after if equals else None))
+    return with_value(node, entries)
 
 
-def _labels(node: YamlNode) -> YamlNode:
+def _normalize_labels(node: YamlNode) -> YamlNode:
     """Convert labels to a mapping. A label without a value gets an empty string."""
-    entries = pairs(node)
+    entries = normalize_pairs(node)
     empty = {
-        k: replace(e, value=at(e.value, ""))
-        for k, e in items(entries).items()
+        k: replace(e, value=with_value(e.value, ""))
+        for k, e in get_entries(entries).items()
         if e.value.value is None
     }
-    return at(entries, {**items(entries), **empty})
+    return with_value(entries, {**get_entries(entries), **empty})
 
 
-def _networks(node: YamlNode) -> YamlNode:
+def _normalize_networks(node: YamlNode) -> YamlNode:
     if isinstance(node.value, dict):
         return node
-    return at(
-        node, {str(one.value): YamlEntry(one.line, one.col, at(one, None)) for one in listed(node)}
+    return with_value(
+        node,
+        {
+            str(item.value): YamlEntry(item.line, item.col, with_value(item, None))
+            for item in get_items(node)
+        },
     )
 
 
-def _names(node: YamlNode) -> YamlNode:
+def _normalize_depends_on(node: YamlNode) -> YamlNode:
     """Convert `depends_on` from Compose's mapping with conditions to a list of names."""
     if isinstance(node.value, dict):
-        return at(
+        return with_value(
             node, [YamlNode(e.value.file, e.line, e.col, name) for name, e in node.value.items()]
         )
     return node
 
 
-def _references(node: YamlNode) -> YamlNode:
-    return at(
+def _normalize_references(node: YamlNode) -> YamlNode:
+    return with_value(
         node,
         [
-            mapping(one, {"source": one.value}) if isinstance(one.value, str) else one
-            for one in listed(node)
+            make_mapping(item, {"source": item.value}) if isinstance(item.value, str) else item
+            for item in get_items(node)
         ],
     )
 
 
-def _build(node: YamlNode) -> YamlNode:
-    return node if isinstance(node.value, dict) else mapping(node, {"context": str(node.value)})
-
-
-def _healthcheck(node: YamlNode) -> YamlNode:
-    test = items(node).get("test")
-    if test is None or not isinstance(test.value.value, str):
-        return node
-    said = test.value
-    return at(
-        node, {**items(node), "test": replace(test, value=at(said, [at(said, "CMD-SHELL"), said]))}
+def _normalize_build(node: YamlNode) -> YamlNode:
+    return (
+        node if isinstance(node.value, dict) else make_mapping(node, {"context": str(node.value)})
     )
 
 
-def _parts(text: str) -> list[str]:
+def _normalize_healthcheck(node: YamlNode) -> YamlNode:
+    test = get_entries(node).get("test")
+    if test is None or not isinstance(test.value.value, str):
+        return node
+    line = test.value
+    return with_value(
+        node,
+        {
+            **get_entries(node),
+            "test": replace(test, value=with_value(line, [with_value(line, "CMD-SHELL"), line])),
+        },
+    )
+
+
+def _split_volume_spec(text: str) -> list[str]:
     """Split a volume specification at colons, except for that of a Windows drive."""
     parts = text.split(":") if len(text) > 2 else [text]
     if len(parts) > 1 and len(parts[0]) == 1 and parts[0].isalpha():
@@ -286,10 +307,10 @@ def _parts(text: str) -> list[str]:
     return parts
 
 
-def _volume(node: YamlNode, parts: Sequence[str]) -> YamlNode:
+def _parse_volume(node: YamlNode, parts: Sequence[str]) -> YamlNode:
     """Convert `SOURCE:TARGET:OPTIONS` to a mapping. A path as the source is a bind mount."""
     if len(parts) == 1:
-        return mapping(node, {"type": "volume", "target": parts[0]})
+        return make_mapping(node, {"type": "volume", "target": parts[0]})
     source, target = parts[0], parts[1]
     kind = (
         "bind"
@@ -300,4 +321,4 @@ def _volume(node: YamlNode, parts: Sequence[str]) -> YamlNode:
     options = parts[2].split(",") if len(parts) > 2 else []
     if "ro" in options:
         values["read_only"] = True
-    return mapping(node, values)
+    return make_mapping(node, values)

@@ -9,7 +9,7 @@ PROTOCOLS = ("tcp", "udp", "sctp")
 
 
 @dataclass(frozen=True, slots=True)
-class Published:
+class PortMapping:
     """One port mapping. `published` is None if Swarm picks the port."""
 
     target: int
@@ -18,14 +18,14 @@ class Published:
 
 
 @dataclass(frozen=True, slots=True)
-class Ports:
+class PortSpec:
     """The port mappings of one short specification, and its host IP, which Swarm ignores."""
 
-    ports: tuple[Published, ...]
+    ports: tuple[PortMapping, ...]
     address: str = ""
 
 
-def parse_ports(text: str) -> Ports | str:
+def parse_ports(text: str) -> PortSpec | str:
     """Parse a port specification.
 
     Returns:
@@ -38,10 +38,10 @@ def parse_ports(text: str) -> Ports | str:
     protocol = protocol.lower() or "tcp"
     if protocol not in PROTOCOLS:
         return "protocol"
-    if address and not _is_address(address):
+    if address and not _is_ip_address(address):
         return "address"
-    targets = _range(inner)
-    published = _range(outer) if outer else None
+    targets = _parse_port_range(inner)
+    published = _parse_port_range(outer) if outer else None
     if targets is None or (outer and published is None):
         return "number"
     if published and len(targets) > 1 and len(published) != len(targets):
@@ -54,10 +54,10 @@ def parse_ports(text: str) -> Ports | str:
     else:
         pairs = list(zip(targets, published, strict=True))
     pairs.sort(key=lambda pair: str(pair[0]))  # The Docker CLI sorts ports as strings.
-    return Ports(tuple(Published(t, p or None, protocol) for t, p in pairs), address)
+    return PortSpec(tuple(PortMapping(t, p or None, protocol) for t, p in pairs), address)
 
 
-def _range(text: str) -> range | None:
+def _parse_port_range(text: str) -> range | None:
     first, dash, last = text.partition("-")
     if not (
         first.isascii() and first.isdigit() and (not dash or (last.isascii() and last.isdigit()))
@@ -67,7 +67,7 @@ def _range(text: str) -> range | None:
     return range(low, high + 1) if low <= high <= 65535 else None
 
 
-def _is_address(text: str) -> bool:
+def _is_ip_address(text: str) -> bool:
     try:
         ip_address(text.removeprefix("[").removesuffix("]"))
     except ValueError:

@@ -16,18 +16,18 @@ from netsim.scenario.yaml_tree import Scalar, YamlDialect
 
 _FLOAT = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
 _INTEGER = re.compile(r"[-+]?(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)")
-_TIME = re.compile(
+_TIMESTAMP = re.compile(
     r"(\d{4})-(\d{1,2})-(\d{1,2})"
     r"(?:(?:([Tt])|\s+)(\d{1,2}):(\d{1,2}):(\d{1,2})(\.\d{1,9})?(Z|[-+]\d\d:\d\d)?)?"
 )
-_SPECIAL = {"inf": float("inf"), "nan": float("nan")}
+_SPECIAL_FLOATS = {"inf": float("inf"), "nan": float("nan")}
 _MEMORY = re.compile(r"(\d+(?:\.\d*)?|\.\d+) ?(?:([kmgtp])(?:i?b)?|b)?", re.IGNORECASE)
 _DURATION_PART = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)")
 #: An integer outside this range is read as a float.
-_LEAST, _MOST = -(2**63), 2**64 - 1
+_MIN_INTEGER, _MAX_INTEGER = -(2**63), 2**64 - 1
 
 
-def scalar(event: yaml.ScalarEvent) -> Scalar:
+def parse_scalar(event: yaml.ScalarEvent) -> Scalar:
     """Convert a YAML scalar to its value. Quoted scalars are always strings."""
     text: str = event.value
     if not event.implicit[0] or event.style in ("'", '"', "|", ">"):
@@ -37,36 +37,36 @@ def scalar(event: yaml.ScalarEvent) -> Scalar:
     if text in ("true", "True", "TRUE", "false", "False", "FALSE"):
         return text.lower() == "true"
     if text.lstrip("+-") in (".inf", ".Inf", ".INF") or text in (".nan", ".NaN", ".NAN"):
-        value = _SPECIAL[text[-3:].lower()]
+        value = _SPECIAL_FLOATS[text[-3:].lower()]
         return -value if text[0] == "-" else value
-    return _number(text) if text[0] in "+-.0123456789" else text
+    return _parse_number(text) if text[0] in "+-.0123456789" else text
 
 
 #: The YAML dialect of stack files. Only the first document of a file is read.
-DIALECT = YamlDialect(scalar, first_document=True)
+DOCKER_YAML_DIALECT = YamlDialect(parse_scalar, first_document=True)
 
 
-def _number(text: str) -> Scalar:
-    when = _time(text)
+def _parse_number(text: str) -> Scalar:
+    when = _normalize_timestamp(text)
     if when is not None:
         return when
     plain = text.replace("_", "")
     if _INTEGER.fullmatch(plain):
-        number = _whole(plain)
-        if _LEAST <= number <= _MOST:
+        number = _parse_integer(plain)
+        if _MIN_INTEGER <= number <= _MAX_INTEGER:
             return number
     return float(plain) if _FLOAT.fullmatch(plain) else text
 
 
-def _whole(text: str) -> int:
+def _parse_integer(text: str) -> int:
     sign, digits = (-1, text[1:]) if text[0] == "-" else (1, text.lstrip("+"))
     octal = len(digits) > 1 and digits[0] == "0" and digits[1].isdigit()
     return sign * int(digits, 8 if octal else 0)
 
 
-def _time(text: str) -> str | None:
+def _normalize_timestamp(text: str) -> str | None:
     """Return an unquoted timestamp as Go prints it, or None if the text is not one."""
-    match = _TIME.fullmatch(text)
+    match = _TIMESTAMP.fullmatch(text)
     if match is None or (match[4] and not match[9]) or (not match[4] and match[9]):
         return None
     zone: timezone = UTC
@@ -83,16 +83,16 @@ def _time(text: str) -> str | None:
     return f"{moment:%Y-%m-%d %H:%M:%S}{fraction} {shown} {'UTC' if zone is UTC else shown}"
 
 
-def as_text(value: object) -> str:
+def format_scalar(value: object) -> str:
     """Convert a scalar to a string as the Docker CLI does. None becomes an empty string."""
     if value is None:
         return ""
     if isinstance(value, bool):
         return "true" if value else "false"
-    return _float(value) if isinstance(value, float) else str(value)
+    return _format_float(value) if isinstance(value, float) else str(value)
 
 
-def _float(value: float) -> str:
+def _format_float(value: float) -> str:
     """Format a float as Go does, with an exponent from 1e6 upward and below 1e-4."""
     if value != value or value in (float("inf"), float("-inf")):
         return {"nan": "NaN", "inf": "+Inf", "-inf": "-Inf"}[str(value)]
@@ -107,7 +107,7 @@ def _float(value: float) -> str:
     return f"{'-' if value < 0 else ''}{short}e{'-' if power < 0 else '+'}{abs(power):02d}"
 
 
-def memory(text: str) -> int | None:
+def parse_memory_bytes(text: str) -> int | None:
     """Parse a size such as 512M or 1.5g to bytes, in powers of 1024. Return None if invalid."""
     match = _MEMORY.fullmatch(text)
     return (

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from netsim.importers.stack.normalize import items, listed
+from netsim.importers.stack.normalize import get_entries, get_items
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 
 @dataclass(frozen=True, slots=True)
-class Port:
+class StackPort:
     """A published port of a service. `published` is None if Swarm picks the port."""
 
     target: int
@@ -42,20 +42,20 @@ class StackService:
         return self.entry.value
 
     @property
-    def place(self) -> tuple[str, int]:
+    def location(self) -> tuple[str, int]:
         """The file and line at which the service is defined."""
         return self.node.file, self.entry.line
 
-    def at(self, *path: str) -> YamlNode | None:
+    def get_node(self, *path: str) -> YamlNode | None:
         """Return the YAML node at a path of keys, or None if it is not set."""
         node: YamlNode | None = self.node
         for part in path:
             node = None if node is None else node.child(part)
         return node
 
-    def text(self, *path: str) -> str:
+    def get_text(self, *path: str) -> str:
         """Return the scalar at a path of keys as a string, which is empty if it is not set."""
-        node = self.at(*path)
+        node = self.get_node(*path)
         return (
             ""
             if node is None or node.value is None or isinstance(node.value, (dict, list))
@@ -65,17 +65,17 @@ class StackService:
     @property
     def image(self) -> str:
         """The image reference, such as `nginx:1.27`."""
-        return self.text("image")
+        return self.get_text("image")
 
     @property
     def mode(self) -> str:
         """The deploy mode: replicated, global, replicated-job or global-job."""
-        return self.text("deploy", "mode") or "replicated"
+        return self.get_text("deploy", "mode") or "replicated"
 
     @property
     def replicas(self) -> int | None:
         """The value of `deploy.replicas`, or None if it is not set."""
-        node = self.at("deploy", "replicas")
+        node = self.get_node("deploy", "replicas")
         value = None if node is None else node.value
         if isinstance(value, str) and value.isdigit():
             return int(value)
@@ -84,37 +84,39 @@ class StackService:
         )
 
     @property
-    def count(self) -> int:
+    def task_count(self) -> int:
         """The desired number of tasks, unless the service is global. The default is 1."""
         return 1 if self.replicas is None else self.replicas
 
     @property
-    def ports(self) -> tuple[Port, ...]:
+    def ports(self) -> tuple[StackPort, ...]:
         """The published ports."""
         parsed = []
-        for node in listed(self.at("ports")):
-            words = {key: entry.value.value for key, entry in items(node).items()}
-            target, published = words.get("target"), words.get("published")
+        for node in get_items(self.get_node("ports")):
+            settings = {key: entry.value.value for key, entry in get_entries(node).items()}
+            target, published = settings.get("target"), settings.get("published")
             if isinstance(target, int):
                 outer = published if isinstance(published, int) and published else None
                 mode, protocol = (
-                    str(words.get("mode") or "ingress"),
-                    str(words.get("protocol") or "tcp"),
+                    str(settings.get("mode") or "ingress"),
+                    str(settings.get("protocol") or "tcp"),
                 )
-                parsed.append(Port(target, outer, protocol, mode, node))
+                parsed.append(StackPort(target, outer, protocol, mode, node))
         return tuple(parsed)
 
     @property
     def mounts(self) -> tuple[Mount, ...]:
         """The volumes and bind mounts."""
         parsed = []
-        for node in listed(self.at("volumes")):
-            words = {key: str(entry.value.value or "") for key, entry in items(node).items()}
+        for node in get_items(self.get_node("volumes")):
+            settings = {
+                key: str(entry.value.value or "") for key, entry in get_entries(node).items()
+            }
             parsed.append(
                 Mount(
-                    words.get("type", "volume"),
-                    words.get("source", ""),
-                    words.get("target", ""),
+                    settings.get("type", "volume"),
+                    settings.get("source", ""),
+                    settings.get("target", ""),
                     node,
                 )
             )
@@ -123,14 +125,18 @@ class StackService:
     @property
     def networks(self) -> dict[str, YamlEntry]:
         """The service's networks by name. A service that lists none is on `default`."""
-        return items(self.at("networks")) or {
-            "default": YamlEntry(self.entry.line, self.entry.col, YamlNode(*self.place, 1, None))
+        return get_entries(self.get_node("networks")) or {
+            "default": YamlEntry(self.entry.line, self.entry.col, YamlNode(*self.location, 1, None))
         }
 
-    def texts(self, *path: str) -> list[YamlNode]:
+    def get_scalars(self, *path: str) -> list[YamlNode]:
         """Return the scalar items of the list at a path of keys."""
-        return [node for node in listed(self.at(*path)) if not isinstance(node.value, (dict, list))]
+        return [
+            node
+            for node in get_items(self.get_node(*path))
+            if not isinstance(node.value, (dict, list))
+        ]
 
-    def pairs(self, *path: str) -> dict[str, YamlNode]:
+    def get_mapping(self, *path: str) -> dict[str, YamlNode]:
         """Return the values of the mapping at a path of keys, such as environment or labels."""
-        return {key: entry.value for key, entry in items(self.at(*path)).items()}
+        return {key: entry.value for key, entry in get_entries(self.get_node(*path)).items()}

@@ -16,6 +16,7 @@ import yaml
 
 from netsim.core import formatting
 from netsim.core.messages import Message, Param
+from netsim.scenario.sanitize import sanitize_strings
 
 #: The formatters that templates can use, as in `{{ timeout_s | duration }}`.
 FILTERS: dict[str, Callable[..., str]] = {
@@ -49,7 +50,7 @@ def render(message: Message) -> str:
 def _render_param(value: Param) -> object:
     if isinstance(value, tuple):
         return [_render_param(item) for item in value]
-    return render(value) if isinstance(value, Message) else value
+    return render(value) if isinstance(value, Message) else sanitize_strings(value)
 
 
 @cache

@@ -8,7 +8,9 @@ from pydantic import BeforeValidator, Field, PrivateAttr, WithJsonSchema, model_
 from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
+from netsim.scenario.assumptions import Assumption
 from netsim.scenario.engine_versions import get_default_release, list_releases
+from netsim.scenario.findings import Finding
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.events import OperationSpec
@@ -137,8 +139,8 @@ class Scenario(Strict):
     _overrides: Overrides = PrivateAttr(default=Overrides())
     _warnings: tuple[Message, ...] = PrivateAttr(default=())
     _tolerant: bool = PrivateAttr(default=False)
-    _notes: tuple[Any, ...] = PrivateAttr(default=())
-    _guesses: tuple[Any, ...] = PrivateAttr(default=())
+    _findings: tuple[Any, ...] = PrivateAttr(default=())
+    _assumptions: tuple[Any, ...] = PrivateAttr(default=())
     _habits: tuple[Any, ...] = PrivateAttr(default=())
 
     @model_validator(mode="before")
@@ -159,14 +161,14 @@ class Scenario(Strict):
         return self._warnings
 
     @property
-    def notes(self) -> tuple[Finding, ...]:
+    def findings(self) -> tuple[Finding, ...]:
         """The findings in the scenario's stack files."""
-        return self._notes
+        return self._findings
 
     @property
-    def guesses(self) -> tuple[Assumption, ...]:
+    def assumptions(self) -> tuple[Assumption, ...]:
         """The values in the scenario that an importer had to estimate."""
-        return self._guesses
+        return self._assumptions
 
     @property
     def habits(self) -> tuple[Any, ...]:

@@ -37,15 +37,15 @@ services:
 """
 
 
-def write(folder: Path, scenario: str = SCENARIO, stack: str = STACK) -> Path:
+def write_files(folder: Path, scenario: str = SCENARIO, stack: str = STACK) -> Path:
     (folder / "stack.yml").write_text(stack)
     (folder / "vars.env").write_text("TAG=1.27\n")
     (folder / "s.yaml").write_text(scenario)
     return folder / "s.yaml"
 
 
-def test_services_and_networks_of_the_stack_are_those_of_the_scenario(tmp_path: Path) -> None:
-    scenario = netsim.load(write(tmp_path))
+def test_stack_services_and_networks_are_merged_into_scenario(tmp_path: Path) -> None:
+    scenario = netsim.load(write_files(tmp_path))
     web, db = scenario.services["web"], scenario.services["db-main"]
     assert (web.replicas, web.image.name, web.resources.limits.memory) == (
         2,
@@ -61,7 +61,7 @@ def test_services_and_networks_of_the_stack_are_those_of_the_scenario(tmp_path: 
     assert db.restart_policy.max_attempts == 3
     assert scenario.networks["front"].encrypted
     assert scenario.networks["front"].driver == "overlay"
-    params = {(note.code, note.line): note.detail.params for note in scenario.notes}
+    params = {(finding.code, finding.line): finding.detail.params for finding in scenario.findings}
     assert "NEEDS_LABEL" not in {code for code, _ in params}  # The scenario's nodes have the label.
     assert params["OVERRIDDEN", 7] == {
         "path": "services.web.replicas",
@@ -75,37 +75,40 @@ def test_services_and_networks_of_the_stack_are_those_of_the_scenario(tmp_path: 
     assert params["REFUSED", 15] == {"driver": "bridge", "network": "front"}
 
 
-def test_a_change_of_the_stack_is_a_change_of_the_scenario(tmp_path: Path) -> None:
-    before = netsim.load(write(tmp_path))
-    after = netsim.load(write(tmp_path, stack=STACK.replace("replicas: 3", "replicas: 4")))
+def test_editing_stack_file_changes_scenario_hash(tmp_path: Path) -> None:
+    before = netsim.load(write_files(tmp_path))
+    after = netsim.load(write_files(tmp_path, stack=STACK.replace("replicas: 3", "replicas: 4")))
     assert before.sha256 != after.sha256
     assert (
-        netsim.load(tmp_path / "s.yaml", {"services.web.replicas": 7}).services["web"].replicas == 7
+        netsim.load(tmp_path / "s.yaml", {"services.web.replicas": 7})
+        .translate_services["web"]
+        .replicas
+        == 7
     )
     (tmp_path / "other.yml").write_text(STACK.replace("replicas: 3", "replicas: 5"))
     other = netsim.load(tmp_path / "s.yaml", {"stack": "other.yml"})
     assert other.stack == ("other.yml",)
-    (override,) = [note for note in other.notes if note.code == "OVERRIDDEN"]
+    (override,) = [finding for finding in other.findings if finding.code == "OVERRIDDEN"]
     assert override.detail.params["stack_value"] == "5"
 
 
-def test_problems_are_told_at_their_lines_in_the_stack(tmp_path: Path) -> None:
-    path = write(
+def test_errors_point_to_lines_in_the_stack_file(tmp_path: Path) -> None:
+    path = write_files(
         tmp_path, stack=STACK.replace("replicas: 3", "replicas: 3\n      mode: everywhere")
     )
-    with pytest.raises(ScenarioError) as told:
+    with pytest.raises(ScenarioError) as output:
         netsim.load(path)
-    (problem,) = told.value.problems
+    (problem,) = output.value.problems
     assert (problem.file, problem.line, problem.path) == (
         str(tmp_path / "stack.yml"),
         8,
         "services.web.mode",
     )
     with pytest.raises(ScenarioError, match="none.yml: NO_FILE"):
-        netsim.load(write(tmp_path, SCENARIO.replace("stack.yml", "none.yml")))
+        netsim.load(write_files(tmp_path, SCENARIO.replace("stack.yml", "none.yml")))
 
 
-def test_a_name_that_the_stack_has_not_is_told(tmp_path: Path) -> None:
-    scenario = netsim.load(write(tmp_path, SCENARIO.replace("  web:", "  wbe:")))
-    (note,) = [note for note in scenario.notes if note.code == "NOT_IN_STACK"]
-    assert note.fix.params == {"name": "web"}
+def test_misspelled_service_name_gets_a_suggestion(tmp_path: Path) -> None:
+    scenario = netsim.load(write_files(tmp_path, SCENARIO.replace("  web:", "  wbe:")))
+    (finding,) = [finding for finding in scenario.findings if finding.code == "NOT_IN_STACK"]
+    assert finding.fix.params == {"name": "web"}

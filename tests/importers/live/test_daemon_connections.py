@@ -13,8 +13,13 @@ from pathlib import Path
 
 import pytest
 
-from netsim.importers.live.docker_client import ask
-from tests.importers.live.engines import Recorded, _Answer, engines, recording
+from netsim.importers.live.docker_client import record_swarm
+from tests.importers.live.fake_daemons import (
+    FakeDaemon,
+    ReplayHandler,
+    load_api_recording,
+    serve_daemons,
+)
 
 #: A replacement for ssh that relays to the daemon's socket, like `docker system dial-stdio`.
 SSH = """#!{python}
@@ -31,15 +36,15 @@ while data := engine.recv(65536):
 """
 
 
-class Served(socketserver.ThreadingTCPServer):
+class TlsDaemon(socketserver.ThreadingTCPServer):
     """A fake daemon on a TCP port that requires a client certificate."""
 
     daemon_threads = True
 
-    def __init__(self, answers: dict[str, list[object]], folder: Path) -> None:
-        super().__init__(("127.0.0.1", 0), _Answer)
-        self.answers, self.until, self.asked, self.times = (
-            answers,
+    def __init__(self, responses: dict[str, list[object]], folder: Path) -> None:
+        super().__init__(("127.0.0.1", 0), ReplayHandler)
+        self.responses, self.max_requests, self.requests, self.times = (
+            responses,
             10**9,
             list[str](),
             dict[str, int](),
@@ -51,21 +56,23 @@ class Served(socketserver.ThreadingTCPServer):
         self.socket = context.wrap_socket(self.socket, server_side=True)
 
 
-def names(host: str) -> list[str]:
+def list_services(host: str) -> list[str]:
     """Record a swarm through one daemon and return the names of its services."""
-    swarm = ask([host], 0.01, patience=10)
+    swarm = record_swarm([host], 0.01, timeout_s=10)
     assert swarm.missing == []
-    assert any(len(box.looks) > 1 for box in swarm.containers)
+    assert any(len(container.samples) > 1 for container in swarm.containers)
     return sorted(swarm.services)
 
 
 @pytest.fixture(scope="module")
 def wanted() -> list[str]:
-    answers = recording("29.7.2")["nodes"]["manager-1"]
-    return sorted(one["Spec"]["Name"] for one in answers["/services"][0])
+    responses = load_api_recording("29.7.2")["nodes"]["manager-1"]
+    return sorted(item["Spec"]["Name"] for item in responses["/services"][0])
 
 
-def test_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str]) -> None:
+def test_daemon_is_reached_over_tls(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str]
+) -> None:
     if shutil.which("openssl") is None:
         pytest.skip("openssl is not installed here")
     command = (
@@ -76,33 +83,39 @@ def test_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str])
     shutil.copy(tmp_path / "cert.pem", tmp_path / "ca.pem")
     monkeypatch.setenv("DOCKER_TLS_VERIFY", "1")
     monkeypatch.setenv("DOCKER_CERT_PATH", str(tmp_path))
-    with Served(recording("29.7.2")["nodes"]["manager-1"], tmp_path) as server:
+    with TlsDaemon(load_api_recording("29.7.2")["nodes"]["manager-1"], tmp_path) as server:
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
-        assert names(f"tcp://127.0.0.1:{server.server_address[1]}") == wanted
+        assert list_services(f"tcp://127.0.0.1:{server.server_address[1]}") == wanted
         server.shutdown()
 
 
-def manager(servers: list[Recorded]) -> str:
-    return next(one.url for one in servers if "manager-1" in one.url)
+def get_manager_url(servers: list[FakeDaemon]) -> str:
+    return next(item.url for item in servers if "manager-1" in item.url)
 
 
-def test_ssh(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str]) -> None:
+def test_daemon_is_reached_over_ssh(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str]
+) -> None:
     pytest.importorskip("paramiko")
-    with engines(tmp_path, recording("29.7.2")) as servers:
+    with serve_daemons(tmp_path, load_api_recording("29.7.2")) as servers:
         program = tmp_path / "ssh"
         program.write_text(
-            SSH.format(python=sys.executable, socket=manager(servers).removeprefix("unix://"))
+            SSH.format(
+                python=sys.executable, socket=get_manager_url(servers).removeprefix("unix://")
+            )
         )
         program.chmod(0o755)
         monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
-        assert names("ssh://ops@manager-1") == wanted
+        assert list_services("ssh://ops@manager-1") == wanted
 
 
-def test_a_context(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str]) -> None:
+def test_daemon_is_reached_through_context(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str]
+) -> None:
     import docker.context
 
     (tmp_path / "config.json").write_text(json.dumps({}))
     monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
-    with engines(tmp_path, recording("29.7.2")) as servers:
-        docker.context.ContextAPI.create_context("shop", host=manager(servers))
-        assert names("shop") == wanted
+    with serve_daemons(tmp_path, load_api_recording("29.7.2")) as servers:
+        docker.context.ContextAPI.create_context("shop", host=get_manager_url(servers))
+        assert list_services("shop") == wanted

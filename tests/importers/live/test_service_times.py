@@ -10,34 +10,43 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.analysis.run import run
 from netsim.analysis.verify import way_s
-from netsim.importers.live.api_models import Container, Look, Node, Swarm
+from netsim.importers.live.api_models import (
+    RecordedContainer,
+    RecordedNode,
+    RecordedSwarm,
+    StatsSample,
+)
 from netsim.importers.live.importer import import_swarm
-from netsim.importers.live.service_times import PERIOD_S, fit, limited
+from netsim.importers.live.service_times import (
+    CFS_PERIOD_S,
+    compute_throttled_time,
+    fit_service_times,
+)
 from netsim.importers.logs.reader import read_log
-from netsim.importers.logs.traffic import Traffic, traffic_of
+from netsim.importers.logs.traffic import Traffic, summarize_log
 
 
-def lognormal(rng: np.random.Generator, mean: float, cv: float, count: int) -> np.ndarray:
+def draw_lognormal(rng: np.random.Generator, mean: float, cv: float, count: int) -> np.ndarray:
     width = np.log1p(cv**2)
     return rng.lognormal(np.log(mean) - width / 2, np.sqrt(width), count)
 
 
-def test_spread_and_waits_are_found_again() -> None:
+def test_fit_recovers_known_variability_and_wait() -> None:
     costs, rng = [0.002, 0.006, 0.003], np.random.default_rng(5)
-    total = sum(lognormal(rng, cost, 0.5, 50_000) for cost in costs) + lognormal(
+    total = sum(draw_lognormal(rng, cost, 0.5, 50_000) for cost in costs) + draw_lognormal(
         rng, 0.004, 1.5, 50_000
     )
     times = dict(
         zip(("p50", "p90", "p99"), np.quantile(total, (0.5, 0.9, 0.99)).tolist(), strict=True)
     )
-    differ, waits_s, waits_differ = fit(costs, times, [1.0] * 3)
-    assert differ == pytest.approx(0.5, abs=0.15)
+    cv, waits_s, wait_cv = fit_service_times(costs, times, [1.0] * 3)
+    assert cv == pytest.approx(0.5, abs=0.15)
     assert waits_s == pytest.approx(0.004, rel=0.25)
-    assert waits_differ == pytest.approx(1.5, rel=0.3)
+    assert wait_cv == pytest.approx(1.5, rel=0.3)
 
 
-@pytest.mark.parametrize(("work_s", "cores"), [(0.05, 0.35), (0.11, 0.3), (0.02, 0.25)])
-def test_limits_make_long_requests_stand_still(work_s: float, cores: float) -> None:
+@pytest.checksum.parametrize(("work_s", "cores"), [(0.05, 0.35), (0.11, 0.3), (0.02, 0.25)])
+def test_throttled_time_matches_simulation(work_s: float, cores: float) -> None:
     """Compare the formula with the simulation, whose throttling is validated against a kernel.
 
     The tolerance is 5% because a CPU takes quota in slices of 5 ms, which is 5% of a period.
@@ -56,75 +65,83 @@ services:
     work: {{cpu: {work_s * 1000:g}ms}}
 load: {{users: {{from: outside, to: "web:80", rate: 0.02/s, connection: new}}}}
 """)
-    found = run(scenario, runs=3, advice="none").data["workloads"]["users"]["latency_s"]
-    alone = limited(
-        np.full(100_000, work_s), PERIOD_S * np.random.default_rng(1).random(100_000), cores
+    actual = run(scenario, runs=3, advice="none").data["workloads"]["users"]["latency_s"]
+    alone = compute_throttled_time(
+        np.full(100_000, work_s), CFS_PERIOD_S * np.random.default_rng(1).random(100_000), cores
     )
-    assert found["mean"]["value"] - way_s(scenario, "users") == pytest.approx(
+    assert actual["mean"]["value"] - way_s(scenario, "users") == pytest.approx(
         alone.mean(), rel=0.05
     )
-    assert found["p90"]["value"] - way_s(scenario, "users") == pytest.approx(
+    assert actual["p90"]["value"] - way_s(scenario, "users") == pytest.approx(
         np.quantile(alone, 0.9), rel=0.05
     )
 
 
-def test_a_log_tells_how_many_connections_there_were(tmp_path: Path) -> None:
+def test_log_with_request_numbers_gives_connection_count(tmp_path: Path) -> None:
     lines = [f'{1000 + k}.5 0.01 {k % 4 + 1} "GET / HTTP/1.1" 200 5\n' for k in range(40)]
     (tmp_path / "access.log").write_text("".join(lines))
-    form = 'nginx=$msec $request_time $connection_requests "$request" $status $body_bytes_sent'
-    traffic = traffic_of(read_log(tmp_path / "access.log", form))
+    log_format = (
+        'nginx=$msec $request_time $connection_requests "$request" $status $body_bytes_sent'
+    )
+    traffic = summarize_log(read_log(tmp_path / "access.log", log_format))
     assert (traffic.requests, traffic.connections) == (40, 10)
     (tmp_path / "access.log").write_text("".join(line.replace(" 0.01 ", " ") for line in lines))
     assert (
-        traffic_of(
+        summarize_log(
             read_log(
                 tmp_path / "access.log",
-                form.replace(" $request_time $connection_requests", " $foo"),
+                log_format.replace(" $request_time $connection_requests", " $foo"),
             )
         ).connections
         is None
     )
 
 
-def shop(**images: str) -> Swarm:
+def build_proxy_swarm(**images: str) -> RecordedSwarm:
     """Build a swarm with a proxy and two backends that each use 0.1 CPUs."""
-    asked = {"proxy": {"A": "tcp://one:80", "B": "tcp://two:80"}}
+    arguments = {"proxy": {"A": "tcp://one:80", "B": "tcp://two:80"}}
     services = {
-        name: {"image": image, "networks": {"net": None}, "environment": asked.get(name, {})}
+        name: {"image": image, "networks": {"net": None}, "environment": arguments.get(name, {})}
         for name, image in images.items()
     }
     services["proxy"]["ports"] = [
         {"target": 80, "published": 80, "protocol": "tcp", "mode": "ingress"}
     ]
-    boxes = [
-        Container(name, name, name, "n1", [Look(1000.0, 5.0, 0, 0, 0), Look(1100.0, 15.0, 0, 0, 0)])
+    containers = [
+        RecordedContainer(
+            name,
+            name,
+            name,
+            "n1",
+            [StatsSample(1000.0, 5.0, 0, 0, 0), StatsSample(1100.0, 15.0, 0, 0, 0)],
+        )
         for name in images
     ]
-    node = Node("1", "n1", "manager", 4, 2**33, "29.7.2")
-    return Swarm([node], services, {"net": {}}, dict.fromkeys(images, 1), [], boxes)
+    node = RecordedNode("1", "n1", "manager", 4, 2**33, "29.7.2")
+    return RecordedSwarm([node], services, {"net": {}}, dict.fromkeys(images, 1), [], containers)
 
 
-def test_behind_a_proxy_costs_go_by_its_routes() -> None:
+def test_cpu_time_behind_proxy_accounts_for_route_shares() -> None:
     """Each backend gets half of the requests, so its CPU time per request is twice the proxy's."""
-    found = import_swarm(shop(proxy="nginx:1", one="own/one", two="own/two"), load=50)
-    scenario = loads(found.text("")[0])
+    actual = import_swarm(build_proxy_swarm(proxy="nginx:1", one="own/one", two="own/two"), load=50)
+    scenario = loads(actual.to_yaml("")[0])
     assert set(scenario.services["proxy"].routes) == {"/one", "/two"}
     assert set(scenario.load) == {"users"}
-    means = {name: one.work.cpu.mean / 1e9 for name, one in scenario.services.items()}  # ms
+    means = {name: item.work.cpu.mean / 1e9 for name, item in scenario.services.items()}  # ms
     assert means == pytest.approx({"proxy": 2, "one": 4, "two": 4}, rel=0.01)
 
 
-def test_quiet_moments_count(tmp_path: Path) -> None:
+def test_low_load_latency_excludes_busy_seconds(tmp_path: Path) -> None:
     """Queueing during a busy second must not be taken for service time."""
     quiet = [f'{1000 + k / 2:.3f} 0.{10 + k % 5:03} "GET / HTTP/1.1" 200 5\n' for k in range(120)]
     busy = [f'{1070 + k / 100:.3f} 0.{100 + k:03} "GET / HTTP/1.1" 200 5\n' for k in range(90)]
     (tmp_path / "access.log").write_text("".join(quiet + busy))
-    traffic: Traffic = traffic_of(
+    traffic: Traffic = summarize_log(
         read_log(
             tmp_path / "access.log", 'nginx=$msec $request_time "$request" $status $body_bytes_sent'
         )
     )
-    assert traffic.quiet is not None
-    assert traffic.quiet["p99"] < 0.015
-    assert traffic.latency is not None
-    assert traffic.latency["p90"] > 0.1
+    assert traffic.low_load_latency_s is not None
+    assert traffic.low_load_latency_s["p99"] < 0.015
+    assert traffic.latency_s is not None
+    assert traffic.latency_s["p90"] > 0.1

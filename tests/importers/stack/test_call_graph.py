@@ -5,30 +5,32 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from netsim.importers.stack.call_graph import call_graph
+from netsim.importers.stack.call_graph import infer_calls
 from netsim.importers.stack.loader import read_stack
 from tests.helpers import ROOT
 
 DATA = ROOT / "tests" / "data" / "stack"
 
 
-def test_calls_are_right_and_most_are_found() -> None:
+def test_inferred_calls_have_high_precision_and_recall() -> None:
     graphs = json.loads((DATA / "graphs.json").read_text())
     readings = json.loads((DATA / "readings.json").read_text())
-    told = right = real = seen = 0
+    output = right = real = seen = 0
     for name, graph in graphs.items():
         stack = read_stack([str(DATA / "files" / name)], readings[name].get("variables", {}))
-        found = {(call.source, call.to) for call in call_graph(stack)}
-        sure = {(source, to): how for source, to, how, _ in graph["calls"]}
-        told += sum(sure.get(call) != "guess" for call in found)
-        right += sum(sure.get(call, "guess") != "guess" for call in found)
-        real += sum(how in ("written", "judged") for how in sure.values())
-        seen += sum(how in ("written", "judged") and call in found for call, how in sure.items())
-    assert right / told > 0.95
+        actual = {(call.source, call.to) for call in infer_calls(stack)}
+        confidence = {(source, to): how for source, to, how, _ in graph["calls"]}
+        output += sum(confidence.get(call) != "guess" for call in actual)
+        right += sum(confidence.get(call, "guess") != "guess" for call in actual)
+        real += sum(how in ("written", "judged") for how in confidence.values())
+        seen += sum(
+            how in ("written", "judged") and call in actual for call, how in confidence.items()
+        )
+    assert right / output > 0.95
     assert seen / real > 0.85
 
 
-def test_settings_that_the_stack_mounts_are_read(tmp_path: Path) -> None:
+def test_addresses_in_mounted_config_files_become_calls(tmp_path: Path) -> None:
     (tmp_path / "conf").mkdir()
     (tmp_path / "conf" / "site.conf").write_text(
         "# proxy_pass http://old;\nupstream shop { server shop:8080; }\n"
@@ -44,10 +46,12 @@ def test_settings_that_the_stack_mounts_are_read(tmp_path: Path) -> None:
         "configs: {queue: {file: ./queue.yml}}\n"
     )
     (tmp_path / "stack.yml").write_text(text)
-    found = {(c.source, c.to): c for c in call_graph(read_stack([str(tmp_path / "stack.yml")], {}))}
-    assert set(found) == {("front", "shop"), ("shop", "mq"), ("old", "data"), ("old", "shop")}
-    assert found["front", "shop"].file.endswith("site.conf")
-    assert found["front", "shop"].line == 2
-    assert found["front", "shop"].port == 8080
-    assert found["shop", "mq"].kind == "queue"
-    assert "secret" not in found["shop", "mq"].why
+    actual = {
+        (c.source, c.to): c for c in infer_calls(read_stack([str(tmp_path / "stack.yml")], {}))
+    }
+    assert set(actual) == {("front", "shop"), ("shop", "mq"), ("old", "data"), ("old", "shop")}
+    assert actual["front", "shop"].file.endswith("site.conf")
+    assert actual["front", "shop"].line == 2
+    assert actual["front", "shop"].port == 8080
+    assert actual["shop", "mq"].kind == "queue"
+    assert "secret" not in actual["shop", "mq"].evidence

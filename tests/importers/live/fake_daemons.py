@@ -17,35 +17,35 @@ from tests.helpers import ROOT
 VERSIONS = ("20.10.24", "28.5.2", "29.7.2")
 
 
-class Recorded(socketserver.ThreadingMixIn, socketserver.UnixStreamServer):
+class FakeDaemon(socketserver.ThreadingMixIn, socketserver.UnixStreamServer):
     """A daemon that replays responses, logs requests, and fails after `max_requests`."""
 
     daemon_threads = True
 
-    def __init__(self, path: Path, answers: dict[str, list[Any]], until: int = 10**9) -> None:
-        super().__init__(str(path), _Answer)
-        self.answers, self.until, self.asked = answers, until, list[str]()
+    def __init__(self, path: Path, responses: dict[str, list[Any]], until: int = 10**9) -> None:
+        super().__init__(str(path), ReplayHandler)
+        self.responses, self.max_requests, self.requests = responses, until, list[str]()
         self.times: dict[str, int] = {}
         self.url = f"unix://{path}"
 
 
-class _Answer(BaseHTTPRequestHandler):
+class ReplayHandler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_GET(self) -> None:
         server: Any = self.server
         path = re.sub(r"^/v1\.\d+", "", self.path).partition("?")[0]
-        server.asked.append(f"{self.command} {path}")
-        if len(server.asked) > server.until:
+        server.requests.append(f"{self.command} {path}")
+        if len(server.requests) > server.max_requests:
             self.close_connection = True
             return
-        said = server.answers.get(path)
+        said = server.responses.get(path)
         count = server.times[path] = server.times.get(path, 0) + 1
         body = {"message": "no such thing"} if said is None else said[min(count, len(said)) - 1]
         refused = isinstance(body, dict) and set(body) == {"status", "body"}
         status, body = (body["status"], body["body"]) if refused else (200 if said else 404, body)
         if path == "/containers/json":
-            body = [one for one in body if one["State"] == "running"]
+            body = [item for item in body if item["State"] == "running"]
         text = json.dumps(body).encode()
         self.send_response(status)
         self.send_header("Content-Type", "application/json")
@@ -62,7 +62,7 @@ class _Answer(BaseHTTPRequestHandler):
         pass
 
 
-def recording(version: str) -> dict[str, Any]:
+def load_api_recording(version: str) -> dict[str, Any]:
     """Load the API responses of a three-node swarm and its containers' true usage."""
     data: dict[str, Any] = json.loads(
         (ROOT / "tests" / "data" / "api" / f"{version}.json").read_text()
@@ -71,36 +71,36 @@ def recording(version: str) -> dict[str, Any]:
 
 
 @contextmanager
-def engines(
+def serve_daemons(
     folder: Path, data: dict[str, Any], until: dict[str, int] | None = None
-) -> Iterator[list[Recorded]]:
+) -> Iterator[list[FakeDaemon]]:
     """Serve each node of a recording on a socket in `folder`."""
     servers = [
-        Recorded(folder / f"{name}.sock", answers, (until or {}).get(name, 10**9))
-        for name, answers in data["nodes"].items()
+        FakeDaemon(folder / f"{name}.sock", responses, (until or {}).get(name, 10**9))
+        for name, responses in data["nodes"].items()
     ]
-    for one in servers:
-        threading.Thread(target=one.serve_forever, args=(0.02,), daemon=True).start()
+    for item in servers:
+        threading.Thread(target=item.serve_forever, args=(0.02,), daemon=True).start()
     try:
         yield servers
     finally:
-        for one in servers:
-            one.shutdown()
-            one.server_close()
+        for item in servers:
+            item.shutdown()
+            item.server_close()
 
 
 SECRET = "PLANTED"
 
 
-def hosts(servers: list[Any]) -> list[str]:
+def host_options(servers: list[Any]) -> list[str]:
     """Return the `--host` options for the given daemons."""
-    return [part for one in servers for part in ("--host", one.url)]
+    return [part for item in servers for part in ("--host", item.url)]
 
 
-def planted(data: dict[str, Any]) -> None:
+def plant_secrets(data: dict[str, Any]) -> None:
     """Add a secret to every place in the API responses where users put secrets."""
-    for answers in data["nodes"].values():
-        for service in answers.get("/services", [[]])[0]:
+    for responses in data["nodes"].values():
+        for service in responses.get("/services", [[]])[0]:
             container = service["Spec"]["TaskTemplate"]["ContainerSpec"]
             container["Env"] = [
                 *container.get("Env", ()),
@@ -118,8 +118,8 @@ def planted(data: dict[str, Any]) -> None:
             labels = service["Spec"]["Labels"]
             labels["traefik.http.middlewares.auth.basicauth.users"] = f"admin:{SECRET}"
             labels["traefik.http.routers.web.middlewares"] = labels["note"] = SECRET
-        for node in answers["/nodes"][0] if isinstance(answers["/nodes"][0], list) else ():
+        for node in responses["/nodes"][0] if isinstance(responses["/nodes"][0], list) else ():
             node["Spec"]["Labels"] |= {"api-token": SECRET, "password": SECRET}
             node["Description"]["Engine"]["Labels"] |= {"registry_auth": SECRET}
-        for box in answers["/containers/json"][0]:
+        for box in responses["/containers/json"][0]:
             box["Labels"]["key"] = box["Command"] = SECRET

@@ -18,97 +18,105 @@ from tests.helpers import ROOT
 from tests.importers.stack.helpers import dump_networks, dump_service, list_refusals
 
 DATA = ROOT / "tests" / "data" / "stack"
-READINGS = json.loads((DATA / "readings.json").read_text())
-FORMS = json.loads((DATA / "forms.json").read_text())
-ACCEPTED = [name for name, found in READINGS.items() if "refused" not in found]
-REFUSED = [name for name, found in READINGS.items() if "refused" in found]
+DOCKER_OUTPUTS = json.loads((DATA / "readings.json").read_text())
+SYNTAX_CASES = json.loads((DATA / "forms.json").read_text())
+ACCEPTED_FILES = [name for name, actual in DOCKER_OUTPUTS.items() if "refused" not in actual]
+REJECTED_FILES = [name for name, actual in DOCKER_OUTPUTS.items() if "refused" in actual]
 #: The first line with the error that the Docker CLI reports for each file.
-LINES = {"002.yml": 15, "041.yml": 29, "076.yml": 57, "080.yml": 38, "106.yml": 18, "114.yml": 36}
+ERROR_LINES = {
+    "002.yml": 15,
+    "041.yml": 29,
+    "076.yml": 57,
+    "080.yml": 38,
+    "106.yml": 18,
+    "114.yml": 36,
+}
 
 
-def read(name: str, folder: Path) -> Stack:
+def read_recorded_stack(name: str, folder: Path) -> Stack:
     shutil.copy(DATA / "files" / name, folder)
-    for missing in READINGS[name].get("empty_files", ()):
+    for missing in DOCKER_OUTPUTS[name].get("empty_files", ()):
         (folder / missing).parent.mkdir(exist_ok=True)
         (folder / missing).touch()
-    return read_stack([str(folder / name)], READINGS[name].get("variables", {}))
+    return read_stack([str(folder / name)], DOCKER_OUTPUTS[name].get("variables", {}))
 
 
-def said(values: dict[str, Any]) -> dict[str, Any]:
+def normalize_dump(values: dict[str, Any]) -> dict[str, Any]:
     """Drop empty values and sort the ports, so that two dumps can be compared."""
-    found = {
+    actual = {
         key: value
         for key, value in values.items()
         if value not in (None, [], {}) and key != "aliases"
     }
-    if "ports" in found:
-        found["ports"] = sorted(
-            found["ports"], key=lambda port: sorted(port.items(), key=str).__repr__()
+    if "ports" in actual:
+        actual["ports"] = sorted(
+            actual["ports"], key=lambda port: sorted(port.items(), key=str).__repr__()
         )
-    return found
+    return actual
 
 
-@pytest.mark.parametrize("name", ACCEPTED)
-def test_what_docker_takes_is_read_alike(name: str, tmp_path: Path) -> None:
-    stack = read(name, tmp_path)
-    wanted = READINGS[name]
+@pytest.checksum.parametrize("name", ACCEPTED_FILES)
+def test_accepted_file_matches_docker_stack_config(name: str, tmp_path: Path) -> None:
+    stack = read_recorded_stack(name, tmp_path)
+    expected = DOCKER_OUTPUTS[name]
     assert list_refusals(stack) == []
-    assert dump_networks(stack) == wanted["networks"]
-    assert set(stack.services) == set(wanted["services"])
-    for service, words in wanted["services"].items():
-        mine = said(dump_service(stack.services[service]))
+    assert dump_networks(stack) == expected["networks"]
+    assert set(stack.services) == set(expected["services"])
+    for service, settings in expected["services"].items():
+        mine = normalize_dump(dump_service(stack.services[service]))
         if name == "098.yml":  # The CLI's output loses the first line break.
             environment = mine.get("environment", {})
             mine["environment"] = {
                 key: value.removeprefix("\n") for key, value in environment.items()
             }
-        assert said(mine) == said(words), service
+        assert normalize_dump(mine) == normalize_dump(settings), service
 
 
-@pytest.mark.parametrize("name", REFUSED)
-def test_what_docker_refuses_is_told_with_its_line_and_read_all_the_same(
-    name: str, tmp_path: Path
-) -> None:
-    stack = read(name, tmp_path)
+@pytest.checksum.parametrize("name", REJECTED_FILES)
+def test_rejected_file_gives_dockers_error_and_is_still_read(name: str, tmp_path: Path) -> None:
+    stack = read_recorded_stack(name, tmp_path)
     first = list_refusals(stack)[0]
-    reason = READINGS[name]["refused"].partition(" ")[2]
+    reason = DOCKER_OUTPUTS[name]["refused"].partition(" ")[2]
     assert first.detail.params["error"].endswith(reason)
-    assert first.line == LINES[name]
-    wanted = READINGS[name].get("services")
-    assert wanted is None or set(stack.services) == set(wanted)
-    for service, words in (wanted or {}).items():
-        found = dump_service(stack.services[service])
-        for word in ("image", "replicas", "ports", "constraints", "environment", "deploy_labels"):
-            assert said(found).get(word) == said(words).get(word), (service, word)
+    assert first.line == ERROR_LINES[name]
+    expected = DOCKER_OUTPUTS[name].get("services")
+    assert expected is None or set(stack.services) == set(expected)
+    for service, settings in (expected or {}).items():
+        actual = dump_service(stack.services[service])
+        for key in ("image", "replicas", "ports", "constraints", "environment", "deploy_labels"):
+            assert normalize_dump(actual).get(key) == normalize_dump(settings).get(key), (
+                service,
+                key,
+            )
 
 
-def plain(value: Any) -> Any:
+def drop_nulls(value: Any) -> Any:
     """Drop null values recursively."""
     if isinstance(value, dict):
-        return {key: plain(one) for key, one in value.items() if one is not None}
-    return [plain(one) for one in value] if isinstance(value, list) else value
+        return {key: drop_nulls(item) for key, item in value.items() if item is not None}
+    return [drop_nulls(item) for item in value] if isinstance(value, list) else value
 
 
-@pytest.mark.parametrize("form", FORMS)
-def test_tricky_forms(form: str, tmp_path: Path) -> None:
-    wanted = FORMS[form]
-    (tmp_path / "stack.yml").write_text(wanted["yaml"])
-    for name, text in wanted.get("files", {}).items():
+@pytest.checksum.parametrize("form", SYNTAX_CASES)
+def test_unusual_syntax_matches_docker_stack_config(form: str, tmp_path: Path) -> None:
+    expected = SYNTAX_CASES[form]
+    (tmp_path / "stack.yml").write_text(expected["yaml"])
+    for name, text in expected.get("files", {}).items():
         (tmp_path / name).write_text(text)
     try:
-        stack = read_stack([str(tmp_path / "stack.yml")], wanted.get("variables", {}))
+        stack = read_stack([str(tmp_path / "stack.yml")], expected.get("variables", {}))
     except ScenarioError:
-        assert "refused" in wanted
+        assert "refused" in expected
         return
-    assert bool(list_refusals(stack)) == ("refused" in wanted), stack.notes
-    if "refused" not in wanted:
-        assert {name: plain(one.node.plain()) for name, one in stack.services.items()} == plain(
-            wanted["services"]
-        )
-        assert dump_networks(stack) == wanted.get("networks", {})
+    assert bool(list_refusals(stack)) == ("refused" in expected), stack.findings
+    if "refused" not in expected:
+        assert {
+            name: drop_nulls(item.node.plain()) for name, item in stack.services.items()
+        } == drop_nulls(expected["services"])
+        assert dump_networks(stack) == expected.get("networks", {})
 
 
-BASE = """\
+BASE_STACK = """\
 services:
   web:
     image: a
@@ -131,7 +139,7 @@ services:
   db: {image: pg}
 networks: {front: {driver: overlay, attachable: true}, back: {}}
 """
-OVER = {
+OVERRIDE_STACKS = {
     "much": """\
 services:
   web:
@@ -156,10 +164,10 @@ networks: {front: {driver: overlay, internal: true}}
 }
 
 
-@pytest.mark.parametrize("case", OVER)
-def test_two_files_are_one_stack(case: str, tmp_path: Path) -> None:
+@pytest.checksum.parametrize("case", OVERRIDE_STACKS)
+def test_two_files_merge_as_in_docker(case: str, tmp_path: Path) -> None:
     paths = [tmp_path / "a.yml", tmp_path / "b.yml"]
-    for path, text in zip(paths, (BASE, OVER[case]), strict=True):
+    for path, text in zip(paths, (BASE_STACK, OVERRIDE_STACKS[case]), strict=True):
         path.write_text(text)
     stack = read_stack([str(path) for path in paths], {})
     web = dump_service(stack.services["web"])
@@ -172,22 +180,26 @@ def test_two_files_are_one_stack(case: str, tmp_path: Path) -> None:
     done = subprocess.run(
         command, capture_output=True, text=True, env={"PATH": os.environ["PATH"]}, check=True
     )
-    theirs = yaml.load(done.stdout, yaml.BaseLoader)
+    docker_output = yaml.load(done.stdout, yaml.BaseLoader)
     for name, service in stack.services.items():
-        assert texts(service.node.plain()) == texts(theirs["services"][name])
-    assert texts(dump_networks(stack)) == texts(theirs["networks"])
+        assert stringify(service.node.plain()) == stringify(docker_output["services"][name])
+    assert stringify(dump_networks(stack)) == stringify(docker_output["networks"])
 
 
-def texts(value: Any) -> Any:
+def stringify(value: Any) -> Any:
     """Convert all values to strings and drop the empty ones."""
     if isinstance(value, dict):
-        return {key: texts(one) for key, one in value.items() if one not in (None, {}, [], "null")}
+        return {
+            key: stringify(item)
+            for key, item in value.items()
+            if item not in (None, {}, [], "null")
+        }
     if isinstance(value, list):
-        return [texts(one) for one in value]
+        return [stringify(item) for item in value]
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
-def test_what_docker_leaves_out_without_a_word_is_told(tmp_path: Path) -> None:
+def test_settings_that_docker_ignores_are_reported(tmp_path: Path) -> None:
     (tmp_path / ".env").write_text("PORT=8080\n")
     text = (
         "services:\n  web:\n    image: a\n    network_mode: host\n"
@@ -195,8 +207,10 @@ def test_what_docker_leaves_out_without_a_word_is_told(tmp_path: Path) -> None:
         "    labels: [traefik.enable=true]\n    command: $PORT\n"
     )
     (tmp_path / "stack.yml").write_text(text)
-    notes = read_stack([str(tmp_path / "stack.yml")], {}).notes
-    assert {note.line: note.detail.code for note in notes if note.code == "IGNORED"} == {
+    findings = read_stack([str(tmp_path / "stack.yml")], {}).findings
+    assert {
+        finding.line: finding.detail.code for finding in findings if finding.code == "IGNORED"
+    } == {
         4: "stack.ignored_key",
         5: "stack.ignored_port_address",
         6: "stack.ignored_labels",

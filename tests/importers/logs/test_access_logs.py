@@ -1,0 +1,210 @@
+"""Compares parsed logs of twelve real servers with the known timing of their requests."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import defaultdict
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pytest
+
+from netsim.importers.logs.columns import get_timestamp_resolution_s
+from netsim.importers.logs.fast_reader import split_block
+from netsim.importers.logs.formats import LogError
+from netsim.importers.logs.reader import AccessLog, read_log
+from netsim.importers.logs.traffic import summarize_log
+from tests.helpers import ROOT
+
+RECORDED_LINES: dict[str, list[dict[str, Any]]] = defaultdict(list)
+for text in (ROOT / "tests" / "data" / "logs" / "lines.jsonl").read_text().splitlines():
+    line = json.loads(text)
+    RECORDED_LINES[f"{line['program']}: {line['format']}"].append(line)
+#: Recorded situations in which a connection was opened without a request.
+NO_REQUEST = ("n", "n2")
+#: Programs that start their clock only when the request header is complete.
+STARTS_AFTER_HEADER = ("apache", "caddy", "squid", "traefik", "gunicorn", "morgan", "varnish")
+
+
+def get_format_option(name: str) -> str | None:
+    """Return the `--log-format` for a recorded log, or None if it is detected."""
+    program, _, log_format = name.partition(": ")
+    log_format = (
+        log_format.rpartition("worker: ")[2]
+        .rpartition("threads: ")[2]
+        .removeprefix("varnishncsa -b: ")
+    )
+    if log_format.startswith(("httplog", "option httplog", "json")):
+        return None
+    plain = log_format.startswith(
+        ("default", "combined", "common", "squid (", "varnishncsa (", "tiny", "dev")
+    )
+    return program if plain else f"{program}={log_format}"
+
+
+def read_recorded_log(name: str, folder: Path) -> tuple[AccessLog, list[dict[str, Any]]]:
+    (folder / "access.log").write_text(
+        "".join(f"{item['line']}\n" for item in RECORDED_LINES[name])
+    )
+    log = read_log(folder / "access.log", get_format_option(name))
+    lines = [item for item in RECORDED_LINES[name] if item["situation"] not in NO_REQUEST]
+    assert log.unparsed_lines == 0
+    assert len(log.columns.status) == len(lines)
+    return log, lines
+
+
+FORMAT_NAMES = [name for name in RECORDED_LINES if "standard error" not in name]
+
+
+@pytest.checksum.parametrize("name", FORMAT_NAMES)
+def test_arrival_times_are_within_timestamp_resolution(name: str, tmp_path: Path) -> None:
+    log, lines = read_recorded_log(name, tmp_path)
+    program, exact = name.partition(":")[0], get_timestamp_resolution_s(log.log_format)
+    hints = summarize_log(log).hints
+    if np.isnan(exact):
+        assert any("arrival times" in hint for hint in hints)
+        return
+    # An end timestamp without a duration is late by the response time, and a hint says so.
+    late = log.log_format.program_info["stamp"] == "end" and "total" not in log.log_format.units
+    assert late <= any("arrival times" in hint for hint in hints)
+    for line, arrival, total in zip(lines, log.columns.arrival_s, log.columns.total_s, strict=True):
+        if line["arrival_s"] is None or (
+            line["situation"] == "d3" and program in STARTS_AFTER_HEADER
+        ):
+            continue
+        error = arrival - line["arrival_s"]
+        if program == "lighttpd":  # Its timestamps can lag by one second.
+            assert -exact - 1.2 < error, line
+        else:
+            assert -exact - 0.03 < error, line
+        unknown = program == "morgan" and np.isnan(total)  # An aborted request.
+        # gunicorn sees a request only when a worker picks it up.
+        if not late and not unknown and program != "gunicorn":
+            assert error < 0.05, line
+
+
+def test_haproxy_queue_time_is_not_backend_time(tmp_path: Path) -> None:
+    waited = 0.0
+    for name in (
+        "haproxy: option httplog",
+        next(name for name in FORMAT_NAMES if name.startswith("haproxy: httplog +")),
+    ):
+        log, lines = read_recorded_log(name, tmp_path)
+        for k, line in enumerate(lines):
+            # 20 concurrent requests, served one at a time in 50 ms each.
+            if line["situation"] == "h":
+                assert log.columns.backend_s[k] == pytest.approx(0.05, abs=0.02)
+                assert log.columns.queue_s[k] == pytest.approx(line["queue_s"], abs=0.02)
+                waited += line["queue_s"]
+    assert waited > 0.05
+
+
+#: Logs that record aborted requests. HAProxy does so only with abortonclose.
+RECORDS_ABORTS = ("nginx: $msec", "caddy", "squid", "traefik", "envoy", "morgan")
+
+
+@pytest.checksum.parametrize("name", FORMAT_NAMES)
+def test_aborted_requests_are_detected_or_a_hint_is_given(name: str, tmp_path: Path) -> None:
+    log, lines = read_recorded_log(name, tmp_path)
+    wrong = [
+        line["situation"]
+        for line, left in zip(lines, log.columns.is_aborted, strict=True)
+        if left != (line["status"] == 0)
+        and line["situation"] != "g5"  # The client left in the middle of the response.
+    ]
+    assert not wrong or name.startswith(RECORDS_ABORTS) is False
+    assert not wrong or any("aborted" in hint for hint in summarize_log(log).hints)
+    good = [
+        left
+        for line, left in zip(lines, log.columns.is_aborted, strict=True)
+        if line["situation"] == "k2"
+    ]
+    assert not any(good), "a successful WebSocket was counted as aborted"
+
+
+def test_default_format_is_detected_and_bad_lines_are_counted(tmp_path: Path) -> None:
+    for name in (
+        "haproxy: option httplog",
+        "envoy: default",
+        "traefik: common (default)",
+        "traefik: json",
+    ):
+        lines = [item["line"] for item in RECORDED_LINES[name]]
+        (tmp_path / "x.log").write_text(
+            "\n".join([*lines, "no access log", '{"half": ', lines[0][:50]]) + "\n"
+        )
+        log = read_log(tmp_path / "x.log")
+        assert log.log_format.program.startswith(name.partition(":")[0])
+        assert (log.line_count, log.unparsed_lines) == (len(lines) + 3, 3)
+
+
+def test_file_that_is_not_a_log_raises_log_error(tmp_path: Path) -> None:
+    (tmp_path / "x.log").write_text("hello\nworld\n")
+    with pytest.raises(LogError, match="--log-format"):
+        read_log(tmp_path / "x.log")
+    with pytest.raises(LogError, match="ngin .* nginx, haproxy"):
+        read_log(tmp_path / "x.log", "ngin=$msec")
+    (tmp_path / "x.log").write_text("")
+    with pytest.raises(LogError):
+        read_log(tmp_path / "x.log")
+
+
+def test_parallel_reading_equals_serial_reading(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Use small blocks, and prefix each line as `docker service logs` does."""
+    lines = [
+        item["line"] for name in ("traefik: common (default)",) for item in RECORDED_LINES[name]
+    ]
+    (tmp_path / "a.log").write_text(
+        "".join(f"shop_proxy.1.x7k2@worker-1    | {line}\n" for line in lines)
+    )
+    alone = read_log(tmp_path / "a.log")
+    monkeypatch.setattr("netsim.importers.logs.reader.BLOCK_BYTES", 1000)
+    monkeypatch.setattr("netsim.importers.logs.reader.PARALLEL_THRESHOLD_BYTES", 0)
+    monkeypatch.setattr("netsim.importers.logs.reader.usable_cores", lambda: 2)
+    several = read_log(tmp_path / "a.log")
+    assert (several.routes, several.line_count, several.unparsed_lines) == (
+        alone.routes,
+        len(lines),
+        0,
+    )
+    for name in ("arrival_s", "route", "status"):
+        assert getattr(several.columns, name).tolist() == getattr(alone.columns, name).tolist()
+
+
+@pytest.checksum.parametrize("name", FORMAT_NAMES)
+def test_pandas_parser_matches_regex_parser(
+    name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Read real lines with both parsers, with and without a truncated line at the end."""
+    log_format = get_format_option(name)
+    lines = [f"{item['line']}\n" for item in RECORDED_LINES[name]]
+    quick = 0
+    for k, text in enumerate(
+        ("".join(lines), "".join([*lines, lines[0][: len(lines[0]) // 2], "\n"]))
+    ):
+        (tmp_path / f"{k}.log").write_text(text)
+        with monkeypatch.context() as patch:
+            actual = read_log(tmp_path / f"{k}.log", log_format)
+            patch.setattr("netsim.importers.logs.reader.split_block", lambda *_: None)
+            expected = read_log(tmp_path / f"{k}.log", log_format)
+        assert (actual.line_count, actual.unparsed_lines) == (
+            expected.line_count,
+            expected.unparsed_lines,
+        )
+        for column in expected.columns.__slots__:
+            if column != "route":
+                np.testing.assert_allclose(
+                    getattr(actual.columns, column),
+                    getattr(expected.columns, column),
+                    rtol=0,
+                    atol=1e-6,
+                )
+        assert [actual.routes[k] for k in actual.columns.route] == [
+            expected.routes[k] for k in expected.columns.route
+        ]
+        quick += split_block(text.encode(), actual.log_format) is not None
+    assert quick or not re.match("(nginx|apache|gunicorn): (combined|common|default)", name)
