@@ -54,14 +54,14 @@ class IncludedStack(Protocol):
         """The text of the stack files, which is part of the scenario's hash."""
 
     @property
-    def notes(self) -> tuple[Any, ...]:
+    def findings(self) -> tuple[Any, ...]:
         """The findings about the stack files."""
 
     @property
-    def guesses(self) -> tuple[Any, ...]:
+    def assumptions(self) -> tuple[Any, ...]:
         """The values in the scenario that are marked as assumptions."""
 
-    def changed(self, tree: YamlNode) -> IncludedStack:
+    def update_assumptions(self, tree: YamlNode) -> IncludedStack:
         """Return a copy without the assumptions that overrides in the tree have replaced."""
 
 

@@ -29,7 +29,7 @@ from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
 
 @dataclass(frozen=True, slots=True)
-class IncludedStack:
+class StackContribution:
     """What the stack files of a scenario contribute in addition to their settings.
 
     Attributes:
@@ -46,7 +46,7 @@ class IncludedStack:
     files: tuple[str, ...] = ()
     source: str = ""
 
-    def update_assumptions(self, tree: YamlNode) -> IncludedStack:
+    def update_assumptions(self, tree: YamlNode) -> StackContribution:
         """Drop the assumptions that `--set` has replaced, and add a summary of the others."""
         assumptions = tuple(
             item for item in self.assumptions if get_text_at(tree, item.path) == item.value
@@ -65,7 +65,7 @@ class IncludedStack:
 
 def include_stack(
     tree: YamlNode, written: str, source: str, problems: list[Problem]
-) -> IncludedStack:
+) -> StackContribution:
     """Add the services and networks of a scenario's stack files to its tree.
 
     Args:
@@ -78,7 +78,7 @@ def include_stack(
     folder = os.path.dirname(source)
     files = [os.path.join(folder, name) for name in _list_file_names(tree, "stack")]
     if not files:
-        return IncludedStack(assumptions=assumptions)
+        return StackContribution(assumptions=assumptions)
     try:
         texts = [(path, read_text(path)) for path in files]
         stack = parse_stack(
@@ -89,7 +89,7 @@ def include_stack(
         )
     except ScenarioError as error:
         problems += error.problems
-        return IncludedStack()
+        return StackContribution()
     findings = FindingLog(stack.findings)
     translator = StackTranslator(stack, findings)
     services, networks = translator.translate_services(), translator.translate_networks()
@@ -102,7 +102,7 @@ def include_stack(
             fix = message("stack_fix.did_you_mean", name=close)
             findings.add("NOT_IN_STACK", (entry.value.file, entry.line), detail, fix)
     summary = tuple(collect_findings(stack, infer_calls(stack), findings))
-    return IncludedStack(
+    return StackContribution(
         "".join(text for _, text in texts), summary, assumptions, tuple(files), source
     )
 
