@@ -59,12 +59,12 @@ class DriverFacts:
             return None
         return driver_of(name, network)
 
-    def has_dns(self, network: str) -> bool:
+    def named(self, network: str) -> bool:
         """Whether endpoints on it can be called: by name, or by the node's address."""
         driver = self.driver(network)
         return driver is None or driver.has_dns or driver.is_on_underlay
 
-    def is_on_underlay(self, network: str) -> bool:
+    def exposed(self, network: str) -> bool:
         """Whether the outside reaches endpoints on it without a published port."""
         driver = self.driver(network)
         return driver is not None and driver.is_on_underlay
