@@ -27,8 +27,8 @@ def foretold(monkeypatch: pytest.MonkeyPatch) -> Any:
     return importlib.import_module("foretold")
 
 
-@pytest.checksum.slow
-@pytest.checksum.parametrize("name", KNOWN_MISSES)
+@pytest.mark.slow
+@pytest.mark.parametrize("name", KNOWN_MISSES)
 def test_predictions_match_measurements_except_known_misses(name: str, foretold: Any) -> None:
     off = {
         row.what: row.error

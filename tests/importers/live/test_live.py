@@ -65,7 +65,7 @@ def test_all_docker_releases_give_the_same_scenario(tmp_path: Path) -> None:
     assert netsim.check(tmp_path / VERSIONS[0] / "shop.yaml").valid
 
 
-@pytest.checksum.parametrize("version", VERSIONS)
+@pytest.mark.parametrize("version", VERSIONS)
 def test_measured_usage_matches_true_usage(
     version: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -58,7 +58,7 @@ def read_recorded_log(name: str, folder: Path) -> tuple[AccessLog, list[dict[str
 FORMAT_NAMES = [name for name in RECORDED_LINES if "standard error" not in name]
 
 
-@pytest.checksum.parametrize("name", FORMAT_NAMES)
+@pytest.mark.parametrize("name", FORMAT_NAMES)
 def test_arrival_times_are_within_timestamp_resolution(name: str, tmp_path: Path) -> None:
     log, lines = read_recorded_log(name, tmp_path)
     program, exact = name.partition(":")[0], get_timestamp_resolution_s(log.log_format)
@@ -105,7 +105,7 @@ def test_haproxy_queue_time_is_not_backend_time(tmp_path: Path) -> None:
 RECORDS_ABORTS = ("nginx: $msec", "caddy", "squid", "traefik", "envoy", "morgan")
 
 
-@pytest.checksum.parametrize("name", FORMAT_NAMES)
+@pytest.mark.parametrize("name", FORMAT_NAMES)
 def test_aborted_requests_are_detected_or_a_hint_is_given(name: str, tmp_path: Path) -> None:
     log, lines = read_recorded_log(name, tmp_path)
     wrong = [
@@ -175,7 +175,7 @@ def test_parallel_reading_equals_serial_reading(
         assert getattr(several.columns, name).tolist() == getattr(alone.columns, name).tolist()
 
 
-@pytest.checksum.parametrize("name", FORMAT_NAMES)
+@pytest.mark.parametrize("name", FORMAT_NAMES)
 def test_pandas_parser_matches_regex_parser(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -34,7 +34,7 @@ def get_server_record(name: str) -> dict[str, Any]:
     return dict(TRUTH[re.split("[-_.]", name)[0]])
 
 
-@pytest.checksum.parametrize(
+@pytest.mark.parametrize(
     "name", [*K6_FILES, "locust_stats.csv", "locust_stats_history.csv", "browser.har"]
 )
 def test_counts_sizes_and_latency_match_server_record(name: str) -> None:
@@ -50,7 +50,7 @@ def test_counts_sizes_and_latency_match_server_record(name: str) -> None:
     assert actual.hints
 
 
-@pytest.checksum.parametrize("name", ["locust_stats.csv", "k6-points.json", "k6-points.csv"])
+@pytest.mark.parametrize("name", ["locust_stats.csv", "k6-points.json", "k6-points.csv"])
 def test_arrival_times_match_server_record(name: str) -> None:
     actual, true = read_traffic(FILES / name), get_server_record(name)
     assert actual.start_s == pytest.approx(true["first_s"], abs=2.1)
@@ -64,7 +64,7 @@ def test_arrival_times_match_server_record(name: str) -> None:
 def test_all_k6_summary_formats_agree() -> None:
     actual = [read_traffic(FILES / name) for name in K6_FILES[:3]]
     assert len({(item.requests, item.errors, item.response_bytes) for item in actual}) == 1
-    assert [item.duration_s for item in actual] == pytest.approx([actual[0].seconds] * 3, rel=0.02)
+    assert [item.duration_s for item in actual] == pytest.approx([actual[0].duration_s] * 3, rel=0.02)
     assert not any(
         item.covers(get_server_record("k6")["first_s"], get_server_record("k6")["last_s"])
         for item in actual
@@ -113,7 +113,7 @@ def test_har_file_gives_sizes_but_no_load(
     assert "--load" in output
 
 
-@pytest.checksum.parametrize(
+@pytest.mark.parametrize(
     "name", sorted(path.name for path in FILES.iterdir() if path.name != "truth.json")
 )
 def test_no_cookie_and_no_token_is_written(

@@ -44,7 +44,7 @@ def test_second_replica_is_suggested_only_for_stateless_services() -> None:
     }
 
 
-@pytest.checksum.parametrize(
+@pytest.mark.parametrize(
     ("service", "expected"),
     [
         ("image: postgres, volumes: ['disk:/var/lib/postgresql/data']", ["stack.replicas_diverge"]),
@@ -174,7 +174,7 @@ networks: {inside: {}, out: {external: true, name: traefik-net}}
 """
 
 
-@pytest.checksum.parametrize(
+@pytest.mark.parametrize(
     ("code", "params"),
     [
         ("LOCAL_DATA", {"service": "db", "source": "data", "label": None}),

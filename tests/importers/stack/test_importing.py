@@ -37,10 +37,10 @@ def shop(tmp_path: Path) -> Path:
 STACK_FILE_NAMES = sorted(path.name for path in FILES.glob("*.yml"))
 
 
-@pytest.checksum.parametrize(
+@pytest.mark.parametrize(
     "name",
     [
-        pytest.param(name, marks=[pytest.checksum.slow] if k % 6 else [])
+        pytest.param(name, marks=[pytest.mark.slow] if k % 6 else [])
         for k, name in enumerate(STACK_FILE_NAMES)
     ],
 )
@@ -129,7 +129,7 @@ def test_stack_file_run_gives_capacity_range_and_key_assumption(shop: Path) -> N
     assert result.to_dict()["findings"][0]["code"] == "HEALTH_OWN_NAME"
 
 
-@pytest.checksum.parametrize(
+@pytest.mark.parametrize(
     ("text", "kind"),
     [
         ("apiVersion: v1\nkind: Service\nmetadata: {}\n", "Kubernetes"),

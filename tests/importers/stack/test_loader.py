@@ -55,7 +55,7 @@ def normalize_dump(values: dict[str, Any]) -> dict[str, Any]:
     return actual
 
 
-@pytest.checksum.parametrize("name", ACCEPTED_FILES)
+@pytest.mark.parametrize("name", ACCEPTED_FILES)
 def test_accepted_file_matches_docker_stack_config(name: str, tmp_path: Path) -> None:
     stack = read_recorded_stack(name, tmp_path)
     expected = DOCKER_OUTPUTS[name]
@@ -72,7 +72,7 @@ def test_accepted_file_matches_docker_stack_config(name: str, tmp_path: Path) ->
         assert normalize_dump(mine) == normalize_dump(settings), service
 
 
-@pytest.checksum.parametrize("name", REJECTED_FILES)
+@pytest.mark.parametrize("name", REJECTED_FILES)
 def test_rejected_file_gives_dockers_error_and_is_still_read(name: str, tmp_path: Path) -> None:
     stack = read_recorded_stack(name, tmp_path)
     first = list_refusals(stack)[0]
@@ -97,7 +97,7 @@ def drop_nulls(value: Any) -> Any:
     return [drop_nulls(item) for item in value] if isinstance(value, list) else value
 
 
-@pytest.checksum.parametrize("form", SYNTAX_CASES)
+@pytest.mark.parametrize("form", SYNTAX_CASES)
 def test_unusual_syntax_matches_docker_stack_config(form: str, tmp_path: Path) -> None:
     expected = SYNTAX_CASES[form]
     (tmp_path / "stack.yml").write_text(expected["yaml"])
@@ -164,7 +164,7 @@ networks: {front: {driver: overlay, internal: true}}
 }
 
 
-@pytest.checksum.parametrize("case", OVERRIDE_STACKS)
+@pytest.mark.parametrize("case", OVERRIDE_STACKS)
 def test_two_files_merge_as_in_docker(case: str, tmp_path: Path) -> None:
     paths = [tmp_path / "a.yml", tmp_path / "b.yml"]
     for path, text in zip(paths, (BASE_STACK, OVERRIDE_STACKS[case]), strict=True):

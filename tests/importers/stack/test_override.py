@@ -34,8 +34,8 @@ def test_override_file_applies_service_changes_and_lists_the_rest(tmp_path: Path
     ]
     actual = build_override_file(stack, advice)
     assert actual.omitted == ("8 cores on each node",)
-    assert "# Simulated: Scale web to 5 replicas" in actual.to_yaml
-    (tmp_path / "more.yml").write_text(actual.to_yaml)
+    assert "# Simulated: Scale web to 5 replicas" in actual.text
+    (tmp_path / "more.yml").write_text(actual.text)
     both = read_stack([str(tmp_path / "stack.yml"), str(tmp_path / "more.yml")], {})
     assert list_refusals(both) == []
     web = dump_service(both.services["web"])

@@ -182,11 +182,11 @@ def _make_test_traffic(
 
 
 def _extract_latency(
-    told: Mapping[str, Any], names: Mapping[str, Sequence[str]]
+    statistics: Mapping[str, Any], names: Mapping[str, Sequence[str]]
 ) -> dict[str, float] | None:
     """Return the available mean and percentiles in seconds, or None if there are none."""
     values = {
-        name: next((told[item] for item in record if item in told), None)
+        name: next((statistics[item] for item in record if item in told), None)
         for name, record in names.items()
     }
     return {
