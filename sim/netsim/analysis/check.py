@@ -42,7 +42,9 @@ class Checked:
     @property
     def refused(self) -> str | None:
         """Why `docker stack deploy` refuses its stack files; None if it takes them."""
-        return next((one["text"] for one in self.findings if one["code"] == WILL_NOT_DEPLOY), None)
+        return next(
+            (one["detail"]["code"] for one in self.findings if one["code"] == WILL_NOT_DEPLOY), None
+        )
 
     @property
     def exceeded(self) -> list[dict[str, Any]]:

@@ -164,7 +164,7 @@ def test_parallel_reading_equals_serial_reading(
     alone = read_log(tmp_path / "a.log")
     monkeypatch.setattr("netsim.importers.logs.reader.BLOCK_BYTES", 1000)
     monkeypatch.setattr("netsim.importers.logs.reader.PARALLEL_THRESHOLD_BYTES", 0)
-    monkeypatch.setattr("netsim.importers.logs.reader.usable_cores", lambda: 2)
+    monkeypatch.setattr("netsim.importers.logs.reader.count_usable_cores", lambda: 2)
     several = read_log(tmp_path / "a.log")
     assert (several.routes, several.line_count, several.unparsed_lines) == (
         alone.routes,

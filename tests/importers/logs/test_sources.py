@@ -38,7 +38,7 @@ def get_server_record(name: str) -> dict[str, Any]:
     "name", [*K6_FILES, "locust_stats.csv", "locust_stats_history.csv", "browser.har"]
 )
 def test_counts_sizes_and_latency_match_server_record(name: str) -> None:
-    """Clients measure at least the server's latency, plus up to 60 ms on the busy test machine."""
+    """Clients measure the server's latency plus up to 60 ms on the busy test machine."""
     actual, true = read_traffic(FILES / name), get_server_record(name)
     assert actual.requests == pytest.approx(true["requests"], rel=0.02 if "history" in name else 0)
     assert actual.errors == true["errors"]
@@ -64,7 +64,9 @@ def test_arrival_times_match_server_record(name: str) -> None:
 def test_all_k6_summary_formats_agree() -> None:
     actual = [read_traffic(FILES / name) for name in K6_FILES[:3]]
     assert len({(item.requests, item.errors, item.response_bytes) for item in actual}) == 1
-    assert [item.duration_s for item in actual] == pytest.approx([actual[0].duration_s] * 3, rel=0.02)
+    assert [item.duration_s for item in actual] == pytest.approx(
+        [actual[0].duration_s] * 3, rel=0.02
+    )
     assert not any(
         item.covers(get_server_record("k6")["first_s"], get_server_record("k6")["last_s"])
         for item in actual

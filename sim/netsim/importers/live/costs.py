@@ -175,7 +175,7 @@ def apply_cpu_times(
         settings["work"] = {"cpu": {"exponential": {"mean": value}}}
     if without_requests:
         draft.remarks.append(
-            f"CPUs used by services without requests, which are not simulated: {', '.join(without_requests)}"
+            f"Background CPU usage that is not simulated: {', '.join(without_requests)}"
         )
 
 

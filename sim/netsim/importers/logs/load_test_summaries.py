@@ -186,7 +186,7 @@ def _extract_latency(
 ) -> dict[str, float] | None:
     """Return the available mean and percentiles in seconds, or None if there are none."""
     values = {
-        name: next((statistics[item] for item in record if item in told), None)
+        name: next((statistics[item] for item in record if item in statistics), None)
         for name, record in names.items()
     }
     return {

@@ -88,7 +88,10 @@ class Traffic:
         """Describe the number of requests in one line."""
         if not self.line_count:
             return f"{self.requests:,} requests, {self.errors:,} failed"
-        return f"{self.requests:,} requests, {self.aborted:,} aborted, {self.unparsed_lines:,} unparsed lines"
+        return (
+            f"{self.requests:,} requests, {self.aborted:,} aborted, "
+            f"{self.unparsed_lines:,} unparsed lines"
+        )
 
     def find_peak_rate(self) -> tuple[float, str]:
         """Return the req/s of the busiest hour, or of all of a short log, and name that period."""

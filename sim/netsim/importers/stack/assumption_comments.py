@@ -77,7 +77,6 @@ def replace_assumptions(scenario: Scenario, values: Mapping[Assumption, str]) ->
     Returns:
         The changed scenario, or None if one of the assumptions cannot be varied.
     """
-
     by_path: dict[PathTuple, Any] = {}
     for assumption, text in values.items():
         # A validated distribution stores its mean directly, whatever its kind.

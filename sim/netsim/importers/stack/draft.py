@@ -73,7 +73,7 @@ def draft_scenario(
 
     Args:
         stack: The stack.
-        translation: The stack's services and networks as scenario keys.
+        translator: The stack's services and networks as scenario keys.
         graph: The calls between the services.
         size: The number of nodes and the CPUs per node, or None to assume them.
         load: The total load in req/s, or None to assume it.
@@ -268,7 +268,8 @@ def _add_outer_proxy(
 def _add_remarks(draft: ScenarioDraft, stack: Stack, tree: CallTree) -> None:
     for call in tree.cyclic_calls:
         draft.remarks.append(
-            f"The call from {call.source} to {call.to} ({format_location(call.file, call.line)}) is omitted, "
+            f"The call from {call.source} to {call.to} "
+            f"({format_location(call.file, call.line)}) is omitted, "
             "because it forms a cycle"
         )
     idle = [

@@ -85,7 +85,7 @@ class Interpolator:
             )
 
     def _interpolate_text(self, node: YamlNode, path: PathTuple) -> str:
-        """Substitute in one string. Like the Docker CLI, report an error only for the last variable."""
+        """Substitute in one string. Like Docker, report an error only for the last variable."""
         error: tuple[str, Message] | None = None
 
         def value(match: re.Match[str]) -> str:

@@ -56,7 +56,8 @@ def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> Ov
     if not override:
         return OverrideFile("", tuple(left))
     head = [
-        f"# docker stack deploy -c {' -c '.join(map(_get_file_name, stack.files))} -c THIS_FILE STACK",
+        "# docker stack deploy -c "
+        f"{' -c '.join(map(_get_file_name, stack.files))} -c THIS_FILE STACK",
         *(f"# Simulated: {text}" for text in reason),
         # All files of a stack must have the same version.
         *([f'version: "{stack.version}"'] if stack.version else []),
