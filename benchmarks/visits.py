@@ -17,7 +17,7 @@ from scale import scenario
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.simulation.dataplane.engine import DataPlane, advance_to
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.world import World
 from netsim.simulation.dataplane.tables import NEVER
 
@@ -30,7 +30,7 @@ def settled(containers: int) -> DataPlane:
     """A data plane whose pools have their connections."""
     written = loads(scenario(containers, (SETTLING + 3 * TURNS * TURN) / containers))
     plane = DataPlane(World(written, build_model(written), 1, 0))
-    advance_to(plane, SETTLING * 10**12 // containers)
+    plane.advance(SETTLING * 10**12 // containers)
     return plane
 
 
@@ -39,7 +39,7 @@ def visit_ns(plane: DataPlane, ahead: bool = True) -> float:
     run = plane.memory.run
     run.looked_until = -NEVER if ahead and run.lookahead_code else NEVER
     visits, began = run.visits, time.process_time()
-    advance_to(plane, plane.now_ps + TURN * 10**12 // len(plane.world.model.tasks))
+    plane.advance(plane.now_ps + TURN * 10**12 // len(plane.world.model.tasks))
     return 1e9 * (time.process_time() - began) / (plane.memory.run.visits - visits)
 
 

@@ -10,11 +10,11 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.network.linux.congestion.bbr_model import RATE_SHIFT, TICK_NS
-from netsim.network.linux.congestion.registry import Window, number
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
 from tests.helpers import scenario_from
+from tests.network.linux.congestion_window import Window, number
 
 MS = 10**9
 MSS = 1398  # behind an overlay's MTU of 1450

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from netsim.network.linux.congestion.registry import Window, number
 from netsim.network.linux.congestion.window import NEVER, OPEN, RECOVERY
 from tests.helpers import run, scenario_from
+from tests.network.linux.congestion_window import Window, number
 
 MS = 10**9
 RTT_MS = 20.0

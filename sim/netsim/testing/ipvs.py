@@ -20,7 +20,7 @@ from typing import Any
 
 from netsim.network.linux.ipvs.dispatch import NAMES
 from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
-from netsim.network.linux.ipvs.tables import Service
+from netsim.testing.ipvs_service import Service
 from netsim.testing.ipvs_tables import Node, address_of, agree, is_timed
 
 #: What a refused client sees.

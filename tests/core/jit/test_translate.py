@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
+from enum import IntEnum
 from itertools import product
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 import pytest
@@ -254,3 +255,29 @@ def test_python_hands_over_a_row_as_it_sees_it() -> None:
     count_on(counter, 3)
     _plainly(count_on, counter, 4)
     assert (memory[0], floats[1]) == (7, 3.5)
+
+
+NOT_FOUND: Final = -1
+
+
+class Scale(IntEnum):
+    DOUBLE = 2
+
+
+def scale(value: int, *, negate: bool, double: bool = True) -> int:
+    result: int = value * Scale.DOUBLE if double else value
+    return -result if negate else result
+
+
+@entry
+def scale_positive(value: int, *, negate: bool = False) -> int:
+    if value <= 0:
+        return NOT_FOUND
+    return scale(value, negate=negate) + scale(value, double=False, negate=False)
+
+
+@pytest.mark.parametrize("function", [scale_positive, Plain()(scale_positive)])
+def test_annotations_constants_and_keyword_only_arguments_are_supported(function: Any) -> None:
+    assert function(0) == NOT_FOUND
+    assert function(5) == 15
+    assert function(5, negate=True) == -5

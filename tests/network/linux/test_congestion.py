@@ -6,17 +6,17 @@ import math
 
 import pytest
 
-from netsim.network.linux.congestion import dispatch, registry
-from netsim.network.linux.congestion.registry import Window, number
+from netsim.network.linux.congestion import dispatch
 from netsim.network.linux.congestion.window import INFINITE
 from netsim.scenario.schema.work import CONGESTION_CONTROLS
+from tests.network.linux.congestion_window import Window, number
 
 MS = 10**9
 S = 10**12
 
 
 def test_the_language_names_all_controls_and_no_others() -> None:
-    assert sorted(CONGESTION_CONTROLS) == sorted(registry.NAMES)
+    assert sorted(CONGESTION_CONTROLS) == sorted(dispatch.NAMES)
     assert CONGESTION_CONTROLS[0] == dispatch.NAMES[0] == "cubic"
     assert [module.__name__.rpartition(".")[2] for module in dispatch.MODULES] == list(
         dispatch.NAMES

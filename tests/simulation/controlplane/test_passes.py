@@ -20,7 +20,7 @@ from netsim.simulation.controlplane.simulate import build, failovers
 from netsim.simulation.controlplane.swarm import Swarm
 from netsim.simulation.coupling.fixed_point import Passes, first_difference, simulate
 from netsim.simulation.dataplane.commands import What
-from netsim.simulation.dataplane.engine import DataPlane, advance_to
+from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
 from tests.simulation.controlplane.swarms import swarm, text, view
 
@@ -184,9 +184,7 @@ def test_a_load_that_nobody_feels_changes_nothing(
         TEXT.replace("RATE", "10Gbit").replace("20/s", "300/s") + "faults: [{at: 5s, crash: w-2}]\n"
     )
     watched = record(written, tmp_path)
-    monkeypatch.setattr(
-        Recorder, "advance", lambda self, plane, until_ps: advance_to(plane, until_ps)
-    )
+    monkeypatch.setattr(Recorder, "advance", lambda self, plane, until_ps: plane.advance(until_ps))
     plain = record(written, tmp_path)
     assert watched.timeline == plain.timeline
     assert watched.failovers == plain.failovers

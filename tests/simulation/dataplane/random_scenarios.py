@@ -258,13 +258,10 @@ def change(draw: Draw) -> Step:
 
 
 def happening(draw: Draw) -> Step:
-    """A change, one more task, a control message, or what control traffic takes of the cards."""
-    kind = draw.of("begin", "send", "control", *["change"] * 9)
+    """A change, one more task, or what control traffic takes of the cards."""
+    kind = draw.of("begin", "control", *["change"] * 9)
     if kind == "begin":
         return {"begin": draw.of("web.1", "db.1")}
-    if kind == "send":
-        size = draw.of(0, 200, 1448, 65_000, 300_000, 3_000_000)
-        return {"send": draw.sample(NODES, 2), "bytes": size, "watched": draw.random() < 0.5}
     if kind == "control":
         return {"control": {name: draw.of(0.0, 1e6, 19e6, 1e9) for name in NODES}}
     return change(draw)

@@ -3,14 +3,36 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Callable, Iterator
 
 import pytest
 
+from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.load import ArrivalRate
-from netsim.simulation.dataplane.arrival_process import arrival_times
+from netsim.simulation.dataplane.arrival_process import Line, grow_by
 from netsim.simulation.dataplane.random_streams import gaps
 
 S = 10**12
+
+
+def arrival_times(
+    gap: Callable[[int], float], points: tuple[tuple[int, float], ...], start_ps: int, end_ps: int
+) -> Iterator[int]:
+    """Times in [start, end) in ps. The rate is a line through ``points`` (ps, 1/s), level outside them.
+
+    ``gap(k)`` is the k-th gap with mean one, in expected requests; it ends where the integral of the rate
+    has grown by it.
+    """
+    line = Line(points, start_ps)
+    times, rates = line.times, line.rates
+    segment, at_s, index = line.segment, 0.0, 0
+    while True:
+        segment, at_s, there = grow_by(times, rates, segment, at_s, gap(index))
+        at = start_ps + round(at_s * PS_PER_S)
+        if not there or at >= end_ps:
+            return
+        yield at
+        index += 1
 
 
 def times(

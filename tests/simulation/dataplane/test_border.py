@@ -9,7 +9,8 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
-from netsim.simulation.dataplane.commands import HANDLERS, NEVER_PS, Change, LinkState, What
+from netsim.simulation.dataplane.command_registry import HANDLERS
+from netsim.simulation.dataplane.commands import NEVER_PS, Change, LinkState, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
 from tests.helpers import S, scenario_from

@@ -25,7 +25,7 @@ from netsim.simulation.dataplane.handlers import cpu as cores
 from netsim.simulation.dataplane.handlers import lazy_units as units
 from netsim.simulation.dataplane.handlers import link_faults as faults
 from netsim.simulation.dataplane.handlers import primitives as memory
-from netsim.simulation.runner.precompile import _job, precompile_engine
+from netsim.simulation.runner.precompile import _create_job, precompile_engine
 from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 
 
@@ -46,7 +46,7 @@ def is_part(function: Any, job: compiled.Job) -> bool:
 
 
 def test_what_an_entry_calls_is_compiled_with_it() -> None:
-    ends, lblc = _job(cores.kill_threads), dispatch.units("lblc")["schedule"].job
+    ends, lblc = _create_job(cores.kill_threads), dispatch.units("lblc")["schedule"].job
     assert is_part(cores.lose, ends)
     assert is_part(memory.dropped, ends)
     assert not is_part(loop.do, ends)
@@ -69,7 +69,7 @@ def test_what_few_scenarios_need_is_compiled_for_them_alone(
     unit: compiled.Unit, function: Any, before: str, after: str
 ) -> None:
     assert is_part(function, unit.job)
-    assert not any(is_part(function, _job(one)) for one in (loop.advance, table._start))
+    assert not any(is_part(function, _create_job(one)) for one in (loop.advance, table._start))
     assert units.needed(loads(MINIMAL_SCENARIO)) == []
     assert unit in units.needed(loads(MINIMAL_SCENARIO.replace(before, after)))
     assert unit in units.ALL
@@ -106,8 +106,8 @@ def test_the_same_sources_in_another_folder_find_what_is_compiled(tmp_path: Path
     package = Path(str(compiled.__file__)).parents[2]
     shutil.copytree(package, tmp_path / "netsim", ignore=shutil.ignore_patterns("__pycache__"))
     program = (
-        "import netsim; from netsim.simulation.runner.precompile import warm_up\n"
-        "warm_up(lambda *_: print('compiled'))\n"
+        "import netsim; from netsim.simulation.runner.precompile import precompile_engine\n"
+        "precompile_engine(lambda *_: print('compiled'))\n"
         "print(netsim.__file__)"
     )
     precompile_engine()  # where other tests have not done it

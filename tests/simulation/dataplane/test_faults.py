@@ -16,10 +16,11 @@ import pytest
 from netsim.network.build import build_model
 from netsim.network.model.entities import Task
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.dataplane.commands import Change, LinkState, Message, Outcome, What
+from netsim.simulation.dataplane.commands import Change, LinkState, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
 from tests.helpers import S, scenario_from
+from tests.simulation.dataplane.late_tasks import add_task
 
 MS = S // 1000
 TEXT = """
@@ -214,7 +215,7 @@ def test_a_new_task_takes_the_share_of_the_one_it_replaces(tmp_path: Path) -> No
     running.advance(S)
     running.apply([Change(What.TASK_GONE, "asks.1")])
     running.advance(2 * S)
-    running.add_task(replaced(old, "asks.1.new"))
+    add_task(running, replaced(old, "asks.1.new"))
     starts = log(run_out(running), "inner").start_ps
     sent = [int(((starts >= k * S) & (starts < (k + 1) * S)).sum()) for k in range(3)]
     assert sent == [9, 5, 10]  # the first of ten comes after a gap
@@ -224,110 +225,54 @@ def replaced(task: Task, name: str) -> Task:
     return replace(task, name=name, addresses=dict(task.addresses))
 
 
-def messages(folder: Path) -> DataPlane:
-    running = plane(folder, web=WORK, load=ONCE, duration="20s")
-    running.advance(500 * MS)
-    return running
+def link_rates_bps(running: DataPlane) -> tuple[int, ...]:
+    """Return the rates of the NIC of m-1 and of the switch ports to m-2 and to m-1."""
+    rows = running.links(["m-1/eth0.tx", "switch/m-2", "switch/m-1"]).tolist()
+    return tuple(running.memory.run.links[row].rate for row in rows)
 
 
-def test_a_message_takes_what_was_foretold_and_stops_the_run(tmp_path: Path) -> None:
-    running = messages(tmp_path)
-    delay = running.path_delay("m-1", "m-2", 1000)
-    # 1000 B and 66 of headers, preamble 8, CRC 4, gap 12 at 10 Gbit/s, twice; stages of no cost take 1 ps.
-    assert delay is not None
-    assert 2 * 860_000 < delay < 2 * 880_000
-    running.send([Message(7, "m-1", "m-2", 1000, watched=True), Message(8, "m-2", "m-1", 1000)])
-    assert running.advance(S) == 500 * MS + delay
-    assert Outcome(7, 500 * MS + delay) in running.outcomes()
-    assert running.advance(S) == S
-    with pytest.raises(KeyError):
-        running.send([Message(9, "m-1", "nobody", 1)])
-    with pytest.raises(ValueError, match="expected two nodes, got m-1 twice"):
-        running.send([Message(9, "m-1", "m-1", 1)])
-
-
-def test_a_train_overlaps_on_two_links(tmp_path: Path) -> None:
-    """Ten packets of 1538 B on the wire, and one more for the second link."""
-    running = messages(tmp_path)
-    running.send([Message(7, "m-1", "m-2", 10 * 1448, watched=True)])
-    assert running.advance(S) - 500 * MS == pytest.approx(11 * 1538 * 800, abs=100)
-
-
-def test_a_message_waits_for_a_way_and_dies_with_its_sender(tmp_path: Path) -> None:
-    running = messages(tmp_path)
-    running.apply([Change(What.LINK, "m-2", link=LinkState(up=False))])
-    assert running.path_delay("m-1", "m-2", 1000) is None
-    running.send([Message(1, "m-1", "m-2", 1000)])
-    running.advance(800 * MS)
-    assert running.outcomes() == []
-    running.apply([Change(What.LINK, "m-2")])
-    running.advance(S + 200 * MS)
-    ((number, arrived),) = [(o.number, o.arrived_ps) for o in running.outcomes()]
-    assert number == 1
-    assert arrived is not None
-    assert near(arrived, 500 * MS + 400 * MS)
-    running.send([Message(2, "m-1", "m-2", 10**7, watched=True), Message(3, "m-2", "m-1", 10**7)])
-    running.apply([Change(What.NODE_DOWN, "m-1", running.now_ps + MS)])
-    assert running.advance(2 * S) == S + 201 * MS
-    assert running.outcomes() == [Outcome(2, None)]
-    running.apply([Change(What.NODE_UP, "m-1", 2 * S)])
-    running.advance(10 * S)  # it knows nothing of the connection: RST
-    assert running.outcomes() == [Outcome(3, None)]
-    running.apply([Change(What.NODE_DOWN, "m-1")])
-    running.send([Message(4, "m-1", "m-2", 1, watched=True)])
-    assert running.advance(11 * S) == 10 * S
-    assert running.outcomes() == [Outcome(4, None)]
-
-
-def test_the_background_takes_its_rate_of_a_card(tmp_path: Path) -> None:
-    running = messages(tmp_path)
-    alone = running.path_delay("m-1", "m-2", 1_250_000)
+def test_background_traffic_reduces_nic_rate(tmp_path: Path) -> None:
+    running = plane(tmp_path, web=WORK, load=ONCE, duration="20s")
     gossip = Change(What.BACKGROUND, "m-1", value=9 * 10**9, link=LinkState(direction="sends"))
     running.apply([gossip])
-    loaded = running.path_delay("m-1", "m-2", 1_250_000)
-    assert alone is not None
-    assert loaded is not None
-    assert 1.0e9 < alone < 1.1e9
-    assert 10.0e9 < loaded < 10.7e9
+    running.advance(MS)
+    assert link_rates_bps(running) == (10**9, 10**10, 10**10)
     running.apply([replace(gossip, value=0)])
-    assert running.path_delay("m-1", "m-2", 1_250_000) == alone
+    assert link_rates_bps(running) == (10**10, 10**10, 10**10)
 
 
-def test_control_traffic_takes_its_rate_of_a_port_from_its_time_on(tmp_path: Path) -> None:
-    running = messages(tmp_path)
-    alone = running.path_delay("m-1", "m-2", 1_250_000)
+def test_background_traffic_reduces_switch_port_rate_while_it_lasts(tmp_path: Path) -> None:
+    running = plane(tmp_path, web=WORK, load=ONCE, duration="20s")
+    running.advance(500 * MS)
     pull = Change(What.BACKGROUND, "m-2", S, 9 * 10**9, link=LinkState(direction="receives"))
     running.apply([pull, replace(pull, at_ps=2 * S, value=0)])
-    assert running.path_delay("m-1", "m-2", 1_250_000) == alone
-    assert alone is not None
+    assert link_rates_bps(running) == (10**10, 10**10, 10**10)
     running.advance(S + MS)
-    loaded = running.path_delay("m-1", "m-2", 1_250_000)
-    assert loaded is not None
-    assert 10.0e9 < loaded < 10.7e9
-    assert running.path_delay("m-2", "m-1", 1_250_000) == alone  # the other direction
+    assert link_rates_bps(running) == (10**10, 10**9, 10**10)
     running.advance(2 * S + MS)
-    assert running.path_delay("m-1", "m-2", 1_250_000) == alone
+    assert link_rates_bps(running) == (10**10, 10**10, 10**10)
     with pytest.raises(ValueError, match="direction sends or receives, got both"):
         running.apply([replace(pull, at_ps=0, link=LinkState())])
     with pytest.raises(ValueError, match="at least 0 bit/s of m-2, got -1"):
         running.apply([replace(pull, at_ps=0, value=-1)])
 
 
-def test_who_looks_at_a_card_sees_what_waits_there(tmp_path: Path) -> None:
-    """10,000 B in 7 packets with 90 B around each are 85.04 ms of 1 Mbit/s."""
-    running = messages(tmp_path)
-    card, port = "m-1/eth0.tx", "switch/m-2"
-    assert running.look(running.links([port, card]), 300)[:, :2].tolist() == [[0, 0], [0, 0]]
-    running.apply([Change(What.LINK, "m-1", link=LinkState(rate_bps=10**6))])
-    running.send([Message(7, "m-1", "m-2", 10_000)])
-    running.advance(501 * MS)
-    waits, full, sent = running.look(running.links([port, card]), 300).T.tolist()
-    assert near(waits[1], 84_040 * MS // 1000)
-    assert waits[0] == 0
-    assert full == [0, 0]
-    assert sent == [0, 0]
-    running.advance(600 * MS)
-    assert running.look(running.links([card]), 300).tolist() == [[0, 0, 10_630]]
+def test_link_sample_shows_backlog_and_bytes_sent(tmp_path: Path) -> None:
+    """A 10 kB response leaves a 1 Mbit/s NIC at 125 bytes per millisecond."""
+    running = plane(tmp_path, web=WORK, load=f"{ONCE}, response_size: 10000B", duration="20s")
+    node = running.world.model.tasks["web.1"].node.name
+    nic = running.links([f"{node}/eth0.tx"])
+    running.apply([Change(What.LINK, node, link=LinkState(rate_bps=10**6))])
+    running.advance(S + 120 * MS)
+    ((backlog_ps, is_full, _),) = running.look(nic, 300).tolist()
+    assert 60 * MS < backlog_ps < 80 * MS
+    assert not is_full
+    running.advance(S + 130 * MS)
+    assert running.look(nic, 300)[0, 0] == backlog_ps - 10 * MS
+    running.advance(S + 500 * MS)
+    ((backlog_ps, _, sent_bytes),) = running.look(nic, 300).tolist()
+    assert backlog_ps == 0
+    assert 10_630 <= sent_bytes < 12_000  # Seven packets with their headers, and the handshake.
 
 
 def test_a_worker_that_writes_to_nobody_comes_back(tmp_path: Path) -> None:

@@ -12,7 +12,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.simulation.dataplane import engine as plane_module
-from netsim.simulation.dataplane.commands import Change, Handlers, What
+from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
 from netsim.simulation.dataplane.tables import NEVER
@@ -107,14 +107,12 @@ def test_counters_add_up(tmp_path: Path) -> None:
 def test_changes_are_taken_up_in_the_order_of_their_times(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    handlers = Handlers()
     taken: list[tuple[int, str]] = []
 
-    @handlers.takes(What.STEAL, What.BACKEND_WEIGHT)
     def note(plane: DataPlane, change: Change) -> None:
         taken.append((plane.now_ps, change.subject))
 
-    monkeypatch.setattr(plane_module, "HANDLERS", handlers)
+    monkeypatch.setattr(plane_module, "HANDLERS", {What.STEAL: note, What.BACKEND_WEIGHT: note})
     running = plane(tmp_path)
     running.apply(
         [Change(What.STEAL, "c", 30), Change(What.STEAL, "a", 20), Change(What.STEAL, "d", 30)]
@@ -124,8 +122,6 @@ def test_changes_are_taken_up_in_the_order_of_their_times(
     running.advance(40)
     assert taken[2:] == [(20, "a"), (30, "c"), (30, "d")]
     assert running.now_ps == 40
-    with pytest.raises(ValueError, match="nothing takes up PART in this data plane"):
-        running.apply([Change(What.PART, "")])
 
 
 def test_its_memory_is_free_as_soon_as_nobody_has_it(tmp_path: Path) -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.commands import Change, What
-from netsim.simulation.dataplane.engine import DataPlane, Looks, advance_to
+from netsim.simulation.dataplane.engine import DataPlane, Looks
 from netsim.simulation.dataplane.setup.world import World
 from tests.helpers import S, scenario_from
 
@@ -41,7 +41,7 @@ def looks(text: str, folder: Path, *at_ms: int, works: bool = False) -> list[Loo
     plane.apply([change for change in CHANGES if works or change.what is not What.DAEMON_WORK])
     found = []
     for at in at_ms:
-        advance_to(plane, at * S // 1000)
+        plane.advance(at * S // 1000)
         found.append(plane.use())
     return found
 
@@ -74,9 +74,9 @@ def test_threads_that_compute_begin_on_cores_of_their_own(tmp_path: Path) -> Non
         world.servers["job.1"].awaited = True
         plane = DataPlane(world)
         plane.apply([Change(What.TASK_LISTENS, "job.1", S)])
-        advance_to(plane, S)
+        plane.advance(S)
         before = plane.use()
-        advance_to(plane, 3 * S)
+        plane.advance(3 * S)
         assert plane.use()[1, 0] - before[1, 0] == pytest.approx(4 * S, rel=1e-2)
 
 

@@ -80,9 +80,9 @@ def _path(function: FunctionType, key: str, folder: str) -> str:
 
 def kept_code(function: FunctionType, key: str, folder: str | None) -> tuple[str, bytes] | None:
     """What a function gives and its machine code, or None: then it is compiled."""
-    for place in (WITH_PACKAGE, folder):
+    for place in filter(None, (WITH_PACKAGE, folder)):
         try:
-            with open(_path(function, key, place or ""), "rb") as file:
+            with open(_path(function, key, place), "rb") as file:
                 check, content = file.read(_CHECK), file.read()
         except OSError:
             continue

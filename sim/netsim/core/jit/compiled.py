@@ -4,6 +4,7 @@ first, and kept on disk (`netsim.core.jit.code_cache`). `netsim.core.jit.stateme
 from __future__ import annotations
 
 import ctypes
+import inspect
 import time
 from collections.abc import Callable, Iterable
 from functools import cached_property, update_wrapper
@@ -81,7 +82,11 @@ class Compiled:
         self._ready: dict[Any, Callable[..., Any]] = {}  # by kinds and types of its arguments
         self._latest: Callable[..., Any] = lambda *args: UNFIT
 
-    def __call__(self, *args: Any) -> Any:
+    def __call__(self, *args: Any, **kwargs: Any) -> Any:
+        if kwargs or self.__wrapped__.__kwdefaults__:
+            bound = inspect.signature(self.__wrapped__).bind(*args, **kwargs)
+            bound.apply_defaults()
+            args = tuple(bound.arguments.values())
         found = self._latest(*args)
         if found is not UNFIT:
             return found

@@ -61,6 +61,7 @@ class Plain:
         known = written.__globals__
         world = self._worlds.setdefault(id(known), {})
         made: Any = FunctionType(written.__code__, world, written.__name__, written.__defaults__)
+        made.__kwdefaults__ = written.__kwdefaults__
         if hasattr(written, "wraps"):
             made = compiled.entry(written)
         if value in self.changes:

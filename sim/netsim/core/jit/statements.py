@@ -89,7 +89,7 @@ def _in_order(function: FunctionType, args: list[Value], named: dict[str, Value]
     except TypeError as error:
         raise Mistake(f"{function.__name__}: {error}") from None
     bound.apply_defaults()
-    return [one if isinstance(one, Value) else constant(one) for one in bound.args]
+    return [one if isinstance(one, Value) else constant(one) for one in bound.arguments.values()]
 
 
 class Body(Expressions):
@@ -103,7 +103,8 @@ class Body(Expressions):
             for one in ast.walk(node)
             if isinstance(one, ast.Name) and isinstance(one.ctx, ast.Store)
         }
-        super().__init__(names, self.stored | {one.arg for one in node.args.args})
+        self.parameters = [arg.arg for arg in (*node.args.args, *node.args.kwonlyargs)]
+        super().__init__(names, self.stored | set(self.parameters))
         self.known = known
         self.places: list[str] = []
         self.reached: set[str] = set()
@@ -114,8 +115,8 @@ class Body(Expressions):
         self, name: str, node: ast.FunctionDef, given: Sequence[Kind], inline: bool
     ) -> str:
         """The whole text."""
-        names = [one.arg for one in node.args.args]
-        if len(names) != len(given) or node.args.vararg or node.args.kwarg or node.args.kwonlyargs:
+        names = self.parameters
+        if len(names) != len(given) or node.args.vararg or node.args.kwarg:
             raise Mistake(f"{node.name} takes {len(names)} values, and is given {len(given)}")
         for one, kind in zip(names, given, strict=True):
             value = Value(kind, f"%{one}")
@@ -324,6 +325,10 @@ class Body(Expressions):
         value = self.value(node.value)
         for target in node.targets:
             self.give(target, value)
+
+    def _annassign(self, node: ast.AnnAssign) -> None:
+        if node.value is not None:
+            self.give(node.target, self.value(node.value))
 
     def give(self, target: ast.expr, value: Value) -> None:
         """A value to what stands on the left."""

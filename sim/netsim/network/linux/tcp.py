@@ -30,14 +30,6 @@ class TcpTable:
         """Retransmission timeout after so many losses in a row: it doubles each time."""
         return min(self.rto_max_ps, (srtt_ps + self.rto_min_ps) << min(losses, 12))
 
-    def syn_wait_ps(self, sent: int) -> int:
-        """Wait after SYN number ``sent`` (from 0): 1, 2, 4 s ..."""
-        return self.syn_timeout_ps << min(sent, 7)
-
-    def rest_ps(self, idle_ps: int) -> int:
-        """How long a connection has rested, of which nothing was sent for so long."""
-        return idle_ps
-
 
 @cache
 def tcp_table() -> TcpTable:

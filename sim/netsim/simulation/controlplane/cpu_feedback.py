@@ -19,7 +19,7 @@ from netsim.core.arrays import Floats
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import swarm_table
-from netsim.simulation.dataplane.engine import DataPlane, Looks, advance_to
+from netsim.simulation.dataplane.engine import DataPlane, Looks
 
 if TYPE_CHECKING:
     from netsim.simulation.controlplane.agents.cpu_bound_tasks import Computing
@@ -91,7 +91,10 @@ class Observer:
         self.looks: list[Looks] = [np.zeros((len(machines), 4), np.int64)]
 
     def advance(
-        self, plane: DataPlane, until_ps: int, go: Callable[[DataPlane, int], None] = advance_to
+        self,
+        plane: DataPlane,
+        until_ps: int,
+        go: Callable[[DataPlane, int], object] = DataPlane.advance,
     ) -> None:
         """Let a data plane run up to then (by ``go``), with a look in each second and at the end."""
         while not plane.stopped and plane.now_ps < until_ps:

@@ -24,7 +24,7 @@ from netsim.network.model.fabric import (
 )
 from netsim.network.model.swarm_constants import SwarmTable
 from netsim.network.path.routes import link_specs
-from netsim.simulation.dataplane.engine import DataPlane, advance_to
+from netsim.simulation.dataplane.engine import DataPlane
 
 if TYPE_CHECKING:
     import simpy
@@ -206,7 +206,7 @@ class Recorder:
         while not plane.stopped and plane.now_ps < until_ps:
             between = self.tick_ps // LOOKS if self.waited else self.gap_ps
             following = (plane.now_ps // between + 1) * between
-            advance_to(plane, min(following, until_ps))
+            plane.advance(min(following, until_ps))
             if plane.now_ps == following:
                 self._look(plane)
 

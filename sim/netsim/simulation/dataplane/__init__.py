@@ -17,6 +17,6 @@ When a node removes a back end from its lists (gossip dropped the task, or it st
 goes on, unless its task has ended (`handlers.changes.tell_clients`), or a part of it is lost and sent again: that meets IPVS anew (`loss.unknown_by_now`).
 
 `tables` has what stands in memory, `memory` lays it out and lets it grow, `setup` fills it from the model. `plane.DataPlane` is all that the
-control plane knows: `advance`, `apply` (`border.Change`, taken up in `changes`, `endpoints`, `address_holders`), `send` (`control_messages`), and looks at links and cores. All handlers are
+control plane knows: `advance`, `apply` (`border.Change`, taken up in `changes`, `endpoints`, `address_holders`), and looks at links and cores. All handlers are
 compiled functions; ``--engine reference`` runs the very same ones as plain Python (`netsim.core.jit.interpreted`), where a breakpoint stops.
 """

@@ -8,14 +8,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.simulation.dataplane.commands import HANDLERS, Change, Holder, What
+from netsim.simulation.dataplane.command_registry import handles
+from netsim.simulation.dataplane.commands import Change, Holder, What
 from netsim.simulation.dataplane.handlers.route_cache import ASK
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.engine import DataPlane
 
 
-@HANDLERS.takes(What.HOLDER)
+@handles(What.HOLDER)
 def _holder(plane: DataPlane, change: Change) -> None:
     memory, nodes = plane.memory, plane.told_now(change)
     builder, kind = memory.builder, Holder(change.value)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from netsim.simulation.dataplane.commands import HANDLERS, Change, LinkState, What
+from netsim.simulation.dataplane.command_registry import handles
+from netsim.simulation.dataplane.commands import Change, LinkState, What
 from netsim.simulation.dataplane.handlers import changes as handlers
-from netsim.simulation.dataplane.handlers import control, cpu, message_queues
+from netsim.simulation.dataplane.handlers import cpu, message_queues
 from netsim.simulation.dataplane.handlers import lazy_units as optional
 from netsim.simulation.dataplane.handlers import rate_changes as speed
 from netsim.simulation.dataplane.keys import Tag, fold, name_key
@@ -29,7 +30,7 @@ def node_of(memory: Memory, name: str) -> Any:
     return memory.run.nodes[memory.builder.node_index[name]]
 
 
-@HANDLERS.takes(What.TASK_LISTENS)
+@handles(What.TASK_LISTENS)
 def _listens(plane: DataPlane, change: Change) -> None:
     memory = plane.memory
     server = server_of(memory, change.subject)
@@ -43,7 +44,7 @@ def _listens(plane: DataPlane, change: Change) -> None:
         memory.hand_out()
 
 
-@HANDLERS.takes(What.TASK_AGAIN)
+@handles(What.TASK_AGAIN)
 def _again(plane: DataPlane, change: Change) -> None:
     memory, task = plane.memory, plane.memory.world.servers[change.subject]
     server = server_of(memory, change.subject)
@@ -58,14 +59,14 @@ def _again(plane: DataPlane, change: Change) -> None:
     memory.hand_out()
 
 
-@HANDLERS.takes(What.TASK_TERMS)
+@handles(What.TASK_TERMS)
 def _terms(plane: DataPlane, change: Change) -> None:
     server = server_of(plane.memory, change.subject)
     if not server.life & 1:
         server.listens = 0
 
 
-@HANDLERS.takes(What.TASK_GONE)
+@handles(What.TASK_GONE)
 def _gone(plane: DataPlane, change: Change) -> None:
     """Its process has ended: what it was doing is lost, and its kernel resets what was open. An answer that the kernel has is still sent."""
     memory, task = plane.memory, change.subject
@@ -88,7 +89,7 @@ def _gone(plane: DataPlane, change: Change) -> None:
         memory.repeat(handlers.tell_clients, server, 0)
 
 
-@HANDLERS.takes(What.SANDBOX_GONE)
+@handles(What.SANDBOX_GONE)
 def _vanished(plane: DataPlane, change: Change) -> None:
     server_of(plane.memory, change.subject).silent = 1
     plane.memory.repeat(handlers.tell_clients, plane.memory.builder.server_index[change.subject], 1)
@@ -101,13 +102,13 @@ def _begin_client(memory: Memory, client: Client) -> None:
     row.life += row.life & 1
 
 
-@HANDLERS.takes(What.SLOT_GONE)
+@handles(What.SLOT_GONE)
 def _slot_gone(plane: DataPlane, change: Change) -> None:
     plane.memory.builder.sources.end_slot(change.subject, change.value)
     plane.memory.add_rows()
 
 
-@HANDLERS.takes(What.NODE_DOWN)
+@handles(What.NODE_DOWN)
 def _down(plane: DataPlane, change: Change) -> None:
     memory, node = plane.memory, change.subject
     row = memory.builder.node_index[node]
@@ -121,15 +122,12 @@ def _down(plane: DataPlane, change: Change) -> None:
             _vanished(plane, Change(What.SANDBOX_GONE, server.name))
     for client in memory.builder.sources.of_nodes.get(node, ()):
         memory.repeat(handlers.end_client, memory.builder.client_rows[client])
-    memory.call(control.lose_messages, row)
-    plane.halt |= bool(memory.run.watched)
-    memory.run.watched = 0
     for station in memory.world.model.nodes[node].tx_resources:
         memory.call(handlers.clear_link, memory.builder.link_index[station])
     rewire(plane)
 
 
-@HANDLERS.takes(What.NODE_UP)
+@handles(What.NODE_UP)
 def _up(plane: DataPlane, change: Change) -> None:
     memory, node = plane.memory, change.subject
     plane.wiring.down.discard(node)
@@ -142,7 +140,7 @@ def _up(plane: DataPlane, change: Change) -> None:
     rewire(plane)
 
 
-@HANDLERS.takes(What.STEAL)
+@handles(What.STEAL)
 def _steal(plane: DataPlane, change: Change) -> None:
     memory, node = plane.memory, node_of(plane.memory, change.subject)
     before, after = node.steal, stolen(change)
@@ -153,7 +151,7 @@ def _steal(plane: DataPlane, change: Change) -> None:
         memory.call(speed.change_speed, memory.builder.node_index[change.subject], share)
 
 
-@HANDLERS.takes(What.ENTRY_OUT, What.ENTRY_IN)
+@handles(What.ENTRY_OUT, What.ENTRY_IN)
 def _entry(plane: DataPlane, change: Change) -> None:
     memory = plane.memory
     node, out = node_of(memory, change.subject), int(change.what == What.ENTRY_OUT)
@@ -161,7 +159,7 @@ def _entry(plane: DataPlane, change: Change) -> None:
     node.out = out
 
 
-@HANDLERS.takes(What.ENTRY_ADDRESS)
+@handles(What.ENTRY_ADDRESS)
 def _entry_address(plane: DataPlane, change: Change) -> None:
     memory = plane.memory
     memory.run.entry_holder = (
@@ -170,7 +168,7 @@ def _entry_address(plane: DataPlane, change: Change) -> None:
     rewire(plane)
 
 
-@HANDLERS.takes(
+@handles(
     What.BACKEND_ADD,
     What.BACKEND_WEIGHT,
     What.BACKEND_REMOVE,
@@ -186,7 +184,7 @@ def _listed(plane: DataPlane, change: Change) -> None:
     plane.memory.point()
 
 
-@HANDLERS.takes(What.DAEMON_WORK)
+@handles(What.DAEMON_WORK)
 def _works(plane: DataPlane, change: Change) -> None:
     """What dockerd does about containers takes processor time from everybody else on its node.
 
@@ -203,13 +201,13 @@ def _works(plane: DataPlane, change: Change) -> None:
         )
 
 
-@HANDLERS.takes(What.PART)
+@handles(What.PART)
 def _parted(plane: DataPlane, change: Change) -> None:
     plane.wiring.set_groups(change.groups)
     rewire(plane)
 
 
-@HANDLERS.takes(What.CABLE)
+@handles(What.CABLE)
 def _cable(plane: DataPlane, change: Change) -> None:
     unplugged, cable = (
         plane.wiring.cables,
@@ -219,7 +217,7 @@ def _cable(plane: DataPlane, change: Change) -> None:
     rewire(plane)
 
 
-@HANDLERS.takes(What.LINK)
+@handles(What.LINK)
 def _link(plane: DataPlane, change: Change) -> None:
     memory, node = plane.memory, plane.world.model.nodes[change.subject]
     links = [
@@ -235,13 +233,13 @@ def _link(plane: DataPlane, change: Change) -> None:
             memory.call(speed.change_rate, link, old / new)
 
 
-@HANDLERS.takes(What.BACKGROUND)
+@handles(What.BACKGROUND)
 def _loaded(plane: DataPlane, change: Change) -> None:
     for station in plane.wiring.take_share(change):
         _rated(plane, station)
 
 
-@HANDLERS.takes(What.LANES)
+@handles(What.LANES)
 def _lanes(plane: DataPlane, change: Change) -> None:
     node = plane.world.model.nodes[change.subject]
     used = used_lanes(change.value, node.link_count)

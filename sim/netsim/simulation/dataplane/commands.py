@@ -8,16 +8,11 @@ node next uses the row, so that a change costs no event per node.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
 from enum import IntEnum
-from typing import TYPE_CHECKING
 
 import numpy as np
 import numpy.typing as npt
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.engine import DataPlane
 
 Times = npt.NDArray[np.int64]
 
@@ -125,28 +120,6 @@ class Change:
     network: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class Message:
-    """A control message that uses the nodes' links and cores like any other: heartbeats, Raft, image pulls.
-
-    ``watched``: `DataPlane.advance` stops when it is there or lost. ``number`` is the sender's, unique in a run.
-    """
-
-    number: int
-    src: str
-    dst: str
-    size_bytes: int
-    watched: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class Outcome:
-    """What became of a message: the time of its last byte, or None if it is lost."""
-
-    number: int
-    arrived_ps: int | None
-
-
 #: Changes of rows that every node keeps for itself: handed over at once, with one effective time per node.
 ROWS = frozenset(
     {
@@ -164,33 +137,3 @@ ROWS = frozenset(
         What.SHOWN_REMOVE,
     }
 )
-
-
-Handler = Callable[["DataPlane", Change], None]
-
-
-class Handlers:
-    """Who takes up which change. Modules register their functions with `takes`."""
-
-    def __init__(self) -> None:
-        self._by_what: dict[What, Handler] = {}
-
-    def takes(self, *whats: What) -> Callable[[Handler], Handler]:
-        """Decorate a function of a data plane and a change."""
-
-        def register(function: Handler) -> Handler:
-            for what in whats:
-                assert what not in self._by_what, what
-                self._by_what[what] = function
-            return function
-
-        return register
-
-    def __getitem__(self, what: What) -> Handler:
-        """Raises ``ValueError`` where nobody takes up such changes."""
-        if what not in self._by_what:
-            raise ValueError(f"nothing takes up {what.name} in this data plane")
-        return self._by_what[what]
-
-
-HANDLERS = Handlers()

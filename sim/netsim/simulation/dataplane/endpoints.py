@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from netsim.network.path.dns import is_resolved_by_name
 from netsim.network.path.reachability import uses_node_address
-from netsim.simulation.dataplane.commands import HANDLERS, Change, What
+from netsim.simulation.dataplane.command_registry import handles
+from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.handlers.changes import silence_cut
 from netsim.simulation.dataplane.handlers.opcodes import Cut
 from netsim.simulation.dataplane.setup.client import Client
@@ -61,7 +62,7 @@ def _theirs(client: Client, network: str) -> int:
     return Cut.PORT if uses_node_address(client.world.model, client.reach(network)) else Cut.TARGET
 
 
-@HANDLERS.takes(What.ATTACH, What.DETACH)
+@handles(What.ATTACH, What.DETACH)
 def _endpoint(plane: DataPlane, change: Change) -> None:
     """An endpoint comes or goes."""
     for _, row, missed in _over(plane, change):
@@ -70,7 +71,7 @@ def _endpoint(plane: DataPlane, change: Change) -> None:
         plane.memory.call(silence_cut)
 
 
-@HANDLERS.takes(What.MOVED)
+@handles(What.MOVED)
 def _moved(plane: DataPlane, change: Change) -> None:
     """New connections go by another network; who looks up the target's name learns that with the next answer."""
     builder, new = plane.memory.builder, change.network
@@ -89,7 +90,7 @@ def _moved(plane: DataPlane, change: Change) -> None:
     plane.memory.call(silence_cut)
 
 
-@HANDLERS.takes(*ROWS)
+@handles(*ROWS)
 def _known(plane: DataPlane, change: Change) -> None:
     """A container's name, or the way to its address, comes or goes on the nodes: for some clients now, other nodes hear of it later."""
     told, missed = plane.told_now(change), ROWS[change.what]

@@ -1,4 +1,4 @@
-"""The data plane of one run: it advances to a time, takes up changes when they are due, carries messages, and closes its books.
+"""The data plane of one run: it advances to a time, takes up changes when they are due, and closes its books.
 
 Its memory and event loop are in `netsim.simulation.dataplane.memory`; the control plane knows this class alone.
 """
@@ -14,13 +14,13 @@ import numpy.typing as npt
 
 from netsim.core.jit.interpreted import Plain
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.entities import Model, Task
+from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane import apply_commands as changes
 from netsim.simulation.dataplane.collect import run_record
-from netsim.simulation.dataplane.commands import HANDLERS, NEVER_PS, ROWS, Change, Message, Outcome
-from netsim.simulation.dataplane.control_messages import ControlMessages
+from netsim.simulation.dataplane.command_registry import HANDLERS
+from netsim.simulation.dataplane.commands import NEVER_PS, ROWS, Change
 from netsim.simulation.dataplane.handlers import meters
 from netsim.simulation.dataplane.link_state import Wiring
 from netsim.simulation.dataplane.memory import Memory
@@ -50,45 +50,23 @@ class DataPlane:
         self.wiring = Wiring(world)
         self.progress: Progress = progress or (lambda now_ps: False)
         self.stopped = False
-        self.halt = False  # a watched message has ended
         self.daemon_works = 0  # how many works of dockerd there have been
         self._later: list[tuple[int, int, Change]] = []
         self._asked = 0
         self.memory = Memory(world, plain=plain)
-        self.messages = ControlMessages(self.memory, self.wiring)
         if world.scenario.outside.loses:
             changes.rewire(self)
         self.memory.start()
 
-    def send(self, messages: Sequence[Message]) -> None:
-        """Messages leave now. Raises ``KeyError`` for unknown nodes, ``ValueError`` for a message to itself."""
-        for message in messages:
-            if not self.messages.send(message):
-                self.halt |= message.watched
-
-    def outcomes(self) -> list[Outcome]:
-        """What became of messages since the last call, by number."""
-        return sorted(self.messages.outcomes(), key=lambda outcome: outcome.number)
-
-    def path_delay(self, src: str, dst: str, size_bytes: int) -> int | None:
-        """How long a message would take now (ps), by the backlog on its way; None where there is no way."""
-        return self.messages.path_delay(src, dst, size_bytes)
-
     def advance(self, until_ps: int) -> int:
-        """Do all data events before ``until_ps`` and the changes that are due, or up to the end of a watched
-        message; the time reached."""
+        """Do all data events before ``until_ps`` and the changes that are due; return the time reached."""
         # Who looks at it often lets it do little at a time, and wants to know and to stop it, too.
         self.stopped = self.stopped or self.progress(self.now_ps)
         while not self.stopped:
-            if self.halt:
-                self.halt = False
-                break
             due = min(until_ps, self._later[0][0]) if self._later else until_ps
-            if due > self.now_ps and not self._run(due):
+            if due > self.now_ps and not self.memory.advance(due, self.progress):
                 self.stopped = True
                 break
-            if self.halt:
-                continue
             while self._later and self._later[0][0] <= self.now_ps:
                 change = heappop(self._later)[2]
                 HANDLERS[change.what](self, change)
@@ -99,8 +77,8 @@ class DataPlane:
     def apply(self, changes: Sequence[Change]) -> None:
         """Take up changes: rows of nodes now, whatever their times; the others at ``at_ps``, or now if that is past.
 
-        Changes of one time are taken up in the order in which they were asked for. Raises ``ValueError`` for
-        what nobody takes up, ``KeyError`` for a subject that does not exist.
+        Changes of one time are taken up in the order in which they were asked for. Raises
+        ``KeyError`` for a subject that does not exist.
         """
         for change in changes:
             take_up = HANDLERS[change.what]
@@ -126,16 +104,6 @@ class DataPlane:
     def now_ps(self) -> int:
         """Picoseconds on the scenario's clock."""
         return int(self.memory.run.now)
-
-    def _run(self, until_ps: int) -> bool:
-        went_on = self.memory.advance(until_ps, self.progress)
-        self.halt = went_on and self.now_ps < until_ps
-        return went_on
-
-    def add_task(self, task: Task) -> None:
-        """A new task; it serves nothing before `What.TASK_LISTENS`. Raises ``ValueError`` if its name is not new."""
-        self.memory.builder.add_task(self.world.add_task(task))
-        self.memory.add_rows()
 
     def links(self, stations: Sequence[str]) -> npt.NDArray[np.int64]:
         """Where these links stand, for `look`."""
@@ -174,14 +142,8 @@ def run_out(plane: DataPlane) -> RunRecord:
 
     Stations count the measured period alone; what drains after it only completes the requests.
     """
-    advance_to(plane, plane.world.scenario.duration)
+    plane.advance(plane.world.scenario.duration)
     return drain(plane)
-
-
-def advance_to(plane: DataPlane, until_ps: int) -> None:
-    """Go on where a watched message stops the run."""
-    while plane.advance(until_ps) < until_ps and not plane.stopped:
-        pass
 
 
 def drain(plane: DataPlane) -> RunRecord:
@@ -189,7 +151,7 @@ def drain(plane: DataPlane) -> RunRecord:
     end = last = plane.world.scenario.duration
     while not plane.stopped and end < last + DRAIN_PS and plane.open_requests():
         end += DRAIN_STEP_PS
-        advance_to(plane, end)
+        plane.advance(end)
     return plane.record(not plane.stopped)
 
 

@@ -45,15 +45,6 @@ class Wiring:
             self.nodes[name]
         self.groups = {name: number for number, group in enumerate(groups) for name in group}
 
-    def reaches(self, src: str, dst: str) -> bool:
-        """Whether packets get from one node to another at all."""
-        if src in self.down or dst in self.down:
-            return False
-        if src in self.groups and dst in self.groups and self.groups[src] != self.groups[dst]:
-            return False
-        ends = self.state(src, False), self.state(dst, True)
-        return all(state.up and state.loss < 1 for state in ends)
-
     def rate_bps(self, station: str) -> int | None:
         """What a link's rate is for everything but the background, which leaves a hundredth at least; None: no bottleneck."""
         node, port = self.places[station]

@@ -29,7 +29,6 @@ from netsim.simulation.dataplane.handlers.requests import think
 from netsim.simulation.dataplane.random_streams import DRAW_STEPS, stream_key
 from netsim.simulation.dataplane.setup.builder import Builder
 from netsim.simulation.dataplane.setup.datagrams import Datagrams
-from netsim.simulation.dataplane.setup.route import Route
 from netsim.simulation.dataplane.setup.table import Numbers, numbers
 from netsim.simulation.dataplane.setup.world import World
 
@@ -147,7 +146,6 @@ class Memory:
         run.entry_key = world.stream(OUTSIDE, "entry")
         run.outside_loss = round(world.scenario.outside.loss * DRAW_STEPS)
         run.outside_late = round(world.scenario.outside.reorder * DRAW_STEPS)
-        run.messages.head = -1
         run.initial_window, run.unit_bytes = tcp.initial_window_packets, tcp.unit_bytes
         run.window_bytes, run.send_buffer_bytes = tcp.window_limit_bytes, tcp.send_buffer_bytes
         run.rto_min, run.rto_max, run.tlp_min = tcp.rto_min_ps, tcp.rto_max_ps, tcp.tlp_least_ps
@@ -321,22 +319,6 @@ class Memory:
                 rows.left -= len(new)
                 self.laid[name] = rows.free * width
 
-    def control_ways(self, there: Route, back: Route) -> int:
-        """A row of ways for a connection between two daemons."""
-        self._catch_up()
-        out, home = self.builder.routes.route(there), self.builder.routes.route(back)
-        ways_id = self.builder.ways.add(
-            server=-1,
-            syn=out,
-            request=out,
-            reply_ack=out,
-            syn_ack=home,
-            reply=home,
-            request_ack=home,
-        )
-        self._add_ways()
-        return ways_id
-
     def make_ways(self, client: int, via: int, cand: int) -> None:
         """Ways that compiled code could not make: there was no room, no pattern of such ways yet, or the candidate's address is another's."""
         b = self.builder
@@ -443,7 +425,7 @@ class Memory:
         """All events before ``until``; False if ``progress`` asked to stop."""
         while True:
             status = self.call(loop.advance, until, self.room, BATCH, self.max_ended)
-            if status in (Status.DONE, Status.WATCHED):
+            if status == Status.DONE:
                 return True
             if status == Status.NEED_WAYS:
                 self.make_ways(self.run.need_client, self.run.need_via, self.run.need_candidate)

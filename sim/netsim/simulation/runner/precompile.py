@@ -1,20 +1,43 @@
-"""Compiling the fast engine before it is needed, and telling how far that is when it takes long."""
+"""Compiles the fast engine ahead of use, on all cores and with progress reports.
+
+A function that is missing here still works: it is compiled when it is first called.
+"""
 
 from __future__ import annotations
 
 import inspect
 import time
-from collections.abc import Callable, Iterable
-from importlib import import_module
-from pkgutil import iter_modules
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
+from types import ModuleType
 
-if TYPE_CHECKING:
-    from netsim.core.jit.compiled import Compiled, Job
-    from netsim.scenario.schema.root import Scenario
+from netsim.core.jit import types as kinds
+from netsim.core.jit.compiled import Compiled, Job, compile_ahead
+from netsim.core.jit.python_binding import from_python
+from netsim.network.build import build_model
+from netsim.network.drivers.validation import DriverFacts
+from netsim.network.linux.conntrack import table
+from netsim.scenario.loader import parse_scenario
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.controlplane.simulate import simulate
+from netsim.simulation.dataplane.handlers import (
+    arrivals,
+    bulk,
+    changes,
+    cpu,
+    lazy_units,
+    loop,
+    message_queues,
+    meters,
+    rate_changes,
+    requests,
+    route_cache,
+    skb,
+)
+from netsim.simulation.dataplane.request_stats import tally
+from netsim.simulation.dataplane.tables import Run
 
-#: A swarm in which everything of the control plane that is compiled is used.
-LOSS = """netsim: 1
+#: A scenario that uses every compiled function of the control plane.
+NODE_CRASH_SCENARIO = """netsim: 1
 duration: 20s
 nodes: {node: {count: 3, role: manager}}
 networks: {net: {}}
@@ -22,105 +45,113 @@ services: {web: {replicas: 3, networks: [net]}}
 faults: [{at: 1s, crash: node-3}]
 """
 
-#: Told how much is compiled (0 to 1), and about how long the rest takes (s).
-OnCompile = Callable[[float, float], None]
+#: The entry points that every simulation calls.
+CORE_ENTRY_POINTS = (
+    loop.advance,
+    tally,
+    requests.think,
+    arrivals.queue_arrival,
+    meters.close_books,
+)
+#: The entry points that most scenarios call, including the simulated node failure.
+COMMON_ENTRY_POINTS = (
+    table._later,
+    table._rehash,
+    meters.look_at_links,
+    meters.look_at_cores,
+    changes.power_off,
+    cpu.kill_threads,
+    changes.tell_clients,
+    changes.end_workers,
+    changes.end_client,
+    changes.clear_link,
+    changes.compute_at,
+    route_cache.make_ways,
+    route_cache.note_ways,
+)
+#: The modules of the data plane that have entry points.
+ENTRY_POINT_MODULES = (
+    arrivals,
+    bulk,
+    changes,
+    cpu,
+    loop,
+    message_queues,
+    meters,
+    rate_changes,
+    requests,
+    route_cache,
+    skb,
+    table,
+)
+#: The argument types of entry points, by parameter name. All other parameters are integers.
+TYPE_BY_PARAMETER: dict[str, kinds.Kind] = {
+    "run": kinds.record(Run),
+    "share": kinds.FLOAT,
+    **dict.fromkeys(
+        ("memory", "known", "table", "chunks", "balancers", "dues", "weights"),
+        kinds.array("i64", 1),
+    ),
+    **dict.fromkeys(("requests", "looks"), kinds.array("i64", 2)),
+    **dict.fromkeys(("fates", "ended", "latency", "outage"), kinds.array("i64", 3)),
+    "histogram": kinds.array("i32", 3),
+    "parts": kinds.array("double", 3),
+}
+
+#: Receives the fraction that is compiled and the estimated seconds left.
+CompileCallback = Callable[[float, float], None]
 
 
 def precompile_engine(
-    told: OnCompile | None = None, scenario: Scenario | None = None, everything: bool = False
+    on_progress: CompileCallback | None = None,
+    scenario: Scenario | None = None,
+    *,
+    everything: bool = False,
 ) -> float:
-    """Compile what is not on disk yet of what all scenarios need and ``scenario`` needs, or any (``everything``); seconds taken."""
-    began = time.perf_counter()
-    from netsim.core.jit.compiled import compile_ahead
+    """Compile the parts of the fast engine that are not in the code cache yet.
 
-    compile_ahead(jobs(scenario, everything), told)
+    Args:
+        on_progress: Called only if something has to be compiled.
+        scenario: Also compile what this scenario needs, in addition to the event loop.
+        everything: Compile what any scenario could need.
+
+    Returns:
+        The elapsed time in seconds.
+    """
+    start_s = time.perf_counter()
+    functions, units = list(CORE_ENTRY_POINTS), []
     if everything:
-        _lose_a_node()
-    return time.perf_counter() - began
+        functions += _list_entry_points(*ENTRY_POINT_MODULES)
+        units = list(lazy_units.ALL)
+    elif scenario is not None:
+        functions += COMMON_ENTRY_POINTS
+        functions += _list_entry_points(message_queues) if scenario.queues else []
+        units = lazy_units.needed(scenario)
+    jobs = [*map(_create_job, dict.fromkeys(functions)), *(unit.job for unit in units)]
+    compile_ahead(jobs, on_progress)
+    if everything:
+        _compile_control_plane()
+    return time.perf_counter() - start_s
 
 
-def _lose_a_node() -> None:
-    """The control plane's loops are small, and their arguments are its own tables: they are compiled by using them."""
-    from netsim.network.build import build_model
-    from netsim.network.drivers.validation import DriverFacts
-    from netsim.scenario.loader import parse_scenario
-    from netsim.simulation.controlplane.simulate import simulate
-
-    scenario = parse_scenario(LOSS, driver_checks=DriverFacts)
+def _compile_control_plane() -> None:
+    """Compile the control plane's loops by running them. Their argument types are its own tables."""
+    scenario = parse_scenario(NODE_CRASH_SCENARIO, driver_checks=DriverFacts)
     simulate(scenario, build_model(scenario), 1, 0)
 
 
-def jobs(scenario: Scenario | None, everything: bool = False) -> list[Job]:
-    """What a run of a scenario compiles, with what advice on it tries (a node that dies); without one, what any run does."""
-    from netsim.network.linux.conntrack import table
-    from netsim.simulation.dataplane import handlers
-    from netsim.simulation.dataplane.handlers import (
-        changes,
-        control,
-        cpu,
-        loop,
-        message_queues,
-        meters,
-        route_cache,
-    )
-    from netsim.simulation.dataplane.handlers import lazy_units as units
-    from netsim.simulation.dataplane.handlers.arrivals import queue_arrival
-    from netsim.simulation.dataplane.handlers.requests import think
-    from netsim.simulation.dataplane.request_stats import tally
-
-    needed = [loop.advance, tally, think, queue_arrival, meters.close_books]
-    if everything:
-        names = [one.name for one in iter_modules(handlers.__path__, f"{handlers.__name__}.")]
-        modules = [*map(import_module, names), table]
-        needed += [one for module in modules for one in _entries(module) if one not in needed]
-    elif scenario is not None:
-        needed += [
-            table._later,
-            table._rehash,
-            meters.look_at_links,
-            meters.look_at_cores,
-            changes.power_off,
-            cpu.kill_threads,
-            changes.tell_clients,
-            changes.end_workers,
-            changes.end_client,
-            changes.clear_link,
-            changes.compute_at,
-            control.lose_messages,
-            route_cache.make_ways,
-            route_cache.note_ways,
-        ]
-        needed += _entries(message_queues) if scenario.queues else []
-    asked: Iterable[Any] = (
-        units.ALL if everything else units.needed(scenario) if scenario is not None else ()
-    )
-    return [*map(_job, needed), *(unit.job for unit in asked)]
-
-
-def _entries(module: Any) -> list[Compiled]:
-    """What Python calls of a module's compiled functions."""
-    from netsim.core.jit.compiled import Compiled
-
-    own = [
+def _list_entry_points(*modules: ModuleType) -> list[Compiled]:
+    """Return the `@entry` functions that these modules define."""
+    return [
         value
+        for module in modules
         for value in vars(module).values()
-        if getattr(value, "__module__", "") == module.__name__
+        if isinstance(value, Compiled) and value.__module__ == module.__name__
     ]
-    return [value for value in own if isinstance(value, Compiled)]
 
 
-def _job(function: Compiled) -> Job:
-    """An entry with its arguments, whose names say what they are; all others are integers."""
-    from netsim.core.jit import types as kinds
-    from netsim.core.jit.compiled import Job
-    from netsim.core.jit.python_binding import from_python
-    from netsim.simulation.dataplane.tables import Run
-
-    integers = ("memory", "known", "table", "chunks", "balancers", "dues", "weights")
-    arrays: dict[str, kinds.Kind] = dict.fromkeys(integers, kinds.array("i64", 1))
-    arrays |= {"run": kinds.record(Run), "share": kinds.FLOAT}
-    arrays |= dict.fromkeys(("requests", "looks"), kinds.array("i64", 2))
-    arrays |= dict.fromkeys(("fates", "ended", "latency", "outage"), kinds.array("i64", 3))
-    arrays |= {"histogram": kinds.array("i32", 3), "parts": kinds.array("double", 3)}
+def _create_job(function: Compiled) -> Job:
     names = inspect.signature(function).parameters
-    return Job(function, tuple(arrays.get(name, kinds.INT) for name in names), from_python)
+    return Job(
+        function, tuple(TYPE_BY_PARAMETER.get(name, kinds.INT) for name in names), from_python
+    )

@@ -16,7 +16,6 @@ load:
 steps:
 - {at: 200ms, CABLE: m-1, value: 2, link: {up: false}}
 - {at: 201ms, CABLE: w-1, value: 1, link: {up: false}}
-- {at: 202ms, send: [m-1, w-1], bytes: 300000, watched: true}
 - {at: 250ms, LANES: m-1, value: 1}
 - {at: 280ms, LANES: w-1, value: 4}
 - {at: 400ms, CABLE: m-1, value: 2}

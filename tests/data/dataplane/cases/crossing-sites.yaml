@@ -19,5 +19,4 @@ steps:
 - {at: 260ms, PART: ''}
 - {at: 300ms, LINK: m-1, link: {loss: 0.05, delay_ps: 100000000}}
 - {at: 500ms, NODE_DOWN: m-2}
-- {at: 501ms, send: [m-3, m-4], bytes: 300000, watched: true}
 - {at: 700ms, NODE_UP: m-2}

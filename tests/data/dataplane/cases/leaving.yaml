@@ -12,7 +12,6 @@ load:
   leaver: {from: box, to: web, arrivals: {constant: 100/s}, request: 600B, response: 600B, connection: new, timeout: 100ms}
 ---
 steps:
-- {at: 499ms, send: [m-1, m-2], bytes: 3000000}
 - {at: 500ms, DETACH: box, network: net}
 - {at: 501ms, NAME_REMOVE: box, times: [500ms, 700ms]}
 - {at: 1s, ATTACH: box, network: net}

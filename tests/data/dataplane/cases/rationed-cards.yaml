@@ -21,5 +21,4 @@ load:
 ---
 steps:
 - {at: 500ms, NODE_DOWN: m-2}
-- {at: 501ms, send: [m-1, m-3], bytes: 300000, watched: true}
 - {at: 700ms, NODE_UP: m-2}

@@ -16,5 +16,4 @@ load:
 steps:
 - {at: 200ms, STEAL: m-3, value: 300000}
 - {at: 400ms, NODE_DOWN: m-2}
-- {at: 401ms, send: [w-1, m-3], bytes: 300000, watched: true}
 - {at: 600ms, NODE_UP: m-2}

@@ -11,7 +11,7 @@ from scipy import stats
 from netsim.core.jit.compiled import entry
 from netsim.network.linux.ipvs import dispatch, hashing, registry
 from netsim.network.linux.ipvs.layout import FALLBACK
-from netsim.network.linux.ipvs.tables import Service
+from netsim.testing.ipvs_service import Service
 
 S = 10**12
 DAY = 86_400 * S

@@ -6,5 +6,5 @@
 4. That chooses from the list (`lists`), by a hash (`hashing`, `buckets`) or by what it remembers (`cache`).
 5. `service` counts the connection with its destination, which is what schedulers by load look at.
 
-`tables` is all of it for callers in Python.
+`netsim.testing.ipvs_service` is all of it for callers in Python.
 """

@@ -60,9 +60,7 @@ def thread_of(run, attempt_id):
 def caller_of(run, attempt_id):
     """The thread of the worker that makes a call and waits for it; -1: nobody does, or it makes several at once."""
     attempt = run.attempts[attempt_id]
-    if (
-        attempt.kind != REQUEST or attempt.client < 0 or attempt.over
-    ):  # its request's row may be another's
+    if attempt.kind != REQUEST or attempt.over:  # its request's row may be another's
         return -1
     request = run.requests[attempt.request]
     if request.parent < 0 or run.clients[request.client].parallel:

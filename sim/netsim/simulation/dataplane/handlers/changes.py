@@ -178,7 +178,7 @@ def silence_cut(run):
     the client sends is answered with RST."""
     for conn_id in range(run.connections.rows):
         conn = run.connections[conn_id]
-        if conn.refs <= 0 or conn.closed or conn.source >= 0:  # those of daemons are nobody's
+        if conn.refs <= 0 or conn.closed:
             continue
         cut = run.clients[conn.client].cut
         if cut & Cut.PACKETS:

@@ -293,9 +293,6 @@ def advance(run, until, room, max_events, max_ended):
             top = run.stack[run.stack_depth]
             op, a, b, c = top.operation, top.a, top.b, top.c
         else:
-            if run.watched:
-                run.watched = 0
-                return Status.WATCHED
             event_id = first(run)
             if event_id < 0 or run.events[event_id].time >= until:
                 run.now = max(run.now, until)

@@ -22,7 +22,6 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
 )
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Content, Op, Peer, Serving
 from netsim.simulation.dataplane.handlers.primitives import push, release_transfer
-from netsim.simulation.dataplane.handlers.requests import message_ended
 from netsim.simulation.dataplane.handlers.skb import free_skb, new_skb, onward
 from netsim.simulation.dataplane.handlers.tcp_handshake import opened, syn_again, syn_arrived
 from netsim.simulation.dataplane.handlers.tcp_loss import ack_lost, acked, data_lost
@@ -93,9 +92,6 @@ def transferred(run, transfer_id, skb_id):
     """A whole message is there."""
     transfer = run.transfers[transfer_id]
     attempt_id, kind, conn_id = transfer.attempt, transfer.kind, transfer.connection
-    if kind == Content.MESSAGE:
-        message_ended(run, attempt_id, run.now)
-        return
     attempt, conn = run.attempts[attempt_id], run.connections[conn_id]
     if kind == Content.ANSWER and attempt.over:
         return

@@ -9,7 +9,6 @@ from netsim.simulation.dataplane.handlers.primitives import busy, fill_slice
 from netsim.simulation.dataplane.handlers.run_queue import queue_length, threads
 
 
-@entry
 def link_free_at(run, link_id):
     """When an skb of a flow with nothing at a transmitter would be served there, if that is later than now."""
     settle_link(run, link_id)

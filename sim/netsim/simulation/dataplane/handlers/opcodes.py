@@ -71,7 +71,7 @@ class Carried:
 class Content:
     """What a transfer is."""
 
-    HELLO, HELLO_ANSWER, REQUEST, ANSWER, MESSAGE, BULK = range(6)
+    HELLO, HELLO_ANSWER, REQUEST, ANSWER, BULK = range(5)
 
 
 class Peer:
@@ -104,4 +104,4 @@ class Cut:
 class Status:
     """Why compiled code gives back to Python."""
 
-    DONE, GROW, NEED_WAYS, PAUSE, FULL, WATCHED = range(6)
+    DONE, GROW, NEED_WAYS, PAUSE, FULL = range(5)

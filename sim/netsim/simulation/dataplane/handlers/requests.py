@@ -18,7 +18,6 @@ from netsim.simulation.dataplane.handlers.attempt import (
 from netsim.simulation.dataplane.handlers.connection_pool import acquire, leave_slot
 from netsim.simulation.dataplane.handlers.latency_breakdown import add_parts, take
 from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.handlers.tcp_send import close
 from netsim.simulation.dataplane.keys import Phase, Tag, fold, name_key
 from netsim.simulation.dataplane.request_stats import (
     E_BYTES,
@@ -30,7 +29,7 @@ from netsim.simulation.dataplane.request_stats import (
     E_WL,
     W_ENDED,
 )
-from netsim.simulation.dataplane.tables import DNS_SHOWN, NEVER, REQUEST
+from netsim.simulation.dataplane.tables import DNS_SHOWN, REQUEST
 
 REFUSAL_PS = 50_000_000  # an idle node's answer that nobody is there: 50 us
 BACKOFF = name_key("backoff")
@@ -173,24 +172,10 @@ def forget_time_out(run, fifo_id, attempt_id):
         fifo.last = before
 
 
-def message_ended(run, attempt_id, time):
-    """A control message is there, or lost (NEVER): written down for Python."""
-    attempt = run.attempts[attempt_id]
-    attempt.over = 1
-    rows.append(run, run.messages, attempt.number, time)
-    if attempt.watched:
-        run.watched = 1
-    close(run, attempt.connection)
-    rows.release_attempt(run, attempt_id)
-
-
 def end(run, attempt_id, fate, answered=0):
     """The client stops waiting; ``answered``: since the whole answer is there, whatever it says."""
     attempt = run.attempts[attempt_id]
     if attempt.over:
-        return
-    if attempt.client < 0:
-        message_ended(run, attempt_id, NEVER)
         return
     if attempt.timed:
         attempt.timed = 0

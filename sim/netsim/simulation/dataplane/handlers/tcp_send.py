@@ -52,7 +52,7 @@ def new_connection(run, attempt_id, ways_id, flow_hash, control):
     conn.ways = ways_id
     conn.hash = run.ways[ways_id].hidden or flow_hash
     conn.last = run.now
-    conn.server = conn.flow = conn.writer = conn.source = conn.target = -1
+    conn.server = conn.flow = conn.writer = -1
     conn.attempt = attempt_id
     conn.refs = 1
     run.attempts[attempt_id].connection = conn_id

@@ -8,7 +8,7 @@ from itertools import accumulate
 from typing import Any
 from weakref import proxy
 
-from netsim.network.linux.congestion.registry import number as congestion_number
+from netsim.network.linux.congestion.dispatch import NAMES as CONGESTION_NAMES
 from netsim.network.linux.udp import has_to_fit
 from netsim.network.model.entities import OUTSIDE
 from netsim.network.path.dns import UNLIMITED_RECORDS, DnsLookup, dns_table, lookup_cost
@@ -102,14 +102,6 @@ class Builder:
                 route=route, bytes=size, gap=stream.gap_ps, key=key, until=stream.until_ps
             )
         self.sources = Sources(proxy(self))
-        self._other_networks()
-
-    def add_task(self, server: Server) -> None:
-        """Rows of a new task."""
-        self._stations([server.station])
-        self.server_index[server.name] = len(self.servers.rows)
-        self._servers([server])
-        self.sources.add_task(server)
         self._other_networks()
 
     def change(self, table: str, row: int, **fields: int) -> None:
@@ -317,7 +309,7 @@ class Builder:
             dns_cost=-1 if asked is None else self._lookup(asked),
             cache=tables.KEPT if ask.dns.once else ask.dns.cache,
             known_until=-tables.NEVER,
-            control=congestion_number(spec.congestion),
+            control=CONGESTION_NAMES.index(spec.congestion),
             first_free=-1,
             waiting=-1,
             hash=client.hash_key,

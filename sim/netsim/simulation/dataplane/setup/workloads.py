@@ -11,7 +11,6 @@ from netsim.simulation.dataplane.arrival_process import Line
 from netsim.simulation.dataplane.keys import name_key
 from netsim.simulation.dataplane.random_streams import GAPS
 from netsim.simulation.dataplane.setup.client import Ask, Client
-from netsim.simulation.dataplane.setup.server import Server
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.setup.builder import Builder
@@ -137,14 +136,6 @@ class Sources:
         builder.change(
             "workloads", number, sources=builder.listed(rows), clients=len(rows), sockets=sockets
         )
-
-    def add_task(self, server: Server) -> None:
-        """Workloads that come from a new task's service come from it, too."""
-        for workload, clients in self.clients.items():
-            load = self.world.scenario.load[workload]
-            if load.from_ == server.task.service:
-                pool = clients[0].limit if clients else load.connection.pool
-                self._stand(workload, self._client(workload, server.name, pool))
 
     def begin(self, task: str) -> None:
         """A task that was awaited has begun."""

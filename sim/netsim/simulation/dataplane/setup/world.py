@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import cache, partial
 
 from netsim.network.linux.tcp import tcp_table
-from netsim.network.model.entities import Model, Task
+from netsim.network.model.entities import Model
 from netsim.network.path.reachability import resolve_target
 from netsim.scenario.call_graph import iter_calls, list_workload_routes
 from netsim.scenario.schema.root import Scenario
@@ -73,18 +73,6 @@ class World:
         """The key of a stream of chance in this replication, with a sign as rows hold it."""
         key = stream_key(self.seed, self.replication, name, purpose)
         return key - (1 << 64) if key >= 1 << 63 else key
-
-    def add_task(self, task: Task) -> Server:
-        """One more task. It does not listen yet, and no table of a balancer or of names has it. Raises
-        ``ValueError`` if its name is not new."""
-        if task.name in self.model.tasks:
-            raise ValueError(f"a task named {task.name} is there already")
-        self.model.tasks[task.name] = task
-        server = self.servers[task.name] = Server(self.stations, task)
-        server.listens = False
-        self._calls(server)
-        self.more_deliveries(server)
-        return server
 
     def _calls(self, server: Server) -> None:
         spec = server.task.spec

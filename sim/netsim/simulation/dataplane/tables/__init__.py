@@ -176,8 +176,6 @@ class Run(Row):
     gone: int  # packets of the skb at hand that found no room,
     lost: int  # and that the wire lost
     other_receivers: int  # cores, beside the one at hand
-    watched: int  # whether a message that somebody waits for has ended
-    messages: Queue  # that have ended: number, time
     flow_table: int  # addresses
     histograms: int
     floats: int

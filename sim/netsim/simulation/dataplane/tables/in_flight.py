@@ -71,8 +71,6 @@ class Attempt(Row):
     held: int  # whether a datagram waits at its task, or that is at work on it: the server's life then, plus one
     socket: int  # of a datagram,
     charged: int  # and what a receive buffer is charged with
-    number: int  # of a message, for who sent it,
-    watched: int  # who waits for it
     opening: int  # whether it has no connection yet
     forwarded: int  # whether its engine asks outside for the name
 
@@ -124,8 +122,6 @@ class Connection(Row):
     peer: int  # netsim.simulation.dataplane.handlers.opcodes.Peer
     stage: int  # netsim.simulation.dataplane.handlers.opcodes.Serving
     met: int  # what its last SYN met in the tables
-    source: int  # of a message: node
-    target: int
     writer: int  # transfer that a worker writes
     too_large: int  # whether a packet of it was
     life: int  # of its server then

@@ -1,6 +1,5 @@
-"""Every congestion control by name, and the state of one direction of a connection for callers in Python."""
+"""A Python wrapper around the compiled congestion controls, for tests."""
 
-# mypy: disable-error-code="no-untyped-call,untyped-decorator"
 from __future__ import annotations
 
 from collections import deque
