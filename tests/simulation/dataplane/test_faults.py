@@ -260,7 +260,7 @@ def test_background_traffic_reduces_switch_port_rate_while_it_lasts(tmp_path: Pa
 def test_link_sample_shows_backlog_and_bytes_sent(tmp_path: Path) -> None:
     """A 10 kB response leaves a 1 Mbit/s NIC at 125 bytes per millisecond."""
     running = plane(tmp_path, web=WORK, load=f"{ONCE}, response_size: 10000B", duration="20s")
-    node = running.world.model.tasks["web.1"].node.name
+    node = "m-1"  # The ingress node.
     nic = running.links([f"{node}/eth0.tx"])
     running.apply([Change(What.LINK, node, link=LinkState(rate_bps=10**6))])
     running.advance(S + 120 * MS)

@@ -17,7 +17,9 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.dataplane import apply_commands as changes
+
+# Importing these three modules registers their command handlers.
+from netsim.simulation.dataplane import address_holders, apply_commands, endpoints  # noqa: F401
 from netsim.simulation.dataplane.collect import run_record
 from netsim.simulation.dataplane.command_registry import HANDLERS
 from netsim.simulation.dataplane.commands import NEVER_PS, ROWS, Change
@@ -55,7 +57,7 @@ class DataPlane:
         self._asked = 0
         self.memory = Memory(world, plain=plain)
         if world.scenario.outside.loses:
-            changes.rewire(self)
+            apply_commands.rewire(self)
         self.memory.start()
 
     def advance(self, until_ps: int) -> int:
