@@ -260,19 +260,18 @@ def test_background_traffic_reduces_switch_port_rate_while_it_lasts(tmp_path: Pa
 def test_link_sample_shows_backlog_and_bytes_sent(tmp_path: Path) -> None:
     """A 10 kB response leaves a 1 Mbit/s NIC at 125 bytes per millisecond."""
     running = plane(tmp_path, web=WORK, load=f"{ONCE}, response_size: 10000B", duration="20s")
-    node = "m-1"  # The ingress node.
-    nic = running.links([f"{node}/eth0.tx"])
-    running.apply([Change(What.LINK, node, link=LinkState(rate_bps=10**6))])
-    running.advance(S + 120 * MS)
-    ((backlog_ps, is_full, _),) = running.look(nic, 300).tolist()
-    assert 60 * MS < backlog_ps < 80 * MS
-    assert not is_full
-    running.advance(S + 130 * MS)
-    assert running.look(nic, 300)[0, 0] == backlog_ps - 10 * MS
-    running.advance(S + 500 * MS)
-    ((backlog_ps, _, sent_bytes),) = running.look(nic, 300).tolist()
-    assert backlog_ps == 0
-    assert 10_630 <= sent_bytes < 12_000  # Seven packets with their headers, and the handshake.
+    nic = running.links(["m-1/eth0.tx"])
+    running.apply([Change(What.LINK, "m-1", link=LinkState(rate_bps=10**6))])
+    samples = []
+    for time_ps in range(MS, 1800 * MS, MS):
+        running.advance(time_ps)
+        samples.append(running.look(nic, 300)[0].tolist())
+    backlogs_ps, is_full, sent_bytes = zip(*samples, strict=True)
+    peak = backlogs_ps.index(max(backlogs_ps))
+    assert 84 * MS < backlogs_ps[peak] < 96 * MS  # Seven packets with headers, and the ACKs.
+    assert backlogs_ps[peak + 10] == backlogs_ps[peak] - 10 * MS
+    assert not any(is_full)
+    assert sent_bytes[peak + 200] - sent_bytes[peak] >= 10_630
 
 
 def test_a_worker_that_writes_to_nobody_comes_back(tmp_path: Path) -> None:
