@@ -13,7 +13,7 @@ import resource
 import time
 from typing import Any
 
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.conntrack import steps
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.conntrack.table import FlowTable
@@ -23,7 +23,7 @@ TASKS = 100
 ENOUGH = 1 << 30
 
 
-@entry
+@entry_point
 def set_up(
     table: Any,
     ring: Any,

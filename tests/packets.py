@@ -7,7 +7,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from netsim.core.jit.interpreted import Plain
+from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
 from netsim.network.path.stage import PacketPath as Way
 from netsim.network.path.stage import PacketStage
@@ -22,7 +22,7 @@ from netsim.simulation.dataplane.setup.world import World
 from tests.helpers import scenario_from
 
 #: What a test puts into the memory of the data plane: with the same functions, as plain Python.
-PLANE = Plain()(plane)
+PLANE = Interpreter()(plane)
 
 
 class Packets:

@@ -22,7 +22,7 @@ from xml.etree import ElementTree
 import pytest
 import yaml
 
-from netsim.core.jit.compiled import FOLDER
+from netsim.core.jit.compiled import CODE_CACHE_DIR
 from tests.helpers import INSTALLED
 
 pytestmark = pytest.mark.slow
@@ -49,14 +49,14 @@ class Command:
         self.out.mkdir(parents=True)
         for name, text in {"s.yaml": SCENARIO, "sweep.yaml": SWEEP, "stack.yml": STACK}.items():
             (folder / name).write_text(text)
-        assert FOLDER is not None
-        code = self.cache / "netsim" / Path(FOLDER).name
+        assert CODE_CACHE_DIR is not None
+        code = self.cache / "netsim" / Path(CODE_CACHE_DIR).name
         code.parent.mkdir(parents=True)
         if compiled:
-            code.symlink_to(FOLDER)
+            code.symlink_to(CODE_CACHE_DIR)
         else:  # a third of it is to be made: by the first digit of what a file is named by
             code.mkdir(mode=0o700)
-            for file in Path(FOLDER).iterdir():
+            for file in Path(CODE_CACHE_DIR).iterdir():
                 if file.name.rpartition("-")[2][:1] > "5":
                     shutil.copy(file, code)
 

@@ -26,11 +26,11 @@ class Compiling:
 
     def told(self, share: float, left_s: float) -> None:
         """So much of it is done (0 to 1), and the rest takes about so long."""
-        from netsim.core.jit.compiled import FOLDER, UNKEPT
+        from netsim.core.jit.compiled import CODE_CACHE_DIR, NO_CACHE_WARNING
 
         if not self.begun:
             self.begun = True
-            after = "the next start finds it ready" if FOLDER else UNKEPT
+            after = "the next start finds it ready" if CODE_CACHE_DIR else NO_CACHE_WARNING
             say(f"netsim: compiling for this machine takes about {_rounded(left_s)}; {after}")
         if self.live:
             typer.echo(

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.jit.compiled import entry, pointer
+from netsim.core.jit.compiled import entry_point, get_data_pointer
 from netsim.network.linux.ipvs import dispatch, service
 from netsim.network.linux.ipvs.layout import (
     STARTED,
@@ -26,9 +26,9 @@ _START, _ADD, _CHANGE, _REMOVE, _BIND, _TURN, _UNBIND, _SCHEDULE = range(8)
 PACKET, SERVICE, DATA = 0, Packet.WIDTH, Packet.WIDTH + Row.WIDTH
 
 
-@entry
+@entry_point
 def _call(memory: Any, what: Any, dest_id: Any, a: Any, b: Any, c: Any) -> Any:
-    tables = pointer(memory)
+    tables = get_data_pointer(memory)
     if what == _SCHEDULE:
         return dispatch.schedule(tables, SERVICE, PACKET)
     if what == _START:

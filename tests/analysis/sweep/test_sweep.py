@@ -21,7 +21,7 @@ from netsim.analysis.sweep.sizing import sizes
 from netsim.analysis.sweep.spec import read
 from netsim.analysis.sweep.table import Point, Sweep, verdict
 from netsim.analysis.sweep.worker import failover_metrics
-from netsim.core.jit.compiled import FOLDER
+from netsim.core.jit.compiled import CODE_CACHE_DIR
 from netsim.scenario.problems import ScenarioError
 
 SCENARIO = """netsim: 1
@@ -174,11 +174,11 @@ def command(folder: Path, *words: str) -> list[str]:
 
 def environment(folder: Path) -> dict[str, str]:
     """Points are kept below the folder, and compiled code is what there is already."""
-    assert FOLDER is not None
-    link = folder / "cache" / "netsim" / Path(FOLDER).name
+    assert CODE_CACHE_DIR is not None
+    link = folder / "cache" / "netsim" / Path(CODE_CACHE_DIR).name
     link.parent.mkdir(parents=True, exist_ok=True)
     if not link.exists():
-        link.symlink_to(FOLDER)
+        link.symlink_to(CODE_CACHE_DIR)
     return {
         **os.environ,
         "XDG_CACHE_HOME": str(folder / "cache"),

@@ -15,27 +15,27 @@ PROGRAM = """
 import numpy as np
 from netsim.core.jit import compiled
 from netsim.core.jit import llvm as machine
-from netsim.core.jit.compiled import Unit, call_at, entry, pointer
+from netsim.core.jit.compiled import LazyUnit, call_at, entry_point, get_data_pointer
 
 made = []
-write = machine.machine_code
-machine.machine_code = lambda text: made.append(text) or write(text)
+write = machine.compile_ir
+machine.compile_ir = lambda text: made.append(text) or write(text)
 
-@entry
+@entry_point
 def shared(x):
     return 3 * x
 def low(x):
     return shared(x) + 1
-@entry
+@entry_point
 def top(x):
     return shared(x) + low(x)
-@Unit
+@LazyUnit
 def far(M, a, b, c):
     M[1] = low(a)
     return 100 * M[0] + 10 * b + c
-@entry
+@entry_point
 def near(memory, address):
-    return call_at(address, pointer(memory), 5, 6, 7)
+    return call_at(address, get_data_pointer(memory), 5, 6, 7)
 
 memory = np.array([4, 0])
 print(top(5), near(memory, far.address), memory[1], len(made))

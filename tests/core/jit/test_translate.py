@@ -10,17 +10,17 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import pytest
 
-from netsim.core.jit.compiled import entry, pointer
-from netsim.core.jit.interpreted import Plain
-from netsim.core.jit.records import Row, first_of, floats_at
-from netsim.core.jit.types import Mistake
+from netsim.core.jit.compiled import entry_point, get_data_pointer
+from netsim.core.jit.interpreted import Interpreter
+from netsim.core.jit.records import Row, float64_view_at, make_root_accessor
+from netsim.core.jit.types import CompileError
 
 NUMBERS = (-(1 << 40), -7, -3, -1, 0, 1, 2, 3, 8, 41, 1 << 40)
 
 
 def _plainly(function: Any, *args: Any) -> Any:
     """The same source as ordinary Python."""
-    return Plain()(function)(*args)
+    return Interpreter()(function)(*args)
 
 
 def two(a, b):  # type: ignore[no-untyped-def]
@@ -31,7 +31,7 @@ def weighted(number, weight=3, more=-1):  # type: ignore[no-untyped-def]
     return number * weight + more
 
 
-@entry
+@entry_point
 def whole_numbers(a, b, found):  # type: ignore[no-untyped-def]
     if b != 0:
         found[0], found[1] = two(a, b)
@@ -52,7 +52,7 @@ def whole_numbers(a, b, found):  # type: ignore[no-untyped-def]
     return a > b
 
 
-@entry
+@entry_point
 def others(a, b, found):  # type: ignore[no-untyped-def]
     x, y = a / 7, float(b)
     found[0] = x * y - x
@@ -80,7 +80,7 @@ class Net(NamedTuple):
     rates: Any
 
 
-@entry
+@entry_point
 def loops(grid, net, first, last):  # type: ignore[no-untyped-def]
     steps = 0
     for n in range(last, first, -2):
@@ -110,7 +110,7 @@ def test_loops_arrays_and_named_tuples() -> None:
     assert found[0][0] > 100
 
 
-@entry
+@entry_point
 def no_quotient(a, b):  # type: ignore[no-untyped-def]
     return a // b + a % b
 
@@ -120,12 +120,12 @@ def test_what_a_processor_cannot_divide_is_0() -> None:
     assert no_quotient(-(1 << 63), -1) == 0
 
 
-@entry
+@entry_point
 def text_of(n):  # type: ignore[no-untyped-def]
     return len(f"{n}")
 
 
-@entry
+@entry_point
 def closure(n):  # type: ignore[no-untyped-def]
     def twice(k):  # type: ignore[no-untyped-def]
         return 2 * k
@@ -133,31 +133,31 @@ def closure(n):  # type: ignore[no-untyped-def]
     return twice(n)
 
 
-@entry
+@entry_point
 def mixed(n):  # type: ignore[no-untyped-def]
     return np.uint64(n) + n
 
 
-@entry
+@entry_point
 def sometimes(n):  # type: ignore[no-untyped-def]
     if n:
         return 1
     return None
 
 
-@entry
+@entry_point
 def unknown(memory, n):  # type: ignore[no-untyped-def]
-    return len(pointer(memory)) + n
+    return len(get_data_pointer(memory)) + n
 
 
-@entry
+@entry_point
 def misnamed(n):  # type: ignore[no-untyped-def]
     return weighted(n, height=2)
 
 
 @pytest.mark.parametrize("function", [text_of, closure, mixed, sometimes, misnamed])
 def test_what_cannot_be_compiled_is_told_with_its_place(function: Any) -> None:
-    with pytest.raises(Mistake) as told:
+    with pytest.raises(CompileError) as told:
         function(3)
     [place] = told.value.__notes__
     assert place.startswith(f"{__file__}, line ")
@@ -165,7 +165,7 @@ def test_what_cannot_be_compiled_is_told_with_its_place(function: Any) -> None:
 
 
 def test_nobody_knows_where_a_pointer_ends() -> None:
-    with pytest.raises(Mistake, match="nobody knows the length"):
+    with pytest.raises(CompileError, match="nobody knows the length"):
         unknown(np.zeros(3, np.int64), 1)
 
 
@@ -176,7 +176,7 @@ def test_arrays_of_other_numbers_or_with_gaps_are_refused() -> None:
         whole_numbers(1, 2, np.zeros(28, np.int64)[::2])
 
 
-@entry
+@entry_point
 def first_and_count(numbers, count):  # type: ignore[no-untyped-def]
     return numbers[0] * count
 
@@ -191,7 +191,7 @@ def test_each_call_is_made_for_what_it_is_given() -> None:
             assert isinstance(found, float) == isinstance(one[0] * count, float)
     with pytest.raises(TypeError, match="gaps"):
         first_and_count(np.arange(8)[::2], 3)
-    with pytest.raises(Mistake, match="takes 2 values, and is given 1"):
+    with pytest.raises(CompileError, match="takes 2 values, and is given 1"):
         first_and_count(numbers[0])
 
 
@@ -215,7 +215,7 @@ class Outer(NamedTuple):
     inner: Inner
 
 
-@entry
+@entry_point
 def add_up(outer):  # type: ignore[no-untyped-def]
     cells = outer.inner.cells
     for a in range(len(cells)):
@@ -225,7 +225,7 @@ def add_up(outer):  # type: ignore[no-untyped-def]
     return cells[-1, -1].span.last
 
 
-@pytest.mark.parametrize("function", [add_up, Plain()(add_up)], ids=["compiled", "plain"])
+@pytest.mark.parametrize("function", [add_up, Interpreter()(add_up)], ids=["compiled", "plain"])
 def test_named_tuples_hold_rows_arrays_of_rows_and_other_tuples(function: Any) -> None:
     outer = Outer(np.array([1, 10, 100]), Inner(Span.one(last=5), Cell.array(2, 3)))
     outer.inner.cells["count"] = [[1, 2, 3], [4, 5, 6]]
@@ -242,15 +242,15 @@ class Counter(Row):
     floats: int
 
 
-@entry
+@entry_point
 def count_on(counter, more):  # type: ignore[no-untyped-def]
     counter.count += more
-    floats_at(counter.floats)[1] = counter.count / 2
+    float64_view_at(counter.floats)[1] = counter.count / 2
 
 
 def test_python_hands_over_a_row_as_it_sees_it() -> None:
     memory, floats = np.zeros(Counter.WIDTH, np.int64), np.zeros(2)
-    counter = first_of(Counter)(memory)
+    counter = make_root_accessor(Counter)(memory)
     counter.floats = floats.ctypes.data
     count_on(counter, 3)
     _plainly(count_on, counter, 4)
@@ -269,14 +269,14 @@ def scale(value: int, *, negate: bool, double: bool = True) -> int:
     return -result if negate else result
 
 
-@entry
+@entry_point
 def scale_positive(value: int, *, negate: bool = False) -> int:
     if value <= 0:
         return NOT_FOUND
     return scale(value, negate=negate) + scale(value, double=False, negate=False)
 
 
-@pytest.mark.parametrize("function", [scale_positive, Plain()(scale_positive)])
+@pytest.mark.parametrize("function", [scale_positive, Interpreter()(scale_positive)])
 def test_annotations_constants_and_keyword_only_arguments_are_supported(function: Any) -> None:
     assert function(0) == NOT_FOUND
     assert function(5) == 15

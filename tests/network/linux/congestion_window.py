@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.dispatch import BBR, NAMES
 from netsim.network.linux.congestion.window import Window as Row
@@ -19,69 +19,69 @@ def number(name: str) -> int:
     return NAMES.index(name)
 
 
-@entry
+@entry_point
 def _begin(cells: Any, control: Any, packets: Any, chance: Any) -> None:
     steps.begin(window_at(cells), control, packets, chance)
 
 
-@entry
+@entry_point
 def _measured(cells: Any, rtt: Any) -> None:
     steps.measured(window_at(cells), rtt)
 
 
-@entry
+@entry_point
 def _unit(cells: Any) -> Any:
     return steps.unit(window_at(cells))
 
 
-@entry
+@entry_point
 def _sent(cells: Any, now: Any, alone: Any) -> Any:
     return steps.sent(window_at(cells), now, alone)
 
 
-@entry
+@entry_point
 def _pace(cells: Any, now: Any, packets: Any) -> None:
     steps.pace(window_at(cells), now, packets)
 
 
-@entry
+@entry_point
 def _idle(cells: Any, flying: Any) -> None:
     steps.idle(window_at(cells), flying)
 
 
-@entry
+@entry_point
 def _queue_limit(cells: Any, size: Any, mss: Any, most: Any) -> Any:
     return steps.queue_limit(window_at(cells), size, mss, most)
 
 
-@entry
+@entry_point
 def _acked(
     cells: Any, now: Any, packets: Any, flying: Any, sent: Any, rtt: Any, again: Any
 ) -> None:
     steps.acked(window_at(cells), now, packets, flying, sent, rtt, again)
 
 
-@entry
+@entry_point
 def _lost(cells: Any, packets: Any, flying: Any, sent: Any, again: Any) -> None:
     steps.lost(window_at(cells), packets, flying, sent, again)
 
 
-@entry
+@entry_point
 def _probe_due(cells: Any, heard: Any, packets: Any, probed: Any, least: Any, alone: Any) -> Any:
     return steps.probe_due(window_at(cells), heard, packets, probed, least, alone)
 
 
-@entry
+@entry_point
 def _probe_told(cells: Any, flying: Any) -> None:
     steps.probe_told(window_at(cells), flying)
 
 
-@entry
+@entry_point
 def _timed_out(cells: Any) -> None:
     steps.timed_out(window_at(cells))
 
 
-@entry
+@entry_point
 def _rested(cells: Any, now: Any, idle: Any, rto: Any, initial: Any) -> None:
     steps.rested(window_at(cells), now, idle, rto, initial)
 

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from scipy.stats import chisquare
 
-from netsim.core.jit.interpreted import Plain
+from netsim.core.jit.interpreted import Interpreter
 from netsim.simulation.controlplane.gossip import (
     broadcasts,
     memberlist,
@@ -22,7 +22,7 @@ from netsim.simulation.controlplane.gossip.views import ALIVE, DEAD, LIVING, SUS
 from netsim.simulation.controlplane.swarm import Swarm
 from tests.simulation.controlplane.swarms import S, swarm, text, view
 
-plain = Plain()
+plain = Interpreter()
 
 
 def at_rest(members: int, *in_the_news: int) -> Swarm:

@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from netsim.core.jit.compiled import Compiled
-from netsim.core.jit.interpreted import Plain
+from netsim.core.jit.compiled import CompiledFunction
+from netsim.core.jit.interpreted import Interpreter
 from netsim.simulation.controlplane.simulate import failovers
 from tests.simulation.controlplane.swarms import S, swarm, text, view
 
@@ -26,11 +26,11 @@ def found() -> tuple[object, ...]:
 
 
 def test_loops_give_what_plain_python_gives(monkeypatch: pytest.MonkeyPatch) -> None:
-    compiled, plain, changed = found(), Plain(), set()
+    compiled, plain, changed = found(), Interpreter(), set()
     for name, module in list(sys.modules.items()):
         if name.startswith("netsim.simulation.controlplane."):
             for key, value in list(vars(module).items()):
-                if isinstance(value, Compiled) and value.__module__.startswith(
+                if isinstance(value, CompiledFunction) and value.__module__.startswith(
                     "netsim.simulation.controlplane."
                 ):
                     monkeypatch.setattr(module, key, plain(value))

@@ -39,7 +39,7 @@ def netsim(folder: Path, *words: str) -> subprocess.Popen[str]:
     )
 
 
-def is_part(function: Any, job: compiled.Job) -> bool:
+def is_part(function: Any, job: compiled.CompileJob) -> bool:
     """Whether a function is compiled with what the job compiles."""
     name = re.escape(f"{function.__module__}.{function.__name__}(")
     return re.search(rf'^define internal .* @"{name}', job.text()[1], re.MULTILINE) is not None
@@ -66,7 +66,7 @@ OUT = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
     ],
 )
 def test_what_few_scenarios_need_is_compiled_for_them_alone(
-    unit: compiled.Unit, function: Any, before: str, after: str
+    unit: compiled.LazyUnit, function: Any, before: str, after: str
 ) -> None:
     assert is_part(function, unit.job)
     assert not any(is_part(function, _create_job(one)) for one in (loop.advance, table._start))
@@ -126,7 +126,9 @@ def test_a_change_concerns_who_imports_it() -> None:
     import netsim.simulation.analytic.simulate  # noqa: F401
 
     needed = {loop.__name__}
-    while more := {name for module in needed for name in code_cache._source(module)[1]} - needed:
+    while (
+        more := {name for module in needed for name in code_cache._scan_source(module)[1]} - needed
+    ):
         needed |= more
     assert {
         "netsim.simulation.dataplane.handlers.opcodes",
@@ -140,7 +142,7 @@ def test_a_change_concerns_who_imports_it() -> None:
 def test_one_line_says_what_is_done_and_how_long_it_takes(
     kept: bool, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(compiled, "FOLDER", "somewhere" if kept else None)
+    monkeypatch.setattr(compiled, "CODE_CACHE_DIR", "somewhere" if kept else None)
     lines = Compiling()
     lines.live = False
     for done in range(101):
@@ -176,8 +178,8 @@ def test_helpers_make_the_same_code_and_end_with_who_asked() -> None:
     texts = [
         f"define i64 @entry(i64 %a) {{\n%b = mul i64 %a, {n}\nret i64 %b\n}}\n" for n in range(3, 8)
     ]
-    found = dict(machine.side_by_side(texts))
-    assert [found[place] for place in range(5)] == [machine.machine_code(text) for text in texts]
+    found = dict(machine.compile_in_parallel(texts))
+    assert [found[place] for place in range(5)] == [machine.compile_ir(text) for text in texts]
     with subprocess.Popen(
         [sys.executable, "-P", str(machine.__file__)], stdin=subprocess.PIPE, stdout=subprocess.PIPE
     ) as helper:

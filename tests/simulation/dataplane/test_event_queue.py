@@ -9,7 +9,7 @@ import numpy as np
 import numpy.typing as npt
 import pytest
 
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.simulation.dataplane.events.queue import first, queue, take, tune
 from netsim.simulation.dataplane.memory import Memory
 from netsim.simulation.dataplane.tables import run_at
@@ -34,7 +34,7 @@ def _play(memory: Any, what: Any, times: Any, orders: Any, found: Any) -> None:
             found[i, 0], found[i, 1], found[i, 2] = event.time, event.order, event.a
 
 
-play = entry(_play)
+play = entry_point(_play)
 
 
 def steps(

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.core.jit.interpreted import Plain
+from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers import cpu as cores
@@ -28,7 +28,7 @@ class OneCore:
 
     def __init__(self) -> None:
         scenario = loads(TEXT)
-        plain = Plain({memory.push_held: self.put})
+        plain = Interpreter({memory.push_held: self.put})
         self.plane = DataPlane(World(scenario, build_model(scenario), 1, 0), plain=plain)
         self.cores, self.fair = plain(cores), plain(fair)
         self.threads: dict[str, int] = {}

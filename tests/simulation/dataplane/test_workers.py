@@ -10,7 +10,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.core.jit.interpreted import Plain
+from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.handlers import cpu
@@ -105,7 +105,7 @@ def test_the_last_one_that_was_free_is_taken_first_then_a_new_one() -> None:
         return release_worker
 
     scenario = loads(ONE_POOL)
-    plain = Plain({service.free_worker: taking, service.release_worker: releasing})
+    plain = Interpreter({service.free_worker: taking, service.release_worker: releasing})
     run_out(DataPlane(World(scenario, build_model(scenario), 1, 0), plain=plain))
     assert set(taken) == {0, 1, 2}
     assert len(taken) > 30
@@ -148,7 +148,7 @@ def test_a_late_answer_to_the_world_outside_costs_nobody_here_time() -> None:
         return start
 
     scenario = loads(HASTE)
-    plain = Plain({cpu.start_work: watched})
+    plain = Interpreter({cpu.start_work: watched})
     record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 1), plain=plain))
     assert record.workloads["users"].fates.sum() > 200
     assert begun[Op.DID_SERVER_TLS] > 100

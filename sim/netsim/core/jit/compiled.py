@@ -1,4 +1,4 @@
-"""Functions of Python that run as machine code: what Python calls of them is marked (`entry`), compiled with all that it calls when that happens
+"""Functions of Python that run as machine code: what Python calls of them is marked (`entry_point`), compiled with all that it calls when that happens
 first, and kept on disk (`netsim.core.jit.code_cache`). `netsim.core.jit.statements` says what they may be made of."""
 
 from __future__ import annotations
@@ -14,23 +14,29 @@ import numpy as np
 
 from netsim.core.cache_dir import kept, unkept
 from netsim.core.jit import types as kinds
-from netsim.core.jit.code_cache import keep, kept_code
-from netsim.core.jit.expressions import FLOORED, Expressions, written_for
-from netsim.core.jit.python_binding import ENTRY, ITEMS, UNFIT, builtin, from_python
-from netsim.core.jit.statements import Translated, translate
-from netsim.core.jit.types import FLOAT, INT, NOTHING, UINT, Kind, Mistake, Value
+from netsim.core.jit.code_cache import load_cached_code, store_code
+from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter, register_intrinsic
+from netsim.core.jit.python_binding import (
+    DTYPES_BY_LLVM_TYPE,
+    ENTRY_SYMBOL,
+    TYPE_MISMATCH,
+    emit_python_entry,
+    make_builtin_function,
+)
+from netsim.core.jit.statements import TranslatedFunction, translate_function
+from netsim.core.jit.types import FLOAT, INT, UINT, VOID, CompileError, IrValue, JitType
 
 #: Where compiled code is kept; None where nothing can be written, or others could.
-FOLDER = kept("code")
+CODE_CACHE_DIR = kept("code")
 
 #: Told once by commands when compiled code cannot be kept.
-UNKEPT = (
+NO_CACHE_WARNING = (
     f"it cannot be kept ({unkept('code')}), so every start compiles anew; "
     "set NETSIM_CACHE_DIR to a folder of your own"
 )
 
 #: The kind of what Python gives, by its type.
-_KINDS: dict[type, Kind] = {
+_TYPE_BY_CLASS: dict[type, JitType] = {
     int: INT,
     bool: INT,
     float: FLOAT,
@@ -39,40 +45,40 @@ _KINDS: dict[type, Kind] = {
     np.float64: FLOAT,
 }
 #: By the type's letter, since its name takes microseconds, and dimensions.
-_ARRAYS = {
-    (np.dtype(one).char, dimensions): kinds.array(item, dimensions)
-    for item, types in ITEMS.items()
+_ARRAY_TYPES = {
+    (np.dtype(one).char, dimensions): kinds.get_array_type(item, dimensions)
+    for item, types in DTYPES_BY_LLVM_TYPE.items()
     for one in types
     for dimensions in range(1, 5)
 }
 
 
-def _kind(value: Any) -> Kind:
+def _infer_type(value: Any) -> JitType:
     """The kind of an argument that is no simple number."""
     if isinstance(value, np.ndarray):
-        found = _ARRAYS.get((value.dtype.char, value.ndim))
+        found = _ARRAY_TYPES.get((value.dtype.char, value.ndim))
         if found is None or not value.flags.c_contiguous:
             raise TypeError(f"an array of {value.dtype} is not compiled, nor one with gaps")
         return found
     if isinstance(value, ctypes.Structure):  # the view of a row
-        return kinds.record(value.ROW)
+        return kinds.get_record_type(value.ROW)
     if isinstance(value, tuple) and hasattr(value, "_fields"):
         fields = tuple(
-            (name, _field_kind(one)) for name, one in zip(value._fields, value, strict=True)
+            (name, _infer_field_type(one)) for name, one in zip(value._fields, value, strict=True)
         )
-        _KINDS[type(value)] = kinds.Fields(type(value).__name__, "ptr", fields)
-        return _KINDS[type(value)]
+        _TYPE_BY_CLASS[type(value)] = kinds.NamedTupleType(type(value).__name__, "ptr", fields)
+        return _TYPE_BY_CLASS[type(value)]
     raise TypeError(f"compiled functions know no {type(value).__name__}")
 
 
-def _field_kind(value: Any) -> Kind:
+def _infer_field_type(value: Any) -> JitType:
     """The kind of what stands in a named tuple, which may be an array of rows, too."""
     if isinstance(value, np.ndarray) and value.dtype.metadata and value.flags.c_contiguous:
-        return kinds.records(value.dtype.metadata["row"], value.ndim)
-    return _kind(value)
+        return kinds.get_record_array_type(value.dtype.metadata["row"], value.ndim)
+    return _infer_type(value)
 
 
-class Compiled:
+class CompiledFunction:
     """A function of Python, ``__wrapped__``, that runs as machine code where Python calls it."""
 
     __wrapped__: Any
@@ -80,7 +86,7 @@ class Compiled:
     def __init__(self, function: Callable[..., Any]) -> None:
         update_wrapper(self, function)
         self._ready: dict[Any, Callable[..., Any]] = {}  # by kinds and types of its arguments
-        self._latest: Callable[..., Any] = lambda *args: UNFIT
+        self._latest: Callable[..., Any] = lambda *args: TYPE_MISMATCH
 
     def __call__(self, *args: Any, **kwargs: Any) -> Any:
         if kwargs or self.__wrapped__.__kwdefaults__:
@@ -88,34 +94,37 @@ class Compiled:
             bound.apply_defaults()
             args = tuple(bound.arguments.values())
         found = self._latest(*args)
-        if found is not UNFIT:
+        if found is not TYPE_MISMATCH:
             return found
-        given = tuple([_KINDS.get(type(one)) or _kind(one) for one in args])
+        given = tuple([_TYPE_BY_CLASS.get(type(one)) or _infer_type(one) for one in args])
         known = given, tuple(map(type, args))
         if known not in self._ready:
-            self._ready[known] = builtin(self.compile(given), args)
+            self._ready[known] = make_builtin_function(self.compile(given), args)
         self._latest = self._ready[known]
         return self._latest(*args)
 
-    def compile(self, given: tuple[Kind, ...]) -> int:
+    def compile(self, given: tuple[JitType, ...]) -> int:
         """Load or compile it for arguments of these kinds: where the code is that Python calls."""
-        return ready(Job(self, given, from_python))[1]
+        return load_or_compile(CompileJob(self, given, emit_python_entry))[1]
 
 
-def from_code(made: Translated, given: tuple[Kind, ...]) -> tuple[str, str]:
+def emit_native_entry(made: TranslatedFunction, given: tuple[JitType, ...]) -> tuple[str, str]:
     """What `call_at` calls: it always gives a whole number."""
-    body = Expressions({}, set())
+    body = ExpressionEmitter({}, set())
     found = body.call(
-        made.name, made.result, [Value(kind, f"%a{n}") for n, kind in enumerate(given)]
+        made.name, made.result, [IrValue(kind, f"%a{n}") for n, kind in enumerate(given)]
     )
-    text = "0" if found.kind == NOTHING else body.whole(found).text
+    text = "0" if found.kind == VOID else body.whole(found).text
     taken = ", ".join(f"{kind.llvm} %a{number}" for number, kind in enumerate(given))
     lines = "\n".join(map(str, body.lines))
-    return f"define i64 @{ENTRY}({taken}) nounwind {{\n{lines}\nret i64 {text}\n}}\n", INT.name
+    return (
+        f"define i64 @{ENTRY_SYMBOL}({taken}) nounwind {{\n{lines}\nret i64 {text}\n}}\n",
+        INT.name,
+    )
 
 
 #: What instructions refer to: nothing more is known (0), and a loop of vector instructions (1).
-METADATA = """!0 = !{}
+LLVM_METADATA = """!0 = !{}
 !1 = distinct !{!1, !2}
 !2 = !{!"llvm.loop.vectorize.enable", i1 true}
 """
@@ -123,9 +132,9 @@ METADATA = """!0 = !{}
 vector_range = range
 
 
-def whole_text(made: Translated, entry: str) -> str:
+def build_module_ir(made: TranslatedFunction, entry: str) -> str:
     """All that a function needs, once."""
-    found: dict[str, Translated] = {}
+    found: dict[str, TranslatedFunction] = {}
     declared: set[str] = set()
     waiting = [made]
     while waiting:
@@ -135,15 +144,15 @@ def whole_text(made: Translated, entry: str) -> str:
             declared |= one.declared
             waiting += one.called
     texts = [found[name].text for name in sorted(found)]
-    return "\n".join([*sorted(declared), FLOORED, *texts, entry, METADATA])
+    return "\n".join([*sorted(declared), FLOOR_DIVMOD_IR, *texts, entry, LLVM_METADATA])
 
 
-class Job(NamedTuple):
-    """A function to be compiled for arguments of some kinds, and who calls it: `from_python` or `from_code`."""
+class CompileJob(NamedTuple):
+    """A function to be compiled for arguments of some kinds, and who calls it: `from_python` or `emit_native_entry`."""
 
-    function: Compiled
-    given: tuple[Kind, ...]
-    way: Callable[[Translated, tuple[Kind, ...]], tuple[str, str]]
+    function: CompiledFunction
+    given: tuple[JitType, ...]
+    way: Callable[[TranslatedFunction, tuple[JitType, ...]], tuple[str, str]]
 
     @property
     def key(self) -> str:
@@ -153,83 +162,85 @@ class Job(NamedTuple):
 
     def kept(self) -> tuple[str, bytes] | None:
         """The name of what it gives and its machine code, if they are on disk."""
-        return kept_code(self.function.__wrapped__, self.key, FOLDER)
+        return load_cached_code(self.function.__wrapped__, self.key, CODE_CACHE_DIR)
 
     def text(self) -> tuple[str, str]:
         """The name of what it gives, and all that LLVM needs. Raises `Mistake`."""
-        made = translate(self.function.__wrapped__, self.given)
+        made = translate_function(self.function.__wrapped__, self.given)
         text, result = self.way(made, self.given)
-        return result, whole_text(made, text)
+        return result, build_module_ir(made, text)
 
     def done(self, result: str, code: bytes) -> int:
         """Keep its machine code, and put it into memory: where it is."""
-        from netsim.core.jit.llvm import place
+        from netsim.core.jit.llvm import load_object_code
 
-        keep(self.function.__wrapped__, self.key, FOLDER, result, code)
-        return place(code, ENTRY)
+        store_code(self.function.__wrapped__, self.key, CODE_CACHE_DIR, result, code)
+        return load_object_code(code, ENTRY_SYMBOL)
 
 
 #: What was compiled ahead: the name of what it gives, and where it is.
-_ahead: dict[tuple[Any, ...], tuple[str, int]] = {}
+_precompiled: dict[tuple[Any, ...], tuple[str, int]] = {}
 
 
-def ready(job: Job) -> tuple[str, int]:
+def load_or_compile(job: CompileJob) -> tuple[str, int]:
     """The name of what a function gives, and where its machine code is: from disk, or made now."""
-    from netsim.core.jit.llvm import machine_code, place
+    from netsim.core.jit.llvm import compile_ir, load_object_code
 
-    if job in _ahead:
-        return _ahead[job]
+    if job in _precompiled:
+        return _precompiled[job]
     found = job.kept()
     if found is not None:
-        return found[0], place(found[1], ENTRY)
+        return found[0], load_object_code(found[1], ENTRY_SYMBOL)
     result, text = job.text()
-    return result, job.done(result, machine_code(text))
+    return result, job.done(result, compile_ir(text))
 
 
 #: LLVM takes so many times as long as writing the text for it does.
-LLVM_SHARE = 25
+LLVM_TIME_FACTOR = 25
 
 
-def compile_ahead(jobs: Iterable[Job], told: Callable[[float, float], None] | None = None) -> None:
+def compile_ahead(
+    jobs: Iterable[CompileJob], told: Callable[[float, float], None] | None = None
+) -> None:
     """Compile what is not on disk yet, on all cores at once. ``told(share, left_s)``: how much of it is done, and about how long the rest takes."""
-    from netsim.core.jit.llvm import shares, side_by_side
+    from netsim.core.jit.llvm import compile_in_parallel, partition_by_core
 
-    missing = [job for job in jobs if job not in _ahead and job.kept() is None]
+    missing = [job for job in jobs if job not in _precompiled and job.kept() is None]
     if not missing:
         return
     began = time.perf_counter()
     results, texts = zip(*[job.text() for job in missing], strict=True)
     done, whole = 0, sum(map(len, texts))
-    longest = max(sum(len(texts[place]) for place in share) for share in shares(texts))
-    expected_s = LLVM_SHARE * (time.perf_counter() - began) * longest / whole
+    longest = max(sum(len(texts[place]) for place in share) for share in partition_by_core(texts))
+    expected_s = LLVM_TIME_FACTOR * (time.perf_counter() - began) * longest / whole
     if told is not None:
         told(0.0, expected_s)
-    for place, code in side_by_side(texts):
+    for place, code in compile_in_parallel(texts):
         job = missing[place]
-        _ahead[job] = results[place], job.done(results[place], code)
+        _precompiled[job] = results[place], job.done(results[place], code)
         done += len(texts[place])
         if told is not None:
             told(done / whole, expected_s * (1 - done / whole))
 
 
-def entry(function: Callable[..., Any]) -> Any:
+def entry_point(function: Callable[..., Any]) -> Any:
     """What Python calls runs as machine code, with all that it calls."""
-    return Compiled(function)
+    return CompiledFunction(function)
 
 
-def within(function: Callable[..., Any]) -> Callable[..., Any]:
+def always_inline(function: Callable[..., Any]) -> Callable[..., Any]:
     """A function that is written into each of its callers: many arguments that are only stored cost more to pass than to store."""
     function.within = True  # type: ignore[attr-defined]
     return function
 
 
-def wraps(function: Callable[..., Any]) -> Callable[..., Any]:
+def wraps_at_64_bits(function: Callable[..., Any]) -> Callable[..., Any]:
     """Arithmetic that relies on 64 bits: `netsim.core.jit.interpreted` calls it compiled, since Python's numbers do not wrap."""
     function.wraps = True  # type: ignore[attr-defined]
     return function
 
 
-class Unit:
+class LazyUnit:
     """Compiled code of one feature, which other compiled code calls by its address (`call_at`) and so without knowing it: it is
     compiled, or loaded from disk, only where a run has the feature.
 
@@ -237,31 +248,33 @@ class Unit:
     """
 
     #: Those whose machine code is known, by its place.
-    at: dict[int, Unit] = {}
+    at: dict[int, LazyUnit] = {}
 
     def __init__(self, function: Callable[..., Any]) -> None:
-        self.code = Compiled(function)
-        self.job = Job(self.code, (kinds.pointer("i64"), INT, INT, INT), from_code)
+        self.code = CompiledFunction(function)
+        self.job = CompileJob(
+            self.code, (kinds.get_pointer_type("i64"), INT, INT, INT), emit_native_entry
+        )
 
     @cached_property
     def address(self) -> int:
         """Where its machine code is; made now if that was not done before."""
-        _, address = ready(self.job)
-        Unit.at[address] = self
+        _, address = load_or_compile(self.job)
+        LazyUnit.at[address] = self
         return address
 
 
-def pointer(memory: Any) -> Any:
+def get_data_pointer(memory: Any) -> Any:
     """The address of an array's data, to be indexed with what is never negative. The array must stay alive as long as its pointer is used."""
     return memoryview(memory)
 
 
-@written_for(pointer)
-def _pointer(body: Expressions, args: list[Value]) -> Value:
+@register_intrinsic(get_data_pointer)
+def _emit_data_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     kind = args[0].kind
-    if not isinstance(kind, kinds.Array):
-        raise Mistake(f"{kind.name} is no array")
-    return Value(kinds.pointer(kind.item), body.item(args[0], 0))
+    if not isinstance(kind, kinds.ArrayType):
+        raise CompileError(f"{kind.name} is no array")
+    return IrValue(kinds.get_pointer_type(kind.item), body.item(args[0], 0))
 
 
 def call_at(address: int, memory: Any, a: Any, b: Any, c: Any) -> Any:
@@ -269,23 +282,25 @@ def call_at(address: int, memory: Any, a: Any, b: Any, c: Any) -> Any:
     raise NotImplementedError
 
 
-@written_for(call_at)
-def _call_at(body: Expressions, args: list[Value]) -> Value:
+@register_intrinsic(call_at)
+def _emit_call_at(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     function = body.do(f"inttoptr i64 {body.whole(args[0]).text} to ptr")
     given = ", ".join(f"i64 {body.whole(one).text}" for one in args[2:])
-    return Value(INT, body.do(f"call i64 {function}(ptr {args[1].text}, {given})"))
+    return IrValue(INT, body.do(f"call i64 {function}(ptr {args[1].text}, {given})"))
 
 
-def lowest_bit(number: Any) -> int:
+def find_lowest_set_bit(number: Any) -> int:
     """The place of the lowest bit that is set in a number that is not 0: one instruction."""
     found = int(number) & (1 << 64) - 1
     return (found & -found).bit_length() - 1
 
 
-@written_for(lowest_bit)
-def _lowest_bit(body: Expressions, args: list[Value]) -> Value:
+@register_intrinsic(find_lowest_set_bit)
+def _emit_lowest_set_bit(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     body.declare("llvm.cttz.i64", "i64", "i64", "i1")
-    return Value(INT, body.do(f"call i64 @llvm.cttz.i64(i64 {body.whole(args[0]).text}, i1 true)"))
+    return IrValue(
+        INT, body.do(f"call i64 @llvm.cttz.i64(i64 {body.whole(args[0]).text}, i1 true)")
+    )
 
 
 def prefetch(row: Any, lines: int) -> None:
@@ -293,18 +308,18 @@ def prefetch(row: Any, lines: int) -> None:
 
 
 #: Cache lines at a time. Once the number of a call is known, LLVM keeps so many instructions and no branch.
-MAX_PREFETCHED = 8
+MAX_PREFETCH_LINES = 8
 
 
-@written_for(prefetch)
-def _prefetch(body: Expressions, args: list[Value]) -> Value:
+@register_intrinsic(prefetch)
+def _emit_prefetch(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     body.declare("llvm.prefetch.p0", "void", "ptr", "i32", "i32", "i32")
     end = f"prefetched.{body.number()}"
-    for line in range(args[1].known or MAX_PREFETCHED):
+    for line in range(args[1].known or MAX_PREFETCH_LINES):
         place = body.do(f"getelementptr i8, ptr {args[0].text}, i64 {64 * line}")
         body.lines.append(f"call void @llvm.prefetch.p0(ptr {place}, i32 0, i32 2, i32 1)")
         more = body.do(f"icmp sgt i64 {args[1].text}, {line + 1}")
         body.lines.append(f"br i1 {more}, label %{end}.{line}, label %{end}\n{end}.{line}:")
     body.lines.append(f"br label %{end}\n{end}:")
     body.here = end
-    return Value(NOTHING, "")
+    return IrValue(VOID, "")

@@ -1,8 +1,8 @@
 """Compiled functions as the plain Python that they are written in: to read, to step through, to print from, to change.
 
-A `Plain` gives the very same code objects a world in which all that they call is plain, too: a breakpoint in a handler stops
+A `Interpreter` gives the very same code objects a world in which all that they call is plain, too: a breakpoint in a handler stops
 there. What stands for pointers are views of the same memory. Arithmetic that wraps at 64 bits is left
-compiled (`netsim.core.jit.compiled.wraps`): Python's numbers do not wrap.
+compiled (`netsim.core.jit.compiled.wraps_at_64_bits`): Python's numbers do not wrap.
 """
 
 from __future__ import annotations
@@ -15,47 +15,47 @@ from typing import Any
 import numpy as np
 
 from netsim.core.jit import compiled
-from netsim.core.jit.statements import written_in_python
+from netsim.core.jit.statements import get_python_source_function
 
-_MASK = (1 << 64) - 1
+_UINT64_MASK = (1 << 64) - 1
 
 #: What makes another function of a plain one, to watch it or to do something else.
-Change = Callable[[Callable[..., Any]], Callable[..., Any]]
+FunctionHook = Callable[[Callable[..., Any]], Callable[..., Any]]
 
 
-class _Numbers:
+class _WrappingNumpy:
     """NumPy's names, with integers that wrap as in compiled code."""
 
     @staticmethod
     def uint64(x: int) -> Any:
-        return np.uint64(int(x) & _MASK)
+        return np.uint64(int(x) & _UINT64_MASK)
 
     @staticmethod
     def int64(x: int) -> Any:
-        x = int(x) & _MASK
+        x = int(x) & _UINT64_MASK
         return x - (1 << 64) if x >> 63 else x
 
     def __getattr__(self, name: str) -> Any:
         return getattr(np, name)
 
 
-class Plain:
+class Interpreter:
     """A world of plain functions. ``changes``: by compiled function, what makes the one that is called in its place of
     the plain one."""
 
-    def __init__(self, changes: Mapping[Any, Change] | None = None) -> None:
+    def __init__(self, changes: Mapping[Any, FunctionHook] | None = None) -> None:
         self.changes = changes or {}
         self._worlds: dict[int, dict[str, Any]] = {}  # by identity of a function's globals
         #: What stands for compiled functions and NumPy, by identity.
-        self._made: dict[int, Any] = {id(compiled.call_at): self._call_at, id(np): _Numbers()}
+        self._made: dict[int, Any] = {id(compiled.call_at): self._call_at, id(np): _WrappingNumpy()}
 
     def __call__(self, value: Any) -> Any:
         """A function as one that calls plain ones; a module of ours, as something with its functions; anything else as it is."""
         if id(value) in self._made:
             return self._made[id(value)]
         if isinstance(value, ModuleType) and value.__name__.startswith("netsim."):
-            return _Module(self, value)
-        written = written_in_python(value)
+            return _InterpretedModule(self, value)
+        written = get_python_source_function(value)
         if written is None or written.__closure__:
             return value
         known = written.__globals__
@@ -63,7 +63,7 @@ class Plain:
         made: Any = FunctionType(written.__code__, world, written.__name__, written.__defaults__)
         made.__kwdefaults__ = written.__kwdefaults__
         if hasattr(written, "wraps"):
-            made = compiled.entry(written)
+            made = compiled.entry_point(written)
         if value in self.changes:
             made = self.changes[value](made)
         self._made[id(value)] = made
@@ -73,14 +73,14 @@ class Plain:
                 world[name] = self(known[name])
         return made
 
-    def address(self, unit: compiled.Unit) -> int:
+    def address(self, unit: compiled.LazyUnit) -> int:
         """By what `call_at` finds a unit here: nothing is compiled for it."""
-        compiled.Unit.at[-id(unit)] = unit
+        compiled.LazyUnit.at[-id(unit)] = unit
         return -id(unit)
 
     def _call_at(self, address: int, memory: memoryview, a: int, b: int, c: int) -> int:
         """The answer of what stands at an address: the product's own code as plain Python, any other as it is."""
-        unit = compiled.Unit.at.get(int(address))
+        unit = compiled.LazyUnit.at.get(int(address))
         if unit is not None:
             return int(self(unit.code)(memory, a, b, c) or 0)
         number = ctypes.c_int64
@@ -88,10 +88,10 @@ class Plain:
         return int(function(np.frombuffer(memory, np.int64, 1).ctypes.data, a, b, c))
 
 
-class _Module:
+class _InterpretedModule:
     """A module whose compiled functions are plain."""
 
-    def __init__(self, plain: Plain, module: ModuleType) -> None:
+    def __init__(self, plain: Interpreter, module: ModuleType) -> None:
         self._plain, self._module = plain, module
 
     def __getattr__(self, name: str) -> Any:

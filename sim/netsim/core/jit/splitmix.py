@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import numpy as np
 
-from netsim.core.jit.compiled import wraps
+from netsim.core.jit.compiled import wraps_at_64_bits
 
 
-@wraps
+@wraps_at_64_bits
 def mix64(z: np.uint64) -> np.uint64:
     """64 bits of which each hangs on all of ``z``; no two numbers give the same."""
     z = (z ^ (z >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)

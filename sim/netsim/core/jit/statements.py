@@ -2,7 +2,7 @@
 
 What the data plane's handlers are made of, and nothing more: names that keep one kind of value, ``if``, ``while``, ``for`` over ``range`` or a tuple,
 rows with named fields, arrays, and calls of other such functions, also with keywords and defaults. Anything else is told as a `Mistake`, so nothing is compiled wrongly in silence.
-The text of a function is written once for each row of kinds that it is called with (`Translated`).
+The text of a function is written once for each row of kinds that it is called with (`TranslatedFunction`).
 """
 
 from __future__ import annotations
@@ -17,36 +17,36 @@ from types import FunctionType
 from typing import Any
 
 from netsim.core.jit import types as kinds
-from netsim.core.jit.expressions import WRITERS, Expressions
-from netsim.core.jit.types import INT, NOTHING, TRUTH, Kind, Mistake, Value, constant
+from netsim.core.jit.expressions import INTRINSICS, ExpressionEmitter
+from netsim.core.jit.types import BOOL, INT, VOID, CompileError, IrValue, JitType, make_constant
 
-#: What counts numbers in a ``for``, and what LLVM is told of the loop (`netsim.core.jit.compiled.METADATA`).
-_RANGES = {"range": "", "vector_range": ", !llvm.loop !1"}
+#: What counts numbers in a ``for``, and what LLVM is told of the loop (`netsim.core.jit.compiled.LLVM_METADATA`).
+_LOOP_HINTS = {"range": "", "vector_range": ", !llvm.loop !1"}
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Translated:
+class TranslatedFunction:
     """A function for arguments of some kinds: its text, what it gives, and what else its text needs."""
 
     name: str
     text: str
-    result: Kind
-    called: tuple[Translated, ...]
+    result: JitType
+    called: tuple[TranslatedFunction, ...]
     declared: frozenset[str]
 
 
-class _Again(Exception):
+class _TypeWidenedError(Exception):
     """A name has another kind of value than was known so far: the body is written anew."""
 
 
-def written_in_python(value: Any) -> FunctionType | None:
-    """The function that compiled code has of a value, if it is one, or calls one that is compiled (`netsim.core.jit.compiled.entry`)."""
+def get_python_source_function(value: Any) -> FunctionType | None:
+    """The function that compiled code has of a value, if it is one, or calls one that is compiled (`netsim.core.jit.compiled.entry_point`)."""
     found = getattr(value, "__wrapped__", value)
-    return found if isinstance(found, FunctionType) and found not in WRITERS else None
+    return found if isinstance(found, FunctionType) and found not in INTRINSICS else None
 
 
 @cache
-def _functions(file: str) -> dict[int, ast.FunctionDef]:
+def _parse_functions(file: str) -> dict[int, ast.FunctionDef]:
     """All functions of a file, by the lines in which they and their decorators begin."""
     found = {}
     for node in ast.walk(ast.parse(Path(file).read_text(encoding="utf-8"))):
@@ -58,45 +58,51 @@ def _functions(file: str) -> dict[int, ast.FunctionDef]:
 
 
 @cache
-def translate(function: FunctionType, given: tuple[Kind, ...]) -> Translated:
+def translate_function(function: FunctionType, given: tuple[JitType, ...]) -> TranslatedFunction:
     """A function's text for arguments of these kinds. Raises `Mistake` for what is not compiled."""
     code = function.__code__
     try:
-        node = _functions(code.co_filename)[code.co_firstlineno]
+        node = _parse_functions(code.co_filename)[code.co_firstlineno]
     except (OSError, LookupError):
-        raise Mistake(f"nobody knows the source of {function.__name__}") from None
-    known: dict[str, Kind] = {}
+        raise CompileError(f"nobody knows the source of {function.__name__}") from None
+    known: dict[str, JitType] = {}
     name = (
         f"{function.__module__}.{function.__qualname__}({', '.join(kind.name for kind in given)})"
     )
     while True:
-        body = Body(function.__globals__, node, known)
+        body = FunctionEmitter(function.__globals__, node, known)
         try:
             text = body.function(name, node, given, hasattr(function, "within"))
-        except _Again:
+        except _TypeWidenedError:
             continue
-        except Mistake as mistake:
+        except CompileError as mistake:
             if getattr(mistake, "__notes__", None) is None:
                 mistake.add_note(f"{code.co_filename}, line {body.line}, in {function.__name__}")
             raise
-        return Translated(name, text, known["return"], tuple(body.called), frozenset(body.declared))
+        return TranslatedFunction(
+            name, text, known["return"], tuple(body.called), frozenset(body.declared)
+        )
 
 
-def _in_order(function: FunctionType, args: list[Value], named: dict[str, Value]) -> list[Value]:
+def _bind_arguments(
+    function: FunctionType, args: list[IrValue], named: dict[str, IrValue]
+) -> list[IrValue]:
     """A value for each of a function's parameters."""
     try:
         bound = inspect.signature(function).bind(*args, **named)
     except TypeError as error:
-        raise Mistake(f"{function.__name__}: {error}") from None
+        raise CompileError(f"{function.__name__}: {error}") from None
     bound.apply_defaults()
-    return [one if isinstance(one, Value) else constant(one) for one in bound.arguments.values()]
+    return [
+        one if isinstance(one, IrValue) else make_constant(one) for one in bound.arguments.values()
+    ]
 
 
-class Body(Expressions):
+class FunctionEmitter(ExpressionEmitter):
     """The body of one function. ``known``: kinds of its names as far as they were found, and of what it returns."""
 
     def __init__(
-        self, names: dict[str, Any], node: ast.FunctionDef, known: dict[str, Kind]
+        self, names: dict[str, Any], node: ast.FunctionDef, known: dict[str, JitType]
     ) -> None:
         self.stored = {
             one.id
@@ -112,21 +118,21 @@ class Body(Expressions):
         self.line = node.lineno
 
     def function(
-        self, name: str, node: ast.FunctionDef, given: Sequence[Kind], inline: bool
+        self, name: str, node: ast.FunctionDef, given: Sequence[JitType], inline: bool
     ) -> str:
         """The whole text."""
         names = self.parameters
         if len(names) != len(given) or node.args.vararg or node.args.kwarg:
-            raise Mistake(f"{node.name} takes {len(names)} values, and is given {len(given)}")
+            raise CompileError(f"{node.name} takes {len(names)} values, and is given {len(given)}")
         for one, kind in zip(names, given, strict=True):
-            value = Value(kind, f"%{one}")
-            self.variables[one] = Value(kind, value.text, True)
+            value = IrValue(kind, f"%{one}")
+            self.variables[one] = IrValue(kind, value.text, True)
             if one in self.stored:
                 del self.variables[one]
                 self.assign(one, value)
         self.block(node.body)
         if not self.ended:
-            self.settled("return", NOTHING)
+            self.settled("return", VOID)
             self.end("ret void")
         result = self.known["return"]
         taken = ", ".join(f"{kind.llvm} %{one}" for one, kind in zip(names, given, strict=True))
@@ -137,23 +143,23 @@ class Body(Expressions):
         places = "\n".join(self.places)
         return f'define internal {result.llvm} @"{name}"({taken}) {how} {{\n.begin:\n{places}\n{inside}\n}}\n'
 
-    def _call(self, node: ast.Call) -> Value:
+    def _call(self, node: ast.Call) -> IrValue:
         if isinstance(node.func, ast.Attribute) and node.func.attr == "bit_length":
             return self.bit_length(self.value(node.func.value))
         try:
             function = self.static(node.func)
         except LookupError:
-            raise Mistake(f"{ast.unparse(node.func)} is not known beforehand") from None
+            raise CompileError(f"{ast.unparse(node.func)} is not known beforehand") from None
         args = [self.value(one) for one in node.args]
-        if callable(function) and function in WRITERS and not node.keywords:
-            return WRITERS[function](self, args)
-        written = written_in_python(function)
+        if callable(function) and function in INTRINSICS and not node.keywords:
+            return INTRINSICS[function](self, args)
+        written = get_python_source_function(function)
         if written is None:
-            raise Mistake(f"{ast.unparse(node.func)} cannot be compiled")
-        args = _in_order(
+            raise CompileError(f"{ast.unparse(node.func)} cannot be compiled")
+        args = _bind_arguments(
             written, args, {str(one.arg): self.value(one.value) for one in node.keywords}
         )
-        made = translate(written, tuple(one.kind for one in args))
+        made = translate_function(written, tuple(one.kind for one in args))
         self.called.append(made)
         return self.call(made.name, made.result, args)
 
@@ -217,13 +223,13 @@ class Body(Expressions):
 
     # Values that hang on branches
 
-    def _compare(self, node: ast.Compare) -> Value:
+    def _compare(self, node: ast.Compare) -> IrValue:
         if len(node.ops) == 1:
             a, b = self.value(node.left), self.value(node.comparators[0])
-            return Value(TRUTH, self.compared(type(node.ops[0]), a, b))
-        return self.branched(node, constant(True), constant(False))
+            return IrValue(BOOL, self.compared(type(node.ops[0]), a, b))
+        return self.branched(node, make_constant(True), make_constant(False))
 
-    def branched(self, node: ast.expr, yes: Value | ast.expr, no: Value | ast.expr) -> Value:
+    def branched(self, node: ast.expr, yes: IrValue | ast.expr, no: IrValue | ast.expr) -> IrValue:
         """One value if a test holds, and another one if not."""
         labels, after = (self.label(), self.label()), self.label()
         self.test(node, *labels)
@@ -231,10 +237,10 @@ class Body(Expressions):
         for label, one in zip(labels, (yes, no), strict=True):
             self.begin(label)
             if not self.ended:
-                ways.append(self.way(one if isinstance(one, Value) else self.value(one), after))
+                ways.append(self.way(one if isinstance(one, IrValue) else self.value(one), after))
         return self.joined(ways, after)
 
-    def way(self, value: Value, after: str) -> tuple[Value, str, list[str]]:
+    def way(self, value: IrValue, after: str) -> tuple[IrValue, str, list[str]]:
         """A value with which it goes on elsewhere, and room for what makes it of the kind that all have."""
         room: list[str] = []
         self.lines.append(room)
@@ -242,23 +248,23 @@ class Body(Expressions):
         self.go(after)
         return value, here, room
 
-    def joined(self, ways: Sequence[tuple[Value, str, list[str]]], after: str) -> Value:
+    def joined(self, ways: Sequence[tuple[IrValue, str, list[str]]], after: str) -> IrValue:
         """The value with which it came here."""
         self.begin(after)
         kind = ways[0][0].kind
         for value, _, _ in ways[1:]:
-            kind = kinds.common(kind, value.kind)
+            kind = kinds.unify_types(kind, value.kind)
         texts, lines = [], self.lines
         for value, here, room in ways:
             self.lines = room  # type: ignore[assignment]
             texts.append(f"[{self.written(self.cast(value, kind))}, %{here}]")
         self.lines = lines
-        return Value(kind, self.do(f"phi {kind.llvm} {', '.join(texts)}"))
+        return IrValue(kind, self.do(f"phi {kind.llvm} {', '.join(texts)}"))
 
-    def _ifexp(self, node: ast.IfExp) -> Value:
+    def _ifexp(self, node: ast.IfExp) -> IrValue:
         return self.branched(node.test, node.body, node.orelse)
 
-    def _boolop(self, node: ast.BoolOp) -> Value:
+    def _boolop(self, node: ast.BoolOp) -> IrValue:
         ways, after = [], self.label()
         for one in node.values[:-1]:
             value, following = self.value(one), self.label()
@@ -283,7 +289,7 @@ class Body(Expressions):
             self.line = node.lineno
             write = getattr(self, f"_{type(node).__name__.lower()}", None)
             if write is None:
-                raise Mistake(f"{type(node).__name__} is not compiled")
+                raise CompileError(f"{type(node).__name__} is not compiled")
             write(node)
 
     def _pass(self, node: ast.Pass) -> None:
@@ -295,29 +301,29 @@ class Body(Expressions):
 
     def _return(self, node: ast.Return) -> None:
         if node.value is None:
-            self.settled("return", NOTHING)
+            self.settled("return", VOID)
             self.end("ret void")
             return
         value = self.value(node.value)
         kind = self.settled("return", value.kind)
         self.end(f"ret {kind.llvm} {self.written(self.cast(value, kind))}")
 
-    def settled(self, name: str, kind: Kind) -> Kind:
+    def settled(self, name: str, kind: JitType) -> JitType:
         """The kind that all values of a name have."""
         before = self.known.setdefault(name, kind)
-        both = kinds.common(before, kind)
+        both = kinds.unify_types(before, kind)
         if both != before:
             self.known[name] = both
-            raise _Again
+            raise _TypeWidenedError
         return both
 
-    def assign(self, name: str, value: Value) -> None:
+    def assign(self, name: str, value: IrValue) -> None:
         """A name has a value from here on."""
         kind = self.settled(name, value.kind)
         if name not in self.variables:
             place = f"%.{self.number()}"
             self.places.append(f"{place} = alloca {kind.llvm}")
-            self.variables[name] = Value(kind, place)
+            self.variables[name] = IrValue(kind, place)
         text = self.written(self.cast(value, kind))
         self.lines.append(f"store {kind.llvm} {text}, ptr {self.variables[name].text}")
 
@@ -330,7 +336,7 @@ class Body(Expressions):
         if node.value is not None:
             self.give(node.target, self.value(node.value))
 
-    def give(self, target: ast.expr, value: Value) -> None:
+    def give(self, target: ast.expr, value: IrValue) -> None:
         """A value to what stands on the left."""
         if isinstance(target, ast.Name):
             self.assign(target.id, value)
@@ -340,13 +346,13 @@ class Body(Expressions):
         else:
             self.store(self.place(target), value)
 
-    def place(self, target: ast.expr) -> Value:
+    def place(self, target: ast.expr) -> IrValue:
         """Where a field or an element stands."""
         if isinstance(target, ast.Attribute):
             return self.field(self.value(target.value), target.attr)
         if isinstance(target, ast.Subscript):
             return self.element(self.value(target.value), target.slice)
-        raise Mistake(f"nothing is assigned to {ast.unparse(target)}")
+        raise CompileError(f"nothing is assigned to {ast.unparse(target)}")
 
     def _augassign(self, node: ast.AugAssign) -> None:
         if isinstance(node.target, ast.Name):
@@ -379,7 +385,7 @@ class Body(Expressions):
     def loop(self, node: ast.While | ast.For, again: str, after: str) -> None:
         """The body of a loop, and where ``continue`` and ``break`` go on."""
         if node.orelse:
-            raise Mistake("a loop with else")
+            raise CompileError("a loop with else")
         self.loops.append((again, after))
         self.block(node.body)
         self.go(again)
@@ -392,15 +398,19 @@ class Body(Expressions):
         self.go(self.loops[-1][0])
 
     def _for(self, node: ast.For) -> None:
-        hint = _RANGES.get(ast.unparse(node.iter.func)) if isinstance(node.iter, ast.Call) else None
+        hint = (
+            _LOOP_HINTS.get(ast.unparse(node.iter.func))
+            if isinstance(node.iter, ast.Call)
+            else None
+        )
         if hint is None or not isinstance(node.iter, ast.Call):
             self.each(node, self.parts(self.value(node.iter)))
             return
         given = [self.whole(self.value(one)) for one in node.iter.args]
-        first, last = given[:2] if len(given) > 1 else (constant(0), given[0])
+        first, last = given[:2] if len(given) > 1 else (make_constant(0), given[0])
         step = given[2].known if len(given) > 2 else 1
         if not step:
-            raise Mistake("the step of a range must be known beforehand")
+            raise CompileError("the step of a range must be known beforehand")
         head, inside, again, after = self.label(), self.label(), self.label(), self.label()
         place = f"%.{self.number()}"
         self.places.append(f"{place} = alloca i64")
@@ -411,7 +421,7 @@ class Body(Expressions):
             self.do(f"icmp {'slt' if step > 0 else 'sgt'} i64 {now}, {last.text}"), inside, after
         )
         self.begin(inside)
-        self.give(node.target, Value(INT, now))
+        self.give(node.target, IrValue(INT, now))
         self.loop(node, again, after)
         self.begin(again)
         if not self.ended:
@@ -419,7 +429,7 @@ class Body(Expressions):
             self.end(f"br label %{head}{hint}")
         self.begin(after)
 
-    def each(self, node: ast.For, values: Sequence[Value]) -> None:
+    def each(self, node: ast.For, values: Sequence[IrValue]) -> None:
         """The same statements for each value of a tuple."""
         after = self.label()
         for value in values:

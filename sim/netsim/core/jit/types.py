@@ -8,38 +8,38 @@ from functools import cache
 from typing import Any, NamedTuple
 
 
-class Mistake(Exception):
+class CompileError(Exception):
     """What cannot be compiled."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Kind:
+class JitType:
     """``llvm``: LLVM's type of it."""
 
     name: str
     llvm: str
 
 
-INT, UINT = Kind("int", "i64"), Kind("uint", "i64")
-FLOAT, TRUTH, NOTHING = Kind("float", "double"), Kind("bool", "i1"), Kind("nothing", "void")
+INT, UINT = JitType("int", "i64"), JitType("uint", "i64")
+FLOAT, BOOL, VOID = JitType("float", "double"), JitType("bool", "i1"), JitType("nothing", "void")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Pointer(Kind):
+class PointerType(JitType):
     """To numbers whose end nobody knows; ``item``: LLVM's type of one."""
 
     item: str
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Record(Kind):
+class RecordType(JitType):
     """A pointer to a row with named fields (`netsim.core.jit.records.Row`)."""
 
     row: Any
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Array(Kind):
+class ArrayType(JitType):
     """Where numbers begin, and how many there are in each dimension."""
 
     item: str
@@ -47,95 +47,101 @@ class Array(Kind):
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Records(Array):
+class RecordArrayType(ArrayType):
     """An array of rows with named fields (`netsim.core.jit.records.Row.array`)."""
 
     row: Any
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Fields(Kind):
+class NamedTupleType(JitType):
     """A named tuple of arrays, rows and other such tuples, as Python holds it."""
 
-    fields: tuple[tuple[str, Kind], ...]
+    fields: tuple[tuple[str, JitType], ...]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Several(Kind):
+class TupleType(JitType):
     """A tuple."""
 
-    kinds: tuple[Kind, ...]
+    kinds: tuple[JitType, ...]
 
 
 @cache
-def pointer(item: str) -> Pointer:
+def get_pointer_type(item: str) -> PointerType:
     """The kind of a pointer to such numbers."""
-    return Pointer(f"{item}*", "ptr", item)
+    return PointerType(f"{item}*", "ptr", item)
 
 
 @cache
-def record(row: Any) -> Record:
+def get_record_type(row: Any) -> RecordType:
     """The kind of a row."""
-    return Record(row.__qualname__, "ptr", row)
+    return RecordType(row.__qualname__, "ptr", row)
 
 
 @cache
-def array(item: str, dimensions: int) -> Array:
+def get_array_type(item: str, dimensions: int) -> ArrayType:
     """The kind of an array."""
-    return Array(f"{item}[{dimensions}]", f"{{ptr{', i64' * dimensions}}}", item, dimensions)
+    return ArrayType(f"{item}[{dimensions}]", f"{{ptr{', i64' * dimensions}}}", item, dimensions)
 
 
 @cache
-def records(row: Any, dimensions: int) -> Records:
+def get_record_array_type(row: Any, dimensions: int) -> RecordArrayType:
     """The kind of an array of rows."""
     item = f"[{row.WIDTH} x i64]"
-    return Records(
-        f"{row.__qualname__}[{dimensions}]", array(item, dimensions).llvm, item, dimensions, row
+    return RecordArrayType(
+        f"{row.__qualname__}[{dimensions}]",
+        get_array_type(item, dimensions).llvm,
+        item,
+        dimensions,
+        row,
     )
 
 
 @cache
-def several(kinds: tuple[Kind, ...]) -> Several:
+def get_tuple_type(kinds: tuple[JitType, ...]) -> TupleType:
     """The kind of a tuple."""
     inside = ", ".join(kind.llvm for kind in kinds)
-    return Several(f"({', '.join(kind.name for kind in kinds)})", f"{{{inside}}}", kinds)
+    return TupleType(f"({', '.join(kind.name for kind in kinds)})", f"{{{inside}}}", kinds)
 
 
-class Value(NamedTuple):
+class IrValue(NamedTuple):
     """``text``: a register or a constant as LLVM writes it. ``known``: what is known already while it is compiled, a number of Python's or
     the values of a tuple."""
 
-    kind: Kind
+    kind: JitType
     text: str
     known: Any = None
 
 
-def constant(number: Any) -> Value:
+def make_constant(number: Any) -> IrValue:
     """A number or a tuple of them that is known beforehand."""
     if isinstance(number, tuple):
-        inside = tuple(constant(one) for one in number)
-        return Value(several(tuple(one.kind for one in inside)), "", inside)
+        inside = tuple(make_constant(one) for one in number)
+        return IrValue(get_tuple_type(tuple(one.kind for one in inside)), "", inside)
     if isinstance(number, bool):
-        return Value(TRUTH, "true" if number else "false", number)
+        return IrValue(BOOL, "true" if number else "false", number)
     if isinstance(number, int) and -(1 << 63) <= number < 1 << 64:
         signed = int(number) - (1 << 64) if number >> 63 == 1 else int(number)
-        return Value(INT, str(signed), int(number))
+        return IrValue(INT, str(signed), int(number))
     if isinstance(number, float):
-        return Value(
+        return IrValue(
             FLOAT, f"0x{struct.unpack('>Q', struct.pack('>d', number))[0]:016X}", float(number)
         )
-    raise Mistake(f"{number!r} is no number that a processor knows")
+    raise CompileError(f"{number!r} is no number that a processor knows")
 
 
-def common(a: Kind, b: Kind) -> Kind:
+def unify_types(a: JitType, b: JitType) -> JitType:
     """The kind of what is one or the other."""
     if a == b:
         return a
-    if isinstance(a, Several) and isinstance(b, Several) and len(a.kinds) == len(b.kinds):
-        return several(tuple(common(x, y) for x, y in zip(a.kinds, b.kinds, strict=True)))
+    if isinstance(a, TupleType) and isinstance(b, TupleType) and len(a.kinds) == len(b.kinds):
+        return get_tuple_type(
+            tuple(unify_types(x, y) for x, y in zip(a.kinds, b.kinds, strict=True))
+        )
     both = {a, b}
-    if both <= {INT, TRUTH}:
+    if both <= {INT, BOOL}:
         return INT
-    if both <= {INT, TRUTH, FLOAT}:
+    if both <= {INT, BOOL, FLOAT}:
         return FLOAT
-    raise Mistake(f"a value is {a.name} here and {b.name} there")
+    raise CompileError(f"a value is {a.name} here and {b.name} there")

@@ -3,7 +3,7 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call,untyped-decorator"
 from __future__ import annotations
 
-from netsim.core.jit.records import Row, row_at
+from netsim.core.jit.records import Row, make_row_accessor
 
 
 class Linked(Row, line=False):
@@ -13,7 +13,7 @@ class Linked(Row, line=False):
     prev: int
 
 
-linked_at = row_at(Linked)
+linked_at = make_row_accessor(Linked)
 
 
 def put_behind(tables, queue, before_id, row_id):

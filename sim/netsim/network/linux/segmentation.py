@@ -8,10 +8,10 @@ Nagle's rule would hold the last one until that acknowledgement is there; betwee
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 
 
-@entry
+@entry_point
 def unit_of_write(at: int, write: int, most: int, mss: int) -> int:
     """Bytes of the unit that begins ``at`` this byte of a stream that is written ``write`` bytes at a time (0: more than a unit
     is always waiting), of at most ``most``, a multiple of ``mss``. Where a segment is a unit, as on loopback, the end of a write waits for
@@ -24,7 +24,7 @@ def unit_of_write(at: int, write: int, most: int, mss: int) -> int:
     return left // mss * mss if left > mss else left
 
 
-@entry
+@entry_point
 def cut_in_two(at: int, write: int, most: int, mss: int) -> bool:
     """Whether the unit that begins there is the first of two into which the end of a write is cut."""
     left = write - at % write if write > 0 else most

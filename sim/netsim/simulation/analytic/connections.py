@@ -10,7 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from netsim.core.jit.interpreted import Plain
+from netsim.core.jit.interpreted import Interpreter
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers import bulk, tcp_send
 from netsim.simulation.dataplane.handlers.opcodes import Content
@@ -65,7 +65,7 @@ class ConnectionOpener:
     def __init__(self, world: World) -> None:
         self._world = world
         hooks = {tcp_send.start_transfer: self._hook_start, bulk.end_flow: self._hook_end}
-        self.plane = DataPlane(world, None, Plain(hooks))
+        self.plane = DataPlane(world, None, Interpreter(hooks))
         self._builder = self.plane.memory.builder
         self._task_names = {row: name for name, row in self._builder.server_index.items()}
         self._workloads = sorted(world.scenario.load)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Floats, Ints
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.simulation.analytic.maxmin import Net, make, place, settle, solve, touch, unlink
 
 SLOTS = 1024  # for transfers at one time, to begin with
@@ -140,7 +140,7 @@ def end(net, w, f, now):
     w.counts[1] += 1
 
 
-@entry
+@entry_point
 def play(net, w, first, until, starts, sizes, offsets, paths, uses, weights, caps, ends):
     """Begin and end transfers up to a time. ``first``: the next transfer to begin, of those in order of ``starts``;
     ``offsets``: where each one's path stands in ``paths`` and ``uses``. The next one to begin, or, if there is no

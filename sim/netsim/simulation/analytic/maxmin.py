@@ -21,7 +21,7 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Floats, Ints
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.simulation.analytic.heaps import pop, pop_cap, push, push_cap, sink
 
 NOBODY = -1
@@ -323,7 +323,7 @@ def settle(net, stations, flows, now):
         net.s_used[s] = used
 
 
-@entry
+@entry_point
 def solve_all(net):
     """Rates of all flows that are there, from nothing."""
     stations = flows = 0
@@ -335,7 +335,7 @@ def solve_all(net):
     settle(net, stations, flows, 0.0)
 
 
-@entry
+@entry_point
 def place(net, f, path, use, weight, cap):
     """A flow into a free slot; its rate is 0 until it is solved."""
     first = f << net.bits[0]

@@ -8,8 +8,8 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Ints
-from netsim.core.jit.compiled import entry
-from netsim.core.jit.records import list_at
+from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import view_ints_at
 from netsim.simulation.controlplane.gossip.views import attached
 from netsim.simulation.controlplane.reachability import Bools
 from netsim.simulation.dataplane.commands import NEVER_PS
@@ -44,7 +44,7 @@ def task_rows(tasks: int, nodes: int, old: TaskRows | None = None) -> TaskRows:
     return made
 
 
-@entry
+@entry_point
 def learn(rows, gossip, numbers, nodes, first, now):
     """Nodes hear of rows: pairs from the ``first`` one on, up to one that is not simply a back end more for a node that has others of the service, and
     takes rows of their owner. Returns the place of that one."""
@@ -54,10 +54,10 @@ def learn(rows, gossip, numbers, nodes, first, now):
             return k
         if not attached(gossip, node, rows.node[number]):
             return k
-        backends = list_at(rows.backends[number], 0)
+        backends = view_ints_at(rows.backends[number], 0)
         if backends[node] == 0:
             return k
-        times = list_at(rows.times[number], 0)
+        times = view_ints_at(rows.times[number], 0)
         times[node] = min(times[node], now)
         if rows.lacks[number, node]:
             rows.lacks[number, node] = False
@@ -65,12 +65,12 @@ def learn(rows, gossip, numbers, nodes, first, now):
     return len(nodes)
 
 
-@entry
+@entry_point
 def forget(rows, numbers, observers, first, now):
     """Observers drop the rows of tasks, from the ``first`` one on, up to one that some of them have lost before. Returns its place."""
     for k in range(first, len(numbers)):
         number = numbers[k]
-        lost, backends = list_at(rows.lost[number], 0), list_at(rows.backends[number], 0)
+        lost, backends = view_ints_at(rows.lost[number], 0), view_ints_at(rows.backends[number], 0)
         for place in range(len(observers)):
             node = observers[place]
             if not rows.lacks[number, node] and (rows.lost[number] == 0 or lost[node] != NEVER_PS):

@@ -9,7 +9,7 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.arrays import Floats, Ints
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 
 Bools = npt.NDArray[np.bool_]
@@ -50,7 +50,7 @@ class Links(NamedTuple):
     full: Floats
 
 
-@entry
+@entry_point
 def passes(links, a, b):
     """Whether packets of ``a`` get to ``b`` (loss apart); a node that has power always reaches itself."""
     if a == b:
@@ -70,13 +70,13 @@ def reaches(links, a, b):
     return links.live[a] and links.live[b] and passes(links, a, b)
 
 
-@entry
+@entry_point
 def both(links, a, b):
     """Whether a connection between the daemons of ``a`` and ``b`` can live."""
     return reaches(links, a, b) and passes(links, b, a)
 
 
-@entry
+@entry_point
 def late(links, a, b):
     """How much longer one way takes (ps) than while no link and no dockerd is slow, and nothing waits behind data; 0 to the node itself."""
     if a == b:
@@ -94,7 +94,7 @@ def late(links, a, b):
     return late_ps
 
 
-@entry
+@entry_point
 def delay(links, a, b):
     """How long a datagram takes (ps); 1 to the node itself."""
     if a == b:
@@ -113,7 +113,7 @@ def round_trip(links, a, b):
     return delay(links, a, b) + delay(links, b, a)
 
 
-@entry
+@entry_point
 def kept(links, a, b):
     """The share of packets from ``a`` to ``b`` that links do not lose, and that find room in all queues."""
     share, layers = (1 - links.loss[SENDS, a]) * (1 - links.loss[RECEIVES, b]), links.layers

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from netsim.core.arrays import Ints
-from netsim.core.jit.records import rows_of
+from netsim.core.jit.records import view_rows
 from netsim.network.linux.shaping import MILLION, credit_now
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
@@ -90,7 +90,7 @@ def station_records(memory: Memory) -> ResourceTable:
         [one.kind for one in stations],
         [one.node for one in stations],
         np.array([counts[name] for name in RESOURCE_COUNTERS], np.int64),
-        rows_of(memory.M, run.slices_busy, 0, count * run.slices).reshape(count, -1).copy(),
+        view_rows(memory.M, run.slices_busy, 0, count * run.slices).reshape(count, -1).copy(),
         np.ones(count, np.bool_),
         waits,
         _credit(memory),

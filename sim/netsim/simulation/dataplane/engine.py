@@ -12,7 +12,7 @@ from heapq import heappop, heappush
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.jit.interpreted import Plain
+from netsim.core.jit.interpreted import Interpreter
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
@@ -45,7 +45,7 @@ class DataPlane:
     """
 
     def __init__(
-        self, world: World, progress: Progress | None = None, plain: Plain | None = None
+        self, world: World, progress: Progress | None = None, plain: Interpreter | None = None
     ) -> None:
         """``plain``: see `Memory`."""
         self.world = world
@@ -170,7 +170,7 @@ def watch(on_progress: Callable[[int], None] | None, stop: Callable[[], bool] | 
 
 def plain_plane(world: World, progress: Progress | None = None) -> DataPlane:
     """The same functions run as plain Python (`netsim.core.jit.interpreted`): to step through, event by event."""
-    return DataPlane(world, progress, Plain())
+    return DataPlane(world, progress, Interpreter())
 
 
 def simulate(

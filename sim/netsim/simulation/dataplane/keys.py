@@ -11,7 +11,7 @@ import hashlib
 
 import numpy as np
 
-from netsim.core.jit.compiled import entry, wraps
+from netsim.core.jit.compiled import entry_point, wraps_at_64_bits
 from netsim.core.jit.splitmix import mix64
 
 #: A number that names who acts.
@@ -69,8 +69,8 @@ def name_key(name: str) -> int:
     return int.from_bytes(hashlib.blake2b(name.encode(), digest_size=8).digest(), "little") >> 2
 
 
-@entry
-@wraps
+@entry_point
+@wraps_at_64_bits
 def fold(key: int, tag: int, number: int) -> int:
     """The key of a child: ``tag`` says of which kind, ``number`` which one (may be negative, below 2**40)."""
     child = np.uint64(tag + (number << 8)) * np.uint64(0x9E3779B97F4A7C15)

@@ -9,9 +9,9 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.arrays import Ints
-from netsim.core.jit.compiled import Unit
-from netsim.core.jit.interpreted import Plain
-from netsim.core.jit.records import LINE, Row, rows_of, tables_of
+from netsim.core.jit.compiled import LazyUnit
+from netsim.core.jit.interpreted import Interpreter
+from netsim.core.jit.records import CELLS_PER_CACHE_LINE, Row, list_tables, view_rows
 from netsim.network.linux.gro import poll_packets
 from netsim.network.linux.qdisc import card_units
 from netsim.network.model.entities import OUTSIDE
@@ -54,7 +54,7 @@ MADE = numbers(())
 Rows = Sequence[Numbers] | Sequence[int]
 #: The tables in their order, and how many numbers each of their rows has.
 WIDTHS: dict[str, int] = {
-    name: table.EACH_WIDTH for name, (_, table) in tables_of(tables.Run).items()
+    name: table.EACH_WIDTH for name, (_, table) in list_tables(tables.Run).items()
 }
 
 
@@ -67,8 +67,8 @@ def _joined(rows: Rows) -> Ints:
 
 def _aligned(size: int) -> Ints:
     """So many zeros, the first at the beginning of a cache line."""
-    zeros = np.zeros(size + LINE, np.int64)
-    first = -(zeros.ctypes.data // zeros.itemsize) % LINE
+    zeros = np.zeros(size + CELLS_PER_CACHE_LINE, np.int64)
+    first = -(zeros.ctypes.data // zeros.itemsize) % CELLS_PER_CACHE_LINE
     return zeros[first : first + size]
 
 
@@ -77,7 +77,7 @@ class Memory:
     back. ``plain``: what runs the handlers as plain Python; None: they run compiled."""
 
     def __init__(
-        self, world: World, streams: Sequence[Datagrams] = (), plain: Plain | None = None
+        self, world: World, streams: Sequence[Datagrams] = (), plain: Interpreter | None = None
     ) -> None:
         self.world = world
         self.plain = plain
@@ -120,14 +120,14 @@ class Memory:
             else:
                 self.count()
 
-    def address(self, unit: Unit) -> int:
+    def address(self, unit: LazyUnit) -> int:
         """By what handlers call optional code; it is compiled now if need be."""
         return unit.address if self.plain is None else self.plain.address(unit)
 
     def table(self, name: str, kind: type[Row]) -> Any:
         """A whole table, with its fields as columns."""
         table = getattr(self.run, name)
-        return rows_of(self.M, table, 0, table.rows).ravel().view(kind.DTYPE)
+        return view_rows(self.M, table, 0, table.rows).ravel().view(kind.DTYPE)
 
     def _settings(self) -> None:
         run, world, tcp, dns = self.run, self.world, self.world.tcp, dns_table()
@@ -221,7 +221,7 @@ class Memory:
             table, had, size = getattr(self.run, name), laid.get(name, 0), self.laid[name]
             table.rows, table.width = counts[name], width
             if name in known and size > had:  # rows that the builder has added since
-                rows_of(self.M, table, had // width, table.rows).ravel()[:] = _joined(
+                view_rows(self.M, table, had // width, table.rows).ravel()[:] = _joined(
                     known[name][had // width :]
                 )
             if name in self.ways:
@@ -237,13 +237,13 @@ class Memory:
             size = max(FIRST_ROOM, ROOM_OF_NODE * len(self.world.model.nodes), 3 * size)
         elif name != "known":  # that one is made anew when it has another size
             size *= 2 if name in self._known() else 4
-        return -(-size // LINE) * LINE
+        return -(-size // CELLS_PER_CACHE_LINE) * CELLS_PER_CACHE_LINE
 
     def _move(self, laid: dict[str, int]) -> None:
         """All tables into a new array; ``laid``: how many numbers of each were in the old one."""
         old, rows = self.M, {name: size // WIDTHS[name] for name, size in laid.items() if size}
         before = {
-            name: rows_of(old, getattr(self.run, name), 0, count) for name, count in rows.items()
+            name: view_rows(old, getattr(self.run, name), 0, count) for name, count in rows.items()
         }
         self.spaces = {name: self._space(name) for name in WIDTHS}
         self.M = _aligned(tables.Run.WIDTH + sum(self.spaces.values()))
@@ -253,7 +253,7 @@ class Memory:
         for name, space in self.spaces.items():
             getattr(run, name).first = first
             if name in before and (name != "known" or laid[name] == space):
-                rows_of(self.M, getattr(run, name), 0, len(before[name]))[:] = before[name]
+                view_rows(self.M, getattr(run, name), 0, len(before[name]))[:] = before[name]
             first += space
         self.run = tables.run_at(self.M)  # which knows now where its tables begin
         had = laid.get("known", 0)
@@ -273,7 +273,7 @@ class Memory:
         if count > first:
             following = np.arange(first + 1, count + 1)
             following[-1] = table.free if first else -1
-            rows_of(self.M, table, first, count)[:, link] = following
+            view_rows(self.M, table, first, count)[:, link] = following
             table.free = first
             table.left += count - first
 
@@ -314,7 +314,7 @@ class Memory:
                 self._lay_out()
                 return
             if new:
-                rows_of(self.M, rows, rows.free, rows.free + len(new)).ravel()[:] = _joined(new)
+                view_rows(self.M, rows, rows.free, rows.free + len(new)).ravel()[:] = _joined(new)
                 rows.free += len(new)
                 rows.left -= len(new)
                 self.laid[name] = rows.free * width
@@ -344,7 +344,7 @@ class Memory:
                 )
         if holder != Holder.TASK:  # nobody is there, or a stranger
             self._catch_up()
-            row = numbers(rows_of(self.M, self.run.ways, way, way + 1)[0].tolist())
+            row = numbers(view_rows(self.M, self.run.ways, way, way + 1)[0].tolist())
             way = b.ways.add(row, server=b.elsewhere[holder])
             self._add_ways()
         self.note_ways(client, via, cand, way)
@@ -418,7 +418,7 @@ class Memory:
 
     def count(self) -> None:
         """Count the requests that have ended."""
-        self.world.tally.add(rows_of(self.M, self.run.ended, 0, self.run.ended_count))
+        self.world.tally.add(view_rows(self.M, self.run.ended, 0, self.run.ended_count))
         self.run.ended_count = 0
 
     def advance(self, until: int, progress: Callable[[int], bool]) -> bool:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from netsim.core.jit.compiled import entry, wraps
+from netsim.core.jit.compiled import entry_point, wraps_at_64_bits
 from netsim.core.jit.splitmix import mix64
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ def stream_key(seed: int, replication: int, name: str, purpose: str) -> int:
     return int.from_bytes(hashlib.blake2b(text, digest_size=8).digest(), "little")
 
 
-@wraps
+@wraps_at_64_bits
 def _uniform(key: int, index: int) -> float:
     begin = np.uint64(key)
     z = mix64(
@@ -54,11 +54,11 @@ def _uniform(key: int, index: int) -> float:
 
 
 #: A number strictly between 0 and 1 (52 bits), by a stream's key and an index.
-uniform: Callable[[int, int], float] = entry(_uniform)
+uniform: Callable[[int, int], float] = entry_point(_uniform)
 
 
-@entry
-@wraps
+@entry_point
+@wraps_at_64_bits
 def sample(
     kind: int, mean: float, cv: float, low: float, high: float, key: int, index: int
 ) -> float:

@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from netsim.core.arrays import Ints
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
 from netsim.results.records.latency_components import COMPONENT_COUNT
@@ -151,7 +151,7 @@ class Tally:
         )
 
 
-@entry
+@entry_point
 def tally(requests, duration, width, outage_width, fates, ended, latency, histogram, parts, outage):  # type: ignore[no-untyped-def]
     """Count ended requests (see `Tally.add`); one that begins outside of the measured time has no slice."""
     for i in range(requests.shape[0]):

@@ -11,8 +11,8 @@ from collections.abc import Callable
 from types import ModuleType
 
 from netsim.core.jit import types as kinds
-from netsim.core.jit.compiled import Compiled, Job, compile_ahead
-from netsim.core.jit.python_binding import from_python
+from netsim.core.jit.compiled import CompiledFunction, CompileJob, compile_ahead
+from netsim.core.jit.python_binding import emit_python_entry
 from netsim.network.build import build_model
 from netsim.network.drivers.validation import DriverFacts
 from netsim.network.linux.conntrack import table
@@ -85,17 +85,17 @@ ENTRY_POINT_MODULES = (
     table,
 )
 #: The argument types of entry points, by parameter name. All other parameters are integers.
-TYPE_BY_PARAMETER: dict[str, kinds.Kind] = {
-    "run": kinds.record(Run),
+TYPE_BY_PARAMETER: dict[str, kinds.JitType] = {
+    "run": kinds.get_record_type(Run),
     "share": kinds.FLOAT,
     **dict.fromkeys(
         ("memory", "known", "table", "chunks", "balancers", "dues", "weights"),
-        kinds.array("i64", 1),
+        kinds.get_array_type("i64", 1),
     ),
-    **dict.fromkeys(("requests", "looks"), kinds.array("i64", 2)),
-    **dict.fromkeys(("fates", "ended", "latency", "outage"), kinds.array("i64", 3)),
-    "histogram": kinds.array("i32", 3),
-    "parts": kinds.array("double", 3),
+    **dict.fromkeys(("requests", "looks"), kinds.get_array_type("i64", 2)),
+    **dict.fromkeys(("fates", "ended", "latency", "outage"), kinds.get_array_type("i64", 3)),
+    "histogram": kinds.get_array_type("i32", 3),
+    "parts": kinds.get_array_type("double", 3),
 }
 
 #: Receives the fraction that is compiled and the estimated seconds left.
@@ -140,18 +140,18 @@ def _compile_control_plane() -> None:
     simulate(scenario, build_model(scenario), 1, 0)
 
 
-def _list_entry_points(*modules: ModuleType) -> list[Compiled]:
-    """Return the `@entry` functions that these modules define."""
+def _list_entry_points(*modules: ModuleType) -> list[CompiledFunction]:
+    """Return the `@entry_point` functions that these modules define."""
     return [
         value
         for module in modules
         for value in vars(module).values()
-        if isinstance(value, Compiled) and value.__module__ == module.__name__
+        if isinstance(value, CompiledFunction) and value.__module__ == module.__name__
     ]
 
 
-def _create_job(function: Compiled) -> Job:
+def _create_job(function: CompiledFunction) -> CompileJob:
     names = inspect.signature(function).parameters
-    return Job(
-        function, tuple(TYPE_BY_PARAMETER.get(name, kinds.INT) for name in names), from_python
+    return CompileJob(
+        function, tuple(TYPE_BY_PARAMETER.get(name, kinds.INT) for name in names), emit_python_entry
     )

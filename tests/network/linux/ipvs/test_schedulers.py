@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from scipy import stats
 
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.ipvs import dispatch, hashing, registry
 from netsim.network.linux.ipvs.layout import FALLBACK
 from netsim.testing.ipvs_service import Service
@@ -17,7 +17,7 @@ S = 10**12
 DAY = 86_400 * S
 
 
-@entry
+@entry_point
 def siphash(value, key):  # type: ignore[no-untyped-def]
     return hashing.hsiphash(value, key)
 

@@ -5,7 +5,7 @@ Rates of delivery are sampled for each acknowledgement as in net/ipv4/tcp_rate.c
 
 from __future__ import annotations
 
-from netsim.core.jit.records import clear
+from netsim.core.jit.records import clear_row
 
 UNIT = 256
 RATE_SHIFT = 34
@@ -19,7 +19,7 @@ MAX_RATE, LONGEST_NS = 1 << 32, 1 << 30  # their product fits: a packet in 4 ns,
 
 def reset_model(flow):
     """Nothing has been measured."""
-    clear(flow.bbr)
+    clear_row(flow.bbr)
 
 
 def units(flow):

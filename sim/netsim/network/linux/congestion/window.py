@@ -6,8 +6,8 @@ picoseconds of the scenario's clock.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import Queue as Queue
-from netsim.core.jit.records import Row, first_of
+from netsim.core.jit.records import QueueEnds as QueueEnds
+from netsim.core.jit.records import Row, make_root_accessor
 
 
 class Cubic(Row, line=False):
@@ -94,12 +94,12 @@ class Window(Row):
     )
     prior_at: int
     prior_first: int
-    kept: Queue  # of units on their way what was kept
+    kept: QueueEnds  # of units on their way what was kept
     cubic: Cubic
     bbr: Bbr
 
 
-window_at = first_of(Window)
+window_at = make_root_accessor(Window)
 
 OPEN, RECOVERY, LOSS = range(3)
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from netsim.core.jit.compiled import wraps
-from netsim.core.jit.records import list_at
+from netsim.core.jit.compiled import wraps_at_64_bits
+from netsim.core.jit.records import view_ints_at
 from netsim.core.jit.splitmix import mix64
 from netsim.network.linux.conntrack.layout import TEMPLATE, entry_at, flow_at
 
@@ -15,7 +15,7 @@ ROW_BITS = 32
 ROW, SHORT = (1 << ROW_BITS) - 1, (1 << 31) - 1
 
 
-@wraps
+@wraps_at_64_bits
 def mix(a, b):
     """A positive number of 62 bits from two."""
     both = (
@@ -57,7 +57,7 @@ def _is(tables, entry_id, kind, a, b, port):
 
 def _find(tables, key, kind, a, b, port):
     """The row of a key, or -1. ``a``, ``b`` and ``port`` are what the key was made of."""
-    slots, mask, short = list_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
+    slots, mask, short = view_ints_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
     i = short & mask
     while slots[i]:
         if slots[i] >> ROW_BITS == short and _is(tables, slots[i] & ROW, kind, a, b, port):
@@ -83,7 +83,7 @@ def template_of_client(tables, balancer_id, network):
 
 def put(tables, key, entry_id):
     """A key that is not there yet."""
-    slots, mask, short = list_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
+    slots, mask, short = view_ints_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
     i = short & mask
     while slots[i]:
         i = (i + 1) & mask
@@ -92,7 +92,7 @@ def put(tables, key, entry_id):
 
 def remove(tables, key, entry_id):
     """Take a row's key out; what stands behind it moves up, so that no marks are left."""
-    slots, mask, short = list_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
+    slots, mask, short = view_ints_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
     i, slot = short & mask, short << ROW_BITS | entry_id
     while slots[i] != slot:
         if slots[i] == 0:

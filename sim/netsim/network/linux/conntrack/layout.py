@@ -7,7 +7,7 @@ said. Times are picoseconds on the scenario's clock.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import Queue, Row, first_of, row_at
+from netsim.core.jit.records import QueueEnds, Row, make_root_accessor, make_row_accessor
 from netsim.network.linux.linked_list import Linked
 
 
@@ -48,7 +48,7 @@ class State(Row, line=False):
     """Flows of one state. They have one time-out, so they stand in the order in which they fall due."""
 
     timeout: int
-    flows: Queue
+    flows: QueueEnds
 
 
 class Timed(Linked, line=False):
@@ -141,20 +141,20 @@ class Balancer(Row, line=False):
     timeout: int  # how long a client stays with its destination; 0: the service is not persistent
     netmask: int  # which bits of a client's address count for that
     node_id: int
-    changes: Queue  # in the order of their times
-    templates: Queue  # in the order in which they fall due
+    changes: QueueEnds  # in the order of their times
+    templates: QueueEnds  # in the order in which they fall due
 
 
-tables_at = first_of(Tables)
-state_at = row_at(State, Tables.WIDTH, State.WIDTH)
-timed_at = row_at(Timed)
-entry_at = row_at(Entry)
-flow_at = row_at(Flow)
-template_at = row_at(Template)
-change_at = row_at(Change)
-namespace_at = row_at(Namespace)
-node_at = row_at(Node)
-balancer_at = row_at(Balancer)
+tables_at = make_root_accessor(Tables)
+state_at = make_row_accessor(State, Tables.WIDTH, State.WIDTH)
+timed_at = make_row_accessor(Timed)
+entry_at = make_row_accessor(Entry)
+flow_at = make_row_accessor(Flow)
+template_at = make_row_accessor(Template)
+change_at = make_row_accessor(Change)
+namespace_at = make_row_accessor(Namespace)
+node_at = make_row_accessor(Node)
+balancer_at = make_row_accessor(Balancer)
 
 NAMESPACES = 4  # of a set
 PORT_FREE = -1  # Flow.owned

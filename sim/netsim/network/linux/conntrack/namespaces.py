@@ -8,7 +8,7 @@ not assured and what is closing from tables that are 95 % full (``gc_worker``).
 
 from __future__ import annotations
 
-from netsim.core.jit.records import list_at
+from netsim.core.jit.records import view_ints_at
 from netsim.network.linux.conntrack.keys import draw
 from netsim.network.linux.conntrack.layout import (
     NAMESPACES,
@@ -31,7 +31,7 @@ ALMOST_FULL = 95
 
 def namespace_of(tables, flow, i):
     """One of a flow's set."""
-    return namespace_at(tables, list_at(tables, flow.namespaces)[i])
+    return namespace_at(tables, view_ints_at(tables, flow.namespaces)[i])
 
 
 def almost_full(namespace):
@@ -41,7 +41,7 @@ def almost_full(namespace):
 
 def holds(tables, flow, namespace_id):
     """Whether a flow has an entry in a namespace."""
-    held, ids = False, list_at(tables, flow.namespaces)
+    held, ids = False, view_ints_at(tables, flow.namespaces)
     for i in range(NAMESPACES):
         held |= flow.held >> i & 1 == 1 and ids[i] == namespace_id
     return held
@@ -83,7 +83,7 @@ def want_scan(tables, namespace, now):
 def enter(tables, flow):
     """Entries in all namespaces of a flow, not assured yet."""
     flow.held = 0
-    ids = list_at(tables, flow.namespaces)
+    ids = view_ints_at(tables, flow.namespaces)
     for i in range(NAMESPACES):
         if ids[i]:
             flow.held |= 1 << i

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import list_at
+from netsim.core.jit.records import view_ints_at
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack.keys import draw
 from netsim.network.linux.conntrack.layout import (
@@ -100,7 +100,7 @@ def _spared_enough(tables, packets):
     """One of n entries with n packets goes, n from 1 to 8 (todrop_entry)."""
     if packets < 1 or packets > MAX_PACKETS:
         return False
-    rates = list_at(tables, tables.rates)
+    rates = view_ints_at(tables, tables.rates)
     rates[packets] -= 1
     if rates[packets] > 0:
         return False

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import list_at
+from netsim.core.jit.records import view_ints_at
 from netsim.network.linux.conntrack.free_rows import give_back, take_row
 from netsim.network.linux.conntrack.keys import flow_of_port, mix, port_key, put, tuple_key
 from netsim.network.linux.conntrack.layout import (
@@ -97,8 +97,8 @@ def _usable(tables, flow, now):
 def _port(tables, client, towards, now, first, ports):
     """A client's next port towards somebody, and the earlier flow that has it, or -1: ports of one parity in turn, then of the other; 0 if
     all are taken (__inet_hash_connect in net/ipv4/inet_hashtables.c). What was found to be taken is not looked through again until a port is freed."""
-    cursors, cursor = list_at(tables, tables.cursors), client & tables.cursor_mask
-    full, pair = list_at(tables, tables.full), mix(mix(client, towards), tables.freed)
+    cursors, cursor = view_ints_at(tables, tables.cursors), client & tables.cursor_mask
+    full, pair = view_ints_at(tables, tables.full), mix(mix(client, towards), tables.freed)
     if full[cursor] == ~pair:  # of both parities
         return 0, -1
     start = mix(client, 0) % ports + cursors[cursor]
@@ -295,7 +295,7 @@ def pass_tables(tables, flow_id, namespaces, space, now):
         unlink(tables, flow_id)
         leave(tables, flow, 1, False)
         flow.state = LOST
-    evicts, ids = 0, list_at(tables, namespaces)
+    evicts, ids = 0, view_ints_at(tables, namespaces)
     for i in range(NAMESPACES):
         if ids[i] == 0:
             continue

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Ints
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack import boot, datagrams, steps
 from netsim.network.linux.conntrack import layout as y
@@ -37,7 +37,7 @@ FIRST_CELLS = (
 W_FLOW, W_DEST = y.Flow.WIDTH, Destination.WIDTH
 
 
-@entry
+@entry_point
 def _start(table: Any, service_id: Any, first: Any, weights: Any) -> None:
     """A service begins, and those of its destinations that have a weight are in its list."""
     tables = y.tables_at(table)
@@ -47,7 +47,7 @@ def _start(table: Any, service_id: Any, first: Any, weights: Any) -> None:
             service.add(tables, service_id, first + place * W_DEST, weights[place], 0, 0)
 
 
-@entry
+@entry_point
 def _begin(
     table: Any,
     client: Any,
@@ -64,7 +64,7 @@ def _begin(
 _CHOOSE, _PASS, _MEET, _PASS_DATAGRAM, _ANSWERED, _USE, _REFUSED, _RESET, _END, _EXPIRE = range(10)
 
 
-@entry
+@entry_point
 def _do(table: Any, what: Any, row: Any, now: Any, a: Any, b: Any) -> Any:
     """A step of the flow in a row, or of the balancer there."""
     tables = y.tables_at(table)
@@ -94,7 +94,7 @@ def _do(table: Any, what: Any, row: Any, now: Any, a: Any, b: Any) -> Any:
     return 0
 
 
-@entry
+@entry_point
 def _boot(table: Any, chunks: Any, balancers: Any, node: Any, now: Any) -> None:
     """``chunks``: where rows of flows begin, and how many there are; ``balancers``: those in the node."""
     tables = y.tables_at(table)
@@ -106,7 +106,7 @@ def _boot(table: Any, chunks: Any, balancers: Any, node: Any, now: Any) -> None:
         drop_all(tables, y.balancer_at(tables, balancers[i]).templates)
 
 
-@entry
+@entry_point
 def _later(table: Any, balancers: Any, dues: Any, place: Any, what: Any, weight: Any) -> None:
     tables = y.tables_at(table)
     for i in range(len(balancers)):
@@ -116,7 +116,7 @@ def _later(table: Any, balancers: Any, dues: Any, place: Any, what: Any, weight:
             steps.later(tables, balancers[i], dest, what, weight, dues[i])
 
 
-@entry
+@entry_point
 def _rehash(table: Any, first: Any, rows: Any) -> None:
     tables = y.tables_at(table)
     for i in range(rows):

@@ -6,7 +6,7 @@ that was not used for the longest time is given to another address: targets are 
 
 from __future__ import annotations
 
-from netsim.core.jit.records import Row, row_at
+from netsim.core.jit.records import Row, make_row_accessor
 from netsim.network.linux.ipvs.hashing import hash_32
 from netsim.network.linux.ipvs.layout import sched_data
 
@@ -25,7 +25,7 @@ class Entry(Row, line=False):
     size: int  # how many they are
 
 
-entry_at = row_at(Entry)
+entry_at = make_row_accessor(Entry)
 
 
 def cells(rows: int, servers: int) -> int:

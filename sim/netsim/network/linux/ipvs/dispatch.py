@@ -7,8 +7,8 @@ from functools import cache
 from types import FunctionType
 from typing import Any
 
-from netsim.core.jit.compiled import Unit, call_at
-from netsim.core.jit.records import memory_of
+from netsim.core.jit.compiled import LazyUnit, call_at
+from netsim.core.jit.records import view_ints
 from netsim.network.linux.ipvs import (
     dh,
     fo,
@@ -38,7 +38,7 @@ def schedule(tables, service_id, packet_id):
     """The destination of a new connection; -1 if there is none for it."""
     service = service_at(tables, service_id)
     if service.schedule:
-        return call_at(service.schedule, memory_of(tables), service_id, packet_id, 0)
+        return call_at(service.schedule, view_ints(tables), service_id, packet_id, 0)
     return rr.schedule(tables, service, packet_at(tables, packet_id))
 
 
@@ -46,7 +46,7 @@ def changed(tables, service_id, dest_id, what):
     """A service began, or its list changed."""
     service = service_at(tables, service_id)
     if service.changed:
-        call_at(service.changed, memory_of(tables), service_id, dest_id, what)
+        call_at(service.changed, view_ints(tables), service_id, dest_id, what)
     elif not service.schedule:
         rr.changed(tables, service, dest_id, what)
 
@@ -79,12 +79,12 @@ def taking(part: str, own: Any) -> Callable[..., Any]:
 
 
 @cache
-def units(name: str) -> dict[str, Unit]:
+def units(name: str) -> dict[str, LazyUnit]:
     """The functions of a built-in scheduler, each compiled where a service names it. None of rr, which is all that Docker uses and
     part of the code that asks."""
     module = MODULES[name]
     return {
-        part: Unit(taking(part, getattr(module, part)))
+        part: LazyUnit(taking(part, getattr(module, part)))
         for part in PARTS
         if name != "rr" and hasattr(module, part)
     }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from netsim.core.jit.compiled import wraps
+from netsim.core.jit.compiled import wraps_at_64_bits
 
 GOLDEN_RATIO_32 = 0x61C88647  # include/linux/hash.h
 MASK_32 = 0xFFFFFFFF
@@ -34,7 +34,7 @@ def _round(v0, v1, v2, v3):
     return v0, v1, v2, v3
 
 
-@wraps
+@wraps_at_64_bits
 def hsiphash(value, key):
     """SipHash-1-3 of one 32-bit number, its lowest 32 bits, as 64-bit kernels take hsiphash; both halves of the
     key are ``key`` (lib/siphash.c, Documentation/security/siphash.rst)."""

@@ -6,7 +6,7 @@ of one, in compiled code and in Python. Names are those of include/net/ip_vs.h w
 
 from __future__ import annotations
 
-from netsim.core.jit.records import Queue, Row, list_at, row_at
+from netsim.core.jit.records import QueueEnds, Row, make_row_accessor, view_ints_at
 from netsim.network.linux.linked_list import Linked
 
 
@@ -14,7 +14,7 @@ class Service(Row, line=False):
     """A virtual service."""
 
     flags: int  # FALLBACK | BY_PORT
-    destinations: Queue  # the newest first (``list_add_rcu`` in net/netfilter/ipvs/ip_vs_ctl.c)
+    destinations: QueueEnds  # the newest first (``list_add_rcu`` in net/netfilter/ipvs/ip_vs_ctl.c)
     num_dests: int  # in that list
     last: int  # destination that was chosen last, of schedulers that go round; -1: the head of the list
     sched_data: int  # where the scheduler's own numbers begin
@@ -60,14 +60,14 @@ class Packet(Row, line=False):
     random_2: int
 
 
-service_at = row_at(Service)
-dest_at = row_at(Destination)
-packet_at = row_at(Packet)
+service_at = make_row_accessor(Service)
+dest_at = make_row_accessor(Destination)
+packet_at = make_row_accessor(Packet)
 
 
 def sched_data(tables, service):
     """The scheduler's own numbers."""
-    return list_at(tables, service.sched_data)
+    return view_ints_at(tables, service.sched_data)
 
 
 # Service.flags (the kernel calls them SCHED1 and SCHED2), Destination.flags

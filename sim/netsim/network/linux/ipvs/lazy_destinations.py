@@ -6,7 +6,7 @@ chosen from it and what changed in it. Round robin alone works with that; the ot
 
 from __future__ import annotations
 
-from netsim.core.jit.records import clear
+from netsim.core.jit.records import clear_row
 from netsim.network.linux.conntrack.free_rows import take_row
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.ipvs.layout import AVAILABLE, KEPT, dest_at
@@ -17,7 +17,7 @@ def made(tables, service, before_id, skipped):
     """One of the destinations without a row behind another one, or at the head (-1), gets its row; so many before it do not."""
     dest_id = take_row(tables_at(tables))
     dest = dest_at(tables, dest_id)
-    clear(dest)
+    clear_row(dest)
     if before_id < 0:
         dest.number = skipped
         dest.unmade = service.unmade - skipped - 1

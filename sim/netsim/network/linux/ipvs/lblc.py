@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import behind
+from netsim.core.jit.records import view_ints_after
 from netsim.network.linux.ipvs import cache
 from netsim.network.linux.ipvs.layout import AVAILABLE, STARTED, dest_at
 from netsim.network.linux.ipvs.lists import has_idler, least_loaded
@@ -20,7 +20,7 @@ def changed(tables, service, dest_id, what):
 def schedule(tables, service, packet):
     """The target's server, unless it is gone or loaded while another is idle; then the least loaded one (wlc)."""
     entry = cache.entry_of(tables, service, packet)
-    server = behind(entry)
+    server = view_ints_after(entry)
     if entry.size:
         dest = dest_at(tables, server[0])
         if dest.flags & AVAILABLE and dest.weight > 0 and not has_idler(tables, service, dest):

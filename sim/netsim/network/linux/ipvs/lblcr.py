@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from netsim.core.jit.records import behind
+from netsim.core.jit.records import view_ints_after
 from netsim.network.linux.ipvs import cache
 from netsim.network.linux.ipvs.layout import AVAILABLE, STARTED, dest_at
 from netsim.network.linux.ipvs.lists import eligible, has_idler, least_loaded, lighter, overhead
@@ -23,7 +23,7 @@ def changed(tables, service, dest_id, what):
 
 def _least(tables, entry):
     """The least loaded available server of a set; -1 without any."""
-    servers, best_id, least = behind(entry), -1, 0
+    servers, best_id, least = view_ints_after(entry), -1, 0
     for place in range(entry.size - 1, -1, -1):
         dest = dest_at(tables, servers[place])
         available = eligible(dest) and dest.flags & AVAILABLE
@@ -34,7 +34,7 @@ def _least(tables, entry):
 
 def _remove_most(tables, entry):
     """The most loaded server of a set leaves it, if any has a weight above 0."""
-    servers, worst, most, weight = behind(entry), -1, 0, 0
+    servers, worst, most, weight = view_ints_after(entry), -1, 0, 0
     for place in range(entry.size - 1, -1, -1):
         dest = dest_at(tables, servers[place])
         if dest.weight > 0 and (worst < 0 or most * dest.weight < overhead(dest) * weight):
@@ -47,7 +47,7 @@ def _remove_most(tables, entry):
 
 
 def _insert(entry, dest_id):
-    servers = behind(entry)
+    servers = view_ints_after(entry)
     for place in range(entry.size):
         if servers[place] == dest_id:
             return

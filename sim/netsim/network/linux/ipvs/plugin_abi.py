@@ -12,8 +12,8 @@ from functools import cache
 from types import FunctionType
 from typing import Any, NamedTuple
 
-from netsim.core.jit.compiled import Unit
-from netsim.core.jit.types import Mistake
+from netsim.core.jit.compiled import LazyUnit
+from netsim.core.jit.types import CompileError
 from netsim.network.linux.ipvs import dispatch
 from netsim.network.linux.ipvs.layout import service_at
 from netsim.network.linux.ipvs.registry import installed
@@ -76,11 +76,11 @@ def _address(call: Any) -> int:
 
 def _callable(name: str, part: str, function: FunctionType) -> tuple[Any, str]:
     """A function as something that has an address; why it is not compiled."""
-    unit = Unit(dispatch.taking(part, function))
+    unit = LazyUnit(dispatch.taking(part, function))
     try:
         _ = unit.address
         return unit, ""
-    except Mistake as mistake:
+    except CompileError as mistake:
         call = _CALL(_guarded(name, dispatch.taking(part, function)))
         return call, str(mistake)
 

@@ -7,7 +7,7 @@ A package adds one with an entry point of the group ``netsim.schedulers`` that n
     nearest = "my_package.nearest"
 
 ``service`` and ``packet`` are rows of `netsim.network.linux.ipvs.layout`, whose ``dest_at(tables, dest_id)`` gives a destination. If it keeps a state,
-it has ``CELLS`` numbers of its own, which `netsim.core.jit.records.list_at` gives (``list_at(tables, service.sched_data)``), and is told what happens by ``changed(tables, service, dest_id, what)``.
+it has ``CELLS`` numbers of its own, which `netsim.core.jit.records.view_ints_at` gives (``list_at(tables, service.sched_data)``), and is told what happens by ``changed(tables, service, dest_id, what)``.
 """
 
 from __future__ import annotations

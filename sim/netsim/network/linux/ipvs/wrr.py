@@ -5,7 +5,7 @@ The weight asked for falls by a step with every pass through the list, down to 1
 
 from __future__ import annotations
 
-from netsim.core.jit.records import Row, row_at
+from netsim.core.jit.records import Row, make_row_accessor
 from netsim.network.linux.ipvs.layout import OVERLOADED, dest_at
 from netsim.network.linux.ipvs.lists import following, measured
 
@@ -19,7 +19,7 @@ class Mark(Row, line=False):
 
 
 CELLS = Mark.WIDTH
-mark_at = row_at(Mark)
+mark_at = make_row_accessor(Mark)
 
 
 def changed(tables, service, dest_id, what):

@@ -12,7 +12,7 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.arrays import Floats, Ints
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.simulation.controlplane.gossip.draws import Draws, below
 
@@ -98,7 +98,7 @@ def has_room(queues, messages, packets):
     return messages <= queues.left.shape[1] and delayed <= len(queues.delayed)
 
 
-@entry
+@entry_point
 def enqueue(queues, node, message, times):
     """A node sends a message so many times from now on."""
     before = queues.left[node, message]

@@ -12,7 +12,7 @@ import numpy as np
 import simpy
 
 from netsim.core.arrays import Ints
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import SwarmTable
 from netsim.simulation.controlplane.gossip import probes, push_pull, suspicion, views
@@ -54,7 +54,7 @@ def unanswered(gossip):
     return count
 
 
-@entry
+@entry_point
 def slots_needed(gossip):
     """For the next step, or for one member more."""
     return gossip.queues.counts.messages + unanswered(gossip) + 1
@@ -80,7 +80,7 @@ def deliver_delayed(gossip, now):
     forget_arrived(gossip.queues, now)
 
 
-@entry
+@entry_point
 def step(gossip, own, now):
     """What is due on all nodes; ``own``: those whose tick it is, in their order."""
     queues, members, live = gossip.queues, gossip.members, gossip.links.live
@@ -122,7 +122,7 @@ def timers(gossip, now):
     return said
 
 
-@entry
+@entry_point
 def quiet(gossip):
     """Whether nothing spreads or is under way, and all who run agree: those who run are alive, the others dead."""
     for node in range(len(gossip.members)):

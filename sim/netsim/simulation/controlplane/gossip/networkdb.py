@@ -13,7 +13,7 @@ import numpy as np
 import simpy
 
 from netsim.core.arrays import Ints
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.simulation.controlplane.gossip import broadcasts, views
 from netsim.simulation.controlplane.gossip.broadcasts import Broadcasts, longer, retransmits
@@ -77,7 +77,7 @@ def send(table, gossip, node, count, now):
     return count
 
 
-@entry
+@entry_point
 def step(table, gossip, own, now):
     """What has been under way arrives, and those whose tick it is (``own``) send: how many rows were ``learnt``, or `NO_ROOM` and nothing was done."""
     queues, live, count = table.queues, gossip.links.live, 0
@@ -98,7 +98,7 @@ def step(table, gossip, own, now):
     return count
 
 
-@entry
+@entry_point
 def withdraw(table, message):
     """Nobody knows or sends a message any more, and its number is free."""
     table.writes[message].owner, table.writes[message].version = NOBODY, 0
@@ -107,7 +107,7 @@ def withdraw(table, message):
         broadcasts.enqueue(table.queues, node, message, 0)
 
 
-@entry
+@entry_point
 def stale(table, gossip, present):
     """Whether somebody present does not know the row of another one that is present, and that it knows on the networks."""
     for node in range(len(present)):
@@ -119,7 +119,7 @@ def stale(table, gossip, present):
     return False
 
 
-@entry
+@entry_point
 def partner(table, gossip, node):
     """Of a node's bulk sync; `NOBODY` if there is none."""
     return views.any_member(gossip, table.queues.draws, node, ATTACHED, 0, 0)

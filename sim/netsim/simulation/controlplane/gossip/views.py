@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from netsim.core.arrays import Ints
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.simulation.controlplane.gossip.broadcasts import Broadcasts
 from netsim.simulation.controlplane.gossip.draws import below
@@ -127,7 +127,7 @@ def belief(gossip, node, member):
     return gossip.beliefs[gossip.slot[member], node]
 
 
-@entry
+@entry_point
 def enrol(gossip, member):
     """A member is in the news, so that beliefs about it may differ from now on: its slot."""
     if gossip.slot[member] == 0:
@@ -137,7 +137,7 @@ def enrol(gossip, member):
     return gossip.slot[member]
 
 
-@entry
+@entry_point
 def attached(gossip, node, member):
     """Whether a node knows a member on the networks and does not hold it for dead: only then it sends rows there, and takes that member's."""
     held = belief(gossip, node, member)
@@ -198,7 +198,7 @@ def any_dead(gossip, node):
     return NOBODY
 
 
-@entry
+@entry_point
 def agree(gossip, present):
     """Whether those present hold one another for alive and all others for dead."""
     for member in range(len(present)):

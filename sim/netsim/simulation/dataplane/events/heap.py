@@ -1,12 +1,12 @@
 """A heap of events by (time, phase and key) with four children a node: what the wheel and the ties have no room for."""
 
-from netsim.core.jit.records import memory_of
+from netsim.core.jit.records import view_ints
 from netsim.simulation.dataplane.tables import W_HEAP
 
 
 def rise(run, time, k, e):
     """Put an event at the heap's end, and up to where it belongs."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     heap = run.heap.first
     i = run.in_heap
     run.in_heap = i + 1
@@ -28,7 +28,7 @@ def rise(run, time, k, e):
 
 def sink(run, n, time, k, e):
     """Put an event at the top of a heap of n, and down to where it belongs. The heap has four children per node."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     heap = run.heap.first
     i = 0
     while True:

@@ -9,8 +9,8 @@ A bucket's row is sorted by time alone: who of one picosecond is first is found 
 
 import numpy as np
 
-from netsim.core.jit.compiled import lowest_bit, within
-from netsim.core.jit.records import memory_of
+from netsim.core.jit.compiled import always_inline, find_lowest_set_bit
+from netsim.core.jit.records import view_ints
 from netsim.simulation.dataplane.events.heap import rise, sink
 from netsim.simulation.dataplane.events.ties import gather, join, take_tied, tied, untie
 from netsim.simulation.dataplane.tables import HEAP, NEAR, NOWHERE, TIE, W_HEAP, WHEEL
@@ -25,7 +25,7 @@ def order(phase, key):
     return ((phase - 2) << 62) + key
 
 
-@within
+@always_inline
 def queue(run, time, k, op, a, b, c):
     """Queue an event; ``k``: its phase and key as `order` makes it of them."""
     event_id = run.events.free
@@ -52,7 +52,7 @@ def place(run, event_id, event):
 
 def turn_in(run, e, o, time, k):
     """Into the wheel, if it spans that time and the bucket's row is short. Whether it was taken."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     if time <= run.tied_time:
         return time == run.tied_time and join(run, e, o, k)
     bucket = time >> run.bucket_shift
@@ -86,7 +86,7 @@ def turn_in(run, e, o, time, k):
 
 def in_wheel(run):
     """The wheel's first event; -1 if it is empty."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     bits = run.words
     if bits == 0:
         return np.int64(-1)
@@ -94,12 +94,14 @@ def in_wheel(run):
     word = slot >> 6
     rest = np.uint64(memory[run.bits.first + word]) >> np.uint64(slot & 63)
     if rest != 0:
-        return memory[run.buckets.first + slot + lowest_bit(np.int64(rest))]
+        return memory[run.buckets.first + slot + find_lowest_set_bit(np.int64(rest))]
     above = bits & ~((np.int64(2 << word)) - 1)
     if above == 0:
         above = bits
-    word = lowest_bit(above)
-    return memory[run.buckets.first + (word << 6) + lowest_bit(memory[run.bits.first + word])]
+    word = find_lowest_set_bit(above)
+    return memory[
+        run.buckets.first + (word << 6) + find_lowest_set_bit(memory[run.bits.first + word])
+    ]
 
 
 def tie(run, event_id):
@@ -111,7 +113,7 @@ def tie(run, event_id):
 
 def bucket_begins(run, event, e):
     """The bucket of this event's time begins with ``e`` now."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     slot = (event.time >> run.bucket_shift) & (NEAR - 1)
     memory[run.buckets.first + slot] = e
     if e < 0:
@@ -123,7 +125,7 @@ def bucket_begins(run, event, e):
 
 def first(run):
     """The first event of all; -1 if there is none."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     e = tied(run)
     if e < 0:
         e = in_wheel(run)
@@ -142,10 +144,10 @@ def first(run):
     return e
 
 
-@within
+@always_inline
 def take(run, event_id):
     """Take an event that is the first: where its row stands, readable until the next one is queued."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     event = run.events[event_id]
     if event.where == WHEEL:
         bucket_begins(run, event, event.next)
@@ -166,7 +168,7 @@ def take(run, event_id):
 
 def tune(run):
     """Make buckets about as wide as the mean time between the events since the last look."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     gap = (run.now - run.tuned_at) // TUNE
     run.tuned_at = run.now
     run.until_tuning = TUNE
@@ -177,7 +179,7 @@ def tune(run):
     for word in range(NEAR >> 6):
         w = run.bits.first + word
         while memory[w] != 0:
-            slot = lowest_bit(memory[w])
+            slot = find_lowest_set_bit(memory[w])
             memory[w] &= np.int64(memory[w] - 1)
             event_id = memory[run.buckets.first + (word << 6) + slot]
             while event_id >= 0:

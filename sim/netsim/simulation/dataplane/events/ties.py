@@ -7,7 +7,7 @@ heap; beyond `TIES` the heap takes the rest.
 """
 
 from netsim.core.jit.compiled import vector_range
-from netsim.core.jit.records import memory_of
+from netsim.core.jit.records import view_ints
 from netsim.simulation.dataplane.events.heap import rise
 from netsim.simulation.dataplane.tables import HEAP, NEVER, TIE, TIES, VECTOR
 
@@ -17,7 +17,7 @@ ORDERS, EVENTS, SORTED, SORTED_EVENTS = 0, TIES + VECTOR, 2 * TIES + VECTOR, 3 *
 
 def before(run, o, length, k):
     """How many of so many orders come before ``k``; they are filled up, and counted in whole vectors."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     count = 0
     for j in vector_range(o, o + (length + VECTOR - 1) // VECTOR * VECTOR):
         count += memory[j] < k
@@ -26,7 +26,7 @@ def before(run, o, length, k):
 
 def fill_up(run, o, length):
     """Behind so many orders, what no order comes after: a vector of it, wherever the count begins."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     for j in range(o + length, o + length + VECTOR):
         memory[j] = LAST
 
@@ -34,7 +34,7 @@ def fill_up(run, o, length):
 def gather(run, e):
     """Make the events from ``e`` on that share its time the tied ones, and put those for which there is no room into the
     heap. The first event after them; -1 if none."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     raw, n = run.ties.first, 0
     time = run.events[e].time
     while e >= 0:
@@ -59,7 +59,7 @@ def gather(run, e):
 
 def sort(run, raw, n):
     """Put ``n`` events into their order."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     fill_up(run, raw + ORDERS, n)
     places = 0
     for i in range(n):
@@ -75,7 +75,7 @@ def sort(run, raw, n):
 
 def sort_equals(run, raw, n):
     """The same where some have one order: by insertion."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     for i in range(n):
         k, j = memory[raw + ORDERS + i], i
         while j > 0 and memory[raw + SORTED + j - 1] > k:
@@ -89,7 +89,7 @@ def sort_equals(run, raw, n):
 def join(run, e, o, k):
     """An event of their time that comes later: in among those that are left. Whether there was room, which those leave who
     were taken."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     head = run.first_tied
     if head == 0:
         return False
@@ -109,7 +109,7 @@ def join(run, e, o, k):
 
 def tied(run):
     """The first of them; -1 without any."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     if run.first_tied == run.tied:
         return -1
     return memory[run.ties.first + SORTED_EVENTS + run.first_tied]

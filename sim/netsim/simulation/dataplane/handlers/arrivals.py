@@ -2,8 +2,8 @@
 
 import numpy as np
 
-from netsim.core.jit.compiled import call_at, entry
-from netsim.core.jit.records import floats_at
+from netsim.core.jit.compiled import call_at, entry_point
+from netsim.core.jit.records import float64_view_at
 from netsim.simulation.dataplane.arrival_process import grow_by
 from netsim.simulation.dataplane.handlers.opcodes import Op
 from netsim.simulation.dataplane.handlers.primitives import at
@@ -26,7 +26,7 @@ def count(run, request_id):
 def next_arrival(run, workload_id, index):
     """When request ``index`` of an open workload starts; NEVER after its end."""
     workload = run.workloads[workload_id]
-    floats, line = floats_at(run.floats), workload.line
+    floats, line = float64_view_at(run.floats), workload.line
     gap = sample(workload.gap_kind, 1.0, floats[workload.cv], 0.0, 0.0, workload.gap_key, index)
     first, points = line + 3, int(floats[line])
     times, rates = floats[first : first + points], floats[first + points : first + 2 * points]
@@ -38,7 +38,7 @@ def next_arrival(run, workload_id, index):
     return when if when < workload.end else NEVER
 
 
-@entry
+@entry_point
 def queue_arrival(run, workload_id, index):
     """Queue the start of request ``index``."""
     when = next_arrival(run, workload_id, index)

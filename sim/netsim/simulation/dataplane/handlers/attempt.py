@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from netsim.core.jit.records import clear, floats_at
+from netsim.core.jit.records import clear_row, float64_view_at
 from netsim.simulation.dataplane.handlers.primitives import clear_parts, new_row
 from netsim.simulation.dataplane.keys import Tag, fold
 from netsim.simulation.dataplane.random_streams import LONGEST_PS, Kind, sample, uniform
@@ -16,7 +16,7 @@ def chance(run, key, purpose, index=0):
 
 def draw(run, kind, where, key, purpose, index=0):
     """A duration (ps) in the same way; ``where`` mean, cv, low and high stand among the floats."""
-    floats = floats_at(run.floats)
+    floats = float64_view_at(run.floats)
     if kind == Kind.CONSTANT:
         return int(floats[where])
     stream = fold(key ^ run.chance ^ purpose, Tag.DRAW, index)
@@ -29,7 +29,7 @@ def draw(run, kind, where, key, purpose, index=0):
 def new_attempt(run, request_id, client_id, key):
     attempt_id = new_row(run, run.attempts)
     attempt = run.attempts[attempt_id]
-    clear(attempt)
+    clear_row(attempt)
     clear_parts(run.attempt_parts[attempt_id])
     attempt.request = request_id
     attempt.key = key

@@ -1,6 +1,6 @@
 """Flows of bulk transfers: their start, their end, and the thread that reads them."""
 
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives as rows
@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.keys import Phase, Tag, fold
 from netsim.simulation.dataplane.tables import READ_BITS
 
 
-@entry
+@entry_point
 def queue_flow(run, workload_id, flow, when):
     """A flow starts then."""
     key = fold(run.workloads[workload_id].key, Tag.FLOW, flow)

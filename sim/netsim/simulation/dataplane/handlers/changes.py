@@ -1,7 +1,7 @@
 """What a change of the swarm does to what is under way, as `netsim.simulation.dataplane.apply_commands` calls it between two events. What ends many requests gives
 False where room has to be made, and is called again."""
 
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.conntrack.boot import open_through
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.results.records.run_record import RequestOutcome
@@ -25,21 +25,21 @@ from netsim.simulation.dataplane.handlers.tcp_send import close
 from netsim.simulation.dataplane.tables import DATAGRAM, NEVER, NOWHERE
 
 
-@entry
+@entry_point
 def compute(run, server_id):
     """A thread of a task computes until its process ends, or the measured time does."""
     thread_id = spare_thread(run, server_id)
     start_work(run, thread_id, run.duration - run.now, Op.DID_COMPUTE, thread_id)
 
 
-@entry
+@entry_point
 def compute_at(run, node_id, key, cost):
     """A thread of dockerd works on a node for so much processor time."""
     thread_id = new_thread(run, key, node_id)
     start_work(run, thread_id, cost, Op.DID_DAEMON_WORK, thread_id)
 
 
-@entry
+@entry_point
 def end_workers(run, server_id):
     """A task's requests in service and in its queue are lost, and no worker comes back."""
     server, now = run.servers[server_id], run.now
@@ -58,7 +58,7 @@ def end_workers(run, server_id):
         rows.release_attempt(run, attempt_id)
 
 
-@entry
+@entry_point
 def begin_workers(run, server_id):
     """A task's process begins anew: all workers are free, and the first one is taken first."""
     server = run.servers[server_id]
@@ -73,7 +73,7 @@ def begin_workers(run, server_id):
         worker_id = worker.older
 
 
-@entry
+@entry_point
 def end_client(run, client_id, room, max_ended):
     """A client's process has ended."""
     client = run.clients[client_id]
@@ -137,7 +137,7 @@ def end_sockets(run, client_id, room, max_ended):
     return True
 
 
-@entry
+@entry_point
 def end_datagrams(run, server, room, max_ended):
     """A task has ended: the datagrams that waited there, or that it was at work on, are lost."""
     for attempt_id in range(run.attempts.rows):
@@ -151,7 +151,7 @@ def end_datagrams(run, server, room, max_ended):
     return True
 
 
-@entry
+@entry_point
 def tell_clients(run, server, vanished, room, max_ended):
     """What the clients of a task meet from now on: its process has ended, or its address has ``vanished``."""
     for conn_id in range(run.connections.rows):
@@ -172,7 +172,7 @@ def tell_clients(run, server, vanished, room, max_ended):
     return True
 
 
-@entry
+@entry_point
 def silence_cut(run):
     """Connections whose client or target has lost its endpoint hear nothing more; if only a published port is elsewhere, what
     the client sends is answered with RST."""
@@ -190,7 +190,7 @@ def silence_cut(run):
                 conn.peer = Peer.RESET if conn.stage == Serving.IDLE else Peer.CLOSING
 
 
-@entry
+@entry_point
 def forget_connections(run, node):
     """A node boots, by its number in the table of flows: where something is under way on a connection that it carried, it has no entry: what the client sends again is answered
     with RST, and so is what the server sends, of which the client hears nothing."""
@@ -202,7 +202,7 @@ def forget_connections(run, node):
             conn.peer = Peer.RESET if conn.stage == Serving.IDLE else Peer.SILENT
 
 
-@entry
+@entry_point
 def power_off(run, node_id):
     """Skbs in a node and in its card are lost: those on their way, and what is counted in its rings. Its transmitters: `clear_link`."""
     for number in range(run.events.rows):
@@ -224,7 +224,7 @@ def power_off(run, node_id):
         ring.packets = 0
 
 
-@entry
+@entry_point
 def clear_link(run, link_id):
     """A transmitter has lost power: what waits is lost."""
     link = run.links[link_id]

@@ -7,7 +7,7 @@ turn. The event of its end stays where it is: receive work moves the end, so tha
 makes it void (`Core.serial`).
 """
 
-from netsim.core.jit.compiled import entry, within
+from netsim.core.jit.compiled import always_inline, entry_point
 from netsim.network.linux.cpu_speed import MILLION, QUOTA_PERIOD_PS, QUOTA_SLICE_PS, smt_loss
 from netsim.simulation.dataplane.handlers import eevdf
 from netsim.simulation.dataplane.handlers import primitives as rows
@@ -96,7 +96,7 @@ def start_work(run, thread_id, cost, kind, a, b=0):
         wake_on(run, thread_id, cores.choose_core(run, thread.node, thread.core))
 
 
-@within
+@always_inline
 def wake_on(run, thread_id, index):
     """A thread comes to one of its node's cores."""
     thread = run.threads[thread_id]
@@ -167,7 +167,7 @@ def killed(run, thread_id, node_id, server):
     return thread.node == node_id if server < 0 else thread.server == server
 
 
-@entry
+@entry_point
 def kill_threads(run, node_id, server):
     """The threads of a task end where they are; without one (-1) all of the node's: its power is gone, and softirq's
     work with it. A core that others share ends what receive work it has taken up."""

@@ -1,6 +1,6 @@
 """The time of a request, taken apart without gaps: every picosecond has one name; and what its threads spend on messages."""
 
-from netsim.core.jit.compiled import within
+from netsim.core.jit.compiled import always_inline
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.simulation.dataplane.handlers.skb import stage_cost
 
@@ -19,7 +19,7 @@ def take(run, attempt_id, split, rest):
     add_parts(run, run.attempts[attempt_id], run.attempt_parts[attempt_id], split, rest)
 
 
-@within
+@always_inline
 def add_parts(run, whose, parts, split, rest):
     """The same of an attempt or a request, by its row and its ``parts``."""
     total = 0

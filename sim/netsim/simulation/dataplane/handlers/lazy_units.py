@@ -1,8 +1,8 @@
-"""What only some scenarios need of the loop: compiled for those alone, and called by address (`netsim.core.jit.compiled.Unit`)."""
+"""What only some scenarios need of the loop: compiled for those alone, and called by address (`netsim.core.jit.compiled.LazyUnit`)."""
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import Unit
+from netsim.core.jit.compiled import LazyUnit
 from netsim.network.linux.ipvs import dispatch
 from netsim.scenario.call_graph import has_conditional_calls
 from netsim.scenario.schema.root import Scenario
@@ -21,7 +21,7 @@ from netsim.simulation.dataplane.handlers.prefetch import look_ahead
 from netsim.simulation.dataplane.tables import run_at
 
 
-@Unit
+@LazyUnit
 def bulk(memory, op, a, b):
     """An operation of a bulk flow. Of a flow that starts: its request, -1 if its source is gone."""
     run = run_at(memory)
@@ -38,7 +38,7 @@ def bulk(memory, op, a, b):
     return 0
 
 
-@Unit
+@LazyUnit
 def trouble(memory, skb_id, visit_id, c):
     """An skb reaches a transmitter while some link is in trouble, or the entry is an address that moves. 0 if it is lost."""
     run = run_at(memory)
@@ -47,7 +47,7 @@ def trouble(memory, skb_id, visit_id, c):
     return troubled_link(run, skb_id, visit_id)
 
 
-@Unit
+@LazyUnit
 def datagrams(memory, op, a, b):
     """An operation of a stream of datagrams. Of one that is made: its request, -1 if its socket's process is gone. Of one that its
     thread takes: 0 if ways have to be made first. Of one that comes to a balancer: what it meets there."""
@@ -67,7 +67,7 @@ def datagrams(memory, op, a, b):
     return 1
 
 
-@Unit
+@LazyUnit
 def choices(memory, op, a, b):
     """The route of a new request of a client, by its key; by which client it goes to a task that its caller knows (-1: to none); which of the
     addresses in an answer it takes; how often it may be repeated; or whether a request waits for one of its calls."""
@@ -83,7 +83,7 @@ def choices(memory, op, a, b):
     return chosen.waits(run, a, b)
 
 
-@Unit
+@LazyUnit
 def queues(memory, op, a, b):
     """A message is published (0: its publisher waits), or was delivered."""
     if op == Op.NEXT_CALLS:
@@ -92,7 +92,7 @@ def queues(memory, op, a, b):
     return 0
 
 
-@Unit
+@LazyUnit
 def lookahead(memory, a, b, c):
     """The rows of the next events are fetched."""
     look_ahead(run_at(memory))
@@ -104,7 +104,7 @@ SCHEDULERS = tuple(unit for name in dispatch.NAMES for unit in dispatch.units(na
 ALL = (queues, bulk, datagrams, trouble, choices, lookahead, *SCHEDULERS)
 
 
-def from_the_start(scenario: Scenario) -> dict[str, Unit]:
+def from_the_start(scenario: Scenario) -> dict[str, LazyUnit]:
     """What a scenario needs from its start on, by the field of `Run` that has its address."""
     loads = scenario.load.values()
     units = (
@@ -117,7 +117,7 @@ def from_the_start(scenario: Scenario) -> dict[str, Unit]:
     return {field: unit for field, unit, used in units if used}
 
 
-def needed(scenario: Scenario) -> list[Unit]:
+def needed(scenario: Scenario) -> list[LazyUnit]:
     """What a scenario will need, to be compiled beforehand. What is missing here is compiled when it is needed."""
     units = list(from_the_start(scenario).values())
     # Advice lets a node die, if there is another one.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from netsim.core.jit.compiled import call_at, entry
+from netsim.core.jit.compiled import call_at, entry_point
 from netsim.network.linux.conntrack.layout import FINE, NOBODY, tables_at
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -281,7 +281,7 @@ def softirq_visit(run, skb_id, visit_id):
     return True
 
 
-@entry
+@entry_point
 def advance(run, until, room, max_events, max_ended):
     """Run events before ``until``, at most ``max_events``. Returns Status.DONE (with what is left of ``max_events`` unused), Status.GROW
     when less than ``room`` rows are left somewhere, Status.FULL when ended requests have to be counted, or Status.NEED_WAYS."""

@@ -5,7 +5,7 @@ are kept, and as many at a time as that task has workers (RabbitMQ's prefetch). 
 process ends before has not done it, and the message goes back to the front. So what waits here waits as in M/M/c.
 """
 
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives as rows
 from netsim.simulation.dataplane.handlers.opcodes import Op
@@ -132,7 +132,7 @@ def back_in_front(run, queue, since, number, tries):
     longer(run, queue)
 
 
-@entry
+@entry_point
 def broker_ended(run, server_id):
     """The process of a broker has ended: what waits there is lost."""
     for queue_id in range(run.message_queues.rows):
@@ -146,7 +146,7 @@ def broker_ended(run, server_id):
             rows.release_attempt(run, rows.pop_front(run, queue.blocked).first)
 
 
-@entry
+@entry_point
 def go_on(run, most):
     """Consumers have begun: up to so many messages of each queue go to them. Whether there are more."""
     more = 0

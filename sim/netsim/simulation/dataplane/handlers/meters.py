@@ -1,6 +1,6 @@
 """What Python reads of stations: what a packet would meet now, what cores have done, and the books at the end."""
 
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.simulation.dataplane.handlers.eevdf import ran
 from netsim.simulation.dataplane.handlers.nic_rx import settle_ring
 from netsim.simulation.dataplane.handlers.nic_tx import front_at, no_room, ring_full, settle_link
@@ -15,7 +15,7 @@ def link_free_at(run, link_id):
     return front_at(run, run.links[link_id])
 
 
-@entry
+@entry_point
 def look_at_links(run, wire, looks):
     """What a packet of so many bytes would meet now at each link: its wait, whether it finds no room, and bytes sent."""
     for link_id in range(run.links.rows):
@@ -25,7 +25,7 @@ def look_at_links(run, wire, looks):
         looks[link_id, 2] = run.stations[link.station].bytes - link.bytes
 
 
-@entry
+@entry_point
 def look_at_cores(run, looks):
     """Of each core, how long it was busy, what threads that compute and those of dockerd have had there, how many others want it."""
     for core_id in range(run.cores.rows):
@@ -39,7 +39,7 @@ def look_at_cores(run, looks):
         looks[core_id, 3] = queue_length(run, core) // 2 - apart
 
 
-@entry
+@entry_point
 def close_books(run):
     """Count what has left the stations, and what workers and cores are doing, until now."""
     for link_id in range(run.links.rows):

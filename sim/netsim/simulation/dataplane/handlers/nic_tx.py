@@ -4,7 +4,7 @@ An skb of several wire packets leaves as a train: the next hop sees its first pa
 station is busy until the last one is, which cannot be before that one has come in. All but the last are full.
 """
 
-from netsim.core.jit.records import memory_of
+from netsim.core.jit.records import view_ints
 from netsim.network.linux import shaping
 from netsim.network.linux.gro import TURNS, turn_of
 from netsim.network.linux.qdisc import queue_of
@@ -171,7 +171,7 @@ def link(run, skb_id, visit_id, troubled):
     """An skb's first packet reaches a transmitter, which is a visit that stands there among all. Whether some packets get
     further. `Run.gone`: how many found no room, though others did; if some link is ``troubled``, `Run.lost`: how many of those
     that are left the wire loses."""
-    memory = memory_of(run)
+    memory = view_ints(run)
     run.gone = 0
     run.visits += 1
     skb, visit = run.skbs[skb_id], run.visit_rows[visit_id]

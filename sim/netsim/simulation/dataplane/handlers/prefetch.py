@@ -3,8 +3,8 @@ its attempt, that its server. Fetched one after the other they take longer than 
 first (group prefetching: Chen, Ailamaki, Gibbons, Mowry, ICDE 2004). Nothing here changes what is simulated: a row that is left out only costs time.
 """
 
-from netsim.core.jit.compiled import lowest_bit, prefetch, within
-from netsim.core.jit.records import LINE, behind, memory_of
+from netsim.core.jit.compiled import always_inline, find_lowest_set_bit, prefetch
+from netsim.core.jit.records import CELLS_PER_CACHE_LINE, view_ints, view_ints_after
 from netsim.network.linux.conntrack.layout import balancer_at, flow_at, tables_at
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Op
@@ -12,14 +12,14 @@ from netsim.simulation.dataplane.handlers.run_queue import core_number
 from netsim.simulation.dataplane.tables import AHEAD, NEAR, W_HEAP, W_PARTS, WHEEL
 
 HEAP_TOP = 5  # the first two levels of the heap
-PART_LINES = W_PARTS // LINE
+PART_LINES = W_PARTS // CELLS_PER_CACHE_LINE
 #: Of what kind a row is that has been asked for: on a route, at an attempt, or behind its connection.
 EVENT, AT_VISIT, ON_ROUTE, LINK, AT_NODE, RING, CORE = range(7)
 BUSY_CORE, BUSY_THREAD, ARRIVED, TRANSFER, ATTEMPT, REQUEST, CALLER = range(7, 14)
 CLIENT, SLOT, CONNECTION, FLOW, WAYS, SERVER, WORKER, THREAD = range(14, 22)
 
 
-@within
+@always_inline
 def ask(run, row, lines, kind, number, op=Op.NOTHING):
     """For so many lines of a row, which is looked at by its kind and a number (-1: there is none) after all that were asked for before; ``op``: what will need it."""
     if number >= 0 and run.asked < AHEAD:
@@ -31,11 +31,11 @@ def ask(run, row, lines, kind, number, op=Op.NOTHING):
 
 def look_ahead(run):
     """At the events of the present 64 buckets of the wheel."""
-    memory, word = memory_of(run), run.now >> run.bucket_shift >> 6
+    memory, word = view_ints(run), run.now >> run.bucket_shift >> 6
     run.looked_until, run.asked, done = word + 1 << 6 << run.bucket_shift, 0, 0
     bits = memory[run.bits.first + (word & (NEAR >> 6) - 1)]
     while bits != 0:
-        event_id = memory[run.buckets.first + (word << 6 & NEAR - 1) + lowest_bit(bits)]
+        event_id = memory[run.buckets.first + (word << 6 & NEAR - 1) + find_lowest_set_bit(bits)]
         bits &= bits - 1
         ask(run, run.events[event_id], 1, EVENT, event_id)
     for place in range(
@@ -84,7 +84,7 @@ def on_route(run, kind, n):
     elif kind == ON_ROUTE:
         route = run.routes[run.skbs[n].route]
         for step in range(run.skbs[n].at + 1, min(run.skbs[n].at + 4, route.visits)):
-            prefetch(run.visit_rows[behind(route)[step]], 2)
+            prefetch(run.visit_rows[view_ints_after(route)[step]], 2)
     elif kind == AT_NODE:
         node = run.nodes[run.visit_rows[run.events[n].b].where]
         queue = run.skbs[run.events[n].a].flow % node.queues

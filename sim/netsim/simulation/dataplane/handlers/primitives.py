@@ -1,7 +1,7 @@
 """Basic moves in the memory: rows, the stack of operations, queues, meters."""
 
-from netsim.core.jit.compiled import within
-from netsim.core.jit.records import counts_at, memory_of
+from netsim.core.jit.compiled import always_inline
+from netsim.core.jit.records import int32_view_at, view_ints
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
 from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.events.queue import order, queue
@@ -12,25 +12,25 @@ from netsim.simulation.dataplane.tables import NEVER
 def new_row(run, table):
     """Take a free row of a table, whose first fields link the free ones: its number."""
     number = table.free
-    table.free = memory_of(run)[table.first + number * table.width]
+    table.free = view_ints(run)[table.first + number * table.width]
     table.left -= 1
     return number
 
 
 def free_row(run, table, number):
     """The row is free again."""
-    memory_of(run)[table.first + number * table.width] = table.free
+    view_ints(run)[table.first + number * table.width] = table.free
     table.free = number
     table.left += 1
 
 
-@within
+@always_inline
 def copy_numbers(target, source, count):
     for place in range(count):
         target[place] = source[place]
 
 
-@within
+@always_inline
 def clear_parts(parts):
     """No time has been spent on anything."""
     for part in range(COMPONENT_COUNT):
@@ -113,7 +113,7 @@ def push_held(run, op, a, b, c):
     run.stack_depth += 1
 
 
-@within
+@always_inline
 def at(run, time, phase, key, op, a, b=0, c=0):
     """Queue an event by (time, phase, key)."""
     hold(run, op, a)
@@ -224,7 +224,7 @@ def waited(run, station_id, arrived, wait):
         station.waits += 1
         if wait > 0:  # who does not wait is counted by what is missing in the histogram
             station.waited += wait
-            counts_at(run.histograms)[station_id * BUCKET_COUNT + get_bucket_index(wait)] += 1
+            int32_view_at(run.histograms)[station_id * BUCKET_COUNT + get_bucket_index(wait)] += 1
 
 
 def dropped(run, station_id):

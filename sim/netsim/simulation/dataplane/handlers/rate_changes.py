@@ -3,7 +3,7 @@
 Work and skbs know when they end as they begin, so these times are moved: what is left until then becomes ``share`` of itself.
 """
 
-from netsim.core.jit.compiled import entry
+from netsim.core.jit.compiled import entry_point
 from netsim.network.path.stage import StageContext
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.simulation.dataplane.events.queue import queue
@@ -28,7 +28,7 @@ def moved(run, when, share):
     return run.now + max(1, int(min((when - run.now) * share, LONGEST)))
 
 
-@entry
+@entry_point
 def change_speed(run, node_id, share):
     """A node's processors are slower or faster from now on. Receive work on cores that other nodes share stays as it is."""
     node = run.nodes[node_id]
@@ -76,7 +76,7 @@ def move_queue(run, waiting, share):
         number = entry.next
 
 
-@entry
+@entry_point
 def change_rate(run, link_id, share):
     """A transmitter is slower or faster from now on."""
     link = run.links[link_id]

@@ -2,8 +2,8 @@
 
 import numpy as np
 
-from netsim.core.jit.compiled import call_at, entry
-from netsim.core.jit.records import clear, floats_at
+from netsim.core.jit.compiled import call_at, entry_point
+from netsim.core.jit.records import clear_row, float64_view_at
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives as rows
@@ -49,7 +49,7 @@ def request_row(run, client_id, key, workload_id, index, user=-1):
     request_id = rows.new_row(run, run.requests)
     rows.clear_parts(run.request_parts[request_id])
     request, client = run.requests[request_id], run.clients[client_id]
-    clear(request)
+    clear_row(request)
     request.client = client_id
     request.key = key
     request.parent = -1
@@ -227,7 +227,7 @@ def owner_ended(run, attempt_id, fate):
         if client.backoff >= 0
         else -client.backoff - spent
     )
-    jitter = floats_at(run.floats)[client.jitter]
+    jitter = float64_view_at(run.floats)[client.jitter]
     if jitter != 0.0 and wait:
         wait = int(np.rint(wait * (1 - jitter * chance(run, request.key, BACKOFF, request.tries))))
     rows.later(
@@ -302,7 +302,7 @@ def call_ended(run, request_id, fate):
         rows.push(run, Op.NEXT_CALLS, attempt_id)
 
 
-@entry
+@entry_point
 def think(run, workload_id, user, index, more):
     """A user of a closed workload thinks before request ``index``, and ``more`` ps."""
     workload = run.workloads[workload_id]

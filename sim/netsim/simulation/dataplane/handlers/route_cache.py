@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from netsim.core.jit.compiled import entry
-from netsim.core.jit.records import clear, list_at, memory_of
+from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import clear_row, view_ints, view_ints_at
 from netsim.network.linux.conntrack.free_rows import take_row
 from netsim.network.linux.conntrack.keys import mix
 from netsim.network.linux.conntrack.layout import NAMESPACES, namespace_at, tables_at
@@ -161,12 +161,12 @@ def make(run, client, entry_id, target):
     ways, pattern = run.ways[ways_id], run.patterns[pattern_id]
     if old_id < 0:
         for place in range(Routes.WIDTH):
-            memory_of(ways)[place] = filled(
-                run, memory_of(pattern)[place], client.node, entry_id, where
+            view_ints(ways)[place] = filled(
+                run, view_ints(pattern)[place], client.node, entry_id, where
             )
         note(run, to_node(BETWEEN, client, where), between, ways_id)
     else:
-        copy_numbers(memory_of(ways), memory_of(run.ways[old_id]), Routes.WIDTH)
+        copy_numbers(view_ints(ways), view_ints(run.ways[old_id]), Routes.WIDTH)
     ways.pattern = pattern_id
     ways.server = max(target, -1)
     ways.card = 1 if client.node != where else 0
@@ -199,7 +199,7 @@ def filled(run, route_id, source, entry_id, where):
     """A pattern's route between these nodes."""
     visits = run.routes[route_id].visits
     made_id = add_rows(run.routes, 1 + (visits + Route.WIDTH - 1) // Route.WIDTH)
-    old, new = memory_of(run.routes[route_id]), memory_of(run.routes[made_id])
+    old, new = view_ints(run.routes[route_id]), view_ints(run.routes[made_id])
     copy_numbers(new, old, Route.WIDTH)
     for place in range(Route.WIDTH, Route.WIDTH + visits):
         new[place] = placed(run, old[place], source, entry_id, where)
@@ -214,12 +214,12 @@ def placed(run, number, source, entry_id, where):
         return visit_id
     place = whose(role, source, entry_id, where)
     if at >= AT_LINK:
-        place = memory_of(run.nodes[place])[FIRST_LINK + at - AT_LINK]
+        place = view_ints(run.nodes[place])[FIRST_LINK + at - AT_LINK]
     placed_id = recall(run, VISIT << KIND | visit_id, place)
     if placed_id < 0:
         placed_id = add_rows(run.visit_rows, 1)
         copy_numbers(
-            memory_of(run.visit_rows[placed_id]), memory_of(run.visit_rows[visit_id]), Visit.WIDTH
+            view_ints(run.visit_rows[placed_id]), view_ints(run.visit_rows[visit_id]), Visit.WIDTH
         )
         run.visit_rows[placed_id].where = place
         note(run, VISIT << KIND | visit_id, place, placed_id)
@@ -229,8 +229,8 @@ def placed(run, number, source, entry_id, where):
 def namespaces(run, pattern, source, entry_id, target):
     """The set of namespaces whose conntrack a SYN passes, in the tables of flows."""
     tables = tables_at(run.flow_table)
-    set_id, passed = take_row(tables), memory_of(pattern)
-    ids = list_at(tables, set_id)
+    set_id, passed = take_row(tables), view_ints(pattern)
+    ids = view_ints_at(tables, set_id)
     for i in range(NAMESPACES):
         kind = passed[PASSED + 2 * i]
         ids[i] = 0
@@ -248,7 +248,7 @@ def namespace(run, kind, node_id, target):
         tables, node = tables_at(run.flow_table), run.nodes[node_id]
         namespace_id = take_row(tables)
         row = namespace_at(tables, namespace_id)
-        clear(row)
+        clear_row(row)
         row.most = node.max_tracked
         row.node_id = node.tracked
         row.evicts = node.evicts
@@ -257,14 +257,14 @@ def namespace(run, kind, node_id, target):
     return namespace_id
 
 
-@entry
+@entry_point
 def make_ways(run, client_id, via, target):
     """New ways of one of a client's rows to a target; -1 where there is no room, or no pattern yet."""
     client = run.clients[client_id]
     return make(run, client, entry_of(run, client, via), target)
 
 
-@entry
+@entry_point
 def note_ways(run, client_id, via, target, what, number):
     """From now on it is known which row the ways to a target are (`TO`), or their pattern: that of all nodes like these, or of these
     `ALONE`."""
@@ -279,7 +279,7 @@ def note_ways(run, client_id, via, target, what, number):
         note(run, first, second, number)
 
 
-@entry
+@entry_point
 def note_again(run, known):
     """What was known in a smaller table, three numbers each."""
     for i in range(0, len(known), 3):

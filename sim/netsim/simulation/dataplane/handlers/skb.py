@@ -1,8 +1,8 @@
 """Skbs on their way over the stations, and where their time went. Transmitters: netsim.simulation.dataplane.handlers.nic_tx;
 receive queues: netsim.simulation.dataplane.handlers.nic_rx."""
 
-from netsim.core.jit.compiled import entry
-from netsim.core.jit.records import behind
+from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import view_ints_after
 from netsim.network.linux.conntrack.layout import node_at as tracked_at
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.contention import crowded_ps
@@ -52,7 +52,7 @@ def new_skb(run, route_id, payload, key, flow, kind, a, b, c, split):
     return skb_id
 
 
-@entry
+@entry_point
 def datagram(run, stream_id, number):
     """A stream sends a datagram, and will send the next one."""
     stream = run.streams[stream_id]
@@ -105,7 +105,7 @@ def stage_cost(run, stage_id, payload, packets):
 
 def visit_row(run, route, step):
     """The visit that is a route's step: routes share their visits."""
-    return run.visit_rows[behind(route)[step]]
+    return run.visit_rows[view_ints_after(route)[step]]
 
 
 def next_visit(run, skb):
@@ -167,7 +167,7 @@ def onward(run, skb_id, first_in):
     route = run.routes[skb.route]
     payload, packets = skb.payload, skb.packets
     while skb.at < route.visits:
-        visit_id = behind(route)[skb.at]
+        visit_id = view_ints_after(route)[skb.at]
         visit = run.visit_rows[visit_id]
         context = visit.context
         if context != StageContext.DELAY:

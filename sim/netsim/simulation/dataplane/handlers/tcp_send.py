@@ -5,7 +5,7 @@ the last acknowledgements. The window is that of a congestion control (`netsim.n
 (`netsim.simulation.dataplane.handlers.tcp_loss`) is sent again before anything new, within the window.
 """
 
-from netsim.core.jit.records import clear
+from netsim.core.jit.records import clear_row
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.conntrack.layout import PORT_FREE, tables_at
 from netsim.network.linux.conntrack.steps import end as end_flow
@@ -30,7 +30,7 @@ def new_transfer(run, conn_id, back, size, key, kind, attempt_id):
     transfer_id = new_row(run, run.transfers)
     run.attempts[attempt_id].refs += 1
     transfer = run.transfers[transfer_id]
-    clear(transfer)
+    clear_row(transfer)
     transfer.connection = conn_id
     transfer.back = back
     transfer.size = max(1, size)
@@ -48,7 +48,7 @@ def new_connection(run, attempt_id, ways_id, flow_hash, control):
     """A connection that an attempt uses and no server has yet, with its windows in both directions."""
     conn_id = new_row(run, run.connections)
     conn = run.connections[conn_id]
-    clear(conn)
+    clear_row(conn)
     conn.ways = ways_id
     conn.hash = run.ways[ways_id].hidden or flow_hash
     conn.last = run.now

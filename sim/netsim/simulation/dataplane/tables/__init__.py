@@ -84,11 +84,11 @@ from netsim.simulation.dataplane.tables.in_flight import (
 from netsim.simulation.dataplane.request_stats import W_ROW
 from netsim.network.linux.congestion.window import Window as Window
 from netsim.network.linux.gro import TURNS
-from netsim.core.jit.records import LINE, Queue, Row, Table, first_of
+from netsim.core.jit.records import CELLS_PER_CACHE_LINE, QueueEnds, Row, Table, make_root_accessor
 
 NEVER = 1 << 62
 #: Of an skb, an attempt or a request: the parts of its time, in whole cache lines.
-W_PARTS = -(-COMPONENT_COUNT // LINE) * LINE
+W_PARTS = -(-COMPONENT_COUNT // CELLS_PER_CACHE_LINE) * CELLS_PER_CACHE_LINE
 W_HEAP = 3  # time, order, event
 
 
@@ -252,4 +252,4 @@ TIES = 1 << 8  # events of one picosecond that are sorted at once
 AHEAD = 1 << 10  # rows that are fetched together
 VECTOR = 8  # numbers that are compared together
 
-run_at = first_of(Run)
+run_at = make_root_accessor(Run)

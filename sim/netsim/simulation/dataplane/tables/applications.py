@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import Queue, Row
+from netsim.core.jit.records import QueueEnds, Row
 
 
 class Client(Row):
@@ -24,7 +24,7 @@ class Client(Row):
     made: int  # places for connections
     first_free: int  # of them
     last_free: int
-    waiting: Queue  # attempts that wait for one
+    waiting: QueueEnds  # attempts that wait for one
     fifo: int  # its time-outs
     life: int  # odd: its process has ended; one more when it begins anew
     dns: int  # DNS_ONE, ...
@@ -146,7 +146,7 @@ class Server(Row):
     made: int  # workers that have a row,
     newest: int  # the one that was made last,
     free: int  # and the one that was free last
-    queued: Queue  # since when, the attempt, and what is done with it
+    queued: QueueEnds  # since when, the attempt, and what is done with it
     listens: int
     life: int  # odd: its process has ended; one more when it begins anew
     silent: int  # whether its address answers no more
@@ -186,8 +186,8 @@ class MessageQueue(Row):
     size: int
     full: int  # REJECT, ...
     depth: int
-    messages: Queue  # since when, number, tries
-    blocked: Queue  # attempts that wait for room
+    messages: QueueEnds  # since when, number, tries
+    blocked: QueueEnds  # attempts that wait for room
     number: int  # of the next message
     first_consumer: int  # in the lists: clients
     consumers: int
@@ -260,7 +260,7 @@ class Socket(Row):
 
     client: int
     slot: int
-    queued: Queue  # attempts that wait for its thread
+    queued: QueueEnds  # attempts that wait for its thread
     number: int
     bytes: int
     truesize: int  # what a receiver on the same node is charged with,

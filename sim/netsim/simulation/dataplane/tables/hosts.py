@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import Queue, Row
+from netsim.core.jit.records import QueueEnds, Row
 
 
 class Station(Row):
@@ -36,7 +36,7 @@ class Link(Row):
     newest_bytes: int
     wire: int  # of which an skb was asked last,
     service: int  # and how long it took
-    queued: Queue  # when it has left, its bytes and packets
+    queued: QueueEnds  # when it has left, its bytes and packets
     rate: int  # bit/s; 0: never a bottleneck
     delay: int  # of a link in trouble
     node: int
@@ -144,7 +144,7 @@ class Ring(Row):
     size: int  # packets
     core: int  # that takes from it
     packets: int
-    queued: Queue  # until when, how many packets, whose turn
+    queued: QueueEnds  # until when, how many packets, whose turn
     raised: int  # its last interrupt
     moderation: int
 

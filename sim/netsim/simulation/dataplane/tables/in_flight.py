@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import Queue, Row
+from netsim.core.jit.records import QueueEnds, Row
 from netsim.network.linux.congestion.window import Window
 
 
@@ -149,9 +149,9 @@ class Transfer(Row):
     number: int  # of that
     writes: int  # whether a worker is held by it
     reader: int  # thread that reads a bulk flow
-    unread: Queue  # size and skbs, code, stamp
-    unknown: Queue  # lost, but the sender does not know: size, code, stamp
-    lost: Queue  # to be sent again: size, code
+    unread: QueueEnds  # size and skbs, code, stamp
+    unknown: QueueEnds  # lost, but the sender does not know: size, code, stamp
+    lost: QueueEnds  # to be sent again: size, code
     holes: int  # bytes that are lost and not sent again
     armed: int  # when its timer fires,
     timers: int  # and how many it has had
@@ -164,5 +164,5 @@ class Transfer(Row):
     backoff: int  # time-outs since the last acknowledgement
     small: int  # what may be in its own host's queues; 0: anything
     queued: int  # what is there
-    leaving: Queue  # when it has left, and its bytes
+    leaving: QueueEnds  # when it has left, and its bytes
     stuck: int  # whether it waits for an skb that has not got to its card
