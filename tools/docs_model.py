@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.data_files import table
+from netsim.core.data_files import load_data_table
 from netsim.network.drivers.base import Driver, Stages
 from netsim.network.drivers.registry import BUILT_IN_DRIVERS, PREDEFINED_NETWORKS, driver_of
 from netsim.network.linux.host_profile import (
@@ -220,7 +220,7 @@ def _constants(title: str, file: str) -> list[str]:
         "| constant | value | unit | source | confidence |",
         "|---|---:|---|---|---|",
     ]
-    for name, row in table(file).items():
+    for name, row in load_data_table(file).items():
         cells = (f"`{name}`", f"{row['value']:g}", row["unit"], row["source"], row["confidence"])
         lines.append("| " + " | ".join(cells) + " |")
     return lines

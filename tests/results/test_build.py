@@ -11,7 +11,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.core.stats.intervals import across
+from netsim.core.stats.intervals import estimate_mean
 from netsim.network.build import build_model
 from netsim.results.build import build_result
 from netsim.results.io import build_json_schema
@@ -92,14 +92,14 @@ def test_latency_is_close_and_its_interval_spans_replications() -> None:
     for k in range(3):
         log = record(k).workloads["users"].log
         exact.append(float(np.sort(log.finish_ps - log.start_ps)[990 - 1]) / S)
-    expected = across(exact).to_dict()
+    expected = estimate_mean(exact).to_dict()
     found = result().data["workloads"]["users"]["latency_s"]
     assert found["p99"]["value"] == pytest.approx(expected["value"], rel=0.01)
     means = [
         float(np.mean(x.finish_ps - x.start_ps)) / S
         for x in (record(k).workloads["users"].log for k in range(3))
     ]
-    assert found["mean"] == pytest.approx(across(means).to_dict(), rel=1e-9)
+    assert found["mean"] == pytest.approx(estimate_mean(means).to_dict(), rel=1e-9)
 
 
 def test_one_replication_has_batch_means_where_batches_are_long_enough() -> None:

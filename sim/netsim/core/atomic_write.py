@@ -8,7 +8,7 @@ import time
 from collections.abc import Mapping
 
 #: Temporary files of this age (s) are those of a killed process: no file takes so long to write.
-LEFT_BEHIND_S = 600
+STALE_TEMP_FILE_AGE_S = 600
 
 
 def replace_files(contents: Mapping[str, bytes], lasting: bool = True) -> None:
@@ -21,7 +21,7 @@ def replace_files(contents: Mapping[str, bytes], lasting: bool = True) -> None:
     try:
         for path, content in contents.items():
             folder, name = os.path.split(path)
-            _remove_left_behind(folder, name)
+            _remove_stale_temp_files(folder, name)
             drafts[path] = os.path.join(folder, f".{name}.{os.getpid()}.tmp")
             with open(drafts[path], "wb") as file:
                 file.write(content)
@@ -37,10 +37,10 @@ def replace_files(contents: Mapping[str, bytes], lasting: bool = True) -> None:
                 os.unlink(draft)
 
 
-def _remove_left_behind(folder: str, name: str) -> None:
+def _remove_stale_temp_files(folder: str, name: str) -> None:
     for path in glob.glob(os.path.join(glob.escape(folder), f".{glob.escape(name)}.*.tmp")):
         try:
-            if time.time() - os.stat(path).st_mtime > LEFT_BEHIND_S:
+            if time.time() - os.stat(path).st_mtime > STALE_TEMP_FILE_AGE_S:
                 os.unlink(path)
         except OSError:
             continue  # somebody else removed it, or it is theirs

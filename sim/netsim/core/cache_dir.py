@@ -6,7 +6,7 @@ import os
 import stat
 
 
-def base() -> str:
+def get_cache_root() -> str:
     """``NETSIM_CACHE_DIR``, or the user's cache folder."""
     return os.path.join(
         os.environ.get("NETSIM_CACHE_DIR")
@@ -16,26 +16,26 @@ def base() -> str:
     )
 
 
-def kept(name: str) -> str | None:
+def get_cache_dir(name: str) -> str | None:
     """The folder of that name, made if it was not there; None where nothing can be written, or where somebody else could put code that
     would run."""
-    return None if unkept(name) else os.path.join(base(), name)
+    return None if find_cache_problem(name) else os.path.join(get_cache_root(), name)
 
 
-def unkept(name: str) -> str:
+def find_cache_problem(name: str) -> str:
     """Why there is no folder of that name; empty if there is one."""
-    whole, folder = base(), os.path.join(base(), name)
+    whole, folder = get_cache_root(), os.path.join(get_cache_root(), name)
     try:
         for one, room in ((os.path.dirname(whole), True), (whole, False), (folder, False)):
             os.makedirs(one, mode=0o700, exist_ok=True)
-            if not _own(one, room):
+            if not _is_private(one, room):
                 return f"others own {one} or can write there, and what lies there would run"
     except OSError:
         return "no folder can be written"
     return "" if os.access(folder, os.W_OK) else "no folder can be written"
 
 
-def _own(folder: str, room: bool) -> bool:
+def _is_private(folder: str, room: bool) -> bool:
     """Whether nobody but this user and root can put something there; in ``room`` others may, where each can replace his own alone, as in /tmp."""
     found = os.stat(folder)
     if not hasattr(os, "getuid"):

@@ -11,7 +11,7 @@ from netsim.core.time_units import PS_PER_S
 
 
 @cache
-def table(name: str) -> dict[str, Any]:
+def load_data_table(name: str) -> dict[str, Any]:
     """What a file of ``data/`` says, like ``tcp.yaml``."""
     import yaml
 
@@ -22,7 +22,7 @@ def table(name: str) -> dict[str, Any]:
     return rows
 
 
-def values(rows: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
+def extract_values(rows: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
     """The values of rows by name; seconds (``NAME_s``) as picoseconds (``NAME_ps``)."""
     return {
         f"{name[:-1]}ps" if name.endswith("_s") else name: (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from netsim.core.stats.intervals import LEVEL, rounded
+from netsim.core.stats.intervals import CONFIDENCE_LEVEL, round_for_output
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.metrics.burst_credit import compute_burst_credit
@@ -133,11 +133,11 @@ def _manifest(
         "replications": len(records),
         "engine": engine,
         "versions": get_versions(),
-        "wall_s": rounded(wall_s),
-        "simulated_s": rounded(sum(record.simulated_ps for record in records) / PS_PER_S),
+        "wall_s": round_for_output(wall_s),
+        "simulated_s": round_for_output(sum(record.simulated_ps for record in records) / PS_PER_S),
         "events": sum(record.visits for record in records),
         "warnings": _told_once(told),
-        "interval": {"level": LEVEL, "method": method},
+        "interval": {"level": CONFIDENCE_LEVEL, "method": method},
         "interrupted": interrupted,
     }
 

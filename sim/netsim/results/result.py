@@ -8,7 +8,7 @@ from dataclasses import astuple, dataclass, field, fields
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, cast
 
-from netsim.core.stats.intervals import ENDINGS
+from netsim.core.stats.intervals import COLUMN_SUFFIXES
 from netsim.results.metrics.resource_columns import ResourceColumns
 from netsim.results.metrics.timeseries import SeriesRow
 from netsim.results.thresholds.verdict import Status, combine_statuses
@@ -145,8 +145,8 @@ def flatten_metrics(numbers: Mapping[str, Any], prefix: str = "") -> dict[str, A
     for key, value in numbers.items():
         name = f"{prefix}_{key}" if prefix else key
         if isinstance(value, Mapping):
-            if set(value) == set(ENDINGS):
-                row |= {name + ending: value[end] for end, ending in ENDINGS.items()}
+            if set(value) == set(COLUMN_SUFFIXES):
+                row |= {name + ending: value[end] for end, ending in COLUMN_SUFFIXES.items()}
             else:
                 row.update(flatten_metrics(value, name))
         else:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from netsim.core.data_files import table
+from netsim.core.data_files import load_data_table
 from netsim.scenario.schema.root import Scenario
 
 #: Words of ``when`` in data/validity.yaml: whether a scenario on an engine has such a thing in it.
@@ -20,6 +20,6 @@ def validity(scenario: Scenario, engine: str) -> list[str]:
     """One or two sentences for each kind of thing that the scenario has, with where it was shown."""
     return [
         f"{' '.join(row['text'].split())} ({row['source']})"
-        for row in table("validity.yaml").values()
+        for row in load_data_table("validity.yaml").values()
         if WHEN[row["when"]](scenario, engine)
     ]

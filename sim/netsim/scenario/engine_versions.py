@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any, NamedTuple
 
-from netsim.core.data_files import table
+from netsim.core.data_files import load_data_table
 from netsim.core.units import UnitError
 from netsim.scenario.problems import suggest
 
@@ -47,7 +47,7 @@ class EngineBehavior(NamedTuple):
 @cache
 def list_releases() -> tuple[str, ...]:
     """Those that are known, in order; the last one is in no release yet."""
-    return tuple(str(name) for name in table("engines.yaml")["releases"])
+    return tuple(str(name) for name in load_data_table("engines.yaml")["releases"])
 
 
 @cache
@@ -61,14 +61,14 @@ def load_engine_behaviors() -> dict[str, EngineBehavior]:
             tuple(EngineBehaviorStep(**step) for step in row["steps"]),
             row.get("hurts"),
         )
-        for name, row in table("engines.yaml")["facts"].items()
+        for name, row in load_data_table("engines.yaml")["facts"].items()
     }
 
 
 @cache
 def load_measured_releases() -> dict[str, str]:
     """Releases that were run, with what exactly was."""
-    return {str(name): str(what) for name, what in table("engines.yaml")["run"].items()}
+    return {str(name): str(what) for name, what in load_data_table("engines.yaml")["run"].items()}
 
 
 def get_default_release() -> str:

@@ -6,13 +6,13 @@ import re
 from functools import cache
 from typing import Any
 
-from netsim.core.data_files import table
+from netsim.core.data_files import load_data_table
 
 
 @cache
 def image_facts() -> Any:
     """Return the contents of `data/images.yaml`."""
-    return table("images.yaml")
+    return load_data_table("images.yaml")
 
 
 @cache

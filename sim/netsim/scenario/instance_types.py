@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any, NamedTuple
 
-from netsim.core.data_files import table
+from netsim.core.data_files import load_data_table
 
 INTRO = """# Machines by name
 
@@ -40,7 +40,7 @@ class MachineProperty(NamedTuple):
 def load_machine_catalog() -> dict[str, dict[str, MachineProperty]]:
     """Facts by machine: ``cores``, ``rate``, and where they are known ``processor``, ``memory``, ``baseline``, ``credit``,
     ``offloads`` and ``price``."""
-    data = table("machines.yaml")
+    data = load_data_table("machines.yaml")
     sources = data["sources"]
     return {
         name: {

@@ -32,9 +32,9 @@ def same(one: Estimate, other: Estimate) -> bool:
     )
 )
 def test_over_replications(numbers: list[list[float | None]]) -> None:
-    found = columns.across(np.array(numbers, np.float64).T).within(0, 1)
+    found = columns.estimate_column_means(np.array(numbers, np.float64).T).within(0, 1)
     for place, samples in enumerate(numbers):
-        assert same(found[place], intervals.across(samples).within(0, 1))
+        assert same(found[place], intervals.estimate_mean(samples).within(0, 1))
 
 
 @settings(deadline=None, max_examples=60)
@@ -45,9 +45,11 @@ def test_over_replications(numbers: list[list[float | None]]) -> None:
 )
 def test_within_one_replication(numbers: list[list[float]]) -> None:
     values = np.linspace(0, 1, len(numbers))
-    found = columns.batch_means(values, np.array(numbers, np.float64).reshape(len(numbers), -1).T)
+    found = columns.estimate_columns_by_batch_means(
+        values, np.array(numbers, np.float64).reshape(len(numbers), -1).T
+    )
     for place, batches in enumerate(numbers):
-        assert same(found[place], intervals.batch_means(float(values[place]), batches))
+        assert same(found[place], intervals.estimate_by_batch_means(float(values[place]), batches))
 
 
 def test_batches_that_rise_together_are_joined_or_told() -> None:
@@ -58,9 +60,10 @@ def test_batches_that_rise_together_are_joined_or_told() -> None:
         walks,
         chance.normal(size=(20, 300)) + 0.4 * np.repeat(chance.normal(size=(10, 300)), 2, axis=0),
     )
-    found = columns.batch_means(mixed.mean(axis=0), mixed)
+    found = columns.estimate_columns_by_batch_means(mixed.mean(axis=0), mixed)
     each = [
-        intervals.batch_means(float(mixed[:, k].mean()), mixed[:, k].tolist()) for k in range(300)
+        intervals.estimate_by_batch_means(float(mixed[:, k].mean()), mixed[:, k].tolist())
+        for k in range(300)
     ]
-    assert {one.reason for one in each} == {None, intervals.DEPENDENT}
+    assert {one.reason for one in each} == {None, intervals.REASON_AUTOCORRELATED}
     assert all(same(found[k], each[k]) for k in range(300))

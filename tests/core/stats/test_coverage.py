@@ -15,8 +15,13 @@ import numpy.typing as npt
 import pytest
 from scipy.special import ndtri
 
-from netsim.core.stats.intervals import Estimate, across, batch_means, rank
-from netsim.core.stats.quantiles import quantile_levels
+from netsim.core.stats.intervals import (
+    Estimate,
+    estimate_by_batch_means,
+    estimate_mean,
+    get_quantile_index,
+)
+from netsim.core.stats.quantiles import find_quantile_interval_levels
 
 pytestmark = pytest.mark.slow
 RUNS = 1000
@@ -68,7 +73,10 @@ def test_within_one_run(process: str) -> None:
     make, mean, quantile = PROCESSES[process]
     runs = make(RUNS, 20_000, 1)
     check(
-        (batch_means(row.mean(), row.reshape(BATCHES, -1).mean(axis=1).tolist()) for row in runs),
+        (
+            estimate_by_batch_means(row.mean(), row.reshape(BATCHES, -1).mean(axis=1).tolist())
+            for row in runs
+        ),
         mean,
     )
     for p in (0.6, 0.9, 0.99):
@@ -80,13 +88,15 @@ def of_one_run(row: Runs, p: float) -> Estimate:
     values = np.sort(row)
     edges = np.unique(values[:: max(1, len(row) // 2000)])
     bins = np.searchsorted(edges, row).reshape(BATCHES, -1)
-    levels = quantile_levels(
+    levels = find_quantile_interval_levels(
         np.stack([np.bincount(part, minlength=len(edges) + 1) for part in bins]), p
     )
-    value = float(values[rank(p, len(row))])
+    value = float(values[get_quantile_index(p, len(row))])
     if isinstance(levels, str):
         return Estimate(value)
-    return Estimate(value, *(float(values[rank(level, len(row))]) for level in levels))
+    return Estimate(
+        value, *(float(values[get_quantile_index(level, len(row))]) for level in levels)
+    )
 
 
 @pytest.mark.parametrize("process", PROCESSES)
@@ -102,10 +112,10 @@ def test_across_replications(process: str) -> None:
     for k in range(most):
         runs = make(RUNS, length, 100 + k)
         means[:, k] = runs.mean(axis=1)
-        ranks = [rank(p, length) for p in levels]
+        ranks = [get_quantile_index(p, length) for p in levels]
         runs.partition(ranks, axis=1)
         quantiles[:, :, k] = runs[:, ranks].T
     for count in (5, most):
-        check((across(row[:count]) for row in means), mean)
+        check((estimate_mean(row[:count]) for row in means), mean)
         for p, found in zip(levels, quantiles, strict=True):
-            check((across(row[:count]) for row in found), quantile(p))
+            check((estimate_mean(row[:count]) for row in found), quantile(p))

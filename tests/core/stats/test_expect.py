@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.core.stats.intervals import Estimate, across
+from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.results.thresholds.verdict import (
     ExpectationError,
     combine_statuses,
@@ -159,7 +159,7 @@ def test_verdict_of_all() -> None:
 def test_how_many_more_by_hand() -> None:
     """s = 1, n = 5, distance 0.5: t(n-1) / sqrt(n) falls below 0.5 at 18 (t17 = 2.1098, 0.4973; at 17: 0.5142)."""
     samples = [8.735089, 9.367544, 10.0, 10.632456, 11.264911]  # mean 10, s 1
-    found = across(samples)
+    found = estimate_mean(samples)
     assert estimate_additional_runs(found, 10.5, 5) == 13
     assert estimate_additional_runs(found, 9.5, 5) == 13
     assert estimate_additional_runs(found, 10.0, 5) is None
@@ -174,14 +174,16 @@ def test_the_advice_decides() -> None:
     random, open_ones, decided = np.random.default_rng(4), 0, 0
     while open_ones < 200:
         samples = random.normal(10.0, 1.0, 5)
-        more = estimate_additional_runs(across(samples), 10.8, 5)
+        more = estimate_additional_runs(estimate_mean(samples), 10.8, 5)
         if (
-            compare_with_limit(across(samples), "<", 10.8) == "inconclusive"
+            compare_with_limit(estimate_mean(samples), "<", 10.8) == "inconclusive"
             and more is not None
             and more < 1000
         ):
             open_ones += 1
-            again = across([*samples, *random.normal(samples.mean(), samples.std(ddof=1), more)])
+            again = estimate_mean(
+                [*samples, *random.normal(samples.mean(), samples.std(ddof=1), more)]
+            )
             decided += compare_with_limit(again, "<", 10.8) != "inconclusive"
     assert decided > 120
 

@@ -11,10 +11,10 @@ import pytest
 
 from netsim.core.stats.intervals import (
     Estimate,
-    across,
-    batch_means,
-    quantile_over,
-    rounded,
+    estimate_by_batch_means,
+    estimate_mean,
+    estimate_quantile_over_runs,
+    round_for_output,
     t_quantile,
 )
 
@@ -36,25 +36,29 @@ def test_t_quantiles_of_the_tables(degrees: int, expected: float) -> None:
 
 
 def test_interval_of_five_replications_by_hand() -> None:
-    found = across([9.0, 10.0, 11.0, 10.0, 10.0])  # s^2 = 0.5, half width 2.7764 sqrt(0.5 / 5)
+    found = estimate_mean(
+        [9.0, 10.0, 11.0, 10.0, 10.0]
+    )  # s^2 = 0.5, half width 2.7764 sqrt(0.5 / 5)
     assert found.value == 10.0
     assert found.low == pytest.approx(10 - 2.776445 * math.sqrt(0.1), abs=1e-6)
     assert found.high == pytest.approx(10 + 2.776445 * math.sqrt(0.1), abs=1e-6)
 
 
 def test_one_none_and_equal_samples() -> None:
-    assert across([]) == Estimate(None, None, None)
-    assert across([None, math.nan]) == Estimate(None, None, None)
-    assert across([3.0]) == Estimate(3.0, None, None)
-    assert across([3.0, None]) == Estimate(3.0, None, None)
-    assert across([2.0, 2.0, 2.0]) == Estimate(2.0, 2.0, 2.0)
+    assert estimate_mean([]) == Estimate(None, None, None)
+    assert estimate_mean([None, math.nan]) == Estimate(None, None, None)
+    assert estimate_mean([3.0]) == Estimate(3.0, None, None)
+    assert estimate_mean([3.0, None]) == Estimate(3.0, None, None)
+    assert estimate_mean([2.0, 2.0, 2.0]) == Estimate(2.0, 2.0, 2.0)
 
 
 def test_coverage_of_the_t_interval() -> None:
     random = np.random.default_rng(1)
     samples = random.normal(5.0, 2.0, (4000, 5))
     hits = sum(
-        e.low <= 5.0 <= e.high for row in samples if (e := across(row)).low is not None and e.high
+        e.low <= 5.0 <= e.high
+        for row in samples
+        if (e := estimate_mean(row)).low is not None and e.high
     )
     assert hits / 4000 == pytest.approx(0.95, abs=0.012)
 
@@ -62,29 +66,29 @@ def test_coverage_of_the_t_interval() -> None:
 def test_coverage_of_the_interval_of_a_quantile_over_replications() -> None:
     random = np.random.default_rng(2)
     truth = 5.0 + 2.0 * 1.6448536
-    found = [quantile_over(row, 0.95) for row in random.normal(5.0, 2.0, (2000, 8))]
+    found = [estimate_quantile_over_runs(row, 0.95) for row in random.normal(5.0, 2.0, (2000, 8))]
     hits = sum(e.low is not None and e.high is not None and e.low <= truth <= e.high for e in found)
     assert hits / 2000 == pytest.approx(0.95, abs=0.02)
 
 
 def test_quantile_over_replications() -> None:
-    assert quantile_over([4.0, 1.0, 3.0, 2.0, 5.0], 0.95).value == 5.0
-    assert quantile_over([4.0, 1.0, 3.0, 2.0, 5.0], 0.5).value == 3.0
-    assert quantile_over([4.0, 1.0, 3.0], 1.0) == Estimate(4.0, 4.0, 4.0)
-    assert quantile_over([0.0, 0.0, 0.0], 0.95) == Estimate(0.0, 0.0, 0.0)
-    assert quantile_over([7.0], 0.95) == Estimate(7.0, None, None)
-    assert quantile_over([], 0.95) == Estimate()
+    assert estimate_quantile_over_runs([4.0, 1.0, 3.0, 2.0, 5.0], 0.95).value == 5.0
+    assert estimate_quantile_over_runs([4.0, 1.0, 3.0, 2.0, 5.0], 0.5).value == 3.0
+    assert estimate_quantile_over_runs([4.0, 1.0, 3.0], 1.0) == Estimate(4.0, 4.0, 4.0)
+    assert estimate_quantile_over_runs([0.0, 0.0, 0.0], 0.95) == Estimate(0.0, 0.0, 0.0)
+    assert estimate_quantile_over_runs([7.0], 0.95) == Estimate(7.0, None, None)
+    assert estimate_quantile_over_runs([], 0.95) == Estimate()
 
 
 def test_batch_means_need_twenty_batches() -> None:
     batches = [1.0 + 0.1 * (k % 2) for k in range(20)]
-    assert batch_means(1.05, batches[:19]) == Estimate(1.05, None, None)
-    found = batch_means(1.05, batches)
+    assert estimate_by_batch_means(1.05, batches[:19]) == Estimate(1.05, None, None)
+    found = estimate_by_batch_means(1.05, batches)
     half = 2.093024 * math.sqrt(np.var(batches, ddof=1) / 20)
     assert found.low == pytest.approx(1.05 - half, abs=1e-7)
     assert found.high == pytest.approx(1.05 + half, abs=1e-7)
-    assert batch_means(None, batches) == Estimate()
-    assert batch_means(1.05, [*batches[:19], None]) == Estimate(1.05, None, None)
+    assert estimate_by_batch_means(None, batches) == Estimate()
+    assert estimate_by_batch_means(1.05, [*batches[:19], None]) == Estimate(1.05, None, None)
 
 
 def test_ends_stay_possible_and_change_places() -> None:
@@ -99,7 +103,7 @@ def test_written_numbers() -> None:
         "low": None,
         "high": None,
     }
-    assert rounded(math.nan) is None
+    assert round_for_output(math.nan) is None
 
 
 def test_no_heavy_statistics_are_imported() -> None:

@@ -5,32 +5,39 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from netsim.core.stats.intervals import across
-from netsim.core.stats.sequential import FIRST, half_width, next_total, widest
+from netsim.core.stats.intervals import estimate_mean
+from netsim.core.stats.sequential import (
+    INITIAL_REPLICATIONS,
+    find_least_precise,
+    plan_next_total,
+    relative_half_width,
+)
 
 
 def test_half_width_by_hand() -> None:
-    assert half_width([9.0, 10.0, 11.0, 10.0, 10.0]) == pytest.approx(2.776445 * 0.1**0.5 / 10)
-    assert half_width([5.0]) is None
-    assert half_width([0.0, 0.0]) is None
-    assert half_width([None, None]) is None
-    assert half_width([-9.0, -11.0]) == half_width([9.0, 11.0])
+    assert relative_half_width([9.0, 10.0, 11.0, 10.0, 10.0]) == pytest.approx(
+        2.776445 * 0.1**0.5 / 10
+    )
+    assert relative_half_width([5.0]) is None
+    assert relative_half_width([0.0, 0.0]) is None
+    assert relative_half_width([None, None]) is None
+    assert relative_half_width([-9.0, -11.0]) == relative_half_width([9.0, 11.0])
 
 
 def test_the_least_known_number_counts() -> None:
     samples = {"a": [1.0, 1.0, 1.0], "b": [9.0, 10.0, 11.0], "c": [0.0, 0.0, 0.0]}
-    found = widest(samples)
+    found = find_least_precise(samples)
     assert found is not None
     assert found[0] == "b"
-    assert widest({"c": [0.0, 0.0]}) is None
-    assert widest({}) is None
+    assert find_least_precise({"c": [0.0, 0.0]}) is None
+    assert find_least_precise({}) is None
 
 
 def test_rounds_follow_the_spread() -> None:
-    assert next_total(5, 0.10, 0.05) == 20  # twice as wide: four times as many
-    assert next_total(5, 0.50, 0.05) == 20  # at most four times as many at once
-    assert next_total(20, 0.051, 0.05) == 22  # at least two more
-    assert next_total(20, 0.06, 0.05) == 29
+    assert plan_next_total(5, 0.10, 0.05) == 20  # twice as wide: four times as many
+    assert plan_next_total(5, 0.50, 0.05) == 20  # at most four times as many at once
+    assert plan_next_total(20, 0.051, 0.05) == 22  # at least two more
+    assert plan_next_total(20, 0.06, 0.05) == 29
 
 
 @pytest.mark.slow
@@ -43,10 +50,10 @@ def test_coverage_of_stopped_runs(law: str) -> None:
             numbers = 1 + 0.12 * random.standard_normal(4000)
         else:
             numbers = random.exponential(1.0, (4000, 50)).mean(axis=1)  # spread 14 %, skewness 0.28
-        total = FIRST
-        while (half := half_width(numbers[:total].tolist())) is not None and half > 0.05:
-            total = next_total(total, half, 0.05)
-        found = across(numbers[:total])
+        total = INITIAL_REPLICATIONS
+        while (half := relative_half_width(numbers[:total].tolist())) is not None and half > 0.05:
+            total = plan_next_total(total, half, 0.05)
+        found = estimate_mean(numbers[:total])
         assert found.low is not None
         assert found.high is not None
         hits += found.low <= 1.0 <= found.high

@@ -14,7 +14,7 @@ import numpy as np
 import pytest
 from scipy.stats import binom
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.schema.ingress import PRIORITY, TrackScript, VrrpSpec
@@ -80,7 +80,7 @@ def test_the_intervals_are_those_of_the_rfcs() -> None:
 
 
 def test_defaults_are_the_tables() -> None:
-    found, words = values(table("keepalived.yaml")), VrrpSpec()
+    found, words = extract_values(load_data_table("keepalived.yaml")), VrrpSpec()
     script = TrackScript(script="dockerd")
     assert found["priority"] == PRIORITY == words.priority("anybody")
     assert found["advert_int_ps"] == words.advert_int

@@ -15,7 +15,7 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.cli.progress import Compiling
 from netsim.core import process_pool as workers
-from netsim.core.cache_dir import kept, unkept
+from netsim.core.cache_dir import find_cache_problem, get_cache_dir
 from netsim.core.jit import code_cache, compiled
 from netsim.core.jit import llvm as machine
 from netsim.network.linux.conntrack import table
@@ -80,9 +80,9 @@ def test_nothing_is_kept_where_no_folder_can_be_made(
 ) -> None:
     (tmp_path / "file").write_text("")
     monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path / "file"))
-    assert kept("code") is None
+    assert get_cache_dir("code") is None
     monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path))
-    assert kept("code") == str(tmp_path / "netsim" / "code")
+    assert get_cache_dir("code") == str(tmp_path / "netsim" / "code")
 
 
 @pytest.mark.parametrize("folder", [".", "netsim", "netsim/code"])
@@ -90,15 +90,15 @@ def test_nothing_is_kept_where_others_could_put_code(
     folder: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path))
-    found = kept("code")
+    found = get_cache_dir("code")
     assert found is not None
     (tmp_path / folder).chmod(0o777)
-    assert kept("code") is None
-    assert str(tmp_path / folder) in unkept("code")
+    assert get_cache_dir("code") is None
+    assert str(tmp_path / folder) in find_cache_problem("code")
     (tmp_path / folder).chmod(
         0o1777
     )  # each may replace his own alone, as in /tmp: room enough for a folder of one's own
-    assert (kept("code") is None) == (folder != ".")
+    assert (get_cache_dir("code") is None) == (folder != ".")
 
 
 def test_the_same_sources_in_another_folder_find_what_is_compiled(tmp_path: Path) -> None:

@@ -27,7 +27,7 @@ from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import Bench
 from netsim.core.old_formatting import requests as lost_requests
 from netsim.core.old_formatting import roughly
-from netsim.core.stats.intervals import rounded
+from netsim.core.stats.intervals import round_for_output
 from netsim.core.time_units import PS_PER_S
 
 if TYPE_CHECKING:
@@ -79,9 +79,9 @@ class Answer:
             if self.capacity is None
             else {
                 "factor": {
-                    "value": rounded(self.capacity.value),
-                    "low": rounded(self.capacity.low),
-                    "high": rounded(self.capacity.high),
+                    "value": round_for_output(self.capacity.value),
+                    "low": round_for_output(self.capacity.low),
+                    "high": round_for_output(self.capacity.high),
                 },
                 "cause": None if self.cause is None else self.cause.to_dict(),
             },
@@ -93,7 +93,10 @@ class Answer:
             "node_loss": self.node_loss,
             "range_per_s": None
             if self.range is None
-            else {"low": rounded(self.range.low), "high": rounded(self.range.high)},
+            else {
+                "low": round_for_output(self.range.low),
+                "high": round_for_output(self.range.high),
+            },
             "load_guessed": self.load_guessed,
             "guesses": [] if self.range is None else [one.to_dict() for one in self.range.deciding],
             "trials": self.trials,
@@ -109,12 +112,12 @@ def curve(capacity: Capacity, workload: str) -> list[dict[str, float | None]]:
         numbers = outcome.trial.numbers.workloads[workload]
         rows.append(
             {
-                "factor": rounded(factor),
-                "offered_per_s": rounded(numbers.offered_per_s.value),
-                "throughput_per_s": rounded(numbers.throughput_per_s.value),
-                "p50_s": rounded(numbers.latency_s["p50"].value),
-                "p99_s": rounded(numbers.latency_s["p99"].value),
-                "errors": rounded(numbers.error_rate.value),
+                "factor": round_for_output(factor),
+                "offered_per_s": round_for_output(numbers.offered_per_s.value),
+                "throughput_per_s": round_for_output(numbers.throughput_per_s.value),
+                "p50_s": round_for_output(numbers.latency_s["p50"].value),
+                "p99_s": round_for_output(numbers.latency_s["p99"].value),
+                "errors": round_for_output(numbers.error_rate.value),
             }
         )
     return rows

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.analysis.advice.capacity import MAX_FACTOR, Capacity, Trials
 from netsim.core.old_formatting import roughly
-from netsim.core.stats.intervals import rounded
+from netsim.core.stats.intervals import round_for_output
 from netsim.importers.stack.assumption_comments import replace_assumptions
 from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
 
@@ -48,8 +48,8 @@ class Deciding(NamedTuple):
             "low": one.low,
             "high": one.high,
             "why": one.reason,
-            "at_low_per_s": rounded(self.at_low),
-            "at_high_per_s": rounded(self.at_high),
+            "at_low_per_s": round_for_output(self.at_low),
+            "at_high_per_s": round_for_output(self.at_high),
             "text": self.text,
         }
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from netsim.analysis.advice.remedies import REMEDIES, call_time_outs, lists_of_tasks
 from netsim.core.cause import Cause
 from netsim.core.old_formatting import duration, quantity
-from netsim.core.stats.intervals import Estimate, rounded
+from netsim.core.stats.intervals import Estimate, round_for_output
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import OUTSIDE
 from netsim.results.event_labels import event_text
@@ -158,7 +158,7 @@ class Faulty:
             "text": f"{change.text}: after {trouble.event} {_words(now)} (now {_briefly(was)}){_slower(was, now)}",
             "before": was,
             "after": now,
-            "price_per_h": rounded(after.scenario.price_per_h),
+            "price_per_h": round_for_output(after.scenario.price_per_h),
         }
         return f"with {change.text} {_words(now)}; without {_briefly(was)}", advice
 
@@ -203,10 +203,10 @@ class Faulty:
         if numbers is not None and errors.value == 0 and numbers.sent:
             errors = replace(errors, high=max(errors.high or 0.0, NONE_SEEN / numbers.sent))
         return {
-            "p99_s": None if numbers is None else rounded(numbers.latency_s["p99"].value),
-            "errors": rounded(errors.value),
-            "errors_low": rounded(errors.low),
-            "errors_high": rounded(errors.high),
+            "p99_s": None if numbers is None else round_for_output(numbers.latency_s["p99"].value),
+            "errors": round_for_output(errors.value),
+            "errors_low": round_for_output(errors.low),
+            "errors_high": round_for_output(errors.high),
             "factor": None,
             "outcome": row.get("outcome"),
             "recovered_s": row["recovered_s"]["value"] if row else None,

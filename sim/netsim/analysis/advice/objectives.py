@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from netsim.analysis.advice.bisection import LEVEL_OF_A_LOOK, Side
 from netsim.core.errors import EngineError
-from netsim.core.stats.intervals import LEVEL, Estimate, t_quantile
+from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
 from netsim.results.thresholds.verdict import (
     ExpectationError,
     compare_with_limit,
@@ -141,7 +141,9 @@ def _widened(estimate: Estimate, replications: int) -> Estimate:
     if value is None or low is None or high is None:
         return estimate
     degrees = replications - 1
-    factor = t_quantile((1 + LEVEL_OF_A_LOOK) / 2, degrees) / t_quantile((1 + LEVEL) / 2, degrees)
+    factor = t_quantile((1 + LEVEL_OF_A_LOOK) / 2, degrees) / t_quantile(
+        (1 + CONFIDENCE_LEVEL) / 2, degrees
+    )
     return Estimate(value, value - factor * (value - low), value + factor * (high - value))
 
 

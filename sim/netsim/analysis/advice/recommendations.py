@@ -10,7 +10,7 @@ from netsim.analysis.advice.capacity import Capacity, Trials, find_capacity
 from netsim.analysis.advice.objectives import Kept
 from netsim.analysis.advice.root_cause import find_cause
 from netsim.core.old_formatting import quantity, times
-from netsim.core.stats.intervals import rounded
+from netsim.core.stats.intervals import round_for_output
 from netsim.scenario.replace import replace_values
 
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ class Tried(NamedTuple):
             "text": text,
             "before": before,
             "after": after,
-            "price_per_h": rounded(self.price_per_h),
+            "price_per_h": round_for_output(self.price_per_h),
         }
 
 
@@ -81,13 +81,13 @@ def _state(capacity: Capacity, workload: str) -> dict[str, Any]:
     )
     p99 = None if numbers is None else numbers.latency_s["p99"]
     return {
-        "p99_s": None if p99 is None else rounded(p99.value),
-        "p99_low_s": None if p99 is None else rounded(p99.low),
-        "p99_high_s": None if p99 is None else rounded(p99.high),
-        "errors": None if numbers is None else rounded(numbers.error_rate.value),
-        "factor": rounded(capacity.value),
-        "factor_low": rounded(capacity.low),
-        "factor_high": rounded(capacity.high),
+        "p99_s": None if p99 is None else round_for_output(p99.value),
+        "p99_low_s": None if p99 is None else round_for_output(p99.low),
+        "p99_high_s": None if p99 is None else round_for_output(p99.high),
+        "errors": None if numbers is None else round_for_output(numbers.error_rate.value),
+        "factor": round_for_output(capacity.value),
+        "factor_low": round_for_output(capacity.low),
+        "factor_high": round_for_output(capacity.high),
     }
 
 

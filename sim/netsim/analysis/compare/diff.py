@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, Literal
 from netsim.analysis.compare.input_diff import InputChange, changed_inputs
 from netsim.core.errors import ResultError
 from netsim.core.old_formatting import quantity, signed_share
-from netsim.core.stats.compare import Change, change, holm
-from netsim.core.stats.intervals import rounded
+from netsim.core.stats.compare import MeanComparison, adjust_p_values_holm, compare_means
+from netsim.core.stats.intervals import round_for_output
 from netsim.results.docker_releases import upgrade_lines
 from netsim.results.io import REPORT_FILE, write_texts
 from netsim.results.metrics.user_metrics import FELT
@@ -65,7 +65,7 @@ class Difference:
 
     what: str
     unit: str
-    change: Change
+    change: MeanComparison
     more_is_worse: bool
     judged: bool
     p: float | None = None
@@ -85,11 +85,11 @@ class Difference:
         return {
             "what": self.what,
             "unit": self.unit,
-            "a": rounded(moved.a),
-            "b": rounded(moved.b),
+            "a": round_for_output(moved.a),
+            "b": round_for_output(moved.b),
             "difference": moved.difference.to_dict(),
             "relative": moved.relative.to_dict(),
-            "p_adjusted": rounded(self.p),
+            "p_adjusted": round_for_output(self.p),
             "verdict": self.verdict,
         }
 
@@ -234,7 +234,7 @@ def _difference(
     judged: bool,
 ) -> Iterator[Difference]:
     if left is not None and right is not None:
-        moved = change(left, right, paired)
+        moved = compare_means(left, right, paired)
         if moved.a is not None or moved.b is not None:
             yield Difference(what, unit, moved, more_is_worse, judged)
 
@@ -248,7 +248,7 @@ def _failovers(a: Result, b: Result, paired: bool) -> Iterator[Difference]:
             left, right = one.get(key, {}).get("samples"), other.get(key, {}).get("samples")
             if left and right and any(x is not None for x in (*left, *right)):
                 what = f"failover.{key.removesuffix('_s')}" + (f"[{k}]" if k else "")
-                yield Difference(what, "s", change(left, right, paired), True, True)
+                yield Difference(what, "s", compare_means(left, right, paired), True, True)
 
 
 def _busy(a: Result, b: Result, paired: bool) -> Iterator[Difference]:
@@ -269,11 +269,13 @@ def _busy(a: Result, b: Result, paired: bool) -> Iterator[Difference]:
         left, right = (
             _mean_of([result.data["samples"][path] for path in paths]) for result in (a, b)
         )
-        yield Difference(f"nodes.{group}-*.cpu", "share", change(left, right, paired), True, True)
+        yield Difference(
+            f"nodes.{group}-*.cpu", "share", compare_means(left, right, paired), True, True
+        )
 
 
 def _plain(a: Result, b: Result, path: str, what: str, paired: bool) -> Iterator[Difference]:
-    moved = change(a.data["samples"][path], b.data["samples"][path], paired)
+    moved = compare_means(a.data["samples"][path], b.data["samples"][path], paired)
     if max(moved.a or 0.0, moved.b or 0.0) >= 0.01:  # what is idle in both is of no interest
         yield Difference(what, "share", moved, True, False)
 
@@ -286,7 +288,11 @@ def _with_verdicts(differences: Sequence[Difference]) -> list[Difference]:
     """Verdicts after Holm's adjustment over all ``differences``."""
     known = [k for k, one in enumerate(differences) if one.change.p is not None]
     adjusted: dict[int, float] = dict(
-        zip(known, holm([differences[k].change.p or 0.0 for k in known]), strict=True)
+        zip(
+            known,
+            adjust_p_values_holm([differences[k].change.p or 0.0 for k in known]),
+            strict=True,
+        )
     )
     return [_with_verdict(one, adjusted.get(k)) for k, one in enumerate(differences)]
 

@@ -8,14 +8,14 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from netsim.core.cache_dir import base
+from netsim.core.cache_dir import get_cache_root
 from netsim.results.io import write_atomic
 from netsim.scenario.schema.root import Scenario
 
 
 def folder() -> Path:
     """Where points are kept."""
-    return Path(base()) / "points"
+    return Path(get_cache_root()) / "points"
 
 
 @cache

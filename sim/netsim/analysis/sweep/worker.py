@@ -9,7 +9,7 @@ import numpy as np
 
 from netsim.analysis.advice.backlog import growing
 from netsim.analysis.advice.sustainability import GROWS
-from netsim.core.stats.intervals import ENDINGS
+from netsim.core.stats.intervals import COLUMN_SUFFIXES
 from netsim.results.result import Result, flatten_metrics
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
@@ -147,7 +147,7 @@ _WORDS = {
 
 def _path(column: str) -> str:
     """``latency_s_p99_low`` as the words of expectations: ``latency.p99.low``."""
-    end = next((e for e in ENDINGS.values() if e and column.endswith(e)), "")
+    end = next((e for e in COLUMN_SUFFIXES.values() if e and column.endswith(e)), "")
     bare = column.removesuffix(end)
     for long, short in _WORDS.items():
         if bare == long or bare.startswith(f"{long}_"):

@@ -21,7 +21,7 @@ from types import FunctionType
 from netsim.core.atomic_write import replace_files
 
 _IMPORT_PATTERN = re.compile(r"\n(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))")
-#: Constants that a module reads (`netsim.core.data_files.table`): compiled code may have them in it.
+#: Constants that a module reads (`netsim.core.data_files.load_data_table`): compiled code may have them in it.
 _DATA_FILE_PATTERN = re.compile(r'\bload_data_table\("([\w.]+)"\)')
 _CHECKSUM_BYTES = 32
 #: Files that came with the package.

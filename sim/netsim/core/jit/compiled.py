@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from netsim.core.cache_dir import kept, unkept
+from netsim.core.cache_dir import find_cache_problem, get_cache_dir
 from netsim.core.jit import types as kinds
 from netsim.core.jit.code_cache import load_cached_code, store_code
 from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter, register_intrinsic
@@ -27,11 +27,11 @@ from netsim.core.jit.statements import TranslatedFunction, translate_function
 from netsim.core.jit.types import FLOAT, INT, UINT, VOID, CompileError, IrValue, JitType
 
 #: Where compiled code is kept; None where nothing can be written, or others could.
-CODE_CACHE_DIR = kept("code")
+CODE_CACHE_DIR = get_cache_dir("code")
 
 #: Told once by commands when compiled code cannot be kept.
 NO_CACHE_WARNING = (
-    f"it cannot be kept ({unkept('code')}), so every start compiles anew; "
+    f"it cannot be kept ({find_cache_problem('code')}), so every start compiles anew; "
     "set NETSIM_CACHE_DIR to a folder of your own"
 )
 

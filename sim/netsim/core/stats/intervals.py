@@ -10,33 +10,35 @@ from typing import Annotated
 from pydantic import Field, PlainSerializer
 from pydantic.json_schema import SkipJsonSchema
 
-LEVEL = 0.95
+CONFIDENCE_LEVEL = 0.95
 #: Batch means need this many batches; with fewer, the ends of the interval are unknown. More than 30 gain little
 #: and are shorter, so that they depend on each other more (Schmeiser, Operations Research 30, 1982).
 MIN_BATCHES = 20
 #: Batches that depend on each other are joined to half as many; where those still do, the run is too short.
-JOINED_BATCHES = 10
+MERGED_BATCH_COUNT = 10
 #: One-sided level of the test for dependence between neighbours.
-DEPENDENCE_LEVEL = 0.1
+AUTOCORRELATION_ALPHA = 0.1
 
 #: Why a number or its ends are unknown.
-NOTHING = "nothing was observed"
-ALONE = "known in one replication only, which has no spread: run at least 2"
-FEW_BATCHES = (
+REASON_NO_DATA = "nothing was observed"
+REASON_SINGLE_RUN = "known in one replication only, which has no spread: run at least 2"
+REASON_TOO_FEW_BATCHES = (
     f"one replication, and too little in it for {MIN_BATCHES} batches: run several, or longer"
 )
-DEPENDENT = "one replication whose parts depend on each other for too long: run several, or longer"
+REASON_AUTOCORRELATED = (
+    "one replication whose parts depend on each other for too long: run several, or longer"
+)
 #: How the names of an estimate's columns end, in all tables.
-ENDINGS = {"value": "", "low": "_low", "high": "_high"}
+COLUMN_SUFFIXES = {"value": "", "low": "_low", "high": "_high"}
 
 
-def rounded(value: float | None) -> float | None:
+def round_for_output(value: float | None) -> float | None:
     """Round to 12 significant digits to hide floating-point noise. Infinity becomes None."""
     return None if value is None or not math.isfinite(value) else float(f"{value:.12g}")
 
 
 #: A float that keeps its full precision in memory and is rounded when written as JSON.
-RoundedFloat = Annotated[float, PlainSerializer(rounded)]
+RoundedFloat = Annotated[float, PlainSerializer(round_for_output)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +54,11 @@ class Estimate:
 
     def to_dict(self) -> dict[str, float | None]:
         """``{value, low, high}``, rounded to 12 significant digits."""
-        return {"value": rounded(self.value), "low": rounded(self.low), "high": rounded(self.high)}
+        return {
+            "value": round_for_output(self.value),
+            "low": round_for_output(self.low),
+            "high": round_for_output(self.high),
+        }
 
     def within(self, least: float, most: float = math.inf) -> Estimate:
         """The same with its ends cut to what is possible: a share is never below 0."""
@@ -77,19 +83,19 @@ def t_quantile(p: float, degrees: float) -> float:
     return float(stdtrit(degrees, p))
 
 
-def across(samples: Iterable[float | None]) -> Estimate:
+def estimate_mean(samples: Iterable[float | None]) -> Estimate:
     """Mean over replications with its t interval. Unknown samples are left out; one has no interval."""
     known = [float(x) for x in samples if x is not None and math.isfinite(x)]
     if not known:
-        return Estimate(reason=NOTHING)
+        return Estimate(reason=REASON_NO_DATA)
     mean = math.fsum(known) / len(known)
     if len(known) == 1:
-        return Estimate(mean, reason=ALONE)
+        return Estimate(mean, reason=REASON_SINGLE_RUN)
     half = _half_width(known)
     return Estimate(mean, mean - half, mean + half)
 
 
-def batch_means(value: float | None, batches: Sequence[float | None]) -> Estimate:
+def estimate_by_batch_means(value: float | None, batches: Sequence[float | None]) -> Estimate:
     """A number of one long run, with the interval that the spread of its batches gives.
 
     ``batches`` is the same number for consecutive, equally long parts of the run. With fewer than
@@ -97,42 +103,43 @@ def batch_means(value: float | None, batches: Sequence[float | None]) -> Estimat
     pairs still do, the ends are unknown, since the interval would be too narrow.
     """
     if value is None or not math.isfinite(value):
-        return Estimate(reason=NOTHING)
+        return Estimate(reason=REASON_NO_DATA)
     known = [float(x) for x in batches if x is not None and math.isfinite(x)]
     if len(known) < MIN_BATCHES:
-        return Estimate(value, reason=FEW_BATCHES)
-    independent = independent_batches(known)
+        return Estimate(value, reason=REASON_TOO_FEW_BATCHES)
+    independent = _decorrelate_batches(known)
     if independent is None:
-        return Estimate(value, reason=DEPENDENT)
+        return Estimate(value, reason=REASON_AUTOCORRELATED)
     half = _half_width(independent)
     return Estimate(value, value - half, value + half)
 
 
-def independent_batches(batches: Sequence[float]) -> list[float] | None:
+def _decorrelate_batches(batches: Sequence[float]) -> list[float] | None:
     """The batches, or the means of neighbours if they depend on each other, or None if those do too."""
-    if not dependent(batches):
+    if not is_autocorrelated(batches):
         return list(batches)
     joined = [
-        math.fsum(batches[some]) / (some.stop - some.start) for some in neighbours(len(batches))
+        math.fsum(batches[some]) / (some.stop - some.start)
+        for some in list_merge_groups(len(batches))
     ]
-    return None if dependent(joined) else joined
+    return None if is_autocorrelated(joined) else joined
 
 
-def neighbours(batches: int) -> list[slice]:
+def list_merge_groups(batches: int) -> list[slice]:
     """Which batches are joined to half as many or fewer; the first ones are left out where they do not go up."""
-    size = batches // JOINED_BATCHES
-    return [slice(k, k + size) for k in range(batches - JOINED_BATCHES * size, batches, size)]
+    size = batches // MERGED_BATCH_COUNT
+    return [slice(k, k + size) for k in range(batches - MERGED_BATCH_COUNT * size, batches, size)]
 
 
-def dependent(batches: Sequence[float]) -> bool:
-    """Whether neighbours are alike (`fewest_steps`)."""
+def is_autocorrelated(batches: Sequence[float]) -> bool:
+    """Whether neighbours are alike (`von_neumann_critical_ratio`)."""
     mean = math.fsum(batches) / len(batches)
     squares = math.fsum((x - mean) ** 2 for x in batches)
     steps = math.fsum((b - a) ** 2 for a, b in zip(batches, batches[1:], strict=False))
-    return steps < squares * fewest_steps(len(batches))
+    return steps < squares * von_neumann_critical_ratio(len(batches))
 
 
-def fewest_steps(n: int) -> float:
+def von_neumann_critical_ratio(n: int) -> float:
     """The least that n independent numbers step from one to the next, as squares, to their squares around the mean.
 
     Von Neumann's ratio (Annals of Mathematical Statistics 12, 1941), one-sided: 1 less half of it has mean 0 and
@@ -141,10 +148,10 @@ def fewest_steps(n: int) -> float:
     """
     from scipy.special import ndtri
 
-    return 2 - 2 * float(ndtri(1 - DEPENDENCE_LEVEL)) * math.sqrt((n - 2) / (n * n - 1))
+    return 2 - 2 * float(ndtri(1 - AUTOCORRELATION_ALPHA)) * math.sqrt((n - 2) / (n * n - 1))
 
 
-def quantile_over(samples: Iterable[float | None], p: float) -> Estimate:
+def estimate_quantile_over_runs(samples: Iterable[float | None], p: float) -> Estimate:
     """The p-quantile over replications (p = 1: the largest one), with a 95 % interval.
 
     The value is the sample's own (rank ``ceil(p n)``); the interval is that of a normal population's
@@ -153,11 +160,11 @@ def quantile_over(samples: Iterable[float | None], p: float) -> Estimate:
     """
     known = sorted(float(x) for x in samples if x is not None and math.isfinite(x))
     if not known:
-        return Estimate(reason=NOTHING)
+        return Estimate(reason=REASON_NO_DATA)
     n = len(known)
-    value = known[rank(p, n)]
+    value = known[get_quantile_index(p, n)]
     if n == 1:
-        return Estimate(value, reason=ALONE)
+        return Estimate(value, reason=REASON_SINGLE_RUN)
     mean = math.fsum(known) / n
     spread = math.sqrt(math.fsum((x - mean) ** 2 for x in known) / (n - 1))
     if p >= 1 or spread == 0:
@@ -165,14 +172,14 @@ def quantile_over(samples: Iterable[float | None], p: float) -> Estimate:
     from scipy.special import nctdtrit, ndtri
 
     shift = float(ndtri(p)) * math.sqrt(n)
-    tail = (1 - LEVEL) / 2
+    tail = (1 - CONFIDENCE_LEVEL) / 2
     low, high = (
         mean + spread * float(nctdtrit(n - 1, shift, q)) / math.sqrt(n) for q in (tail, 1 - tail)
     )
     return Estimate(value, min(low, value), max(high, value))
 
 
-def rank(q: float, n: int) -> int:
+def get_quantile_index(q: float, n: int) -> int:
     """Index of the q-quantile in n sorted values: the smallest with at least the share q at or below it."""
     return min(max(math.ceil(q * n - 1e-9), 1), n) - 1
 
@@ -180,9 +187,9 @@ def rank(q: float, n: int) -> int:
 def _half_width(known: Sequence[float]) -> float:
     mean = math.fsum(known) / len(known)
     variance = math.fsum((x - mean) ** 2 for x in known) / (len(known) - 1)
-    return math.sqrt(variance) * spreads(len(known))
+    return math.sqrt(variance) * t_half_width_factor(len(known))
 
 
-def spreads(n: int) -> float:
+def t_half_width_factor(n: int) -> float:
     """Half the t interval of a mean of n numbers, in their standard deviations."""
-    return t_quantile((1 + LEVEL) / 2, n - 1) / math.sqrt(n)
+    return t_quantile((1 + CONFIDENCE_LEVEL) / 2, n - 1) / math.sqrt(n)

@@ -14,19 +14,19 @@ from collections.abc import Sequence
 from netsim.core.stats.intervals import t_quantile
 
 #: Observations that a batch of MSER-5 holds.
-PER_BATCH = 5
+OBSERVATIONS_PER_BATCH = 5
 MIN_BATCHES = 10
 #: Standard errors between front and rest; how often chance is beyond is in tests/core/stats/test_warmup.py.
-SURE = 4.0
+MIN_Z_SCORE = 4.0
 #: With this many replications, they must agree as well, at this one-sided level; fewer need larger a difference.
 MIN_REPLICATIONS = 3
-SURE_OF_FEW = 8.0
-ALIKE = 0.995
+MIN_Z_SCORE_FEW_REPLICATIONS = 8.0
+T_TEST_LEVEL = 0.995
 #: Share of the mean that the front has to move.
-MATTERS = 0.01
+MIN_RELATIVE_BIAS = 0.01
 
 
-def mser(series: Sequence[float]) -> int:
+def find_mser_truncation(series: Sequence[float]) -> int:
     """How many of the first numbers to cut off, at most half of them."""
     best, cut = math.inf, 0
     n = len(series)
@@ -39,27 +39,31 @@ def mser(series: Sequence[float]) -> int:
     return cut
 
 
-def unsettled(replications: Sequence[Sequence[float]]) -> int:
+def detect_initial_transient(replications: Sequence[Sequence[float]]) -> int:
     """How many of the first numbers belong to the warm-up; 0 if the series has settled or is too short to tell.
 
     ``replications`` are equally long series of means of consecutive, equally long times, each over at least
-    `PER_BATCH` observations.
+    `OBSERVATIONS_PER_BATCH` observations.
     """
     count, n = len(replications), min(map(len, replications), default=0)
     if n < MIN_BATCHES:
         return 0
     series = [math.fsum(values) / count for values in zip(*replications, strict=True)]
-    cut = mser(series)
+    cut = find_mser_truncation(series)
     if cut == 0:
         return 0
     mean = math.fsum(series[cut:]) / (n - cut)
     difference = math.fsum(series[:cut]) / cut - mean
-    if abs(difference) * cut / n <= MATTERS * abs(mean):
+    if abs(difference) * cut / n <= MIN_RELATIVE_BIAS * abs(mean):
         return 0
-    sure = SURE if count >= MIN_REPLICATIONS else SURE_OF_FEW
+    sure = MIN_Z_SCORE if count >= MIN_REPLICATIONS else MIN_Z_SCORE_FEW_REPLICATIONS
     if abs(difference) <= sure * _error_within(series, cut):
         return 0
-    return cut if count < MIN_REPLICATIONS or _same_in_all(replications, cut) else 0
+    return (
+        cut
+        if count < MIN_REPLICATIONS or _is_consistent_across_replications(replications, cut)
+        else 0
+    )
 
 
 def _error_within(series: Sequence[float], cut: int) -> float:
@@ -77,7 +81,7 @@ def _error_within(series: Sequence[float], cut: int) -> float:
     return math.sqrt(spread * (1 / cut + 1 / len(rest)))
 
 
-def _same_in_all(replications: Sequence[Sequence[float]], cut: int) -> bool:
+def _is_consistent_across_replications(replications: Sequence[Sequence[float]], cut: int) -> bool:
     """Whether front and rest differ alike in the replications: a t test, which knows no dependence in time."""
     gaps = [
         math.fsum(series[:cut]) / cut - math.fsum(series[cut:]) / (len(series) - cut)
@@ -87,4 +91,4 @@ def _same_in_all(replications: Sequence[Sequence[float]], cut: int) -> bool:
     variance = math.fsum((x - mean) ** 2 for x in gaps) / (len(gaps) - 1)
     if variance == 0:
         return mean != 0
-    return abs(mean) > t_quantile(ALIKE, len(gaps) - 1) * math.sqrt(variance / len(gaps))
+    return abs(mean) > t_quantile(T_TEST_LEVEL, len(gaps) - 1) * math.sqrt(variance / len(gaps))

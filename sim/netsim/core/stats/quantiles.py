@@ -17,49 +17,49 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.stats.intervals import (
-    DEPENDENT,
-    FEW_BATCHES,
-    JOINED_BATCHES,
-    LEVEL,
+    CONFIDENCE_LEVEL,
+    MERGED_BATCH_COUNT,
     MIN_BATCHES,
-    dependent,
+    REASON_AUTOCORRELATED,
+    REASON_TOO_FEW_BATCHES,
+    is_autocorrelated,
     t_quantile,
 )
 
 #: Independent requests that must lie beyond a quantile.
-BEYOND = 10
+MIN_TAIL_SAMPLES = 10
 #: Dependence is judged at this level for higher quantiles: few requests are beyond those, and they come in clusters.
-REFERENCE = 0.9
-Counts = npt.NDArray[np.integer]
+REFERENCE_QUANTILE = 0.9
+CountMatrix = npt.NDArray[np.integer]
 
 
-def min_for_value(p: float) -> int:
+def min_samples_for_quantile(p: float) -> int:
     """Requests below which the p-quantile is only the largest of them: 1,000 for p999."""
     return 1 if p >= 1 else math.ceil(1 / (1 - p) - 1e-6)
 
 
-def min_for_interval(p: float) -> int:
+def min_samples_for_interval(p: float) -> int:
     """Independent requests for the interval of the p-quantile: ten beyond it, 1,000 for p99.
 
     No rank bounds the quantile from above at 95 % with fewer than 367 (p99); between these, a run would have to be
     chosen by its own tail, and the intervals of the chosen ones miss too often (tests/core/stats/test_coverage.py).
     """
-    return math.ceil(BEYOND / min(p, 1 - p) - 1e-6)
+    return math.ceil(MIN_TAIL_SAMPLES / min(p, 1 - p) - 1e-6)
 
 
-def quantile_levels(batches: Counts, p: float) -> tuple[float, float] | str:
+def find_quantile_interval_levels(batches: CountMatrix, p: float) -> tuple[float, float] | str:
     """The levels (0 to 1) whose quantiles in the whole run are the ends of the 95 % interval of the p-quantile.
 
     ``batches`` counts requests: rows are consecutive, equally long parts of the run, columns are bins of rising
     values. Without an interval, the text says why.
     """
     if len(batches) < MIN_BATCHES:
-        return FEW_BATCHES
-    usual = _independent(batches, min(max(p, 1 - REFERENCE), REFERENCE))
-    own = _independent(batches, p)
+        return REASON_TOO_FEW_BATCHES
+    usual = _effective_sample_size(batches, min(max(p, 1 - REFERENCE_QUANTILE), REFERENCE_QUANTILE))
+    own = _effective_sample_size(batches, p)
     if usual is None or own is None:
-        return DEPENDENT
-    needed = min_for_interval(p)
+        return REASON_AUTOCORRELATED
+    needed = min_samples_for_interval(p)
     if usual < needed:
         return (
             f"one replication of {int(batches.sum()):,} requests that tell as much as {usual:,.0f} independent ones; "
@@ -67,13 +67,13 @@ def quantile_levels(batches: Counts, p: float) -> tuple[float, float] | str:
         )
     from scipy.special import betaincinv
 
-    tail, hits = (1 + LEVEL) / 2, own * p
+    tail, hits = (1 + CONFIDENCE_LEVEL) / 2, own * p
     low = betaincinv(hits, own - hits + 1, 1 - tail)
     high = betaincinv(hits + 1, own - hits, tail)
     return float(low), float(high)
 
 
-def _independent(batches: Counts, p: float) -> float | None:
+def _effective_sample_size(batches: CountMatrix, p: float) -> float | None:
     """How many independent requests would know the share below the p-quantile as well; None if even long
     parts of the run depend on each other."""
     counts = batches.sum(axis=1)
@@ -83,21 +83,21 @@ def _independent(batches: Counts, p: float) -> float | None:
     below = batches[:, : last + 1].sum(axis=1)
     share = int(below.sum()) / n
     excess = [float(x) for x in below - share * counts]
-    if dependent(excess):
-        excess = _joined(excess)
-        if dependent(excess):
+    if is_autocorrelated(excess):
+        excess = _merge_batches(excess)
+        if is_autocorrelated(excess):
             return None
     k = len(excess)
     variance = k / (k - 1) * math.fsum(e * e for e in excess) / n**2
     independent = float(n) if variance == 0 else min(n, share * (1 - share) / variance)
-    tail = (1 + LEVEL) / 2
+    tail = (1 + CONFIDENCE_LEVEL) / 2
     return independent * (t_quantile(tail, n - 1) / t_quantile(tail, k - 1)) ** 2
 
 
-def _joined(excess: Sequence[float]) -> list[float]:
+def _merge_batches(excess: Sequence[float]) -> list[float]:
     """Ten sums of neighbours; what is over at the front joins the first."""
-    size = len(excess) // JOINED_BATCHES
-    first = len(excess) - size * JOINED_BATCHES
+    size = len(excess) // MERGED_BATCH_COUNT
+    first = len(excess) - size * MERGED_BATCH_COUNT
     sums = [math.fsum(excess[k : k + size]) for k in range(first, len(excess), size)]
     sums[0] += math.fsum(excess[:first])
     return sums

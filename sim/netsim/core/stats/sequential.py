@@ -11,20 +11,20 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping, Sequence
 
-from netsim.core.stats.intervals import across
+from netsim.core.stats.intervals import estimate_mean
 
 #: Replications before the first look.
-FIRST = 5
+INITIAL_REPLICATIONS = 5
 #: A round at least adds this many, and at most makes so many times as many.
-MIN_MORE = 2
-MAX_TIMES = 4
+MIN_ADDED_REPLICATIONS = 2
+MAX_GROWTH_FACTOR = 4
 
 Samples = Mapping[str, Sequence[float | None]]
 
 
-def half_width(samples: Sequence[float | None]) -> float | None:
+def relative_half_width(samples: Sequence[float | None]) -> float | None:
     """Half the 95 % interval as a share of the mean; None where nothing is known, or the mean is 0."""
-    estimate = across(samples)
+    estimate = estimate_mean(samples)
     if (
         estimate.value is None
         or estimate.low is None
@@ -35,15 +35,17 @@ def half_width(samples: Sequence[float | None]) -> float | None:
     return (estimate.high - estimate.low) / 2 / abs(estimate.value)
 
 
-def widest(samples: Samples) -> tuple[str, float] | None:
+def find_least_precise(samples: Samples) -> tuple[str, float] | None:
     """The number that is known least, and half its interval as a share of it; None if nothing can be known."""
     halves = {
-        path: half for path, values in samples.items() if (half := half_width(values)) is not None
+        path: half
+        for path, values in samples.items()
+        if (half := relative_half_width(values)) is not None
     }
     return max(halves.items(), key=lambda item: item[1]) if halves else None
 
 
-def next_total(done: int, half: float, precision: float) -> int:
+def plan_next_total(done: int, half: float, precision: float) -> int:
     """How many replications there should be at the next look, if there are ``done``."""
     needed = math.ceil(done * (half / precision) ** 2)
-    return max(done + MIN_MORE, min(needed, MAX_TIMES * done))
+    return max(done + MIN_ADDED_REPLICATIONS, min(needed, MAX_GROWTH_FACTOR * done))

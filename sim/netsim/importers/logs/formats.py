@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import Any
 
-from netsim.core.data_files import table
+from netsim.core.data_files import load_data_table
 from netsim.core.errors import NetsimError
 
 _REQUEST_LINE = r'(?:(?P<method>[A-Z]+) (?P<path>[^ ?"\n]*))?[^"\n]*+'
@@ -59,7 +59,7 @@ class LogFormat:
 @cache
 def load_log_programs() -> dict[str, Any]:
     """Return the contents of `data/access_logs.yaml`."""
-    return table("access_logs.yaml")
+    return load_data_table("access_logs.yaml")
 
 
 def compile_log_format(program: str, text: str) -> LogFormat:

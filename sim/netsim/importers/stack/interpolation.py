@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache
 from typing import Any
 
-from netsim.core.data_files import table
+from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.importers.stack.finding_log import IGNORED, FindingLog
 from netsim.scenario.problems import PathTuple, ScenarioError
@@ -27,7 +27,7 @@ _TRUE_WORDS, _FALSE_WORDS = ("y", "yes", "true", "on"), ("n", "no", "false", "of
 @cache
 def load_compose_schema() -> Any:
     """Return the contents of `data/compose.yaml`."""
-    return table("compose.yaml")
+    return load_data_table("compose.yaml")
 
 
 @dataclass(slots=True)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import cache
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 from netsim.network.linux.host_profile import HostProfile, StageCost
 
 MILLION = 10**6
@@ -63,7 +63,7 @@ def _busy_share(load: float, threads: int, speed: float) -> float:
 @cache
 def speeds() -> dict[str, float]:
     """How fast a core is by its generation, as a ratio to those of the shipped profiles."""
-    return values(table("generations.yaml"))
+    return extract_values(load_data_table("generations.yaml"))
 
 
 def of_generation(profile: HostProfile, generation: str) -> HostProfile:
@@ -93,7 +93,7 @@ def _slower(cost: StageCost, speed: float) -> StageCost:
 @cache
 def remote_copy() -> float:
     """How many times the copy costs on another socket than the card's."""
-    return float(table("processors.yaml")["remote_copy"]["value"])
+    return float(load_data_table("processors.yaml")["remote_copy"]["value"])
 
 
 def on_sockets(profile: HostProfile, sockets: int) -> HostProfile:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from functools import cache
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 
 #: Places of flows whose packets may alternate at one transmitter; of two flows in one place, one is counted.
 TURNS = 64
@@ -18,7 +18,7 @@ TURNS = 64
 @cache
 def poll_packets() -> int:
     """Packets that one poll takes at the most."""
-    return int(values(table("gro.yaml"))["poll_packets"])
+    return int(extract_values(load_data_table("gro.yaml"))["poll_packets"])
 
 
 def turn_of(flow: int) -> int:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from importlib import resources
 
-from netsim.core.data_files import table
+from netsim.core.data_files import load_data_table
 from netsim.network.linux.sysctl import RANGES, WRITTEN, Version, in_version, numbers, settings
 from netsim.scenario.problems import (
     Problem,
@@ -34,7 +34,7 @@ BASE_PROFILES = (*BUILT_IN_PROFILES, "zero")
 CPU_SCALED_PROFILES = ("stock", "tuned")
 CONFIDENCE_LEVELS = ("high", "medium", "low")
 
-_STAGE_TABLE = table("stages.yaml")
+_STAGE_TABLE = load_data_table("stages.yaml")
 #: Every stage that has a cost in a profile, and what happens in it.
 STAGE_DESCRIPTIONS: dict[str, str] = {name: row["what"] for name, row in _STAGE_TABLE.items()}
 #: Stages that a profile without base need not name: stock's then hold.

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from functools import cache
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 
 #: Disciplines by which flows take turns.
 FAIR = ("fq_codel",)
@@ -17,7 +17,7 @@ FAIR = ("fq_codel",)
 
 @cache
 def _constants() -> dict[str, int]:
-    known: dict[str, int] = values(table("qdisc.yaml"))
+    known: dict[str, int] = extract_values(load_data_table("qdisc.yaml"))
     return known
 
 

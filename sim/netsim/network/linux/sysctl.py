@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 
 #: Name -> the smallest and the largest value that a profile may give.
 RANGES: dict[str, tuple[float, float]] = {
@@ -51,13 +51,13 @@ class Version(float):
 
 @cache
 def _rows() -> Mapping[str, Mapping[str, Any]]:
-    return table("sysctls.yaml")
+    return load_data_table("sysctls.yaml")
 
 
 @cache
 def settings() -> Mapping[str, float]:
     """The kernel that a profile without settings of its own has."""
-    sysctls = values(_rows())
+    sysctls = extract_values(_rows())
     return sysctls | {"version": Version(sysctls["version"])}
 
 
@@ -80,14 +80,14 @@ def in_version(kernel: Mapping[str, float], version: Version) -> dict[str, float
 @cache
 def timeouts_ps() -> Mapping[str, int]:
     """``syn``, ``idle``, ``time_wait``, ``client_time_wait``, ... (ps)."""
-    rows = values(table("conntrack.yaml")).items()
+    rows = extract_values(load_data_table("conntrack.yaml")).items()
     return {name.removesuffix("_ps"): ps for name, ps in rows if name.endswith("_ps")}
 
 
 @cache
 def entry_bytes() -> int:
     """Memory that one tracked connection takes."""
-    return int(values(table("conntrack.yaml"))["entry_bytes"])
+    return int(extract_values(load_data_table("conntrack.yaml"))["entry_bytes"])
 
 
 def drops_reused_syn(version: float) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import cache
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,4 +34,4 @@ class TcpTable:
 @cache
 def tcp_table() -> TcpTable:
     """The shipped table."""
-    return TcpTable(**values(table("tcp.yaml")))
+    return TcpTable(**extract_values(load_data_table("tcp.yaml")))

@@ -10,14 +10,14 @@ from __future__ import annotations
 
 from functools import cache
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 from netsim.network.linux.sysctl import numbers
 
 
 @cache
 def truesize_bytes(datagram_bytes: int, by_card: bool) -> int:
     """What a datagram of so many bytes is charged with; ``by_card``: it came from another node."""
-    known: dict[str, int] = values(table("udp.yaml"))
+    known: dict[str, int] = extract_values(load_data_table("udp.yaml"))
     if by_card and datagram_bytes + known["around_bytes"] <= known["card_most_bytes"]:
         return known["skb_bytes"] + known["card_bytes"]
     need = datagram_bytes + known["around_bytes"] + known["shared_info_bytes"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from functools import cache
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.engine_versions import get_engine_value
 
@@ -145,7 +145,7 @@ def dockerd_behavior(release: str) -> DockerdBehavior:
 @cache
 def swarm_table() -> SwarmTable:
     """The shipped table."""
-    constants = values(table("swarm.yaml"))
+    constants = extract_values(load_data_table("swarm.yaml"))
     missing = {field.name for field in fields(SwarmTable)} ^ set(constants)
     if missing:
         raise ValueError(f"data/swarm.yaml and SwarmTable differ: {sorted(missing)}")

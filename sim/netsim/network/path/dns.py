@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import NamedTuple
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 from netsim.network.model.entities import OUTSIDE, Model, Task
 from netsim.network.path.reachability import Reachability
 from netsim.scenario.engine_versions import get_engine_value
@@ -50,7 +50,7 @@ def is_resolved_by_name(reached: Reachability) -> bool:
 @cache
 def dns_table() -> DnsTable:
     """The shipped table."""
-    return DnsTable(**values(table("dns.yaml")))
+    return DnsTable(**extract_values(load_data_table("dns.yaml")))
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ import jinja2
 from jinja2 import Environment, FileSystemBytecodeCache, PackageLoader, StrictUndefined
 from markupsafe import Markup, escape
 
-from netsim.core.cache_dir import kept
+from netsim.core.cache_dir import get_cache_dir
 from netsim.report.html.context import page
 from netsim.report.html.drawing import Drawing
 from netsim.report.html.figures import FIGURES, figure
@@ -101,7 +101,7 @@ def environment() -> Environment:
     known = hashlib.blake2b(
         Path(__file__).read_bytes() + jinja2.__version__.encode(), digest_size=8
     )
-    folder = kept(f"pages-{known.hexdigest()}")
+    folder = get_cache_dir(f"pages-{known.hexdigest()}")
     made = Environment(
         loader=PackageLoader("netsim.report"),
         autoescape=True,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from netsim.core.stats.intervals import Estimate, across
+from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.path.routes import link_specs
@@ -32,13 +32,13 @@ def compute_burst_credit(model: Model, records: Sequence[RunRecord]) -> list[dic
                 "node": told[0].node if told else "",
                 "credit_bytes": spec.credit_bytes,
                 "baseline_bps": spec.baseline_bps,
-                "left_bytes": across(one.credit_left_bytes for one in told)
+                "left_bytes": estimate_mean(one.credit_left_bytes for one in told)
                 .within(0, spec.credit_bytes)
                 .to_dict(),
                 "out": len(outs),
-                "out_s": across(ps / PS_PER_S for ps in outs).to_dict(),
+                "out_s": estimate_mean(ps / PS_PER_S for ps in outs).to_dict(),
                 "lasts_s": _lasts(station, spec, records).to_dict(),
-                "sustained": across(_sustained(station, spec, record) for record in records)
+                "sustained": estimate_mean(_sustained(station, spec, record) for record in records)
                 .within(0)
                 .to_dict(),
             }
@@ -61,7 +61,7 @@ def _lasts(station: str, spec: LinkSpec, records: Sequence[RunRecord]) -> Estima
             return Estimate()
         used = spec.credit_bytes - one.credit_left_bytes
         each.append(spec.credit_bytes / used * record.simulated_ps / PS_PER_S if used else None)
-    return across(each).within(0)
+    return estimate_mean(each).within(0)
 
 
 def _sustained(station: str, spec: LinkSpec, record: RunRecord) -> float | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 from netsim.core.units import format_exact_duration
 from netsim.network.linux.host_profile import CONFIDENCE_LEVELS, STAGE_DESCRIPTIONS
 from netsim.network.model.entities import Model
@@ -41,7 +41,7 @@ def cost_ranges(model: Model, workloads: Mapping[str, WorkloadNumbers]) -> list[
 
 def _factors(model: Model) -> dict[str, float]:
     """By stage, on the node whose profile is least sure of it."""
-    ratios = values(table("confidence.yaml"))
+    ratios = extract_values(load_data_table("confidence.yaml"))
     profiles = {node.profile.name: node.profile for node in model.nodes.values()}.values()
     return {
         stage: ratios[_least(profile.cost(stage).confidence for profile in profiles)]

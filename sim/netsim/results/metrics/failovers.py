@@ -9,7 +9,7 @@ import numpy as np
 
 from netsim.core.cause import why
 from netsim.core.old_formatting import quantity
-from netsim.core.stats.intervals import across, rounded
+from netsim.core.stats.intervals import estimate_mean, round_for_output
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.outage import outage_s
 from netsim.results.metrics.recovery import Miss, became, lost, merged, misses
@@ -33,23 +33,23 @@ def compute_failover_metrics(records: Sequence[RunRecord]) -> list[dict[str, obj
             if name not in first:  # takeover_s, without a virtual address
                 continue
             samples = [_number(one.get(name)) for one in same]
-            row[name] = across(samples).within(0).to_dict() | {
-                "samples": [rounded(x) for x in samples]
+            row[name] = estimate_mean(samples).within(0).to_dict() | {
+                "samples": [round_for_output(x) for x in samples]
             }
-        row["lost"] = rounded(sum(lost(record, k) for record in with_it) / len(with_it))
+        row["lost"] = round_for_output(sum(lost(record, k) for record in with_it) / len(with_it))
         row |= merged([became(record, k) for record in with_it if k < len(record.outcomes)])
         if row["outcome"] == "recovered" and not row["lost"]:
             row["cause"] = None  # what was cut short was at nothing
         felt = [_felt(record, k) for record in with_it]
         outages = [outage for outage, _, _ in felt]
         budgets = [budget for _, _, budget in felt]
-        row["outage_s"] = across(outages).within(0).to_dict() | {
-            "samples": [rounded(x) for x in outages]
+        row["outage_s"] = estimate_mean(outages).within(0).to_dict() | {
+            "samples": [round_for_output(x) for x in outages]
         }
         row["views"] = _thinned(records[0].views[k]) if k < len(records[0].views) else {}
         row["failed"] = sum(failed for _, failed, _ in felt)
-        row["error_budget_min"] = across(budgets).within(0).to_dict() | {
-            "samples": [rounded(x) for x in budgets]
+        row["error_budget_min"] = estimate_mean(budgets).within(0).to_dict() | {
+            "samples": [round_for_output(x) for x in budgets]
         }
         rows.append(row)
     return rows
@@ -66,7 +66,7 @@ def _thinned(views: Mapping[str, float]) -> dict[str, float | None]:
     names = list(views)
     step = max(1.0, (len(names) - 1) / (MAX_VIEWS - 1))
     kept = [names[round(i * step)] for i in range(min(len(names), MAX_VIEWS))]
-    return {name: rounded(views[name]) for name in kept}
+    return {name: round_for_output(views[name]) for name in kept}
 
 
 def _felt(record: RunRecord, k: int) -> tuple[float | None, int, float | None]:

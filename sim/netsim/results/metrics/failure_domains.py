@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
 
-from netsim.core.stats.intervals import across
+from netsim.core.stats.intervals import estimate_mean
 from netsim.network.model.entities import Model, SwarmNode, nic_tx_resource
 from netsim.network.model.fabric import DOWN, UP, WAN, fabric_port_name, nodes_by_rack, site_of
 from netsim.results.metrics.resources import StationNumbers
@@ -36,7 +36,9 @@ def place_rows(
                 "name": name,
                 "nodes": [node.name for node in nodes],
                 "tasks": sum(tasks[node.name] for node in nodes),
-                "cpu": across(map(partial(_cores, nodes), records, busy)).within(0, 1).to_dict(),
+                "cpu": estimate_mean(map(partial(_cores, nodes), records, busy))
+                .within(0, 1)
+                .to_dict(),
                 "link": None
                 if busiest is None
                 else {"station": busiest.name, **busiest.utilisation.to_dict()},

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from netsim.core.stats.intervals import rounded
+from netsim.core.stats.intervals import round_for_output
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.histogram import get_bucket_start
 from netsim.results.records.run_record import REQUEST_OUTCOMES, WorkloadRecord
@@ -26,8 +26,12 @@ def latency_histogram(parts: Sequence[WorkloadRecord]) -> dict[str, list[float] 
         step[2] += int(np.asarray(counts)[index])
     bins = [steps[key] for key in sorted(steps)]
     return {
-        "low_s": [rounded(get_bucket_start(first) / PS_PER_S) or 0.0 for first, _, _ in bins],
-        "high_s": [rounded(get_bucket_start(last + 1) / PS_PER_S) or 0.0 for _, last, _ in bins],
+        "low_s": [
+            round_for_output(get_bucket_start(first) / PS_PER_S) or 0.0 for first, _, _ in bins
+        ],
+        "high_s": [
+            round_for_output(get_bucket_start(last + 1) / PS_PER_S) or 0.0 for _, last, _ in bins
+        ],
         "counts": [count for _, _, count in bins],
     }
 

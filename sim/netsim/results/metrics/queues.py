@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from netsim.core.old_formatting import duration, quantity
-from netsim.core.stats.intervals import across
+from netsim.core.stats.intervals import estimate_mean
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import QueueRecord, RunRecord
 
@@ -25,15 +25,17 @@ def queue_numbers(records: Sequence[RunRecord]) -> dict[str, dict[str, object]]:
         means = [one.wait_sum_ps / one.waits / PS_PER_S if one.waits else None for one in stations]
         numbers[name] = {
             "depth": {part: _across(queues, f"depth_{part}") for part in ("mean", "most", "end")},
-            "wait_s": {"mean": across(means).within(0).to_dict()},
-            "oldest_s": across([one.oldest_ps / PS_PER_S for one in queues]).within(0).to_dict(),
+            "wait_s": {"mean": estimate_mean(means).within(0).to_dict()},
+            "oldest_s": estimate_mean([one.oldest_ps / PS_PER_S for one in queues])
+            .within(0)
+            .to_dict(),
             **{count: _across(queues, count) for count in COUNTS},
         }
     return numbers
 
 
 def _across(queues: Sequence[QueueRecord], number: str) -> Mapping[str, object]:
-    return across([float(getattr(one, number)) for one in queues]).within(0).to_dict()
+    return estimate_mean([float(getattr(one, number)) for one in queues]).within(0).to_dict()
 
 
 def queue_lines(queues: Mapping[str, Mapping[str, Any]]) -> list[str]:

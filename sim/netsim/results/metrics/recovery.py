@@ -13,7 +13,7 @@ import numpy as np
 
 from netsim.core.cause import Cause, why
 from netsim.core.old_formatting import duration, quantity
-from netsim.core.stats.intervals import Estimate, rank
+from netsim.core.stats.intervals import Estimate, get_quantile_index
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
@@ -165,7 +165,7 @@ def judge_missed(expectation: Threshold, each: Sequence[Sequence[Miss]]) -> Judg
     It fails where the time limit was over as the run ended, or where nothing would have brought it any more. Else it might
     have come in time, and a longer run tells.
     """
-    place = rank(OVER_REPLICATIONS[expectation.detail], len(each)) if each else 0
+    place = get_quantile_index(OVER_REPLICATIONS[expectation.detail], len(each)) if each else 0
     if sum(not missed for missed in each) > place:
         return None
     never = [

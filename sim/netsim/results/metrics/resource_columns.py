@@ -6,10 +6,10 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
-from netsim.core.stats.intervals import ENDINGS, rounded
+from netsim.core.stats.intervals import COLUMN_SUFFIXES, round_for_output
 
 ESTIMATES = ("utilisation", "wait_s_mean", "wait_s_p99")
-NUMBERS = tuple(name + ending for name in ESTIMATES for ending in ENDINGS.values())
+NUMBERS = tuple(name + ending for name in ESTIMATES for ending in COLUMN_SUFFIXES.values())
 COLUMNS = ("station", "kind", "node", *NUMBERS, "drops")
 
 
@@ -24,7 +24,7 @@ class ResourceColumns(Mapping[str, dict[str, Any]]):
         """From stations as in ``result.json``."""
         rows = stations.values()
         columns = {key: [row[key] for row in rows] for key in ("kind", "node", "drops")}
-        for end, ending in ENDINGS.items():
+        for end, ending in COLUMN_SUFFIXES.items():
             columns[f"utilisation{ending}"] = [row["utilisation"][end] for row in rows]
             for wait in ("mean", "p99"):
                 columns[f"wait_s_{wait}{ending}"] = [row["wait_s"][wait][end] for row in rows]
@@ -37,7 +37,10 @@ class ResourceColumns(Mapping[str, dict[str, Any]]):
     def __getitem__(self, name: str) -> dict[str, Any]:
         row, columns = self._rows[name], self.columns
         use, mean, p99 = (
-            {end: rounded(columns[estimate + ending][row]) for end, ending in ENDINGS.items()}
+            {
+                end: round_for_output(columns[estimate + ending][row])
+                for end, ending in COLUMN_SUFFIXES.items()
+            }
             for estimate in ESTIMATES
         )
         return {

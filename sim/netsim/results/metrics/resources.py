@@ -10,12 +10,18 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Floats, Ints
-from netsim.core.stats.intervals import ENDINGS, MIN_BATCHES, NOTHING, Estimate, across
-from netsim.core.stats.quantiles import min_for_value
-from netsim.core.stats.vectorized import REASONS, Estimates
-from netsim.core.stats.vectorized import across as across_columns
-from netsim.core.stats.vectorized import batch_means as batch_means_columns
-from netsim.core.stats.vectorized import unknown as unknown_columns
+from netsim.core.stats.intervals import (
+    COLUMN_SUFFIXES,
+    MIN_BATCHES,
+    REASON_NO_DATA,
+    Estimate,
+    estimate_mean,
+)
+from netsim.core.stats.quantiles import min_samples_for_quantile
+from netsim.core.stats.vectorized import REASONS, EstimateArray
+from netsim.core.stats.vectorized import estimate_column_means as across_columns
+from netsim.core.stats.vectorized import estimate_columns_by_batch_means as batch_means_columns
+from netsim.core.stats.vectorized import make_unknown_estimates as unknown_columns
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import threads_give
 from netsim.network.model.entities import Model, SwarmNode
@@ -164,7 +170,7 @@ class ResourceStatistics(Mapping[str, StationNumbers]):
             )
         return busy / (float(record.duration_ps) * servers), mean
 
-    def _utilisation(self, records: Sequence[RunRecord]) -> Estimates:
+    def _utilisation(self, records: Sequence[RunRecord]) -> EstimateArray:
         """Busy share of the measured period over all servers; a station that did not exist was idle."""
         if self._brief:
             estimates = unknown_columns(self._shares.shape[1])
@@ -249,7 +255,7 @@ class ResourceStatistics(Mapping[str, StationNumbers]):
             name: [column[k] for k in order] for name, column in words.items()
         }
         columns["drops"] = np.sum(self._drops, axis=0)[order].tolist()
-        for end, ending in ENDINGS.items():
+        for end, ending in COLUMN_SUFFIXES.items():
             columns[f"utilisation{ending}"] = self.utilisation.known(end, order)
             columns[f"wait_s_mean{ending}"] = self.wait_mean_s.known(end, order)
             columns[f"wait_s_p99{ending}"] = [getattr(one, end) for one in p99s]
@@ -278,7 +284,7 @@ class ResourceStatistics(Mapping[str, StationNumbers]):
         """Whether every replication has visits enough to tell the 99th percentile of the waiting."""
         if self._brief:
             return [False] * len(self._names)
-        enough: list[bool] = (self._fewest_waits() >= min_for_value(0.99)).tolist()
+        enough: list[bool] = (self._fewest_waits() >= min_samples_for_quantile(0.99)).tolist()
         return enough
 
     def unknown(self) -> list[tuple[str, Estimate, int]]:
@@ -288,7 +294,7 @@ class ResourceStatistics(Mapping[str, StationNumbers]):
         columns = [("utilisation", self.utilisation), ("wait_s.mean", self.wait_mean_s)]
         for number, (name, column) in enumerate(columns):
             for reason in sorted({*column.reason.tolist()}):
-                if REASONS[reason] not in (None, NOTHING):
+                if REASONS[reason] not in (None, REASON_NO_DATA):
                     places = np.flatnonzero(column.reason[order] == reason)
                     reasons[int(places[0]), number] = (
                         name,
@@ -370,12 +376,15 @@ def _busy_batches(table: ResourceTable, record: RunRecord) -> Floats:
 def _wait_p99(stands: Sequence[tuple[ResourceTable, int]]) -> Estimate:
     """The 99th percentile of the waiting, where every replication has visits enough to tell it."""
     waits = [int(table.column("waits")[row]) for table, row in stands]
-    fewest, least = min((count for count in waits if count), default=0), min_for_value(0.99)
+    fewest, least = (
+        min((count for count in waits if count), default=0),
+        min_samples_for_quantile(0.99),
+    )
     if fewest < least:
         text = f"fewer than {least} visits in a replication do not tell p99"
-        return Estimate(reason=text if fewest else NOTHING)
+        return Estimate(reason=text if fewest else REASON_NO_DATA)
     p99s = (compute_sparse_quantile(table.waits(row), 0.99) for table, row in stands)
-    return across(None if ps is None else ps / PS_PER_S for ps in p99s).within(0)
+    return estimate_mean(None if ps is None else ps / PS_PER_S for ps in p99s).within(0)
 
 
 def find_bottleneck(

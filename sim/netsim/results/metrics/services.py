@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from netsim.core.old_formatting import quantity, with_interval
-from netsim.core.stats.intervals import across, rounded
+from netsim.core.stats.intervals import estimate_mean, round_for_output
 from netsim.results.records.run_record import RunRecord
 
 #: Numbers that are a time (s); the others are counts.
@@ -20,8 +20,10 @@ def service_numbers(records: Sequence[RunRecord]) -> dict[str, dict[str, object]
         by_service[name] = {}
         for number in numbers:
             samples = [record.services[name][number] for record in records]
-            mean = across(samples) if number in TIMES else across(samples).within(0)
-            by_service[name][number] = mean.to_dict() | {"samples": [rounded(x) for x in samples]}
+            mean = estimate_mean(samples) if number in TIMES else estimate_mean(samples).within(0)
+            by_service[name][number] = mean.to_dict() | {
+                "samples": [round_for_output(x) for x in samples]
+            }
     return by_service
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from netsim.core.stats.mser import MIN_BATCHES, PER_BATCH, unsettled
+from netsim.core.stats.mser import MIN_BATCHES, OBSERVATIONS_PER_BATCH, detect_initial_transient
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration
 from netsim.results.metrics.latency import compute_mean_latency_ps
@@ -49,9 +49,11 @@ def unsettled_ps(parts: Sequence[WorkloadRecord], until_ps: int) -> int:
     whole = min(len(parts[0].histogram), until_ps // width)
     for size in range(1, whole // MIN_BATCHES + 1):
         groups = [(k * size, (k + 1) * size) for k in range(whole // size)]
-        if all(part.histogram[a:b].sum() >= PER_BATCH for part in parts for a, b in groups):
+        if all(
+            part.histogram[a:b].sum() >= OBSERVATIONS_PER_BATCH for part in parts for a, b in groups
+        ):
             break
     else:
         return 0
     series = [[compute_mean_latency_ps(part, a, b) or 0.0 for a, b in groups] for part in parts]
-    return unsettled(series) * size * width
+    return detect_initial_transient(series) * size * width

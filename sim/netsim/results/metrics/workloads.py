@@ -8,8 +8,15 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.stats.intervals import ALONE, MIN_BATCHES, NOTHING, Estimate, across, batch_means
-from netsim.core.stats.quantiles import min_for_value, quantile_levels
+from netsim.core.stats.intervals import (
+    MIN_BATCHES,
+    REASON_NO_DATA,
+    REASON_SINGLE_RUN,
+    Estimate,
+    estimate_by_batch_means,
+    estimate_mean,
+)
+from netsim.core.stats.quantiles import find_quantile_interval_levels, min_samples_for_quantile
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.attribution import attribution
 from netsim.results.metrics.latency import completed, compute_mean_latency_ps, quantile_ps
@@ -142,7 +149,7 @@ def _numbers(
         failed=int(by_cause[1:-1].sum()),
         errors=dict(sorted(errors.items())),
         latency_s=latency,
-        outage_s=across(samples["outage_s"]).within(0, seconds),
+        outage_s=estimate_mean(samples["outage_s"]).within(0, seconds),
         attribution={
             key: _attribution(parts, QUANTILES[key]) if latency[key].value is not None else {}
             for key in (() if brief else ATTRIBUTED)
@@ -150,8 +157,8 @@ def _numbers(
         samples=samples,
         latency_histogram={} if brief else latency_histogram(parts),
         errors_over_time={} if brief else errors_over_time(parts),
-        jitter_s=across(samples["jitter_s"]).within(0) if "jitter_s" in samples else None,
-        transfer={key: across(values).within(0) for key, values in transfer.items()},
+        jitter_s=estimate_mean(samples["jitter_s"]).within(0) if "jitter_s" in samples else None,
+        transfer={key: estimate_mean(values).within(0) for key, values in transfer.items()},
     )
 
 
@@ -177,7 +184,9 @@ def compute_workload_samples(
         ]
     for key, q in QUANTILES.items():
         samples[f"latency_s.{key}"] = [
-            _seconds(quantile_ps(part, q)) if completed(part) >= min_for_value(q) else None
+            _seconds(quantile_ps(part, q))
+            if completed(part) >= min_samples_for_quantile(q)
+            else None
             for part in parts
         ]
     return samples
@@ -209,19 +218,19 @@ def _latency(
     alone = parts[0] if len(parts) == 1 else None
     groups = _batches(alone, duration_ps, MIN_FOR_MEAN) if alone is not None else []
     if alone is None:
-        estimates = {"mean": across(samples["latency_s.mean"]).within(0)}
+        estimates = {"mean": estimate_mean(samples["latency_s.mean"]).within(0)}
     else:
         means = [
             _seconds(compute_mean_latency_ps(alone, group.start, group.stop)) for group in groups
         ]
-        estimates = {"mean": batch_means(samples["latency_s.mean"][0], means).within(0)}
+        estimates = {"mean": estimate_by_batch_means(samples["latency_s.mean"][0], means).within(0)}
     for key, q in QUANTILES.items():
-        values, least = samples[f"latency_s.{key}"], min_for_value(q)
+        values, least = samples[f"latency_s.{key}"], min_samples_for_quantile(q)
         if fewest < least:
             text = f"{fewest:,} requests completed in a replication, and fewer than {least:,} do not tell {key}"
-            estimates[key] = Estimate(reason=text if fewest else NOTHING)
+            estimates[key] = Estimate(reason=text if fewest else REASON_NO_DATA)
         elif alone is None:
-            estimates[key] = across(values).within(0)
+            estimates[key] = estimate_mean(values).within(0)
         else:
             estimates[key] = _quantile(alone, groups, q, values[0])
     return estimates
@@ -232,11 +241,11 @@ def _quantile(
 ) -> Estimate:
     """A quantile of one replication with its interval by order statistics."""
     if q >= 1:
-        return Estimate(value, reason=ALONE)
+        return Estimate(value, reason=REASON_SINGLE_RUN)
     batches = np.array([part.histogram[group].sum(axis=0) for group in groups], np.int64)
-    levels = quantile_levels(batches, q)
+    levels = find_quantile_interval_levels(batches, q)
     if isinstance(levels, str) or value is None:
-        return Estimate(value, reason=NOTHING if value is None else str(levels))
+        return Estimate(value, reason=REASON_NO_DATA if value is None else str(levels))
     low, high = (_seconds(quantile_ps(part, level)) or 0.0 for level in levels)
     return Estimate(value, min(low, value), max(high, value))
 
@@ -245,7 +254,10 @@ def _attribution(parts: Sequence[WorkloadRecord], q: float) -> dict[str, Estimat
     """Each stage's seconds, averaged over the replications in which anything completed."""
     splits = [split for part in parts if (split := attribution(part, q)) is not None]
     stages = sorted({stage for split in splits for stage in split})
-    return {stage: across(split.get(stage, 0.0) for split in splits).within(0) for stage in stages}
+    return {
+        stage: estimate_mean(split.get(stage, 0.0) for split in splits).within(0)
+        for stage in stages
+    }
 
 
 def _failed_share(fates: Array) -> float | None:
@@ -259,9 +271,11 @@ def _error_share(
 ) -> Estimate:
     """Finally failed requests over all whose end is known."""
     if len(parts) > 1:
-        return across(samples)
+        return estimate_mean(samples)
     groups = _batches(parts[0], duration_ps, MIN_FOR_MEAN)
-    return batch_means(samples[0], [_failed_share(parts[0].fates[group]) for group in groups])
+    return estimate_by_batch_means(
+        samples[0], [_failed_share(parts[0].fates[group]) for group in groups]
+    )
 
 
 def _rate(
@@ -272,11 +286,11 @@ def _rate(
 ) -> Estimate:
     """A rate across replications; with one and enough requests, by groups of time slices."""
     if len(parts) > 1:
-        return across(samples).within(0)
+        return estimate_mean(samples).within(0)
     part = parts[0]
     per_slice = count(part)
     rates: list[float | None] = []
     for group in _batches(part, duration_ps, MIN_FOR_MEAN):
         seconds = (group.stop - group.start) * part.slice_ps / PS_PER_S
         rates.append(float(per_slice[group].sum()) / seconds)
-    return batch_means(samples[0], rates).within(0)
+    return estimate_by_batch_means(samples[0], rates).within(0)

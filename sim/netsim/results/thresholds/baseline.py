@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from netsim.core.stats.compare import NO_BASE, Change, change
+from netsim.core.stats.compare import REASON_ZERO_BASELINE, MeanComparison, compare_means
 from netsim.core.stats.intervals import Estimate
 from netsim.results.metrics.user_metrics import FELT
 from netsim.results.thresholds.verdict import Judged, Status, judged, together
@@ -32,10 +32,10 @@ class Against(NamedTuple):
             return cls(own)
         return cls(own, baseline.data.get("samples", {}), baseline.data["manifest"]["seed"] == seed)
 
-    def change(self, path: str) -> Change | None:
+    def change(self, path: str) -> MeanComparison | None:
         """From the stored to the present number; None if one of them has no samples."""
         base, own = (self.base or {}).get(path), self.own.get(path)
-        return None if base is None or own is None else change(base, own, self.paired)
+        return None if base is None or own is None else compare_means(base, own, self.paired)
 
 
 def path_of(expectation: Threshold, name: str) -> str:
@@ -98,11 +98,11 @@ def judge_everything(
 
 
 def _judged(
-    expectation: Threshold, moved: Change, sign: int, replications: int, where: str
+    expectation: Threshold, moved: MeanComparison, sign: int, replications: int, where: str
 ) -> Judged:
-    if moved.relative.reason == NO_BASE:
+    if moved.relative.reason == REASON_ZERO_BASELINE:
         low = moved.difference.low
         status: Status = "fail" if low is not None and low > 0 and sign > 0 else "inconclusive"
-        return Judged(expectation, moved.relative, status, where, None, NO_BASE)
+        return Judged(expectation, moved.relative, status, where, None, REASON_ZERO_BASELINE)
     relative = moved.relative if sign > 0 else moved.relative.falling(lambda x: -x)
     return judged(expectation, relative, replications, where)

@@ -6,7 +6,12 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from fnmatch import fnmatchcase
 
-from netsim.core.stats.intervals import NOTHING, Estimate, across, quantile_over
+from netsim.core.stats.intervals import (
+    REASON_NO_DATA,
+    Estimate,
+    estimate_mean,
+    estimate_quantile_over_runs,
+)
 from netsim.results.metrics.recovery import judge_missed
 from netsim.results.metrics.resources import StationNumbers
 from netsim.results.metrics.run_metrics import RunMetrics
@@ -89,7 +94,11 @@ def read(expectation: Threshold, numbers: RunMetrics) -> Estimate:
         return _of_workload(expectation, numbers.workloads[expectation.name])
     if expectation.kind == "station":
         station = numbers.stations.get(expectation.name)
-        return Estimate(reason=NOTHING) if station is None else _of_station(expectation, station)
+        return (
+            Estimate(reason=REASON_NO_DATA)
+            if station is None
+            else _of_station(expectation, station)
+        )
     if expectation.kind == "node":
         node = numbers.nodes[expectation.name]
         return {"cpu": node.cpu, "nic_tx": node.nic_tx, "nic_rx": node.nic_rx}[expectation.metric]
@@ -99,24 +108,24 @@ def read(expectation: Threshold, numbers: RunMetrics) -> Estimate:
             bottleneck.utilisation if expectation.metric == "utilisation" else bottleneck.headroom
         )
     samples = numbers.failovers.get(expectation.metric, ())
-    return quantile_over(samples, OVER_REPLICATIONS[expectation.detail]).within(0)
+    return estimate_quantile_over_runs(samples, OVER_REPLICATIONS[expectation.detail]).within(0)
 
 
 def _of_workload(expectation: Threshold, numbers: WorkloadNumbers) -> Estimate:
     if expectation.metric == "latency":
         return numbers.latency_s[expectation.detail]
     if expectation.metric == "outage":
-        return quantile_over(
+        return estimate_quantile_over_runs(
             numbers.samples["outage_s"], OVER_REPLICATIONS[expectation.detail]
         ).within(0)
     if expectation.metric == "completed":
-        return across(numbers.samples["completed"]).within(0)
+        return estimate_mean(numbers.samples["completed"]).within(0)
     if expectation.metric == "failed":
-        return across(numbers.samples["failed"]).within(0)
+        return estimate_mean(numbers.samples["failed"]).within(0)
     if expectation.metric == "jitter":
-        return numbers.jitter_s or Estimate(reason=NOTHING)
+        return numbers.jitter_s or Estimate(reason=REASON_NO_DATA)
     if expectation.metric == "speed":
-        return numbers.transfer.get("speed_bps", Estimate(reason=NOTHING))
+        return numbers.transfer.get("speed_bps", Estimate(reason=REASON_NO_DATA))
     return {
         "errors": numbers.error_rate,
         "throughput": numbers.throughput_per_s,
@@ -129,4 +138,4 @@ def _of_station(expectation: Threshold, station: StationNumbers) -> Estimate:
         return station.utilisation
     if expectation.metric == "wait":
         return station.wait_mean_s
-    return across(station.drops_each).within(0)
+    return estimate_mean(station.drops_each).within(0)

@@ -7,7 +7,13 @@ from bisect import bisect_left
 from collections.abc import Iterable, Sequence
 from typing import Literal, NamedTuple
 
-from netsim.core.stats.intervals import LEVEL, MIN_BATCHES, Estimate, spreads, t_quantile
+from netsim.core.stats.intervals import (
+    CONFIDENCE_LEVEL,
+    MIN_BATCHES,
+    Estimate,
+    t_half_width_factor,
+    t_quantile,
+)
 from netsim.scenario.thresholds import Threshold, ThresholdError, parse_threshold
 
 Status = Literal["pass", "fail", "inconclusive"]
@@ -93,13 +99,13 @@ def estimate_additional_runs(estimate: Estimate, limit: float, replications: int
         return None
     half, distance = max(high - value, value - low), abs(value - limit)
     spread = (
-        half / spreads(replications)
+        half / t_half_width_factor(replications)
         if replications > 1
-        else half / t_quantile((1 + LEVEL) / 2, MIN_BATCHES - 1)
+        else half / t_quantile((1 + CONFIDENCE_LEVEL) / 2, MIN_BATCHES - 1)
     )
 
     def decides(n: int) -> bool:
-        return spread * spreads(n) < distance
+        return spread * t_half_width_factor(n) < distance
 
     first = max(replications + 1, 2)
     if not decides(MOST):

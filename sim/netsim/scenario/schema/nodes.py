@@ -5,7 +5,7 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field
 
-from netsim.core.data_files import table
+from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_size
 from netsim.scenario.engine_versions import get_default_release, list_releases, parse_release
@@ -205,7 +205,7 @@ class NodeGroup(Strict):
         default="stock",
         description="Host profile: stock, tuned, or a YAML file relative to the scenario.",
     )
-    cpu_model: Annotated[str, choice(*table("generations.yaml"))] | None = Field(
+    cpu_model: Annotated[str, choice(*load_data_table("generations.yaml"))] | None = Field(
         default=None,
         description="Generation of the processors, which stage costs and dockerd's work go by; without it, and with a profile of your own, the profile's.",
     )

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from netsim.core.stats.intervals import rounded
-from netsim.core.stats.sequential import FIRST, next_total, widest
+from netsim.core.stats.intervals import round_for_output
+from netsim.core.stats.sequential import INITIAL_REPLICATIONS, find_least_precise, plan_next_total
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.workloads import compute_workload_samples
 
@@ -55,7 +55,7 @@ class Rounds:
         if self.precision is None:
             return False
         self.looks.append(len(records))
-        self.worst = widest(_measured(scenario, records))
+        self.worst = find_least_precise(_measured(scenario, records))
         if self.worst is None:
             self.stopped = NOTHING
         elif self.worst[1] <= self.precision:
@@ -65,21 +65,23 @@ class Rounds:
         elif self.over():
             self.stopped = BY_TIME
         else:
-            self.total = min(self.most, next_total(len(records), self.worst[1], self.precision))
+            self.total = min(
+                self.most, plan_next_total(len(records), self.worst[1], self.precision)
+            )
             return True
         return False
 
     def cut(self, scenario: Scenario, records: Sequence[RunRecord]) -> None:
         """The time was over in the middle of a round: what is complete counts."""
         self.looks.append(len(records))
-        self.worst, self.stopped = widest(_measured(scenario, records)), BY_TIME
+        self.worst, self.stopped = find_least_precise(_measured(scenario, records)), BY_TIME
 
     def to_dict(self) -> dict[str, object]:
         """``manifest.precision``."""
         path, half = self.worst or (None, None)
         return {
             "wanted": self.precision,
-            "reached": rounded(half),
+            "reached": round_for_output(half),
             "number": path,
             "stopped": self.stopped,
             "rounds": self.looks,
@@ -111,7 +113,7 @@ def rounds(
     if max_time_s is None and scenario.max_time is not None:
         max_time_s = scenario.max_time / PS_PER_S
     most = min(max_replications, MOST)
-    return Rounds(min(max(count, FIRST), most), precision, most, max_time_s)
+    return Rounds(min(max(count, INITIAL_REPLICATIONS), most), precision, most, max_time_s)
 
 
 def _measured(scenario: Scenario, records: Sequence[RunRecord]) -> dict[str, list[float | None]]:

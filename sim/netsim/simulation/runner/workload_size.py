@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
-from netsim.core.data_files import table
+from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import find_exhausted_table
 from netsim.network.linux.sysctl import timeouts_ps
@@ -35,7 +35,7 @@ WorkloadSize = dict[str, float]
 
 def load_unit_costs() -> dict[str, float]:
     """The shipped costs of the engines, by name (seconds, bytes, or counts)."""
-    return {name: float(row["value"]) for name, row in table("run_costs.yaml").items()}
+    return {name: float(row["value"]) for name, row in load_data_table("run_costs.yaml").items()}
 
 
 class _Calls(NamedTuple):

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 import simpy
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 from netsim.scenario.schema.ingress import VRRP_OWNER_PRIORITY, TrackScript
 from netsim.scenario.schema.ingress import VrrpSpec as Words
 from netsim.simulation.controlplane.managers.raft import LEADER
@@ -46,7 +46,7 @@ class VrrpTable:
 @cache
 def vrrp_table() -> VrrpTable:
     """The shipped table's fixed numbers."""
-    constants = values(table("keepalived.yaml"))
+    constants = extract_values(load_data_table("keepalived.yaml"))
     return VrrpTable(**{name: constants[name] for name in VrrpTable.__slots__})
 
 

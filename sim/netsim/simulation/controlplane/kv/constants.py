@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import cache
 
-from netsim.core.data_files import table, values
+from netsim.core.data_files import extract_values, load_data_table
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,5 +35,5 @@ class StoreTable:
 @cache
 def store_table(kind: str) -> StoreTable:
     """The shipped table of ``consul``, ``etcd`` or ``zookeeper``."""
-    data = table("kv.yaml")
-    return StoreTable(**values({**data[kind], **data["serf"]}))
+    data = load_data_table("kv.yaml")
+    return StoreTable(**extract_values({**data[kind], **data["serf"]}))
