@@ -15,7 +15,7 @@ from tests.helpers import INSTALLED
 COMPILED = '''
 """The oldest destination, and each other one for every third connection: its own numbers say which."""
 from netsim.network.linux.ipvs.layout import STARTED, dest_at
-from netsim.core.jit.records import Row, row_at
+from netsim.core.jit.records import Row, make_row_accessor
 
 
 class Seen(Row, line=False):
@@ -24,7 +24,7 @@ class Seen(Row, line=False):
 
 
 CELLS = Seen.WIDTH
-seen_at = row_at(Seen)
+seen_at = make_row_accessor(Seen)
 
 
 def changed(tables, service, dest_id, what):
