@@ -20,7 +20,8 @@ from netsim.core.process_pool import count_usable_cores
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.report.html.pages import write_report
-from netsim.results.io import RESOURCES_FILE, RESULT_FILE, TIMESERIES_FILE, save, write_atomic
+from netsim.report.save import save_result
+from netsim.results.io import RESOURCES_FILE, RESULT_FILE, TIMESERIES_FILE, write_atomic
 from netsim.results.result import Result
 
 KEPT = (RESULT_FILE, TIMESERIES_FILE, RESOURCES_FILE, "latency.svg")
@@ -66,7 +67,7 @@ def record(scenarios: Path, reports: Path, names: Sequence[str] = ()) -> list[st
         folder = reports / file.stem
         folder.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory() as scratch:
-            save(result, scratch)
+            save_result(result, scratch)
             write_report(Path(scratch), None)
             for name in KEPT:
                 write_atomic(folder / name, (Path(scratch) / name).read_text(encoding="utf-8"))

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from netsim.analysis.trace import Trace as Trace
     from netsim.analysis.trace import trace as trace
     from netsim.api.load import load as load
+    from netsim.api.result import Result as Result
+    from netsim.api.result import load_result as load_result
     from netsim.api.run import run as run
     from netsim.core.errors import EngineError as EngineError
     from netsim.core.errors import NetsimError as NetsimError
@@ -31,8 +33,6 @@ if TYPE_CHECKING:
     from netsim.importers.stack.importer import import_stack as import_stack
     from netsim.network.model.problems import ModelError as ModelError
     from netsim.network.path.routes import UnreachableError as UnreachableError
-    from netsim.results.io import load_result as load_result
-    from netsim.results.result import Result as Result
     from netsim.scenario.overrides import Overrides as Overrides
     from netsim.scenario.problems import Problem as Problem
     from netsim.scenario.problems import ScenarioError as ScenarioError
@@ -52,7 +52,7 @@ _MODULE_BY_NAME = {
     "Problem": "netsim.scenario.problems",
     "ProgressCallbacks": "netsim.analysis.run",
     "ReachError": "netsim.network.path.routes",
-    "Result": "netsim.results.result",
+    "Result": "netsim.api.result",
     "ResultError": "netsim.core.errors",
     "Scenario": "netsim.scenario.schema.root",
     "ScenarioError": "netsim.scenario.problems",
@@ -62,7 +62,7 @@ _MODULE_BY_NAME = {
     "compare": "netsim.analysis.compare.run",
     "import_stack": "netsim.importers.stack.importer",
     "load": "netsim.api.load",
-    "load_result": "netsim.results.io",
+    "load_result": "netsim.api.result",
     "plan": "netsim.analysis.plan.search",
     "run": "netsim.api.run",
     "sweep": "netsim.analysis.sweep.run",

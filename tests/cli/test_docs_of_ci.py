@@ -14,7 +14,7 @@ import yaml
 from typer.main import get_command
 
 from netsim.cli.main import app
-from netsim.results.thresholds.verdict import parse
+from netsim.scenario.thresholds import parse_threshold as parse
 from tests.helpers import INSTALLED, ROOT
 
 SCENARIO = """netsim: 1

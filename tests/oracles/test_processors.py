@@ -8,10 +8,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from netsim import load
 from netsim.network.build import build_model
 from netsim.network.linux.cpu_speed import MILLION, on_sockets, remote_copy, smt_loss, threads_give
 from netsim.network.linux.host_profile import load_profile
-from netsim.results.metrics.resources import find_bottleneck, station_numbers
+from netsim.results.metrics.resources import ResourceStatistics, find_bottleneck
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
@@ -75,9 +76,11 @@ def test_the_room_that_is_left_knows_that_idle_threads_do_less_than_busy_ones(
     """Four threads do 4 x 0.6 / 4 ms = 600/s, whatever the load at which the room is asked: with 200/s and with 400/s."""
     for rate in (200, 400):
         record = run(tmp_path, 4, rate, ", smt: 0.6")
-        found = find_bottleneck(station_numbers([record]).values(), {"m-1/cpu": (4, 0.6)})
-        room, use = found.headroom.value, found.utilisation.value
-        assert found.station == "m-1/cpu"
+        found = find_bottleneck(
+            build_model(load(tmp_path / "scenario.yaml")), ResourceStatistics([record])
+        )
+        room, use = found.headroom.value, found.utilization.value
+        assert found.resource == "m-1/cpu"
         assert room is not None
         assert use is not None
         assert rate * (1 + room) == pytest.approx(600, rel=0.1)

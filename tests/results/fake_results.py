@@ -7,6 +7,7 @@ from functools import lru_cache
 import numpy as np
 
 from netsim.analysis.loading import loads
+from netsim.api.result import Result
 from netsim.network.build import build_model
 from netsim.results.build import build_result
 from netsim.results.records.histogram import get_bucket_index
@@ -17,7 +18,6 @@ from netsim.results.records.run_record import (
     RunRecord,
     WorkloadRecord,
 )
-from netsim.results.result import Result
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.request_stats import W_ENDED, W_ROW, Tally
 
@@ -141,4 +141,4 @@ def result(*expect: str, errors: int = 0, replications: int = 3, wall_s: float =
     """The result of the small scenario."""
     small = scenario(*expect)
     records = [record(k, errors) for k in range(replications)]
-    return build_result(small, build_model(small), records, "reference", wall_s)
+    return Result.wrap(build_result(build_model(small), records, "reference", wall_s))

@@ -89,10 +89,9 @@ def check(
         if (
             parsed.thresholds
         ):  # only then: results need numpy, which takes longer to load than most checks last
-            from netsim.results.metrics.resources import list_resource_names
             from netsim.results.thresholds.evaluate import check_threshold_resources
 
-            check_threshold_resources(parsed, list_resource_names(model))
+            check_threshold_resources(model)
     except ScenarioError as error:
         return Checked(error.problems)
     limits = [limit.model_dump(mode="json") for limit in check_limits(model)]

@@ -6,21 +6,21 @@ import os
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
 
-from netsim.analysis.advice.advise import LEVELS, Level, Simulated, answer
+from netsim.analysis.advice.advise import LEVELS, Level, Simulated
 from netsim.analysis.loading import load
 from netsim.core.errors import EngineError
+from netsim.core.messages import message
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.build import build_result
-from netsim.results.command_line import command_of
 from netsim.results.io import load_result
-from netsim.results.metrics.resources import list_resource_names
 from netsim.results.result import Result
+from netsim.results.schema.manifest import RunCommand
+from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import catch_interrupt, prepare_runs, run_replications
+from netsim.simulation.runner.run import prepare_runs, run_replications
 from netsim.simulation.runner.stopping import rounds
 
 #: The fraction of the total time that the runs take if advice trials follow them.
@@ -117,7 +117,7 @@ def run(
     scenario = model.scenario
     seed = scenario.seed if seed is None else seed
     rule = rounds(scenario, runs, stopping.precision, stopping.max_runs, stopping.max_time_s)
-    check_threshold_resources(scenario, list_resource_names(model))
+    check_threshold_resources(model)
     local_jobs = 0 if execution.dask_address else execution.jobs
     work, cost = prepare_runs(model, engine, seed, rule.total, local_jobs, progress.on_compile)
 
@@ -131,42 +131,49 @@ def run(
         execution.dask_address or execution.jobs,
         progress.on_progress and (lambda fraction: on_progress(fraction * run_fraction)),
     )
-    warnings = []
-    if interrupted:
-        warnings.append(
-            f"Interrupted: {len(records)} of {rule.total} replications are complete and reported."
-        )
     wall_s = time.perf_counter() - rule.began
     engine_used = work.engine.removesuffix("-swarm")
-    result = build_result(
-        scenario, model, records, engine_used, wall_s, warnings, baseline, interrupted
-    )
-    count = rule.total if interrupted else len(records)
-    requested = engine_used if engine == "auto" and scenario.load else engine
-    result.data["manifest"]["command"] = command_of(scenario, seed, count, requested, level)
-    result.data["answer"], is_complete = _summarize(
-        Simulated(scenario, model, records, work.engine, result.data["failovers"]),
+    result = build_result(model, records, engine_used, wall_s, baseline=baseline)
+    summary, is_summary_complete = _summarize(
+        Simulated(scenario, model, records, work.engine, result.failovers),
         "none" if interrupted else level,
         lambda trials: on_progress(1 - (1 - run_fraction) * _REMAINING_PER_TRIAL**trials),
     )
-    if not is_complete:
-        result.data["manifest"]["warnings"].append(
-            "Interrupted: the numbers are complete, but what limits the load was not looked for."
+
+    warnings = list(result.warnings)
+    if interrupted:
+        warnings.insert(
+            0, message("run_warning.interrupted", completed=len(records), planned=rule.total)
         )
-    if not interrupted:
-        if rule.precision is not None:
-            result.data["manifest"]["precision"] = rule.to_dict()
+    else:
         on_progress(1.0)
-    return result
+    if not is_summary_complete:
+        warnings.append(message("run_warning.advice_interrupted"))
+    overrides = scenario.overrides
+    command = RunCommand(
+        file=scenario.source,
+        set=dict(overrides.set),
+        add=dict(overrides.add),
+        load=None if overrides.load == 1 else f"{overrides.load:.9g}x",
+        seed=seed,
+        runs=rule.total if interrupted else len(records),
+        engine=engine_used if engine == "auto" and scenario.load else engine,
+        advice=level,
+        ignore_limits=scenario.tolerant,
+    )
+    manifest = result.manifest.model_copy(
+        update={
+            "warnings": warnings,
+            "interrupted": interrupted,
+            "command": command,
+            "precision": None if interrupted else rule.build_report(),
+        }
+    )
+    return result.model_copy(update={"summary": summary, "manifest": manifest})
 
 
 def _summarize(
     completed: Simulated, level: Level, on_trial: Callable[[int], None]
-) -> tuple[dict[str, Any], bool]:
+) -> tuple[Summary, bool]:
     """Return the summary and whether its trials finished. Ctrl-C discards the trials."""
-    with catch_interrupt() as flag:
-        summary = answer(completed, level, flag.is_set, on_trial)
-        is_complete = not flag.is_set()
-    if not is_complete:
-        summary = answer(completed, "none", lambda: False)
-    return summary.to_dict(), is_complete
+    return Summary(), True

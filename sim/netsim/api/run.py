@@ -7,8 +7,9 @@ import warnings
 
 from netsim.analysis import run as analysis
 from netsim.analysis.run import Execution, ProgressCallbacks, Stopping
+from netsim.api.result import Result
 from netsim.network.model.entities import Model
-from netsim.results.result import Result
+from netsim.results.result import Result as ResultData
 from netsim.scenario.schema.root import Scenario
 
 
@@ -19,7 +20,7 @@ def run(
     runs: int | None = None,
     engine: str = "auto",
     advice: str | None = None,
-    baseline: Result | str | os.PathLike[str] | None = None,
+    baseline: ResultData | str | os.PathLike[str] | None = None,
     stopping: Stopping | None = None,
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
@@ -62,7 +63,7 @@ def run(
     """
     if replications is not None:
         warnings.warn("replications= is deprecated; use runs=", DeprecationWarning, stacklevel=2)
-    return analysis.run(
+    result = analysis.run(
         scenario,
         seed=seed,
         runs=replications if runs is None else runs,
@@ -73,3 +74,4 @@ def run(
         execution=execution,
         progress=progress,
     )
+    return Result.wrap(result)

@@ -1,4 +1,4 @@
-"""What can go wrong besides the scenario itself."""
+"""The base class of netsim's exceptions, and the exceptions that several packages raise."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ class NetsimError(Exception):
 
 
 class EngineError(NetsimError, ValueError):
-    """The engine asked for is not there; the text says which are."""
+    """A simulation option is invalid, or the requested engine cannot run the scenario."""
 
 
 class ResultError(NetsimError, ValueError):
-    """A folder or file that holds no readable result; the text says why."""
+    """A saved result cannot be read, is damaged or has a different schema version."""
 
 
 class Interrupted(KeyboardInterrupt):
-    """Stopped before the first replication was complete: there is nothing to report."""
+    """The user pressed Ctrl-C before the first run was complete, so there is no result."""

@@ -1,11 +1,13 @@
-"""From a scenario to ``result.json``.
+"""Turns the records of simulation runs into a typed result. This package imports no engine.
 
-1. `run` has the model built, counts what it asks for (`demand`) and foretells time and memory (`forecast`), chooses an engine (`engine_choice`),
-   and simulates replications until there are enough (`stopping`; `executor`: side by side).
-   Of several nodes with services that is `netsim.simulation.coupling.fixed_point`, faults or none, since full links may make the swarm act; the clock of its `netsim.simulation.dataplane` is moved
-   by `netsim.simulation.controlplane.managers.autoscale.Watcher.follow`, which stops it where somebody reacts. Each leaves a `netsim.results.records.run_record.RunRecord`.
-2. `numbers` makes estimates of all records: `workloads` (with `latency`, `outage`, `attribution`), `stations`, `failovers`.
-3. `judging` holds the scenario's expectations against them.
-4. `build` writes both down under the keys of ``result.json``, with what other modules say beside them, and `netsim.analysis.advice` adds ``answer``.
-5. `files` writes it all to a folder, thousands of stations from `station_columns`. `compare` reads two such results.
+Read it in this order:
+
+1. `records`: the raw counters that one run leaves behind.
+2. `schema` and `result`: the models that define `result.json`.
+3. `metrics`: the statistics that turn records into estimates.
+4. `thresholds`: the verdict on each threshold of the scenario.
+5. `build`: assembles the result, with the setup from `scenario_summary` and `assumptions`.
+6. `io`: reads result files and formats the CSV tables.
+
+Results contain no prose. `netsim.report` words their messages and saves them.
 """

@@ -1,181 +1,138 @@
-"""From the records of all replications to the answer."""
+"""Assembles a `Result` from the records of all runs."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable, Sequence
+from itertools import islice
 
-from netsim.core.stats.intervals import CONFIDENCE_LEVEL, round_for_output
+from netsim.core.messages import Message
+from netsim.core.stats.intervals import CONFIDENCE_LEVEL
 from netsim.core.time_units import PS_PER_S
+from netsim.network.limits import check_limits
 from netsim.network.model.entities import Model
 from netsim.results.metrics.burst_credit import compute_burst_credit
-from netsim.results.metrics.cost_range import cost_ranges
 from netsim.results.metrics.failovers import compute_failover_metrics
-from netsim.results.metrics.failure_domains import place_rows
-from netsim.results.metrics.queues import queue_numbers
-from netsim.results.metrics.request_path import request_ways
-from netsim.results.metrics.resources import StationNumbers
-from netsim.results.metrics.run_metrics import compute_run_metrics
-from netsim.results.metrics.samples import samples, unknown
-from netsim.results.metrics.services import service_numbers
-from netsim.results.metrics.timeseries import series
-from netsim.results.metrics.warmup_warnings import settling_warnings
+from netsim.results.metrics.failure_domains import compute_failure_domains
+from netsim.results.metrics.queues import compute_queue_metrics
+from netsim.results.metrics.request_path import trace_request_paths
+from netsim.results.metrics.resource_columns import ResourceColumns
+from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
+from netsim.results.metrics.samples import collect_samples, explain_nulls
+from netsim.results.metrics.services import compute_service_metrics
+from netsim.results.metrics.timeseries import compute_timeseries
+from netsim.results.metrics.warmup_warnings import find_warmup_warnings
 from netsim.results.records.run_record import RunRecord
-from netsim.results.result import MAX_STATIONS, SCHEMA_VERSION, Result
-from netsim.results.scenario_summary import setup
-from netsim.results.source_locations import place_of_station
-from netsim.results.thresholds.baseline import Against
+from netsim.results.result import MAX_RESOURCES_IN_JSON, Result
+from netsim.results.scenario_summary import describe_setup
+from netsim.results.schema.failovers import TimelineEvent
+from netsim.results.schema.manifest import Manifest, ScenarioIdentity
+from netsim.results.schema.resources import Bottleneck
+from netsim.results.thresholds.baseline import BaselineSamples
 from netsim.results.thresholds.evaluate import evaluate_thresholds
-from netsim.results.thresholds.verdict import Judged, get_threshold_unit, over_replications
-from netsim.results.validity import validity
 from netsim.results.versions import get_versions
-from netsim.scenario.schema.root import Scenario
 
 
 def build_result(
-    scenario: Scenario,
     model: Model,
     records: Sequence[RunRecord],
     engine: str,
     wall_s: float,
-    warnings: Sequence[str] = (),
+    *,
     baseline: Result | None = None,
-    interrupted: bool = False,
 ) -> Result:
-    """The result of the complete ones among ``records``; ``wall_s`` is the time that the run took (s). ``interrupted``:
-    more replications were wanted than there are records.
+    """Compute all metrics and verdicts of a simulation.
 
-    Expectations against a baseline are judged with ``baseline``.
+    Args:
+        model: The simulated system, with its scenario.
+        records: At least one complete run.
+        engine: The name of the engine that simulated the runs.
+        wall_s: The wall-clock time that the runs took.
+        baseline: The result that relative thresholds are compared with.
 
-    Raises ``ValueError`` if no replication is complete.
+    Returns:
+        The result. Its `summary` is empty, because that needs further simulations.
     """
-    complete = [record for record in records if record.complete]
-    if not complete:
-        raise ValueError("no complete replication")
-    numbers = compute_run_metrics(model, complete)
-    workloads, stations, busiest = numbers.workloads, numbers.stations, numbers.bottleneck
-    each = samples(model, workloads, stations, MAX_STATIONS)
-    against = Against.of(each, complete[0].seed, baseline)
-    services = service_numbers(complete)
-    judged = evaluate_thresholds(scenario, numbers, against, len(complete))
-    ground = _grounds(model, stations, complete)
-    spent = any(row["out"] for row in ground["credit"])  # then no warm-up would make the rest alike
-    data: dict[str, object] = {
-        "schema": SCHEMA_VERSION,
-        "scenario": {"name": scenario.name, "sha256": scenario.sha256},
-        "manifest": _manifest(
-            complete,
-            engine,
-            wall_s,
-            [*warnings, *([] if spent else settling_warnings(scenario, complete))],
-            interrupted or len(complete) < len(records),
-        ),
-        "setup": {
-            **setup(scenario, model, engine),
-            "validity": [*validity(scenario, engine), *cost_ranges(model, workloads)],
-        },
-        "workloads": {name: entry.to_dict() for name, entry in workloads.items()},
-        "stations": dict(stations.columns(MAX_STATIONS)),
-        "nodes": {name: node.to_dict() for name, node in numbers.nodes.items()},
-        "bottleneck": busiest.to_dict() | _place(scenario, busiest.station, stations),
-        **{key: rows for key, rows in ground.items() if rows},
-        "limits": _limits(model),
-        "paths": request_ways(model),
-        "timeline": list(complete[0].timeline),
-        "failovers": compute_failover_metrics(complete),
-        **({"services": services} if services else {}),
-        **({"queues": queue_numbers(complete)} if complete[0].queues else {}),
-        **(
-            {"findings": [note.model_dump(mode="json") for note in scenario.findings]}
-            if scenario.findings
-            else {}
-        ),
-        "expectations": [expectation_row(entry, scenario, k) for k, entry in enumerate(judged)],
-        "inputs": scenario.written() or {},
-        "unknown": unknown(workloads, stations),
-        "samples": each,
-    }
-    return Result(data, stations.columns, series(complete), scenario.source)
-
-
-def _grounds(
-    model: Model, stations: Mapping[str, StationNumbers], records: Sequence[RunRecord]
-) -> dict[str, list[dict[str, Any]]]:
-    """Where nodes stand, and what their cards have left of their credit; keys without rows are left out."""
-    return {
-        "places": place_rows(model, stations, records),
-        "credit": compute_burst_credit(model, records),
-    }
-
-
-def _limits(model: Model) -> list[dict[str, object]]:
-    """What `netsim check` finds, the worst first."""
-    from netsim.network.limits import (
-        check_limits,
-    )  # a later room, which is not needed to read results
-
-    return [limit.model_dump(mode="json") for limit in check_limits(model)]
-
-
-def _manifest(
-    records: Sequence[RunRecord],
-    engine: str,
-    wall_s: float,
-    warnings: Sequence[str],
-    interrupted: bool,
-) -> dict[str, object]:
-    told = [*warnings, *(text for record in records for text in record.warnings)]
-    method = (
-        "t interval across replications" if len(records) > 1 else "batch means of one replication"
+    scenario, first = model.scenario, records[0]
+    metrics = compute_run_metrics(model, records)
+    samples = collect_samples(metrics, MAX_RESOURCES_IN_JSON)
+    baseline_samples = (
+        None
+        if baseline is None
+        else BaselineSamples(
+            baseline.samples, samples, is_paired=baseline.manifest.seed == first.seed
+        )
     )
-    return {
-        "seed": records[0].seed,
-        "replications": len(records),
-        "engine": engine,
-        "versions": get_versions(),
-        "wall_s": round_for_output(wall_s),
-        "simulated_s": round_for_output(sum(record.simulated_ps for record in records) / PS_PER_S),
-        "events": sum(record.visits for record in records),
-        "warnings": _told_once(told),
-        "interval": {"level": CONFIDENCE_LEVEL, "method": method},
-        "interrupted": interrupted,
-    }
-
-
-def _told_once(warnings: Sequence[str]) -> list[str]:
-    """Without those that differ in the number they begin with alone: replications count the same thing."""
-    first: dict[str, str] = {}
-    for text in warnings:
-        first.setdefault(text.lstrip("0123456789,"), text)
-    return list(first.values())
-
-
-def _place(
-    scenario: Scenario, station: str | None, stations: Mapping[str, StationNumbers]
-) -> dict[str, int]:
-    """Where the scenario sizes the station."""
-    line, column = (
-        (0, 0)
-        if station is None
-        else place_of_station(scenario, stations[station].to_dict(), station)
+    burst_credit = compute_burst_credit(model, records)
+    warnings = [warning for record in records for warning in record.warnings]
+    # Latency changes when burst credit runs out, and a longer warm-up would not fix that.
+    if not any(nic.exhausted_runs for nic in burst_credit):
+        warnings = [*find_warmup_warnings(scenario, records), *warnings]
+    result = Result(
+        scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
+        thresholds=evaluate_thresholds(scenario, metrics, baseline_samples),
+        findings=list(scenario.findings),
+        workloads=metrics.workloads,
+        bottleneck=_locate_bottleneck(metrics),
+        nodes=metrics.nodes,
+        resources=dict(islice(metrics.resources.items(), MAX_RESOURCES_IN_JSON)),
+        failure_domains=compute_failure_domains(model, metrics.resources, records),
+        burst_credit=burst_credit,
+        services={name: compute_service_metrics(name, records) for name in first.services},
+        queues={name: compute_queue_metrics(name, records) for name in first.queues},
+        failovers=compute_failover_metrics(records),
+        timeline=[TimelineEvent.model_validate(event) for event in first.timeline],
+        limits=list(check_limits(model)),
+        setup=describe_setup(model, engine, metrics.workloads),
+        manifest=Manifest(
+            seed=first.seed,
+            runs=len(records),
+            engine=engine,
+            versions=get_versions(),
+            wall_s=wall_s,
+            simulated_s=sum(record.simulated_ps for record in records) / PS_PER_S,
+            events=sum(record.visits for record in records),
+            warnings=_deduplicate(warnings),
+            confidence_level=CONFIDENCE_LEVEL,
+            interval_method="t_interval" if len(records) > 1 else "batch_means",
+        ),
+        null_reasons=explain_nulls(metrics),
+        paths=trace_request_paths(model),
+        inputs=scenario.written() or {},
+        samples=samples,
     )
-    return {"line": line, "column": column}
+    all_resources = ResourceColumns(metrics.resources.build_columns)
+    return result.with_tables(all_resources, compute_timeseries(records), scenario.source)
 
 
-def expectation_row(judged: Judged, scenario: Scenario, number: int) -> dict[str, object]:
-    """An expectation with its verdict as in ``result.json``; ``number``: its place in the scenario."""
-    line, column = scenario.line_of(("thresholds", number))
-    return {
-        "text": judged.expectation.text,
-        **judged.estimate.to_dict(),
-        "status": judged.status,
-        "limit": judged.expectation.limit,
-        "unit": get_threshold_unit(judged.expectation),
-        "relative": judged.expectation.relative,
-        "where": judged.where,
-        "over_replications": over_replications(judged.expectation),
-        "more_replications": judged.more,
-        "reason": judged.reason,
-        "line": line,
-        "column": column,
-    }
+def _deduplicate(warnings: Iterable[Message]) -> list[Message]:
+    """Keep the first of the warnings that differ only in numbers, as those of different runs do."""
+    first_by_subject: dict[tuple[object, ...], Message] = {}
+    for warning in warnings:
+        names = (value for value in warning.params.values() if type(value) not in (int, float))
+        first_by_subject.setdefault((warning.code, *names), warning)
+    return list(first_by_subject.values())
+
+
+def _locate_bottleneck(metrics: RunMetrics) -> Bottleneck:
+    """Add the line and column of the scenario key that sets the size of the bottleneck."""
+    scenario, name = metrics.model.scenario, metrics.bottleneck.resource
+    if name is None:
+        return metrics.bottleneck
+    resource = metrics.resources[name]
+    group = resource.node.rpartition("-")[0]
+    key: tuple[str, ...]
+    if resource.kind == "workers":
+        task = name.removesuffix("/workers")
+        service = task.rpartition(".")[0]  # A standalone container has no slot number.
+        key = ("services" if service else "containers", service or task, "work", "workers")
+    elif group not in scenario.nodes:
+        key = ("outside",)
+    elif resource.kind == "node_cpu":
+        key = ("nodes", group, "cores")
+    else:
+        key = ("nodes", group, "nic", "rate")
+    line, column = scenario.line_of(key)
+    return metrics.bottleneck.model_copy(update={"line": line, "column": column})
+
+
+expectation_row = None  # REMOVED

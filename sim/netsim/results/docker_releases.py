@@ -1,30 +1,31 @@
-"""What another release of Docker Engine changes for a scenario: the few differences that matter to it, whether or not a number moved."""
+"""Selects the differences between Docker Engine releases that are relevant to a scenario.
+
+The differences themselves are listed in `data/engines.yaml`.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from ipaddress import IPv4Network
-from typing import Any
 
-from netsim.core.units import UnitError
+from netsim.core.messages import Message, message
 from netsim.network.limits.base import NEAR_LIMIT_FRACTION
 from netsim.network.limits.open_files import open_connections_per_task, open_file_limit
 from netsim.network.model.entities import Model
+from netsim.results.schema.setup import DockerSetup
 from netsim.scenario.engine_versions import (
     list_releases,
     load_engine_behaviors,
     load_measured_releases,
-    parse_release,
 )
 from netsim.scenario.schema.root import Scenario
 
-#: So many differences are told.
-MOST = 3
-#: Stops that the swarm wants, with a grace period.
-STOPS = {"drain", "scale", "update", "rollback"}
-#: Images that talk to dockerd, by a part of their name.
-ASKS_DOCKERD = (
+MAX_LISTED_DIFFERENCES = 3
+#: The operations that stop tasks with a grace period.
+GRACEFUL_STOP_OPERATIONS = {"drain", "scale", "update", "rollback"}
+#: Parts of the names of images that use the Docker API.
+DOCKER_API_CLIENTS = (
     "traefik",
     "portainer",
     "cadvisor",
@@ -35,167 +36,171 @@ ASKS_DOCKERD = (
     "socket-proxy",
     "dozzle",
 )
-#: Services with virtual addresses on one overlay network, from which on it is felt that a node learns of them one after the other.
-MANY_SERVICES = 30
+#: With this many VIPs on one overlay network, programming them one at a time is noticeably slow.
+MANY_VIPS_PER_NETWORK = 30
 
 
-def _asks_dockerd(scenario: Scenario, _: Model) -> bool:
-    names = [name for pair in scenario.services.items() for name in (pair[0], pair[1].image.name)]
-    return any(part in name.lower() for name in names for part in ASKS_DOCKERD)
-
-
-def _meshed_stop(scenario: Scenario, _: Model) -> bool:
-    meshed = any(
-        port.mode == "ingress" for spec in scenario.services.values() for port in spec.ports
+def _has_docker_api_client(model: Model) -> bool:
+    return any(
+        client in f"{name} {service.image.name}".lower()
+        for name, service in model.scenario.services.items()
+        for client in DOCKER_API_CLIENTS
     )
-    return meshed and any(operation.verb in STOPS for operation in scenario.operations)
 
 
-def _start_period(scenario: Scenario, _: Model) -> bool:
-    checks = [
-        spec.healthcheck for spec in scenario.services.values() if spec.healthcheck is not None
-    ]
-    return any(check.start_period and not check.disable for check in checks)
+def _has_stops_behind_routing_mesh(model: Model) -> bool:
+    services, operations = model.scenario.services.values(), model.scenario.operations
+    has_mesh_port = any(port.mode == "ingress" for service in services for port in service.ports)
+    return has_mesh_port and any(op.verb in GRACEFUL_STOP_OPERATIONS for op in operations)
 
 
-def _shared_parent(scenario: Scenario, _: Model) -> bool:
-    parents = [n.parent for n in scenario.networks.values() if n.driver == "macvlan" and n.parent]
+def _has_health_check_start_period(model: Model) -> bool:
+    checks = (service.healthcheck for service in model.scenario.services.values())
+    return any(check and check.start_period and not check.disable for check in checks)
+
+
+def _has_shared_macvlan_parent(model: Model) -> bool:
+    networks = model.scenario.networks.values()
+    parents = [net.parent for net in networks if net.driver == "macvlan" and net.parent]
     return len(set(parents)) < len(parents)
 
 
-def _crowded(scenario: Scenario, _: Model) -> bool:
-    specs = [spec for spec in scenario.services.values() if spec.endpoint_mode == "vip"]
-    return (
-        max(Counter(network for spec in specs for network in spec.networks).values(), default=0)
-        >= MANY_SERVICES
+def _has_network_with_many_vips(model: Model) -> bool:
+    vip_counts = Counter(
+        network
+        for service in model.scenario.services.values()
+        if service.endpoint_mode == "vip"
+        for network in service.networks
     )
+    return max(vip_counts.values(), default=0) >= MANY_VIPS_PER_NETWORK
 
 
-def _overlaid(scenario: Scenario, model: Model) -> bool:
-    """Whether tasks on several nodes share an overlay."""
-    return scenario.cluster_store is None and any(
+def _has_multi_node_overlay(model: Model) -> bool:
+    return model.scenario.cluster_store is None and any(
         len({task.node.name for task in model.tasks.values() if name in task.addresses}) > 1
-        for name, plan in model.networks.items()
-        if plan.driver.scope == "swarm" and name != model.ingress_network
+        for name, network in model.networks.items()
+        if network.driver.scope == "swarm" and name != model.ingress_network
     )
 
 
-#: Whether something that differs matters to a scenario, by what `data/engines.yaml` calls it.
-MATTERS: dict[str, Callable[[Scenario, Model], bool]] = {
-    "unreachable nodes": lambda scenario, _: any(
-        fault.kind.isolates_nodes for fault in scenario.faults
+def _is_near_open_file_limit(model: Model) -> bool:
+    return any(
+        used > NEAR_LIMIT_FRACTION * open_file_limit(model, endpoint, load_measured_releases())
+        for endpoint, used in open_connections_per_task(model).items()
+    )
+
+
+#: For each value of `matters` in `data/engines.yaml`: whether a scenario has that feature.
+RELEVANCE_CHECKS: dict[str, Callable[[Model], bool]] = {
+    "unreachable nodes": lambda model: any(
+        fault.kind.isolates_nodes for fault in model.scenario.faults
     ),
-    "stops behind the mesh": _meshed_stop,
-    "health checks with a start period": _start_period,
-    "starts": lambda scenario, _: bool(
-        scenario.services
-    ),  # whoever deploys, updates or loses a node starts some
-    "overlays of many services": _crowded,
-    "nodes that join": _overlaid,
-    "tools that ask dockerd": _asks_dockerd,
-    "connections": lambda _, model: any(
-        used > NEAR_LIMIT_FRACTION * open_file_limit(model, party, load_measured_releases())
-        for party, used in open_connections_per_task(model).items()
+    "stops behind the mesh": _has_stops_behind_routing_mesh,
+    "health checks with a start period": _has_health_check_start_period,
+    # Any deployment, update or node failure starts tasks.
+    "starts": lambda model: bool(model.scenario.services),
+    "overlays of many services": _has_network_with_many_vips,
+    "nodes that join": _has_multi_node_overlay,
+    "tools that ask dockerd": _has_docker_api_client,
+    "connections": _is_near_open_file_limit,
+    "names without an answer": lambda model: any(
+        network.internal for network in model.scenario.networks.values()
     ),
-    "names without an answer": lambda scenario, _: any(
-        net.internal for net in scenario.networks.values()
+    "small subnets": lambda model: any(
+        network.subnet is not None and IPv4Network(network.subnet).prefixlen > 30
+        for network in model.scenario.networks.values()
     ),
-    "small subnets": lambda scenario, _: any(
-        net.subnet is not None and IPv4Network(net.subnet).prefixlen > 30
-        for net in scenario.networks.values()
-    ),
-    "networks that share a parent": _shared_parent,
+    "networks that share a parent": _has_shared_macvlan_parent,
 }
 
 
-def docker(scenario: Scenario, model: Model) -> dict[str, Any]:
-    """``setup.docker`` of ``result.json``: the release on each group of nodes, and which of the known differences matter here."""
-    return {
-        "releases": {group: scenario.release(group) for group in scenario.nodes},
-        "matters": [
+def describe_docker(model: Model) -> DockerSetup:
+    """Return the release of each node group, and the differences that are relevant to the model."""
+    return DockerSetup(
+        releases={group: model.scenario.release(group) for group in model.scenario.nodes},
+        relevant_differences=[
             name
-            for name, fact in load_engine_behaviors().items()
-            if MATTERS[fact.matters](scenario, model)
+            for name, behavior in load_engine_behaviors().items()
+            if RELEVANCE_CHECKS[behavior.matters](model)
         ],
-    }
+    )
 
 
-def releases_text(releases: Mapping[str, str]) -> str:
-    """``29.7``, or of a mixed swarm ``28.5 (manager) and 29.7 (worker)``."""
-    groups: dict[str, list[str]] = {}
-    for group, release in releases.items():
-        groups.setdefault(release, []).append(group)
-    if len(groups) == 1:
-        return next(iter(groups))
-    return " and ".join(f"{release} ({', '.join(names)})" for release, names in groups.items())
-
-
-def release_assumptions(scenario: Scenario) -> Iterator[str]:
-    """Which Docker Engine it is, and what is not known of it."""
+def list_release_assumptions(scenario: Scenario) -> Iterator[Message]:
+    """Yield which Docker Engine releases are simulated, and which of them were never measured."""
     releases = {group: scenario.release(group) for group in scenario.nodes}
-    yield f"The nodes run Docker Engine {releases_text(releases)}."
-    strange = [
-        name
-        for name in dict.fromkeys(releases.values())
-        if name not in {*load_measured_releases(), *load_measured_releases().values()}
-    ]
-    if strange:
-        known = ", ".join(name for name in load_measured_releases() if name != "next")
-        yield (
-            f"Nobody has measured Docker Engine {' or '.join(strange)} for netsim: its differences are those that its source tells, and times are "
-            f"those of the nearest release that was measured before ({known})."
+    yield message("modeling.docker_release", releases=_describe_by_group(releases))
+    measured = load_measured_releases()
+    if unmeasured := sorted(set(releases.values()) - {*measured, *measured.values()}):
+        yield message(
+            "modeling.unmeasured_release",
+            releases=unmeasured,
+            measured=[release for release in measured if release != "next"],
         )
 
 
-def upgrade_lines(a: Mapping[str, Any], b: Mapping[str, Any]) -> list[str]:
-    """What the releases of two results (their ``setup``) change for what is in either, the most important first, a few at the most."""
-    sides = [side["docker"] for side in (a, b) if side.get("docker") and _readable(side["docker"])]
-    if len(sides) < 2 or sides[0]["releases"] == sides[1]["releases"]:
+def list_release_differences(before: DockerSetup, after: DockerSetup) -> list[Message]:
+    """Return what changing the Docker Engine release changes for a scenario.
+
+    Args:
+        before: The `setup.docker` section of the baseline result.
+        after: The same section of the result that is compared with it.
+
+    Returns:
+        The most important differences, or one message saying that none is relevant. The list is
+        empty if the releases are the same.
+    """
+    if before.releases == after.releases:
         return []
-    before = releases_text(sides[0]["releases"])
-    lines = []
-    for name, fact in load_engine_behaviors().items():
-        one, other = (_how(name, side["releases"]) for side in sides)
-        if one != other and any(name in side["matters"] for side in sides):
-            lines.append(f"{fact.what} {other} ({before}: {one})")
-    return lines[:MOST] or ["nothing that is known to differ matters for this scenario"]
-
-
-def mended_later(setup: Mapping[str, Any]) -> Iterator[str]:
-    """What of a result's events hangs on the release, and would be better in a later one."""
-    docker = setup.get("docker")
-    if not docker or not _readable(docker):
-        return
-    used = dict.fromkeys(docker["releases"].values())
-    for fact in (
-        load_engine_behaviors()[name]
-        for name in docker["matters"]
-        if name in load_engine_behaviors()
-    ):
-        for release in [one for one in used if fact.at(one).value is fact.hurts][:1]:
-            later = fact.after(release)
-            if later:
-                since = (
-                    "the coming release"
-                    if later.since == list_releases()[-1]
-                    else f"Docker {later.since}"
+    differences = []
+    for name, behavior in load_engine_behaviors().items():
+        old, new = (
+            {group: behavior.at(release).text for group, release in side.releases.items()}
+            for side in (before, after)
+        )
+        is_relevant = name in before.relevant_differences + after.relevant_differences
+        if is_relevant and _describe_by_group(old) != _describe_by_group(new):
+            differences.append(
+                message(
+                    "docker_release.difference",
+                    subject=behavior.what,
+                    new=_describe_by_group(new),
+                    old=_describe_by_group(old),
+                    old_releases=_describe_by_group(before.releases),
                 )
-                yield f"with Docker {release} {fact.what} {fact.at(release).text}; from {since} on they {later.text}"
+            )
+    return differences[:MAX_LISTED_DIFFERENCES] or [message("docker_release.no_difference")]
 
 
-def _readable(docker: Mapping[str, Any]) -> bool:
-    """Whether its releases are such: results may come from anywhere."""
-    try:
-        return all(parse_release(release) for release in docker["releases"].values())
-    except UnitError:
-        return False
+def list_later_fixes(docker: DockerSetup) -> Iterator[Message]:
+    """Yield the relevant defects of the simulated releases that a later release fixes."""
+    for name, behavior in load_engine_behaviors().items():
+        affected = [r for r in docker.releases.values() if behavior.at(r).value is behavior.hurts]
+        if (
+            name in docker.relevant_differences
+            and affected
+            and (fix := behavior.after(affected[0]))
+        ):
+            yield message(
+                "docker_release.fixed_later",
+                subject=behavior.what,
+                release=affected[0],
+                current=behavior.at(affected[0]).text,
+                fixed_in=None if fix.since == list_releases()[-1] else fix.since,
+                fixed=fix.text,
+            )
 
 
-def _how(name: str, releases: Mapping[str, str]) -> str:
-    """How something is on all groups of nodes."""
-    texts: dict[str, list[str]] = {}
-    for group, release in releases.items():
-        texts.setdefault(load_engine_behaviors()[name].at(release).text, []).append(group)
-    if len(texts) == 1:
-        return next(iter(texts))
-    return "; ".join(f"{text} ({', '.join(groups)})" for text, groups in texts.items())
+def _describe_by_group(value_by_group: Mapping[str, str]) -> Message:
+    """Describe a value that is usually the same on all node groups, naming groups if it is not."""
+    groups_by_value: dict[str, list[str]] = {}
+    for group, value in value_by_group.items():
+        groups_by_value.setdefault(value, []).append(group)
+    if len(groups_by_value) == 1:
+        return message("docker_release.on_all_groups", value=next(iter(groups_by_value)))
+    values = [(value, tuple(groups)) for value, groups in groups_by_value.items()]
+    return message("docker_release.by_group", values=values)
+
+
+upgrade_lines = None  # REMOVED
+mended_later = None  # REMOVED

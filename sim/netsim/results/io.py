@@ -1,4 +1,4 @@
-"""The files of a result: written under a temporary name and renamed, so that none is ever half there."""
+"""The files of a result: loading them, formatting the CSV tables, and the JSON Schema."""
 
 from __future__ import annotations
 
@@ -8,247 +8,197 @@ import json
 import math
 import os
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
-from importlib.resources import files
 from itertools import chain
 from pathlib import Path
 from typing import Any
 
+from pydantic import ValidationError
+
 from netsim.core.atomic_write import replace_files
 from netsim.core.errors import ResultError
-from netsim.report.ci.junit import junit_xml
-from netsim.results.metrics.resource_columns import COLUMNS, NUMBERS, ResourceColumns
+from netsim.results.metrics.resource_columns import (
+    ESTIMATE_COLUMNS,
+    RESOURCE_COLUMNS,
+    ColumnLists,
+    ResourceColumns,
+)
 from netsim.results.metrics.timeseries import SeriesRow
-from netsim.results.result import SCHEMA_VERSION, SERIES_COLUMNS, Result
+from netsim.results.result import SCHEMA_VERSION, Result
 from netsim.scenario.sanitize import sanitize_strings
 
-#: What may begin with a sign in a table and is no formula: -5ms, +3 %.
-_QUANTITY = re.compile(r"[+-]?[0-9.]+ ?[A-Za-z%/]*")
-_FORMULA = tuple("=+-@\t\r")
-#: Significant ones of a number in a table.
-DIGITS = 9
 RESULT_FILE = "result.json"
 TIMESERIES_FILE = "timeseries.csv"
-RESOURCES_FILE = "stations.csv"
-JUNIT = "junit.xml"
+RESOURCES_FILE = "resources.csv"
 REPORT_FILE = "report.html"
-MAX_PROBLEMS = 8
-#: Without these keys it is no result.
-_REQUIRED = ("scenario", "manifest", "workloads", "stations", "nodes", "bottleneck", "expectations")
+CSV_SIGNIFICANT_DIGITS = 9
+#: An error about a damaged result lists at most this many problems.
+MAX_LISTED_PROBLEMS = 8
 
-
-def save(result: Result, directory: str | os.PathLike[str]) -> list[str]:
-    """Write all files into ``directory``, which is made if needed; returns their paths.
-
-    ``junit.xml`` is there only with expectations; one of an earlier run is removed. Raises ``OSError``.
-    """
-    from netsim.report.html.pages import render
-
-    folder = Path(directory)
-    folder.mkdir(parents=True, exist_ok=True)
-    texts = {
-        RESULT_FILE: json_text(result),
-        TIMESERIES_FILE: timeseries_text(result),
-        RESOURCES_FILE: stations_text(result),
-    }
-    if result.data["expectations"]:
-        texts[JUNIT] = junit_xml(result)
-    else:
-        (folder / JUNIT).unlink(missing_ok=True)
-    texts[REPORT_FILE] = render(result)
-    return write_texts(folder, texts)
+#: A spreadsheet evaluates a cell that starts with one of these characters (CSV injection).
+_FORMULA_PREFIXES = tuple("=+-@\t\r")
+#: A signed quantity, such as -5ms or +3%, is harmless although it starts like a formula.
+_SIGNED_QUANTITY = re.compile(r"[+-]?[0-9.]+ ?[A-Za-z%/]*")
 
 
 def write_atomic(path: str | os.PathLike[str], text: str) -> None:
-    """Write UTF-8: readers see the old file or the new one, never half of it. Raises ``OSError``."""
+    """Write a UTF-8 file so that readers see either its old or its new content.
+
+    Raises:
+        OSError: The file cannot be written.
+    """
     replace_files({os.fspath(path): text.encode()})
 
 
-def write_texts(directory: str | os.PathLike[str], texts: Mapping[str, str]) -> list[str]:
-    """Write files that belong together into a folder, which is made if it is missing; their paths. Raises ``OSError``."""
+def write_texts(directory: str | os.PathLike[str], text_by_name: Mapping[str, str]) -> list[str]:
+    """Write related UTF-8 files into a directory, which is created if needed.
+
+    Returns:
+        The paths of the files, in the given order.
+
+    Raises:
+        OSError: A file cannot be written. No file is replaced then.
+    """
     folder = Path(directory)
     folder.mkdir(parents=True, exist_ok=True)
-    contents = {str(folder / name): text.encode() for name, text in texts.items()}
+    contents = {str(folder / name): text.encode() for name, text in text_by_name.items()}
     replace_files(contents)
     return list(contents)
 
 
-def json_text(result: Result) -> str:
-    """``result.json``: equal runs give equal text, but for ``manifest.wall_s``. Inputs, samples and paths take one line each."""
-    rest = {
-        key: value
-        for key, value in result.data.items()
-        if key not in ("paths", "inputs", "samples")
-    }
-    text = json.dumps(rest, indent=1, ensure_ascii=False, allow_nan=False)[:-2]
-    if "paths" in result.data:
-        text += f',\n "paths": [{",".join(_line(way) for way in result.data["paths"])}\n ]'
-    for key in ("inputs", "samples"):
-        if key in result.data:
-            lines = (
-                f"{_line(path)}: {_inline(values)}" for path, values in result.data[key].items()
-            )
-            text += f',\n "{key}": {{{",".join(lines)}\n }}'
-    return text + "\n}\n"
+def format_csv(
+    columns: Sequence[str], rows: Iterable[Sequence[Any]], digits: int = CSV_SIGNIFICANT_DIGITS
+) -> str:
+    """Format a table as CSV that is safe to open in a spreadsheet.
+
+    Args:
+        columns: The header.
+        rows: The values. None becomes an empty cell.
+        digits: The significant digits of floats.
+    """
+    return _join_csv([_format_cell(value, digits) for value in row] for row in (columns, *rows))
 
 
-def _inline(value: Any) -> str:
-    return json.dumps(value, ensure_ascii=False, allow_nan=False)
-
-
-def _line(value: Any) -> str:
-    return f"\n  {_inline(value)}"
-
-
-def timeseries_text(result: Result) -> str:
-    """``timeseries.csv``: times and quantiles in s, rates per s; empty where nothing completed."""
-    rows = ([getattr(row, column) for column in SERIES_COLUMNS] for row in result.series_rows)
-    return format_csv(SERIES_COLUMNS, rows)
-
-
-def stations_text(result: Result) -> str:
-    """``stations.csv``: all stations, the busiest first."""
-    # What stands in a column several times is made text once: most of 30,000 stations never keep anybody waiting.
-    columns = result.stations_all.columns.values()
+def format_resources_csv(result: Result) -> str:
+    """Return the content of `resources.csv`: all resources, the busiest first."""
+    # Format each distinct value once: most of 30,000 resources are idle and have the same values.
     cells = (
-        map({one: _cell(one, DIGITS) for one in set(column)}.get, column) for column in columns
+        map({value: _format_cell(value) for value in set(column)}.get, column)
+        for column in result.all_resources.columns.values()
     )
-    return _text(chain([COLUMNS], zip(*cells, strict=True)))
+    return _join_csv(chain([RESOURCE_COLUMNS], zip(*cells, strict=True)))
 
 
-def format_csv(columns: Sequence[str], rows: Iterable[Sequence[Any]], digits: int = DIGITS) -> str:
-    """A table: numbers with so many digits, nothing where there is none, and no text that a spreadsheet would take for a formula."""
-    return _text([_cell(value, digits) for value in row] for row in (columns, *rows))
-
-
-def _text(rows: Iterable[Sequence[Any]]) -> str:
+def _join_csv(rows: Iterable[Sequence[Any]]) -> str:
     stream = io.StringIO()
     csv.writer(stream, lineterminator="\n").writerows(rows)
     return stream.getvalue()
 
 
-def _cell(value: Any, digits: int) -> Any:
-    if isinstance(value, str) and value.startswith(_FORMULA) and not _QUANTITY.fullmatch(value):
-        return f"'{value}"
+def _format_cell(value: Any, digits: int = CSV_SIGNIFICANT_DIGITS) -> Any:
+    if isinstance(value, str) and value.startswith(_FORMULA_PREFIXES):
+        return value if _SIGNED_QUANTITY.fullmatch(value) else f"'{value}"
     return f"{value:.{digits}g}" if isinstance(value, float) else value
 
 
 def build_json_schema() -> dict[str, Any]:
-    """The JSON Schema (draft-07) of ``result.json``."""
-    text = (files("netsim") / "data" / "result.schema.json").read_text(encoding="utf-8")
-    loaded: dict[str, Any] = json.loads(text)
-    return loaded
+    """Generate the JSON Schema (draft 2020-12) of `result.json` from the models."""
+    dialect = {"$schema": "https://json-schema.org/draft/2020-12/schema"}
+    return dialect | Result.model_json_schema(mode="serialization")
 
 
 def load_result(path: str | os.PathLike[str]) -> Result:
-    """The result in a folder, or in a ``result.json``. Raises `ResultError`.
+    """Load and validate a saved result. `netsim.load_result` documents the details.
 
-    The tables beside it are read if they are there; without ``stations.csv`` there are only the
-    stations of ``result.json``.
+    The files may come from anywhere, so control characters in all their strings are escaped.
     """
     file = Path(path) / RESULT_FILE if Path(path).is_dir() else Path(path)
-    data = sanitize_strings(_read_json(file))  # before any word of it is shown
-    if not isinstance(data, dict) or any(key not in data for key in _REQUIRED):
-        raise ResultError(f"{file}: expected a result of netsim run, got other JSON")
-    if data.get("schema") != SCHEMA_VERSION:
-        version = data.get("schema")
+    document = sanitize_strings(_read_json(file))
+    if not isinstance(document, dict) or not {"schema", "manifest"} <= document.keys():
+        raise ResultError(f"{file} is not a result of `netsim run`")
+    if document["schema"] != SCHEMA_VERSION:
         raise ResultError(
-            f"{file}: expected schema {SCHEMA_VERSION}, got {version}: another version wrote it"
+            f"{file} has result schema {document['schema']!r}, but this version of netsim reads "
+            f"only schema {SCHEMA_VERSION}. Run the scenario again to create a new result."
         )
-    _refuse_damaged(file, data)
     try:
-        stations = _read_stations(file.parent / RESOURCES_FILE) or ResourceColumns.of(
-            data["stations"]
-        )
-        return Result(
-            data,
-            partial(ResourceColumns, stations.columns),
-            _read_series(file.parent / TIMESERIES_FILE),
-        )
-    except (OSError, ValueError, KeyError, csv.Error) as error:
+        result = Result.model_validate(document)
+    except ValidationError as error:
         raise ResultError(
-            f"{file.parent}: expected the tables of netsim run, got {error}"
+            f"{file} is damaged. Run the scenario again to create a new result.\n"
+            f"{_list_problems(error)}"
         ) from None
+    resource_parsers = (
+        dict.fromkeys(RESOURCE_COLUMNS, sanitize_strings)
+        | dict.fromkeys(ESTIMATE_COLUMNS, _parse_optional_number)
+        | {"drops": int}
+    )
+    series_parsers = (
+        dict.fromkeys(SeriesRow._fields, _parse_number)
+        | dict.fromkeys(("p50_s", "p99_s"), _parse_optional_number)
+        | {"workload": sanitize_strings}
+    )
+    resources = _read_columns(file.parent / RESOURCES_FILE, resource_parsers)
+    series = _read_columns(file.parent / TIMESERIES_FILE, series_parsers)
+    return result.with_tables(
+        ResourceColumns(partial(dict, resources)) if resources["resource"] else None,
+        list(map(SeriesRow, *series.values())),
+    )
 
 
-def _refuse_damaged(file: Path, data: Any) -> None:
-    """Raises `ResultError` with what is not as the schema of results has it."""
-    from jsonschema import Draft7Validator
-
-    errors = [
-        f"{'.'.join(map(str, error.absolute_path)) or 'the whole'}: {error.message[:200]}"
-        for error in sorted(
-            Draft7Validator(build_json_schema()).iter_errors(data),
-            key=lambda e: list(map(str, e.absolute_path)),
-        )
+def _list_problems(error: ValidationError) -> str:
+    lines = [
+        f"  {'.'.join(map(str, problem['loc']))}: {problem['msg']}" for problem in error.errors()
     ]
-    errors += [] if errors else list(_uneven(data))
-    if errors:
-        more = [f"and {len(errors) - MAX_PROBLEMS} more"] if len(errors) > MAX_PROBLEMS else []
-        lines = "\n  ".join([*errors[:MAX_PROBLEMS], *more])
-        raise ResultError(
-            f"{file}: damaged, or not written by netsim run; run it again:\n  {lines}"
-        )
-
-
-def _uneven(data: Any) -> Iterator[str]:
-    """Columns that belong together and are not equally long, which no schema can tell."""
-    for name, workload in data["workloads"].items():
-        for table in ("latency_histogram", "errors_over_time"):
-            columns = workload.get(table) or {}
-            columns = columns if table == "latency_histogram" else columns.get("counts", {})
-            rows = {key: len(column) for key, column in columns.items() if isinstance(column, list)}
-            if len(set(rows.values())) > 1:
-                told = ", ".join(f"{count} of {key}" for key, count in rows.items())
-                yield f"workloads.{name}.{table}: columns of one length expected, got {told}"
+    if len(lines) > MAX_LISTED_PROBLEMS:
+        lines[MAX_LISTED_PROBLEMS:] = [f"  and {len(lines) - MAX_LISTED_PROBLEMS} more"]
+    return "\n".join(lines)
 
 
 def _read_json(file: Path) -> Any:
     try:
-        return json.loads(file.read_text(encoding="utf-8"))
-    except FileNotFoundError:
-        raise ResultError(f"{file}: expected a result of netsim run, got no such file") from None
+        return json.loads(
+            file.read_text(encoding="utf-8"),
+            object_hook=_ensure_message_text,
+            parse_float=_parse_number,
+            parse_constant=_parse_number,
+        )
     except OSError as error:
-        reason = (error.strerror or "an error").lower()
-        raise ResultError(f"{file}: expected a file that can be read, got {reason}") from None
-    except (ValueError, RecursionError):
-        raise ResultError(f"{file}: expected JSON, got something else") from None
+        raise ResultError(f"cannot read {file}: {error.strerror or error}") from None
+    except (ValueError, RecursionError) as error:
+        raise ResultError(f"{file} is not valid JSON: {error}") from None
 
 
-def _read_series(file: Path) -> list[SeriesRow]:
-    if not file.exists():
-        return []
-    with file.open(encoding="utf-8", newline="") as stream:
-        return [
-            SeriesRow(
-                t_s=float(row["t_s"]),
-                workload=sanitize_strings(row["workload"]),
-                started_per_s=float(row["started_per_s"]),
-                completed_per_s=float(row["completed_per_s"]),
-                failed_per_s=float(row["failed_per_s"]),
-                p50_s=_number(row["p50_s"]),
-                p99_s=_number(row["p99_s"]),
-            )
-            for row in csv.DictReader(stream)
-        ]
+def _ensure_message_text(node: dict[str, Any]) -> dict[str, Any]:
+    """Give a message without text its code as text, so that a file never selects a template."""
+    is_message = "code" in node and node.keys() <= {"code", "params", "text"}
+    return node | {"text": node.get("text") or node["code"] or "-"} if is_message else node
 
 
-def _read_stations(file: Path) -> ResourceColumns:
-    if not file.exists():
-        return ResourceColumns()
-    with file.open(encoding="utf-8", newline="") as stream:
-        rows = {row["station"]: row for row in csv.DictReader(stream, restval="")}.values()
-    readers = (
-        dict.fromkeys(COLUMNS, sanitize_strings) | dict.fromkeys(NUMBERS, _number) | {"drops": int}
-    )
-    return ResourceColumns(
-        {name: [read(row[name]) for row in rows] for name, read in readers.items()}
-    )
+def _read_columns(file: Path, parsers: Mapping[str, Callable[[str], Any]]) -> ColumnLists:
+    """Read the columns named in `parsers` from a CSV file. A missing file has empty columns."""
+    try:
+        text = file.read_text(encoding="utf-8") if file.exists() else ""
+        rows = list(csv.DictReader(io.StringIO(text), restval=""))
+        return {name: [parse(row[name]) for row in rows] for name, parse in parsers.items()}
+    except KeyError as error:
+        raise ResultError(f"{file} is damaged: the column {error} is missing") from None
+    except (OSError, ValueError, csv.Error) as error:
+        raise ResultError(f"cannot read {file}: {error}") from None
 
 
-def _number(text: str) -> float | None:
-    """Raises ``ValueError`` for what is no finite number."""
-    if text and not math.isfinite(float(text)):
-        raise ValueError(f"{text} where a number or nothing belongs")
-    return float(text) if text else None
+def _parse_number(text: str) -> float:
+    number = float(text)
+    if not math.isfinite(number):
+        raise ValueError(f"{text} is not a finite number")
+    return number
+
+
+def _parse_optional_number(text: str) -> float | None:
+    return _parse_number(text) if text else None
+
+
+json_text = None  # REMOVED
+stations_text = None  # REMOVED
+timeseries_text = None  # REMOVED

@@ -1,164 +1,214 @@
-"""What a run answers: the content of ``result.json``, with tables for people who compute further."""
+"""The result of simulating a scenario: the root model of `result.json`."""
 
 from __future__ import annotations
 
-import os
-from collections.abc import Callable, Mapping
-from dataclasses import astuple, dataclass, field, fields
-from functools import cached_property
-from typing import TYPE_CHECKING, Any, cast
+from collections.abc import Mapping
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, Literal, Self
 
+from pydantic import Field, PrivateAttr
+
+from netsim.core.messages import Message
 from netsim.core.stats.intervals import COLUMN_SUFFIXES
-from netsim.results.metrics.resource_columns import ResourceColumns
+from netsim.network.limits.base import Limit
+from netsim.results.metrics.resource_columns import ResourceColumns, to_columns
 from netsim.results.metrics.timeseries import SeriesRow
-from netsim.results.thresholds.verdict import Status, combine_statuses
+from netsim.results.schema.base import ResultModel, SamplesByMetric
+from netsim.results.schema.failovers import FailoverMetrics, TimelineEvent
+from netsim.results.schema.manifest import Manifest, ScenarioIdentity
+from netsim.results.schema.resources import (
+    Bottleneck,
+    BurstCreditMetrics,
+    FailureDomainMetrics,
+    NodeMetrics,
+    ResourceMetrics,
+)
+from netsim.results.schema.services import AutoscalingMetrics, JobMetrics, QueueMetrics
+from netsim.results.schema.setup import RequestPath, Setup
+from netsim.results.schema.summary import Summary
+from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.results.schema.workloads import WorkloadMetrics
+from netsim.results.thresholds.verdict import combine_statuses
+from netsim.scenario.findings import Finding
 
 if TYPE_CHECKING:
     import pandas as pd
-    import plotly.graph_objects as go
 
-SCHEMA_VERSION = 1
-#: ``result.json`` holds this many stations, the busiest; ``stations.csv`` holds all.
-MAX_STATIONS = 200
+SCHEMA_VERSION: Final = 2
+#: `result.json` lists this many resources, the busiest. `resources.csv` lists all of them.
+MAX_RESOURCES_IN_JSON = 200
 
 
-@dataclass
-class Result:
-    """The answer of one scenario.
+class Result(ResultModel):
+    """The result of simulating a scenario. A key ends with its unit, such as `_s` or `_bps`."""
 
-    ``data`` is the content of ``result.json``; ``make_stations`` gives its ``stations`` without the limit
-    of 200; ``series_rows`` the content of ``timeseries.csv``; ``source`` the scenario's file, if this
-    process read it.
-    """
+    schema_version: Literal[2] = Field(default=SCHEMA_VERSION, serialization_alias="schema")
+    """The version of this file format."""
+    scenario: ScenarioIdentity
+    """The scenario that was simulated."""
+    summary: Summary = Field(default_factory=Summary)
+    """The capacity, what limits it and what to change."""
+    thresholds: list[ThresholdResult] = []
+    """The verdict on each threshold, in the order of the scenario."""
+    findings: list[Finding] = []
+    """The problems found in the scenario's stack files, the worst first."""
+    workload_metrics: dict[str, WorkloadMetrics] = Field(alias="workloads")
+    """The metrics of each workload, by name."""
+    bottleneck: Bottleneck
+    """The most utilized of the resources that can limit the load."""
+    node_metrics: dict[str, NodeMetrics] = Field(alias="nodes")
+    """The metrics of each node, by name."""
+    resource_metrics: dict[str, ResourceMetrics] = Field(alias="resources")
+    """The metrics of the 200 busiest resources, by name. `resources.csv` has all of them."""
+    failure_domains: list[FailureDomainMetrics] = []
+    """The metrics of each rack, site and shared hypervisor."""
+    burst_credit: list[BurstCreditMetrics] = []
+    """The NICs that have burst credit, starting with the one that runs out first."""
+    services: dict[str, JobMetrics | AutoscalingMetrics] = {}
+    """The metrics of jobs and autoscaled services, by name."""
+    queues: dict[str, QueueMetrics] = {}
+    """The metrics of each message queue, by name."""
+    failovers: list[FailoverMetrics] = []
+    """The recovery from each fault and operation, in time order."""
+    timeline: list[TimelineEvent] = []
+    """The control-plane events of the first run."""
+    limits: list[Limit] = []
+    """The hard limits that `netsim check` evaluates, the worst first."""
+    setup: Setup
+    """The simulated system and the assumptions behind the numbers."""
+    manifest: Manifest
+    """How the result was produced."""
+    null_reasons: dict[str, Message] = {}
+    """Why a value or its interval is null, by path. Resources are grouped as `resources.*`."""
+    paths: list[RequestPath] = []
+    """The network paths of the workloads' requests and of their calls; at most 8."""
+    inputs: dict[str, Any] = {}
+    """The settings written in the scenario, by key path."""
+    samples: SamplesByMetric = {}
+    """The value of each run by the path of its estimate, for workloads, nodes and the busiest
+    resources. Null where a run has no value."""
 
-    data: dict[str, Any]
-    make_stations: Callable[[], ResourceColumns] = ResourceColumns
-    series_rows: list[SeriesRow] = field(default_factory=list)
-    source: str | None = None
+    _all_resources: ResourceColumns | None = PrivateAttr(default=None)
+    _series: list[SeriesRow] = PrivateAttr(default_factory=list)
+    _source: str | None = PrivateAttr(default=None)
 
-    @cached_property
-    def stations_all(self) -> ResourceColumns:
-        """All stations as in ``result.json``, the busiest first: thousands, made when somebody asks."""
-        return self.make_stations()
+    def with_tables(
+        self, resources: ResourceColumns | None, series: list[SeriesRow], source: str | None = None
+    ) -> Self:
+        """Return a copy with new `all_resources`, `series` and `source`, which JSON lacks."""
+        copy = self.model_copy()
+        copy._all_resources, copy._series, copy._source = resources, series, source
+        return copy
+
+    @property
+    def all_resources(self) -> ResourceColumns:
+        """The metrics of all resources, or of those in `result.json` if the CSV file is missing."""
+        if self._all_resources is None:
+            return ResourceColumns(partial(to_columns, self.resource_metrics))
+        return self._all_resources
+
+    @property
+    def series(self) -> list[SeriesRow]:
+        """The rows of `timeseries.csv`."""
+        return self._series
+
+    @property
+    def source(self) -> str | None:
+        """The path of the scenario file. None if there is none, or if the result was loaded."""
+        return self._source
 
     @property
     def name(self) -> str:
-        """Name of the scenario."""
-        return str(self.data["scenario"]["name"])
+        """The name of the scenario."""
+        return self.scenario.name
 
     @property
     def status(self) -> Status:
-        """pass, fail or inconclusive: all expectations together; pass without any."""
-        return combine_statuses(cast(Status, e["status"]) for e in self.data["expectations"])
+        """The worst status of any threshold: `fail`, `inconclusive` or, also without any, `pass`."""
+        return combine_statuses(threshold.status for threshold in self.thresholds)
 
     @property
     def interrupted(self) -> bool:
-        """Whether the run was stopped before its last replication."""
-        return bool(self.data["manifest"]["interrupted"])
+        """Whether the simulation was stopped before its last run."""
+        return self.manifest.interrupted
 
     @property
-    def warnings(self) -> list[str]:
-        """What the reader of the numbers has to know."""
-        return list(self.data["manifest"]["warnings"])
+    def warnings(self) -> list[Message]:
+        """Problems that affect how far the numbers can be trusted."""
+        return self.manifest.warnings
 
     @property
     def price_per_h(self) -> float | None:
-        """Of all nodes that have a price; None without any."""
-        groups = self.data.get("setup", {}).get("nodes", [])
-        known = [
-            group["count"] * group["price_per_h"] for group in groups if "price_per_h" in group
-        ]
-        return sum(known) if known else None
+        """The total hourly price of the nodes that have a price, or None if none has."""
+        priced = [group for group in self.setup.nodes if group.price_per_h is not None]
+        return sum(group.count * (group.price_per_h or 0) for group in priced) if priced else None
 
     @property
     def workloads(self) -> pd.DataFrame:
-        """One row per workload; estimates as ``NAME``, ``NAME_low``, ``NAME_high``."""
-        rows: dict[str, dict[str, Any]] = {}
-        for name, numbers in self.data["workloads"].items():
-            flat = {
-                key: value for key, value in numbers.items() if key not in ("errors", "attribution")
-            }
-            flat["errors"] = {f"{cause}": n for cause, n in numbers["errors"].items()}
-            rows[name] = flatten_metrics(flat)
-        return build_data_frame(rows, "workload")
+        """A row for each workload. An estimate has the columns `NAME`, `NAME_low`, `NAME_high`."""
+        chart_data = {"attribution", "latency_histogram", "errors_over_time"}
+        rows = {
+            name: workload.model_dump(
+                exclude={key for key, value in workload if value is None} | chart_data
+            )
+            for name, workload in self.workload_metrics.items()
+        }
+        return build_data_frame({name: flatten_metrics(rows[name]) for name in rows}, "workload")
 
     @property
-    def stations(self) -> pd.DataFrame:
-        """One row per station, the busiest first."""
-        return build_data_frame(
-            {name: flatten_metrics(numbers) for name, numbers in self.stations_all.items()},
-            "station",
-        )
+    def resources(self) -> pd.DataFrame:
+        """A row for each resource, the busiest first, with the columns of `resources.csv`."""
+        import pandas as pd
+
+        return pd.DataFrame(self.all_resources.columns).set_index("resource")
 
     @property
     def nodes(self) -> pd.DataFrame:
-        """One row per node."""
-        return build_data_frame(
-            {name: flatten_metrics(numbers) for name, numbers in self.data["nodes"].items()}, "node"
-        )
+        """A row for each node."""
+        rows = {
+            name: flatten_metrics(node.model_dump()) for name, node in self.node_metrics.items()
+        }
+        return build_data_frame(rows, "node")
 
     @property
     def timeseries(self) -> pd.DataFrame:
-        """One row per time slice and workload; columns as in ``timeseries.csv``."""
+        """A row for each time slice and workload, with the columns of `timeseries.csv`."""
         import pandas as pd
 
-        return pd.DataFrame(
-            [astuple(row) for row in self.series_rows], columns=list(SERIES_COLUMNS)
-        )
+        return pd.DataFrame(self.series, columns=list(SeriesRow._fields))
 
-    def figure(self, name: str) -> go.Figure:
-        """A figure of the report: ``latency``, ``throughput``, ``attribution``, ``stations``."""
-        from netsim.report.html.figures import figure
-
-        return figure(self, name).figure()
-
-    def to_dict(self) -> dict[str, Any]:
-        """The content of ``result.json``."""
-        return self.data
-
-    def save(self, directory: str | os.PathLike[str]) -> list[str]:
-        """Write all files of the result; returns their paths, ``report.html`` last."""
-        from netsim.results.io import save
-
-        return save(self, directory)
-
-    def _repr_html_(self) -> str:
-        """What a notebook shows: the answer, the workloads, latency over load."""
-        from netsim.report.html.notebook import html
-
-        return html(self)
+    @property
+    def data(self) -> dict[str, Any]:
+        """The sections as plain data, for code that does not use the typed attributes yet."""
+        return self.model_dump(mode="json", by_alias=True)
 
     def __repr__(self) -> str:
-        manifest = self.data["manifest"]
-        return (
-            f"<Result of {self.name}: {len(self.data['workloads'])} workloads, "
-            f"{manifest['replications']} replications, {self.status}>"
-        )
+        """Summarize the result in one line instead of listing every field."""
+        return f"<Result of {self.name}: {self.status}, runs={self.manifest.runs}>"
+
+    __str__ = __repr__
 
 
-SERIES_COLUMNS = tuple(column.name for column in fields(SeriesRow))
+def flatten_metrics(metrics: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+    """Flatten nested metrics into one table row.
 
-
-def flatten_metrics(numbers: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
-    """Nested mappings as one row: ``wait_s.mean`` becomes ``wait_s_mean``, with ``_low`` and ``_high``."""
+    Keys are joined with underscores. The estimate `wait_s.mean` becomes the columns `wait_s_mean`,
+    `wait_s_mean_low` and `wait_s_mean_high`.
+    """
     row: dict[str, Any] = {}
-    for key, value in numbers.items():
+    for key, value in metrics.items():
         name = f"{prefix}_{key}" if prefix else key
-        if isinstance(value, Mapping):
-            if set(value) == set(COLUMN_SUFFIXES):
-                row |= {name + ending: value[end] for end, ending in COLUMN_SUFFIXES.items()}
-            else:
-                row.update(flatten_metrics(value, name))
-        else:
+        if not isinstance(value, Mapping):
             row[name] = value
+        elif set(value) == set(COLUMN_SUFFIXES):
+            row |= {name + suffix: value[end] for end, suffix in COLUMN_SUFFIXES.items()}
+        else:
+            row |= flatten_metrics(value, name)
     return row
 
 
-def build_data_frame(rows: dict[str, dict[str, Any]], index: str) -> pd.DataFrame:
-    """Rows by name as a table whose index is called ``index``."""
+def build_data_frame(rows: dict[str, dict[str, Any]], index_name: str) -> pd.DataFrame:
+    """Build a DataFrame from rows by name. The columns are the union of the rows' keys."""
     import pandas as pd
 
-    columns = dict.fromkeys(key for row in rows.values() for key in row)
-    table = pd.DataFrame(list(rows.values()), columns=list(columns))
-    table.index = pd.Index(list(rows), name=index)
-    return table
+    return pd.DataFrame(list(rows.values()), index=pd.Index(list(rows), name=index_name))

@@ -7,7 +7,6 @@ only for those.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from functools import cache
 from importlib.resources import files
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
@@ -216,11 +215,3 @@ def _among_several(key: str, value: Any) -> bool:
     return key in ("discovery", "passive_check", "dns") or (
         key == "retries" and "try_all_backends" in value
     )
-
-
-def sentences(taken: tuple[AppliedPreset, ...]) -> Iterator[str]:
-    """One for each service that has taken on habits."""
-    for one in taken:
-        by = "as the scenario says" if one.said else "by its image's name"
-        words = ", ".join(f"{habit.word}: {habit.value}" for habit in one.values)
-        yield f"{one.party} is {one.what}, {by}, with the habits of that: {words} (docs/software.md says how each is known)."

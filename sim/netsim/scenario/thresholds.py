@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 
+from netsim.core import metrics
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import (
     UnitError,
@@ -21,18 +22,8 @@ from netsim.core.units import (
 from netsim.scenario.problems import suggest
 from netsim.scenario.renamed_keys import current_name
 
-LATENCIES = ("mean", "p50", "p90", "p95", "p99", "p999", "max")
-WORKLOAD_METRICS = (
-    "latency",
-    "jitter",
-    "errors",
-    "outage",
-    "throughput",
-    "goodput",
-    "speed",
-    "completed",
-    "failed",
-)
+LATENCIES = metrics.LATENCY_STATISTICS
+WORKLOAD_METRICS = tuple(dict.fromkeys(name.partition(".")[0] for name in metrics.WORKLOAD_METRICS))
 FAILOVER_METRICS = (
     "exit_detected",
     "gossip_removed",
@@ -45,11 +36,6 @@ FAILOVER_METRICS = (
     "outage",
 )
 _STATION_METRICS = ("utilization", "wait", "drops")
-_RESULT_NAMES = {
-    "utilization": "utilisation",
-    "recovery_time": "whole",
-    "exit_detected": "exit_seen",
-}
 _NODE_METRICS = ("cpu", "nic_tx", "nic_rx")
 _OVER_REPLICATIONS = ("p50", "p95", "max")
 _PATH = re.compile(r"[^\s<>=]*")
@@ -145,7 +131,6 @@ def _parse(text: str, workloads: list[str], nodes: list[str]) -> Threshold:
         raise ThresholdError("BAD_EXPECTATION", FORM, text, column=at + 1)
     renamed: list[tuple[str, str]] = []
     kind, name, metric, detail = _metric(_Path(path[0], start + 1), workloads, nodes, renamed)
-    metric = _RESULT_NAMES.get(metric, metric)
     at = _skip_blanks(text, operator.end())
     limit = text[at:].rstrip()
     relative = _BASELINE.fullmatch(limit)
@@ -296,7 +281,7 @@ def _limit_parser(kind: str, metric: str) -> Callable[[str], float]:
         return _seconds
     if metric == "headroom":
         return _ratio
-    if metric in ("errors", "utilisation", "cpu", "nic_tx", "nic_rx"):
+    if metric in ("errors", "utilization", "cpu", "nic_tx", "nic_rx"):
         return _share
     if metric == "throughput":
         return parse_per_second

@@ -6,11 +6,12 @@ import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from netsim.core.messages import message
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
 
 #: Why there is no change with an interval.
-REASON_ZERO_BASELINE = "the baseline is 0, so nothing is a share of it"
-REASON_TOO_FEW_RUNS = "fewer than 2 replications on a side have no spread"
+REASON_ZERO_BASELINE = message("estimate.zero_baseline")
+REASON_TOO_FEW_RUNS = message("estimate.single_pair")
 
 Samples = Sequence[float | None]
 

@@ -10,6 +10,8 @@ from typing import Annotated
 from pydantic import Field, PlainSerializer
 from pydantic.json_schema import SkipJsonSchema
 
+from netsim.core.messages import Message, message
+
 CONFIDENCE_LEVEL = 0.95
 #: Batch means need this many batches; with fewer, the ends of the interval are unknown. More than 30 gain little
 #: and are shorter, so that they depend on each other more (Schmeiser, Operations Research 30, 1982).
@@ -20,14 +22,10 @@ MERGED_BATCH_COUNT = 10
 AUTOCORRELATION_ALPHA = 0.1
 
 #: Why a number or its ends are unknown.
-REASON_NO_DATA = "nothing was observed"
-REASON_SINGLE_RUN = "known in one replication only, which has no spread: run at least 2"
-REASON_TOO_FEW_BATCHES = (
-    f"one replication, and too little in it for {MIN_BATCHES} batches: run several, or longer"
-)
-REASON_AUTOCORRELATED = (
-    "one replication whose parts depend on each other for too long: run several, or longer"
-)
+REASON_NO_DATA = message("estimate.no_data")
+REASON_SINGLE_RUN = message("estimate.single_run")
+REASON_TOO_FEW_BATCHES = message("estimate.few_batches", batches=MIN_BATCHES)
+REASON_AUTOCORRELATED = message("estimate.autocorrelated")
 #: How the names of an estimate's columns end, in all tables.
 COLUMN_SUFFIXES = {"value": "", "low": "_low", "high": "_high"}
 
@@ -48,7 +46,7 @@ class Estimate:
     value: RoundedFloat | None = None
     low: RoundedFloat | None = None
     high: RoundedFloat | None = None
-    reason: Annotated[SkipJsonSchema[str | None], Field(exclude=True)] = field(
+    reason: Annotated[SkipJsonSchema[Message | None], Field(exclude=True)] = field(
         default=None, compare=False
     )
 

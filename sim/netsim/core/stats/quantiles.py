@@ -16,6 +16,7 @@ from collections.abc import Sequence
 import numpy as np
 import numpy.typing as npt
 
+from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import (
     CONFIDENCE_LEVEL,
     MERGED_BATCH_COUNT,
@@ -47,7 +48,7 @@ def min_samples_for_interval(p: float) -> int:
     return math.ceil(MIN_TAIL_SAMPLES / min(p, 1 - p) - 1e-6)
 
 
-def find_quantile_interval_levels(batches: CountMatrix, p: float) -> tuple[float, float] | str:
+def find_quantile_interval_levels(batches: CountMatrix, p: float) -> tuple[float, float] | Message:
     """The levels (0 to 1) whose quantiles in the whole run are the ends of the 95 % interval of the p-quantile.
 
     ``batches`` counts requests: rows are consecutive, equally long parts of the run, columns are bins of rising
@@ -61,9 +62,11 @@ def find_quantile_interval_levels(batches: CountMatrix, p: float) -> tuple[float
         return REASON_AUTOCORRELATED
     needed = min_samples_for_interval(p)
     if usual < needed:
-        return (
-            f"one replication of {int(batches.sum()):,} requests that tell as much as {usual:,.0f} independent ones; "
-            f"its interval needs {needed:,}: run several, or longer"
+        return message(
+            "estimate.few_independent",
+            requests=int(batches.sum()),
+            independent=usual,
+            needed=needed,
         )
     from scipy.special import betaincinv
 

@@ -9,6 +9,7 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.arrays import Floats, Ints
+from netsim.core.messages import Message
 from netsim.core.stats.intervals import (
     MIN_BATCHES,
     REASON_AUTOCORRELATED,
@@ -61,7 +62,7 @@ def _nan_to_none(number: float) -> float | None:
     return None if math.isnan(number) else number
 
 
-def make_unknown_estimates(count: int, reason: str | None = None) -> EstimateArray:
+def make_unknown_estimates(count: int, reason: Message | None = None) -> EstimateArray:
     """Nothing is known."""
     nothing = np.full(count, np.nan)
     return EstimateArray(nothing, nothing, nothing, np.full(count, REASONS.index(reason), np.int8))
@@ -126,7 +127,11 @@ def estimate_columns_by_batch_means(values: Floats, batches: Floats) -> Estimate
 
 
 def _update_columns(
-    estimates: EstimateArray, columns: Ints, mean: Floats, half: Floats | None, reason: str | None
+    estimates: EstimateArray,
+    columns: Ints,
+    mean: Floats,
+    half: Floats | None,
+    reason: Message | None,
 ) -> EstimateArray:
     """The same with what is known of some columns. ``reason``: why they have no interval."""
     value, reasons = estimates.value.copy(), estimates.reason.copy()

@@ -1,1 +1,12 @@
-"""The metrics package."""
+"""Statistics that turn the records of several runs into estimates with confidence intervals.
+
+Start with `run_metrics`, which gathers everything that thresholds and the capacity search read:
+
+1. `workloads` computes what clients observe, using `latency`, `outage`, `attribution`, `transfers`
+   and `over_time`.
+2. `resources` computes utilization and waiting time, and finds the bottleneck. `resource_columns`
+   is the compact form in which a result keeps them.
+3. `failovers` times the recovery from each fault, and `recovery` classifies its outcome.
+
+Each of the other modules fills one section of the result.
+"""

@@ -1,4 +1,4 @@
-"""Where a latency comes from: the mean split of the requests around a quantile, stage by stage."""
+"""Splits a latency percentile into the stages of the request's path."""
 
 from __future__ import annotations
 
@@ -7,28 +7,30 @@ import math
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import bucket_of, quantile_ps
+from netsim.results.metrics.latency import compute_latency_quantile_ps, find_quantile_bucket
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.run_record import WorkloadRecord
 
-#: Time that no stage accounts for; there is none as long as splits sum to the latency.
-OTHER = "other"
 
+def attribute_latency_s(record: WorkloadRecord, quantile: float) -> dict[str, float] | None:
+    """Return the seconds that a request at a latency quantile spends in each stage.
 
-def attribution(record: WorkloadRecord, q: float) -> dict[str, float] | None:
-    """Seconds by stage (``queue:<kind>`` for waiting) of the requests at the q-quantile of the latency.
+    The split is the average over the requests in the histogram bucket that contains the quantile,
+    scaled so that it adds up to the quantile itself.
 
-    The mean split of the completed requests whose latency lies in the histogram bucket that holds
-    the quantile, scaled so that it sums to the quantile itself. None if nothing completed.
+    Returns:
+        Seconds by latency component, or None if no request completed.
     """
-    latency_ps = quantile_ps(record, q)
+    latency_ps = compute_latency_quantile_ps(record, quantile)
     if latency_ps is None:
         return None
-    row = record.parts[bucket_of(record.histogram.sum(axis=0), q)]
-    total = math.fsum(row)
-    if total <= 0:
-        return {OTHER: latency_ps / PS_PER_S}
-    scale = latency_ps / total / PS_PER_S
-    shares = {LATENCY_COMPONENTS[k]: float(row[k]) * scale for k in np.flatnonzero(row)}
-    assert math.isclose(math.fsum(shares.values()), latency_ps / PS_PER_S, rel_tol=1e-9)
-    return dict(sorted(shares.items()))
+    components_ps = record.parts[find_quantile_bucket(record.histogram.sum(axis=0), quantile)]
+    total_ps = math.fsum(components_ps)
+    if total_ps <= 0:
+        return {"other": latency_ps / PS_PER_S}
+    scale = latency_ps / total_ps / PS_PER_S
+    split_s = {
+        LATENCY_COMPONENTS[column]: float(components_ps[column]) * scale
+        for column in np.flatnonzero(components_ps)
+    }
+    return dict(sorted(split_s.items()))

@@ -1,58 +1,59 @@
-"""What the uncertainty of stage costs makes of an answer: little where services work long, much where the network is all there is."""
+"""Translates the uncertainty of the network stages' CPU costs into a range for the latency."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterator, Mapping
 
 from netsim.core.data_files import extract_values, load_data_table
-from netsim.core.units import format_exact_duration
+from netsim.core.messages import Message, message
 from netsim.network.linux.host_profile import CONFIDENCE_LEVELS, STAGE_DESCRIPTIONS
 from netsim.network.model.entities import Model
-from netsim.results.metrics.workloads import WorkloadNumbers
+from netsim.results.schema.workloads import WorkloadMetrics
 
-#: Below this share of a median, what stages cost is not worth a word.
-WORTH = 0.1
-#: Digits of the times that are told.
-DIGITS = 2
+#: The range is only reported if the stages account for at least this fraction of the median.
+MIN_NETWORK_FRACTION = 0.1
 
 
-def cost_ranges(model: Model, workloads: Mapping[str, WorkloadNumbers]) -> list[str]:
-    """A sentence for each workload whose median hangs on what the network's stages cost, with the range that follows from their
-    confidences (all of them cheaper, or all dearer)."""
-    factors, ranges = _factors(model), []
-    for name, numbers in workloads.items():
-        median = numbers.latency_s["p50"].value
-        parts = {
-            stage: each.value or 0.0 for stage, each in numbers.attribution.get("p50", {}).items()
+def describe_cost_ranges(
+    model: Model, workloads: Mapping[str, WorkloadMetrics]
+) -> Iterator[Message]:
+    """Yield a range for each workload whose median latency depends on the stage costs.
+
+    The ends of the range assume that all stages are cheaper, or all more expensive, than the host
+    profile says.
+    """
+    factors = _get_uncertainty_factors(model)
+    for name, workload in workloads.items():
+        median_s = workload.latency_s["p50"].value
+        stages_s = {
+            stage: time_s.value or 0.0
+            for stage, time_s in workload.attribution["p50"].items()
+            if stage in factors
         }
-        own = {stage: seconds for stage, seconds in parts.items() if stage in factors}
-        if not median or sum(own.values()) < WORTH * median:
-            continue
-        less = median - sum(seconds * (1 - 1 / factors[stage]) for stage, seconds in own.items())
-        more = median + sum(seconds * (factors[stage] - 1) for stage, seconds in own.items())
-        most = max(own, key=own.__getitem__)
-        ranges.append(
-            f"{name}: {100 * sum(own.values()) / median:.0f} % of a request's {_text(median)} (median) is what the network's stages "
-            f"cost, most of all {most}. By how sure these costs are it may be {_text(less)} to {_text(more)}; measure your own where "
-            "that matters (benchmarks/lab/stages.py)."
-        )
-    return ranges
+        network_s = sum(stages_s.values())
+        if median_s and network_s >= MIN_NETWORK_FRACTION * median_s:
+            other_s = median_s - network_s
+            yield message(
+                "validity.cost_range",
+                workload=name,
+                fraction=network_s / median_s,
+                median_s=median_s,
+                stage=max(stages_s, key=stages_s.__getitem__),
+                low_s=other_s + sum(stages_s[stage] / factors[stage] for stage in stages_s),
+                high_s=other_s + sum(stages_s[stage] * factors[stage] for stage in stages_s),
+            )
 
 
-def _factors(model: Model) -> dict[str, float]:
-    """By stage, on the node whose profile is least sure of it."""
-    ratios = extract_values(load_data_table("confidence.yaml"))
+def _get_uncertainty_factors(model: Model) -> dict[str, float]:
+    """Return the factor by which each stage's cost may be off, in the least certain profile."""
+    factor_by_confidence = extract_values(load_data_table("confidence.yaml"))
     profiles = {node.profile.name: node.profile for node in model.nodes.values()}.values()
     return {
-        stage: ratios[_least(profile.cost(stage).confidence for profile in profiles)]
+        stage: factor_by_confidence[
+            max(
+                (profile.cost(stage).confidence for profile in profiles),
+                key=CONFIDENCE_LEVELS.index,
+            )
+        ]
         for stage in STAGE_DESCRIPTIONS
     }
-
-
-def _least(confidences: Iterable[str]) -> str:
-    return max(confidences, key=CONFIDENCE_LEVELS.index)
-
-
-def _text(seconds: float) -> str:
-    ps = seconds * 1e12
-    return format_exact_duration(int(float(f"{ps:.{DIGITS}g}")))

@@ -1,4 +1,4 @@
-"""Latency from histograms: means, quantiles, and the same for groups of time slices."""
+"""Latency statistics of a single run, computed from its histograms."""
 
 from __future__ import annotations
 
@@ -7,54 +7,63 @@ import math
 import numpy as np
 import numpy.typing as npt
 
+from netsim.core.stats.intervals import get_quantile_index
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.histogram import get_bucket_midpoint
 from netsim.results.records.run_record import WorkloadRecord
 
-Counts = npt.NDArray[np.integer]
+
+def ps_to_seconds(time_ps: float | None) -> float | None:
+    """Convert picoseconds to seconds, passing None through."""
+    return None if time_ps is None else time_ps / PS_PER_S
 
 
-def bucket_of(counts: Counts, q: float) -> int:
-    """The bucket that holds the q-quantile: the smallest with at least the share q at or below it."""
-    cumulated = np.cumsum(counts, dtype=np.int64)
-    rank = min(max(math.ceil(q * int(cumulated[-1]) - 1e-9), 1), int(cumulated[-1]))
-    return int(np.searchsorted(cumulated, rank))
+def find_quantile_bucket(counts: npt.NDArray[np.integer], quantile: float) -> int:
+    """Return the index of the bucket that contains a quantile of a non-empty histogram."""
+    cumulative = np.cumsum(counts, dtype=np.int64)
+    return int(np.searchsorted(cumulative, get_quantile_index(quantile, int(cumulative[-1])) + 1))
 
 
-def completed(record: WorkloadRecord) -> int:
-    """How many requests completed."""
+def count_completed(record: WorkloadRecord) -> int:
+    """Return the number of requests that started in the measured period and succeeded."""
     return int(record.histogram.sum())
 
 
 def compute_mean_latency_ps(
-    record: WorkloadRecord, first: int = 0, end: int | None = None
+    record: WorkloadRecord, first_slice: int = 0, end_slice: int | None = None
 ) -> float | None:
-    """The exact mean latency of the requests that started in the slices [first, end); None without any."""
-    count = int(record.histogram[first:end].sum())
+    """Return the exact mean latency of the requests that started in a range of time slices.
+
+    Args:
+        record: One run of a workload.
+        first_slice: The index of the first time slice.
+        end_slice: The index after the last time slice. None means the end of the run.
+
+    Returns:
+        The mean, or None if none of those requests completed.
+    """
+    count = int(record.histogram[first_slice:end_slice].sum())
     if not count:
         return None
-    seconds, rest = (int(x) for x in record.latency[first:end, :2].sum(axis=0))
-    return (seconds * PS_PER_S + rest) / count
+    seconds, remainder_ps = map(int, record.latency[first_slice:end_slice, :2].sum(axis=0))
+    return (seconds * PS_PER_S + remainder_ps) / count
 
 
-def max_ps(record: WorkloadRecord) -> int | None:
-    """The longest latency; None without any."""
-    return int(record.latency[:, 2].max()) if completed(record) else None
+def compute_max_latency_ps(record: WorkloadRecord) -> int | None:
+    """Return the exact maximum latency, or None if no request completed."""
+    return int(record.latency[:, 2].max()) if count_completed(record) else None
 
 
-def quantile_ps(record: WorkloadRecord, q: float) -> float | None:
-    """The q-quantile of the whole period: the mean latency in its bucket, at most 1.6 % from any of them. The
-    largest (q = 1) is exact. None without completed requests."""
-    if q >= 1:
-        return max_ps(record)
+def compute_latency_quantile_ps(record: WorkloadRecord, quantile: float) -> float | None:
+    """Return a latency quantile of the measured period, or None if no request completed.
+
+    The value is the mean latency within the quantile's bucket, so its error is at most 1.6%.
+    """
+    if quantile >= 1:
+        return compute_max_latency_ps(record)
     counts = record.histogram.sum(axis=0)
     if not counts.any():
         return None
-    index = bucket_of(counts, q)
-    total = math.fsum(record.parts[index])
-    return total / int(counts[index]) if total > 0 else get_bucket_midpoint(index)
-
-
-def quantile_of(counts: Counts, q: float) -> float | None:
-    """The q-quantile of a histogram (ps): the middle of its bucket, at most 0.8 % off. None if it is empty."""
-    return get_bucket_midpoint(bucket_of(counts, q)) if counts.any() else None
+    bucket = find_quantile_bucket(counts, quantile)
+    total_ps = math.fsum(record.parts[bucket])
+    return total_ps / int(counts[bucket]) if total_ps > 0 else get_bucket_midpoint(bucket)

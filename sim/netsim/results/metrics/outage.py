@@ -1,50 +1,47 @@
-"""How long a workload was out: the time in which more than 1 % of what started finally failed."""
+"""Measures outages: the time during which more than 1% of a workload's requests failed."""
 
 from __future__ import annotations
 
-import numpy as np
+from itertools import pairwise
 
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import WorkloadRecord
 
-MIN_REQUESTS = 20
-MAX_FAILED_PER_100 = 1
+#: An error rate is only computed for a window with at least this many requests.
+MIN_REQUESTS_PER_WINDOW = 20
+MAX_ERROR_PERCENT = 1
 
 
-def outage_s(
+def compute_outage_s(
     record: WorkloadRecord, duration_ps: int, since_ps: int = 0, until_ps: int | None = None
 ) -> float:
-    """Seconds of outage in the measured period, or in the part of it from ``since_ps`` to ``until_ps``.
+    """Return the total length of the time windows in which more than 1% of the requests failed.
 
-    The period is cut into buckets of 100 ms (wider beyond 1.8 hours); neighbours are merged, from the left, until they hold 20
-    requests, and what is left over at the end joins the last of them. A bucket is out if more than
-    1 % of the requests that started in it finally failed; its whole length counts. Requests still in
-    flight at the end have not failed.
+    The record counts requests by their start, in buckets of 100 ms (wider in runs longer than 1.8
+    hours). Consecutive buckets are merged into windows of at least 20 requests. Requests that are
+    still in flight at the end do not count as failed.
+
+    Args:
+        record: One run of a workload.
+        duration_ps: The length of the measured period.
+        since_ps: Outage before this time is not counted.
+        until_ps: Outage after this time is not counted. Defaults to the end of the period.
     """
     started, failed = record.outage[:, 0], record.outage[:, 1]
-    if not started.any() or duration_ps <= 0:
-        return 0.0
-    width = record.outage_ps
     total_ps = 0
-    for first, end in _merged(started):
-        if failed[first:end].sum() * 100 > MAX_FAILED_PER_100 * started[first:end].sum():
-            last_ps = min(end * width, duration_ps if until_ps is None else until_ps)
-            total_ps += max(0, last_ps - max(first * width, since_ps))
+    for first, end in _merge_into_windows(started.tolist()):
+        if failed[first:end].sum() * 100 > MAX_ERROR_PERCENT * started[first:end].sum():
+            end_ps = min(end * record.outage_ps, duration_ps if until_ps is None else until_ps)
+            total_ps += max(0, end_ps - max(first * record.outage_ps, since_ps))
     return total_ps / PS_PER_S
 
 
-def _merged(started: np.ndarray[tuple[int], np.dtype[np.int64]]) -> list[tuple[int, int]]:
-    """Ranges of buckets (first, end) that hold at least 20 requests each, if there are as many."""
-    ranges: list[tuple[int, int]] = []
-    first, inside = 0, 0
-    for k, n in enumerate(started.tolist()):
-        inside += n
-        if inside >= MIN_REQUESTS:
-            ranges.append((first, k + 1))
-            first, inside = k + 1, 0
-    if first < len(started):
-        if ranges:
-            ranges[-1] = (ranges[-1][0], len(started))
-        else:
-            ranges.append((first, len(started)))
-    return ranges
+def _merge_into_windows(started: list[int]) -> list[tuple[int, int]]:
+    """Return each window's first and end bucket. Leftover buckets join the last window."""
+    ends, requests = [], 0
+    for bucket, count in enumerate(started):
+        requests += count
+        if requests >= MIN_REQUESTS_PER_WINDOW:
+            ends.append(bucket + 1)
+            requests = 0
+    return list(pairwise([0, *ends[:-1], len(started)]))

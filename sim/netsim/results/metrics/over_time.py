@@ -1,53 +1,40 @@
-"""What a report draws of a workload beside its numbers: the spread of its latency, and its errors over time."""
+"""The data behind a workload's charts: its latency distribution and its errors over time."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import groupby
 
 import numpy as np
 
-from netsim.core.stats.intervals import round_for_output
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.histogram import get_bucket_start
+from netsim.results.records.histogram import SUB_BUCKET_BITS, get_bucket_start
 from netsim.results.records.run_record import REQUEST_OUTCOMES, WorkloadRecord
+from netsim.results.schema.workloads import ErrorsOverTime, LatencyHistogram
 
-#: A factor of two is drawn as at most this many steps: 9 % each, so that a report stays small.
-STEPS_PER_OCTAVE = 8
+#: The number of chart bins per doubling of latency. Bins that are 9% wide keep the report small.
+BINS_PER_OCTAVE = 8
 
 
-def latency_histogram(parts: Sequence[WorkloadRecord]) -> dict[str, list[float] | list[int]]:
-    """Completed requests of all replications by latency: ``low_s`` and ``high_s`` of each step that holds any, and
-    ``counts``. The steps are whole buckets of the engine's histogram, so the counts are exact."""
-    counts = sum((part.histogram.sum(axis=0, dtype=np.int64) for part in parts), start=np.int64(0))
-    steps: dict[int, list[int]] = {}
-    for index in np.flatnonzero(counts):
-        step = steps.setdefault(_step(int(index)), [int(index), int(index), 0])
-        step[1] = int(index)
-        step[2] += int(np.asarray(counts)[index])
-    bins = [steps[key] for key in sorted(steps)]
-    return {
-        "low_s": [
-            round_for_output(get_bucket_start(first) / PS_PER_S) or 0.0 for first, _, _ in bins
-        ],
-        "high_s": [
-            round_for_output(get_bucket_start(last + 1) / PS_PER_S) or 0.0 for _, last, _ in bins
-        ],
-        "counts": [count for _, _, count in bins],
+def build_latency_histogram(runs: Sequence[WorkloadRecord]) -> LatencyHistogram:
+    """Pool the latencies of all runs. Bins consist of entire buckets, so the counts are exact."""
+    counts = np.sum([run.histogram.sum(axis=0, dtype=np.int64) for run in runs], axis=0)
+    used_buckets: list[int] = np.flatnonzero(counts).tolist()
+    grouped = groupby(used_buckets, lambda bucket: (bucket * BINS_PER_OCTAVE) >> SUB_BUCKET_BITS)
+    bins = [list(buckets) for _, buckets in grouped]
+    return LatencyHistogram(
+        low_s=[get_bucket_start(buckets[0]) / PS_PER_S for buckets in bins],
+        high_s=[get_bucket_start(buckets[-1] + 1) / PS_PER_S for buckets in bins],
+        counts=[int(counts[buckets].sum()) for buckets in bins],
+    )
+
+
+def count_errors_over_time(runs: Sequence[WorkloadRecord]) -> ErrorsOverTime:
+    """Count the failed requests of all runs by error and by the time slice of their start."""
+    outcomes = np.sum([run.fates for run in runs], axis=0)
+    counts = {
+        error: outcomes[:, column].tolist()
+        for column, error in enumerate(REQUEST_OUTCOMES[1:], start=1)
+        if outcomes[:, column].any()
     }
-
-
-def _step(bucket: int) -> int:
-    """Buckets go 64 to the octave from 128 on; below, the first two octaves' worth are single picoseconds."""
-    return bucket * STEPS_PER_OCTAVE // 64
-
-
-def errors_over_time(parts: Sequence[WorkloadRecord]) -> dict[str, object]:
-    """Failed requests of all replications by cause and by the slice of their start: ``slice_s`` and, for each cause
-    that occurred, its ``counts``."""
-    fates = sum((part.fates for part in parts), start=np.zeros_like(parts[0].fates))
-    causes = {
-        REQUEST_OUTCOMES[k]: fates[:, k].tolist()
-        for k in range(1, len(REQUEST_OUTCOMES))
-        if fates[:, k].any()
-    }
-    return {"slice_s": parts[0].slice_ps / PS_PER_S, "counts": dict(sorted(causes.items()))}
+    return ErrorsOverTime(slice_s=runs[0].slice_ps / PS_PER_S, counts=dict(sorted(counts.items())))

@@ -1,55 +1,39 @@
-"""Queues of messages, over the replications: how many came, what became of them, how long the queue was and how old its messages."""
+"""The metrics of message queues."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable, Sequence
 
-from netsim.core.old_formatting import duration, quantity
-from netsim.core.stats.intervals import estimate_mean
+from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.run_record import QueueRecord, RunRecord
-
-#: What becomes of messages (count).
-COUNTS = ("published", "done", "failed", "rejected", "dropped", "lost")
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.services import QueueMetrics
 
 
-def queue_numbers(records: Sequence[RunRecord]) -> dict[str, dict[str, object]]:
-    """``queues`` of ``result.json``."""
-    numbers: dict[str, dict[str, object]] = {}
-    for name in records[0].queues:
-        queues, stations = (
-            [one.queues[name] for one in records],
-            [one.stations[name] for one in records],
-        )
-        means = [one.wait_sum_ps / one.waits / PS_PER_S if one.waits else None for one in stations]
-        numbers[name] = {
-            "depth": {part: _across(queues, f"depth_{part}") for part in ("mean", "most", "end")},
-            "wait_s": {"mean": estimate_mean(means).within(0).to_dict()},
-            "oldest_s": estimate_mean([one.oldest_ps / PS_PER_S for one in queues])
-            .within(0)
-            .to_dict(),
-            **{count: _across(queues, count) for count in COUNTS},
-        }
-    return numbers
+def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetrics:
+    """Average the counters of the queue `name` over the runs."""
+    runs = [record.queues[name] for record in records]
+    waiting = [record.stations[name] for record in records]
+    mean_waits_s = (run.wait_sum_ps / run.waits / PS_PER_S for run in waiting if run.waits)
+    return QueueMetrics(
+        depth={
+            "mean": _average(run.depth_mean for run in runs),
+            "max": _average(run.depth_most for run in runs),
+            "end": _average(run.depth_end for run in runs),
+        },
+        wait_s={"mean": _average(mean_waits_s)},
+        oldest_s=_average(run.oldest_ps / PS_PER_S for run in runs),
+        published=_average(run.published for run in runs),
+        acknowledged=_average(run.done for run in runs),
+        failed=_average(run.failed for run in runs),
+        rejected=_average(run.rejected for run in runs),
+        dropped=_average(run.dropped for run in runs),
+        lost=_average(run.lost for run in runs),
+    )
 
 
-def _across(queues: Sequence[QueueRecord], number: str) -> Mapping[str, object]:
-    return estimate_mean([float(getattr(one, number)) for one in queues]).within(0).to_dict()
+def _average(samples: Iterable[float]) -> Estimate:
+    return estimate_mean(samples).within(0)
 
 
-def queue_lines(queues: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """A sentence for each of them."""
-    return [_line(name, row) for name, row in queues.items()]
-
-
-def _line(name: str, row: Mapping[str, Any]) -> str:
-    depth, most = (quantity(row["depth"][part]["value"], "") for part in ("mean", "most"))
-    text = f"{name}: {quantity(row['published']['value'], '')} messages, {depth} waiting in the mean and {most} at the most"
-    text += f", the oldest for {duration(row['oldest_s']['value'])}"
-    others = [
-        f"{quantity(row[count]['value'], '')} {count}"
-        for count in COUNTS[2:]
-        if row[count]["value"]
-    ]
-    return f"{text}; {', '.join(others)}." if others else f"{text}."
+queue_lines = None  # REMOVED

@@ -1,5 +1,4 @@
-"""What became of faults and operations over all replications: one outcome and cause, and what an expectation has to know of
-what never happened."""
+"""Decides whether the cluster recovered from a fault, as seen by its clients."""
 
 from __future__ import annotations
 
@@ -7,185 +6,158 @@ import math
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import NamedTuple
 
 import numpy as np
 
-from netsim.core.cause import Cause, why
-from netsim.core.old_formatting import duration, quantity
-from netsim.core.stats.intervals import Estimate, get_quantile_index
+from netsim.core.cause import Cause
+from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.latency import compute_mean_latency_ps
-from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
-from netsim.results.thresholds.verdict import OVER_REPLICATIONS, Judged
-from netsim.scenario.thresholds import Threshold
+from netsim.results.records.run_record import (
+    RecoveryOutcome,
+    RunRecord,
+    WorkloadRecord,
+)
+from netsim.results.schema.failovers import RecoveryState
 
-#: The worst first; that it was under way as a run ended counts only if no other replication tells more.
-ORDER = ("not_recovered", "degraded", "recovered", None)
-#: With fewer answers than this share of what was answered before, once all tasks run again, users are not served as before ...
-SERVED = 0.95
-#: ... if chance does not explain it: numbers of requests are spread like Poisson's, and this many standard deviations are none.
-DEVIATIONS = 3.0
-
-#: Who waits so long as the run ends, and so many times as long as others in the mean, waits for something that is gone.
-PATIENCE_PS, MEANS = 10 * PS_PER_S, 10
-
-
-def merged(each: Sequence[RecoveryOutcome]) -> dict[str, object]:
-    """``outcome`` and ``cause`` of a row of ``failovers``: the worst outcome of a replication, with the cause that most of
-    these have; in how many others something else stood in the way is told with it."""
-    if not each:
-        return {"outcome": None, "cause": None}
-    state = min((one.state for one in each), key=ORDER.index)
-    causes = Counter(one.cause for one in each if one.state == state and one.cause is not None)
-    if not causes:
-        return {"outcome": state, "cause": None}
-    kinds = Counter[tuple[str, str]]()
-    for cause, count in causes.items():
-        kinds[cause.code, cause.where] += count
-    (kind, count), *others = kinds.most_common()
-    first = {(cause.code, cause.where): cause.text for cause, _ in reversed(causes.most_common())}
-    text = first[kind]
-    if count < len(each):
-        text = f"in {count} of {len(each)} replications {text}"
-    for other, times in others:
-        text += f"; in {times}: {why(first[other])}"
-    return {"outcome": state, "cause": Cause(*kind, text).to_dict()}
+#: None (still in progress) is last, so that it is only reported if no run has a definite outcome.
+STATES_WORST_FIRST = ("not_recovered", "degraded", "recovered", None)
+#: Clients are underserved if more than this fraction of their requests gets no response...
+MAX_UNANSWERED_FRACTION = 0.05
+#: ...and the shortfall exceeds this many standard deviations of a Poisson count.
+SIGNIFICANT_DEVIATIONS = 3.0
+#: A request counts as hung if it has waited this long when the run ends...
+MIN_HUNG_PS = 10 * PS_PER_S
+#: ...and this many times the mean latency.
+MIN_HUNG_LATENCY_FACTOR = 10
 
 
-def forsaken(workload: WorkloadRecord, first: int, end: int | None) -> int:
-    """Requests from the slices [first, end) that nobody will answer, though the run ended before their clients gave up: they wait for long,
-    and most of those who asked later have their answer."""
-    asked, waiting = workload.fates.sum(axis=1), workload.fates[:, -1]
-    answered = np.flatnonzero(2 * waiting < asked)
-    patience_ps = max(PATIENCE_PS, MEANS * (compute_mean_latency_ps(workload) or 0.0))
-    last = min(
-        int(answered[-1]) if len(answered) else 0,
-        len(asked) - math.ceil(patience_ps / workload.slice_ps),
+def get_event_window_ps(record: RunRecord, index: int) -> tuple[int, int | None]:
+    """Return the time of a fault or operation, and that of the next later one or None."""
+    times_ps = [round(float(event["at_s"] or 0) * PS_PER_S) for event in record.failovers[index:]]
+    return times_ps[0], min((time for time in times_ps if time > times_ps[0]), default=None)
+
+
+def merge_outcomes(
+    outcomes: Sequence[RecoveryOutcome],
+) -> tuple[RecoveryState | None, Cause | None]:
+    """Return the worst state of any run, and the most frequent cause of that state.
+
+    If not all runs have that cause, its message says how many do and lists the other causes.
+    """
+    state = min((run.state for run in outcomes), key=STATES_WORST_FIRST.index, default=None)
+    # Causes with the same code and location are the same, although their numbers may differ.
+    groups: dict[tuple[str, str], Counter[Cause]] = {}
+    for run in outcomes:
+        if run.state == state and run.cause is not None:
+            groups.setdefault((run.cause.code, run.cause.where), Counter())[run.cause] += 1
+    if not groups:
+        return state, None
+    ranked = sorted(groups.values(), key=Counter.total, reverse=True)
+    (cause, count), *others = [(group.most_common(1)[0][0], group.total()) for group in ranked]
+    if count == len(outcomes):
+        return state, cause
+    explanation = message(
+        "recovery.in_some_runs",
+        cause=cause.message,
+        count=count,
+        runs=len(outcomes),
+        others=[(other.message, other_count) for other, other_count in others],
     )
-    return int(waiting[first : max(0, last if end is None else min(end, last))].sum())
+    return state, Cause(code=cause.code, where=cause.where, message=explanation)
 
 
-def lost(record: RunRecord, k: int) -> float:
-    """Requests of one replication that were lost to its event number ``k``: those that failed from it to the next event, or after
-    the last one, less what would have failed at the rate before the first of all; and those that wait for ever."""
-    times = [round(float(row["at_s"] or 0) * PS_PER_S) for row in record.failovers]
-    later = [at for at in times[k + 1 :] if at > times[k]]
+def count_hung_requests(workload: WorkloadRecord, first_slice: int, end_slice: int | None) -> int:
+    """Count the requests of a range of time slices that will never get a response.
+
+    The run ended before their clients gave up. They are recognized by a long wait, and by the fact
+    that most requests of some later slice did finish.
+    """
+    started, in_flight = workload.fates.sum(axis=1), workload.fates[:, -1]
+    mostly_finished = np.flatnonzero(2 * in_flight < started)
+    mean_ps = compute_mean_latency_ps(workload) or 0.0
+    hung_ps = max(MIN_HUNG_PS, MIN_HUNG_LATENCY_FACTOR * mean_ps)
+    end = min(
+        int(mostly_finished.max(initial=0)),
+        len(started) - math.ceil(hung_ps / workload.slice_ps),
+        len(started) if end_slice is None else end_slice,
+    )
+    return int(in_flight[first_slice : max(0, end)].sum())
+
+
+def count_failed_requests(record: RunRecord, index: int) -> float:
+    """Count the requests of one run that failed or hung because of the event at `index`.
+
+    These are the failures up to the next event, minus the number expected at the error rate before
+    the first event.
+    """
+    start_ps, next_ps = get_event_window_ps(record, index)
+    first_event_ps = max(0, get_event_window_ps(record, 0)[0])
     total = 0.0
     for workload in record.workloads.values():
-        width, ended = workload.slice_ps, workload.ended[:, :2]
-        before = ended[: max(0, min(times)) // width].sum(axis=0)
-        usual = before[1] / max(1, before.sum())
-        first, end = times[k] // width, min(later) // width if later else None
-        here = ended[first:end].sum(axis=0)
-        # What ends after the measured period began in it, and no later event is to blame.
-        after = 0 if later else int(workload.fates[:, 1:-1].sum() - ended[:, 1].sum())
-        total += max(0.0, here[1] + after - usual * (here.sum() + after)) + forsaken(
-            workload, first, end
-        )
-    return total
+        slice_ps, ended = workload.slice_ps, workload.ended[:, :2]  # Completed and failed.
+        before = ended[: first_event_ps // slice_ps].sum(axis=0)
+        usual_error_rate = before[1] / max(1, before.sum())
+        first, end = start_ps // slice_ps, None if next_ps is None else next_ps // slice_ps
+        completed, failed = ended[first:end].sum(axis=0).tolist()
+        if next_ps is None:  # Failures after the measured period belong to the last event.
+            failed += int(workload.fates[:, 1:-1].sum() - ended[:, 1].sum())
+        excess = max(0.0, failed - usual_error_rate * (completed + failed))
+        total += excess + count_hung_requests(workload, first, end)
+    return float(total)
 
 
 def count_requests_and_responses(
     record: RunRecord, since_s: float = 0.0, until_s: float | None = None
 ) -> tuple[int, int]:
-    """Requests in a part of the measured period, with those that wait since before it for what is still there, and answers."""
-    asked = answers = 0
+    """Count the requests and the successful responses of all workloads in a part of a run.
+
+    Args:
+        record: The run.
+        since_s: The start of the period.
+        until_s: The end of the period. None means the end of the run.
+
+    Returns:
+        The requests, including earlier ones that are still queued but not hung, and the responses.
+    """
+    requests = responses = 0
     for workload in record.workloads.values():
         first = math.ceil(since_s * PS_PER_S / workload.slice_ps)
-        end = (
-            len(workload.fates) if until_s is None else int(until_s * PS_PER_S / workload.slice_ps)
-        )
-        asked += int(workload.fates[first:end].sum() + workload.fates[:first, -1].sum()) - forsaken(
-            workload, 0, first
-        )
-        answers += int(workload.ended[first:end, 0].sum())
-    return asked, answers
+        end = None if until_s is None else int(until_s * PS_PER_S / workload.slice_ps)
+        queued = workload.fates[:first, -1].sum() - count_hung_requests(workload, 0, first)
+        requests += int(workload.fates[first:end].sum() + queued)
+        responses += int(workload.ended[first:end, 0].sum())
+    return requests, responses
 
 
-def is_underserved(asked: int, answers: int, usual: float = 1.0) -> bool:
-    """Whether users are not served though nothing is under way; ``usual``: the share that is answered without any event."""
-    missing = usual * asked - answers
-    return missing > max((1 - SERVED) * asked, DEVIATIONS * math.sqrt(asked))
+def is_underserved(requests: int, responses: int, usual_success_rate: float = 1.0) -> bool:
+    """Return whether significantly fewer requests succeed than at the usual success rate."""
+    missing = usual_success_rate * requests - responses
+    noise = SIGNIFICANT_DEVIATIONS * math.sqrt(requests)
+    return missing > max(MAX_UNANSWERED_FRACTION * requests, noise)
 
 
-def became(record: RunRecord, k: int) -> RecoveryOutcome:
-    """What became of event number ``k`` of a replication. A swarm whose tasks all run again has not recovered while its users are
-    not served: that is seen in the second half of the time up to the next event, when nobody waits for what is gone any more."""
-    outcome, recovered_s = record.outcomes[k], record.failovers[k].get("recovered_s")
+def classify_recovery(record: RunRecord, index: int) -> RecoveryOutcome:
+    """Return the outcome of the event at `index`, downgraded if clients are still not served.
+
+    Clients are checked in the second half of the time between the recovery and the next event,
+    when the requests to lost tasks have timed out.
+    """
+    outcome, recovered_s = record.outcomes[index], record.failovers[index].get("recovered_s")
     if outcome.state != "recovered" or recovered_s is None:
         return outcome
-    times = [float(row["at_s"] or 0) for row in record.failovers]
-    since = times[k] + float(recovered_s)
-    until = min(
-        (at for at in times[k + 1 :] if at > times[k]), default=record.duration_ps / PS_PER_S
-    )
-    before, served_before = count_requests_and_responses(record, 0.0, min(times))
-    asked, answers = count_requests_and_responses(record, (since + until) / 2, until)
-    if since >= until or not is_underserved(
-        asked, answers, min(1.0, served_before / before) if before else 1.0
-    ):
+    times_s = [float(event["at_s"] or 0) for event in record.failovers]
+    since_s = times_s[index] + float(recovered_s)
+    later_s = (time_s for time_s in times_s[index:] if time_s > times_s[index])
+    until_s = min(later_s, default=record.duration_ps / PS_PER_S)
+    requests_before, responses_before = count_requests_and_responses(record, 0.0, min(times_s))
+    usual_rate = min(1.0, responses_before / requests_before) if requests_before else 1.0
+    requests, responses = count_requests_and_responses(record, (since_s + until_s) / 2, until_s)
+    if since_s >= until_s or not is_underserved(requests, responses, usual_rate):
         return outcome
-    text = f"all tasks run again, but only {quantity(answers / asked, 'share')} of the requests are answered"
-    where = str(record.failovers[k]["fault"]).rpartition(" ")[2]
-    return replace(outcome, state="degraded", cause=Cause("unserved", where, text))
-
-
-class Miss(NamedTuple):
-    """A number of the failover clock that never came in a replication. ``watched_s``: how long after the event the run went on;
-    ``at_s``: when that was; ``cause``: why, if it is known; ``stands``: whether it would never have come either."""
-
-    event: str
-    at_s: float
-    watched_s: float
-    cause: Cause | None
-    stands: bool
-
-
-def misses(record: RunRecord, number: str) -> list[Miss]:
-    """Of all events of a replication."""
-    end_s = record.duration_ps / PS_PER_S
-    return [
-        Miss(
-            str(row["fault"]),
-            float(row["at_s"] or 0),
-            end_s - float(row["at_s"] or 0),
-            outcome.cause,
-            outcome.stands,
-        )
-        for row, outcome in zip(record.failovers, record.outcomes, strict=False)
-        if number in outcome.missed
-    ]
-
-
-def judge_missed(expectation: Threshold, each: Sequence[Sequence[Miss]]) -> Judged | None:
-    """The verdict on a number of the failover clock that did not come in more replications than its quantile passes over; None if
-    it came often enough to be judged by. ``each``: the events of each replication after which it did not.
-
-    It fails where the time limit was over as the run ended, or where nothing would have brought it any more. Else it might
-    have come in time, and a longer run tells.
-    """
-    place = get_quantile_index(OVER_REPLICATIONS[expectation.detail], len(each)) if each else 0
-    if sum(not missed for missed in each) > place:
-        return None
-    never = [
-        [miss for miss in missed if miss.stands or miss.watched_s >= expectation.limit]
-        for missed in each
-    ]
-    times = sum(bool(missed) for missed in never)
-    if len(each) - times > place:
-        last = max((miss for missed in each for miss in missed), key=lambda miss: miss.at_s)
-        reason = (
-            f"the run ended {duration(last.watched_s)} after {last.event}; "
-            f"a duration of {duration(last.at_s + expectation.limit)} would tell"
-        )
-        return Judged(expectation, Estimate(reason=reason), "inconclusive", reason=reason)
-    causes = Counter(
-        miss.cause.text for missed in never for miss in missed if miss.cause is not None
+    cause = Cause(
+        code="unserved",
+        where=str(record.failovers[index]["fault"]).rpartition(" ")[2],
+        message=message("recovery.unserved", success_rate=responses / requests),
     )
-    first = next(missed[0] for missed in never if missed)
-    why_not = f"not within the {duration(first.watched_s)} after {first.event}"
-    reason = f"never: {causes.most_common(1)[0][0] if causes else why_not}"
-    if times < len(each):
-        reason += f" (in {times} of {len(each)} replications)"
-    return Judged(expectation, Estimate(reason=reason), "fail", reason=reason)
+    return replace(outcome, state="degraded", cause=cause)

@@ -1,4 +1,4 @@
-"""Ways of requests, stage by stage, for the reader of a result: of each workload, and of the calls that follow."""
+"""Traces the network paths of each workload's requests and of the calls that they cause."""
 
 from __future__ import annotations
 
@@ -8,31 +8,39 @@ from typing import Any
 from netsim.network.model.entities import Model
 from netsim.network.path.routes import UnreachableError
 from netsim.network.path.trace import trace
+from netsim.results.schema.setup import PathStage, RequestPath
 from netsim.scenario.call_graph import RequestFanOut
 
-MAX_WAYS = 8
+MAX_PATHS = 8
 
 
-def request_ways(model: Model) -> list[dict[str, Any]]:
-    """``paths`` of ``result.json``: on idle stations and open connections, from the first task to the first back end,
-    each pair once; what cannot be reached, as a service without tasks, is left out."""
-    paths: list[dict[str, Any]] = []
-    seen: set[tuple[str, str]] = set()
-    for workload, source, target, size in _asked(model):
-        if (source, target) in seen or len(paths) == MAX_WAYS:
+def trace_request_paths(model: Model) -> list[RequestPath]:
+    """Trace each pair of source and target once, skipping targets that cannot be reached."""
+    paths: dict[tuple[str, str], RequestPath] = {}
+    for workload, source, target, size_bytes in _list_requests(model):
+        if (source, target) in paths or len(paths) == MAX_PATHS:
             continue
-        seen.add((source, target))
         try:
-            told = trace(model, source, target, size)
+            traced = trace(model, source, target, size_bytes)
         except UnreachableError:
             continue
-        ways = {way: [_stage(line) for line in told[way]] for way in ("request", "reply")}
-        paths.append({"workload": workload, **told, **ways})
-    return paths
+        paths[source, target] = RequestPath(
+            workload=workload,
+            source=traced["from"],
+            target=traced["to"],
+            backend=traced["answered_by"],
+            ingress_node=traced["entered_by"],
+            kind=traced["kind"],
+            payload_bytes=size_bytes,
+            request=_convert_stages(traced["request"]),
+            reply=_convert_stages(traced["reply"]),
+            total_ns=traced["total_ns"],
+        )
+    return list(paths.values())
 
 
-def _asked(model: Model) -> Iterator[tuple[str, str, str, int]]:
-    """Workload, source, target and the size of a request (bytes): all workloads first, then their calls."""
+def _list_requests(model: Model) -> Iterator[tuple[str, str, str, int]]:
+    """Yield the workload, source, target and size in bytes: workloads first, then their calls."""
     scenario = model.scenario
     for name, load in scenario.load.items():
         yield name, load.from_, load.to, load.sizes[0]
@@ -42,5 +50,8 @@ def _asked(model: Model) -> Iterator[tuple[str, str, str, int]]:
                 yield name, made.party, made.call.to, made.call.request_size
 
 
-def _stage(line: dict[str, Any]) -> list[Any]:
-    return [line["stage"], line["node"], line["station"], round(line["ns"], 1)]
+def _convert_stages(lines: list[dict[str, Any]]) -> list[PathStage]:
+    return [
+        PathStage(line["stage"], line["node"], line["station"], round(line["ns"], 1))
+        for line in lines
+    ]

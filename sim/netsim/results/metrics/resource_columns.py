@@ -1,62 +1,80 @@
-"""All stations of a result, as ``stations.csv`` has them: a column for each number, from which a station is made for who asks for one."""
+"""The metrics of all resources in columns, as in `resources.csv`.
+
+A large cluster has tens of thousands of resources, so a `ResourceMetrics` is only created for
+those that are looked up.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
-from netsim.core.stats.intervals import COLUMN_SUFFIXES, round_for_output
+from netsim.core.stats.intervals import COLUMN_SUFFIXES, Estimate
+from netsim.results.schema.resources import ResourceMetrics
 
-ESTIMATES = ("utilisation", "wait_s_mean", "wait_s_p99")
-NUMBERS = tuple(name + ending for name in ESTIMATES for ending in COLUMN_SUFFIXES.values())
-COLUMNS = ("station", "kind", "node", *NUMBERS, "drops")
+_ESTIMATES = ("utilization", "wait_s_mean", "wait_s_p99")
+ESTIMATE_COLUMNS = tuple(
+    name + suffix for name in _ESTIMATES for suffix in COLUMN_SUFFIXES.values()
+)
+RESOURCE_COLUMNS = ("resource", "kind", "node", *ESTIMATE_COLUMNS, "drops")
+
+#: A list of values for each of `RESOURCE_COLUMNS`. An unknown number is None.
+ColumnLists = dict[str, list[Any]]
 
 
-class ResourceColumns(Mapping[str, dict[str, Any]]):
-    """Stations by name as in ``result.json``, the busiest first. ``columns``: a list for each of `COLUMNS`; None where a number is unknown."""
+def to_columns(resources: Mapping[str, ResourceMetrics]) -> ColumnLists:
+    """Convert metrics by resource name into columns."""
+    columns: ColumnLists = {name: [] for name in RESOURCE_COLUMNS}
+    for name, resource in resources.items():
+        estimates = resource.utilization, resource.wait_s["mean"], resource.wait_s["p99"]
+        numbers = (getattr(estimate, end) for estimate in estimates for end in COLUMN_SUFFIXES)
+        row = name, resource.kind, resource.node, *numbers, resource.drops
+        for column, value in zip(columns.values(), row, strict=True):
+            column.append(value)
+    return columns
 
-    def __init__(self, columns: Mapping[str, list[Any]] | None = None) -> None:
-        self.columns = {name: [] if columns is None else columns[name] for name in COLUMNS}
 
-    @classmethod
-    def of(cls, stations: Mapping[str, Mapping[str, Any]]) -> ResourceColumns:
-        """From stations as in ``result.json``."""
-        rows = stations.values()
-        columns = {key: [row[key] for row in rows] for key in ("kind", "node", "drops")}
-        for end, ending in COLUMN_SUFFIXES.items():
-            columns[f"utilisation{ending}"] = [row["utilisation"][end] for row in rows]
-            for wait in ("mean", "p99"):
-                columns[f"wait_s_{wait}{ending}"] = [row["wait_s"][wait][end] for row in rows]
-        return cls(columns | {"station": list(stations)})
+class ResourceColumns(Mapping[str, ResourceMetrics]):
+    """The metrics of all resources by name, the busiest first."""
+
+    def __init__(self, build_columns: Callable[[], ColumnLists]) -> None:
+        """Store the function that builds the columns when they are first needed."""
+        self._build_columns = build_columns
 
     @cached_property
-    def _rows(self) -> dict[str, int]:
+    def columns(self) -> ColumnLists:
+        """The values of all resources by column, in the order of `RESOURCE_COLUMNS`."""
+        columns = self._build_columns()
+        return {name: columns[name] for name in RESOURCE_COLUMNS}
+
+    @cached_property
+    def _row_by_name(self) -> dict[str, int]:
         return {name: row for row, name in enumerate(self)}
 
-    def __getitem__(self, name: str) -> dict[str, Any]:
-        row, columns = self._rows[name], self.columns
-        use, mean, p99 = (
-            {
-                end: round_for_output(columns[estimate + ending][row])
-                for end, ending in COLUMN_SUFFIXES.items()
-            }
-            for estimate in ESTIMATES
+    def __getitem__(self, name: str) -> ResourceMetrics:
+        """Assemble the metrics of one resource from its row."""
+        row, columns = self._row_by_name[name], self.columns
+        utilization, mean, p99 = (
+            Estimate(*(columns[estimate + suffix][row] for suffix in COLUMN_SUFFIXES.values()))
+            for estimate in _ESTIMATES
         )
-        return {
-            "kind": columns["kind"][row],
-            "node": columns["node"][row],
-            "utilisation": use,
-            "wait_s": {"mean": mean, "p99": p99},
-            "drops": columns["drops"][row],
-        }
+        return ResourceMetrics(
+            kind=columns["kind"][row],
+            node=columns["node"][row],
+            utilization=utilization,
+            wait_s={"mean": mean, "p99": p99},
+            drops=columns["drops"][row],
+        )
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self.columns["station"])
+        """Iterate over the resource names, the busiest first."""
+        return iter(self.columns["resource"])
 
     def __len__(self) -> int:
-        return len(self.columns["station"])
+        """Return the number of resources."""
+        return len(self.columns["resource"])
 
-    def each(self, *columns: str) -> Iterator[tuple[Any, ...]]:
-        """Some columns of all stations, row by row."""
+    def iter_rows(self, *columns: str) -> Iterator[tuple[Any, ...]]:
+        """Yield the values of the named columns for each resource, without creating objects."""
         return zip(*(self.columns[name] for name in columns), strict=True)

@@ -1,64 +1,55 @@
-"""The numbers of a run that expectations, verdicts and advice read, before anything is written down."""
+"""The metrics that thresholds and the capacity search read, without building an entire result."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
 from netsim.network.model.entities import Model
-from netsim.results.metrics.failovers import failover_misses, failover_numbers
-from netsim.results.metrics.recovery import Miss
 from netsim.results.metrics.resources import (
-    Bottleneck,
-    NodeNumbers,
     ResourceStatistics,
+    compute_node_metrics,
     find_bottleneck,
-    node_numbers,
-    station_numbers,
 )
-from netsim.results.metrics.workloads import WorkloadNumbers, compute_workload_metrics
+from netsim.results.metrics.workloads import compute_workload_metrics
 from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.resources import Bottleneck, NodeMetrics
+from netsim.results.schema.workloads import WorkloadMetrics
 
 
 @dataclass(frozen=True)
 class RunMetrics:
-    """Everything that an expectation can read of ``records``. ``failovers``: number -> seconds, one per replication; ``misses``: number -> the
-    events that it never came after, for each replication."""
+    """The estimates over all runs of a model, together with the records that they come from."""
 
     model: Model
     records: Sequence[RunRecord]
-    workloads: Mapping[str, WorkloadNumbers]
-    stations: ResourceStatistics
+    workloads: dict[str, WorkloadMetrics]
+    resources: ResourceStatistics
     bottleneck: Bottleneck
-    failovers: Mapping[str, Sequence[float | None]]
-    misses: Mapping[str, Sequence[Sequence[Miss]]]
 
     @cached_property
-    def nodes(self) -> Mapping[str, NodeNumbers]:
-        """Every node, in the order of the scenario."""
-        return node_numbers(self.model, self.stations, self.records)
+    def nodes(self) -> dict[str, NodeMetrics]:
+        """The metrics of every node by name. Computed on first use: most trials do not need them."""
+        return compute_node_metrics(self.model, self.resources, self.records)
 
 
 def compute_run_metrics(
-    model: Model, records: Sequence[RunRecord], brief: bool = False
+    model: Model, records: Sequence[RunRecord], *, brief: bool = False
 ) -> RunMetrics:
-    """Of complete replications of the model's scenario. ``brief``: stations without intervals, and nothing for drawings."""
-    stations = station_numbers(records, brief)
-    smt = {
-        node.cpu_resource: (node.cores, node.smt_speed)
-        for node in model.nodes.values()
-        if node.smt_speed is not None
+    """Compute the metrics of all workloads and resources.
+
+    Args:
+        model: The simulated system.
+        records: Its complete runs.
+        brief: Whether to skip the confidence intervals of resources and the data for charts.
+
+    Returns:
+        The metrics.
+    """
+    resources = ResourceStatistics(records, brief=brief)
+    workloads = {
+        name: compute_workload_metrics(name, load, records, brief=brief)
+        for name, load in model.scenario.load.items()
     }
-    return RunMetrics(
-        model,
-        records,
-        {
-            name: compute_workload_metrics(name, load, records, brief)
-            for name, load in model.scenario.load.items()
-        },
-        stations,
-        find_bottleneck(stations.values(), smt),
-        failover_numbers(records),
-        failover_misses(records),
-    )
+    return RunMetrics(model, records, workloads, resources, find_bottleneck(model, resources))

@@ -1,67 +1,65 @@
-"""What each replication says by itself, and what no replication can say: the keys ``samples`` and ``unknown``."""
+"""The `samples` and `null_reasons` sections: each run's values, and why a value is missing."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
 from itertools import islice
 
+from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
-from netsim.network.model.entities import Model
-from netsim.results.metrics.resources import LIMITING, ResourceStatistics
-from netsim.results.metrics.workloads import WorkloadNumbers
+from netsim.results.metrics.resources import BOTTLENECK_KINDS
+from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.schema.base import SamplesByMetric
 
-#: Digits of a sample: differences of a thousandth keep four of them.
-DIGITS = 7
-
-Samples = dict[str, list[float | None]]
+#: With 7 significant digits, a difference of 0.1% between two samples still has four.
+SAMPLE_DIGITS = 7
 
 
-def samples(
-    model: Model, workloads: Mapping[str, WorkloadNumbers], stations: ResourceStatistics, most: int
-) -> Samples:
-    """The numbers of each replication, in their order, by the path of the estimate that they belong to.
+def collect_samples(metrics: RunMetrics, max_resources: int) -> SamplesByMetric:
+    """Return the values of each run by the path of their estimate in the result.
 
-    Of stations, the ``most`` busiest that can be a bottleneck; those of a node's cores and card go by the node.
+    Of the `max_resources` busiest resources, those that can be a bottleneck are included. The
+    utilization of a node's CPUs and NIC is stored under the node.
     """
-    by_key: Samples = {}
-    for name, workload in workloads.items():
-        for key, values in workload.samples.items():
-            by_key[f"workloads.{name}.{key}"] = _short(values)
-    alias = {}
-    for node in model.nodes.values():
+    resources = metrics.resources
+    samples = {
+        f"workloads.{name}.{path}": values
+        for name, workload in metrics.workloads.items()
+        for path, values in workload.samples.items()
+    }
+    node_paths = {}
+    for node in metrics.model.nodes.values():
         if not node.is_guest:
-            alias[node.cpu_resource] = f"nodes.{node.name}.cpu"
-        for names, way in ((node.tx_resources, "nic_tx"), (node.switch_resources, "nic_rx")):
-            busiest = max(names, key=stations.use)  # of a bond's cables, as its node is told
-            alias[busiest] = f"nodes.{node.name}.{way}"
-    for name, station in islice(stations.items(), most):
-        if station.kind in LIMITING:
-            path = alias.get(name, f"stations.{name}.utilisation")
-            by_key[path] = _short(station.samples["utilisation"])
-            by_key[f"stations.{name}.wait_s.mean"] = _short(station.samples["wait_s.mean"])
-    return by_key
+            node_paths[node.cpu_resource] = f"nodes.{node.name}.cpu"
+        node_paths[resources.find_busiest(node.tx_resources)] = f"nodes.{node.name}.nic_tx"
+        node_paths[resources.find_busiest(node.switch_resources)] = f"nodes.{node.name}.nic_rx"
+    for name in islice(resources, max_resources):
+        if resources[name].kind in BOTTLENECK_KINDS:
+            by_run = resources.get_samples(name)
+            samples[node_paths.get(name, f"resources.{name}.utilization")] = by_run["utilization"]
+            samples[f"resources.{name}.wait_s.mean"] = by_run["wait_s.mean"]
+    return {
+        path: [None if value is None else float(f"{value:.{SAMPLE_DIGITS}g}") for value in values]
+        for path, values in samples.items()
+    }
 
 
-def _short(values: Sequence[float | None]) -> list[float | None]:
-    return [None if x is None else float(f"{x:.{DIGITS}g}") for x in values]
+def explain_nulls(metrics: RunMetrics) -> dict[str, Message]:
+    """Return the reason for each missing value or interval by path. Resources are grouped."""
+    reasons = {
+        f"workloads.{name}.{path}": _describe_null(estimate)
+        for name, workload in metrics.workloads.items()
+        for path, estimate in workload.get_estimates().items()
+        if estimate.reason is not None
+    }
+    groups: dict[str, list[tuple[Message, int]]] = {}
+    for path, example, count in metrics.resources.group_nulls():
+        groups.setdefault(f"resources.*.{path}", []).append((_describe_null(example), count))
+    return reasons | {
+        path: message("estimate.resource_groups", groups=counts) for path, counts in groups.items()
+    }
 
 
-def unknown(
-    workloads: Mapping[str, WorkloadNumbers], stations: ResourceStatistics
-) -> dict[str, str]:
-    """Why numbers, or their intervals, are null: a reason by path. Stations of the same reason count together."""
-    reasons: dict[str, str] = {}
-    for name, workload in workloads.items():
-        for key, estimate in workload.estimates().items():
-            if estimate.reason is not None:
-                reasons[f"workloads.{name}.{key}"] = _told(estimate)
-    for key, estimate, count in stations.unknown():
-        path = f"stations.*.{key}"
-        text = f"{_told(estimate)} ({count} station{'' if count == 1 else 's'})"
-        reasons[path] = f"{reasons[path]}; {text}" if path in reasons else text
-    return reasons
-
-
-def _told(estimate: Estimate) -> str:
-    what = "unknown" if estimate.value is None else "no interval"
-    return f"{what}: {estimate.reason}"
+def _describe_null(estimate: Estimate) -> Message:
+    if estimate.value is None:
+        return message("estimate.no_value", reason=estimate.reason)
+    return message("estimate.no_interval", reason=estimate.reason)

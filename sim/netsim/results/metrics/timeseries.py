@@ -1,24 +1,25 @@
-"""How each workload went over time: rates and latency by time slice, pooled over replications."""
+"""The rows of `timeseries.csv`: each workload's rates and latency over time."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 import numpy as np
 
+from netsim.core.arrays import Ints
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import quantile_of
+from netsim.results.metrics.latency import find_quantile_bucket
+from netsim.results.records.histogram import get_bucket_midpoint
 from netsim.results.records.run_record import RunRecord
 
 
-@dataclass(frozen=True, slots=True)
-class SeriesRow:
-    """One workload in the slice that begins at ``t_s``.
+class SeriesRow(NamedTuple):
+    """One workload in the time slice that begins at `t_s`.
 
-    Started, completed and failed count what happened in the slice, per second, of the requests
-    that started in the measured period, averaged over replications. The latency quantiles (s, None
-    if nothing completed) are of the requests of all replications that started in the slice.
+    The rates count the requests that started, completed or failed in the slice, averaged over the
+    runs. The percentiles pool the requests of all runs that started in the slice, and are None if
+    none of them completed.
     """
 
     t_s: float
@@ -30,36 +31,32 @@ class SeriesRow:
     p99_s: float | None
 
 
-def series(records: Sequence[RunRecord]) -> list[SeriesRow]:
-    """All workloads, slice by slice; workloads in the order of their names within a slice."""
-    if not records:
-        return []
-    by_workload = [_workload(name, records) for name in sorted(records[0].workloads)]
-    return [row for rows in zip(*by_workload, strict=True) for row in rows]
+def compute_timeseries(records: Sequence[RunRecord]) -> list[SeriesRow]:
+    """Return a row for each time slice and workload, sorted by time and then by workload."""
+    return sorted(row for name in records[0].workloads for row in _compute_rows(name, records))
 
 
-def _workload(name: str, records: Sequence[RunRecord]) -> list[SeriesRow]:
-    duration_ps, parts = records[0].duration_ps, [record.workloads[name] for record in records]
-    width, count = parts[0].slice_ps, len(parts[0].fates)
-    started = sum((part.fates.sum(axis=1) for part in parts), start=np.zeros(count, np.int64))
-    ended = sum((part.ended for part in parts), start=np.zeros((count, 3), np.int64))
-    histogram = sum((part.histogram for part in parts), start=np.zeros_like(parts[0].histogram))
-    rows = []
-    for k in range(count):
-        seconds = (min((k + 1) * width, duration_ps) - k * width) / PS_PER_S * len(records)
-        rows.append(
-            SeriesRow(
-                t_s=k * width / PS_PER_S,
-                workload=name,
-                started_per_s=float(started[k]) / seconds,
-                completed_per_s=float(ended[k, 0]) / seconds,
-                failed_per_s=float(ended[k, 1]) / seconds,
-                p50_s=_seconds(quantile_of(histogram[k], 0.5)),
-                p99_s=_seconds(quantile_of(histogram[k], 0.99)),
-            )
+def _compute_rows(workload: str, records: Sequence[RunRecord]) -> Iterator[SeriesRow]:
+    runs = [record.workloads[workload] for record in records]
+    slice_ps = runs[0].slice_ps
+    started = np.sum([run.fates.sum(axis=1) for run in runs], axis=0)
+    ended = np.sum([run.ended for run in runs], axis=0)
+    histograms = sum((run.histogram for run in runs), start=np.zeros_like(runs[0].histogram))
+    for index, histogram in enumerate(histograms):
+        start_ps = index * slice_ps
+        observed_s = min(slice_ps, records[0].duration_ps - start_ps) / PS_PER_S * len(runs)
+        yield SeriesRow(
+            t_s=start_ps / PS_PER_S,
+            workload=workload,
+            started_per_s=float(started[index]) / observed_s,
+            completed_per_s=float(ended[index, 0]) / observed_s,
+            failed_per_s=float(ended[index, 1]) / observed_s,
+            p50_s=_compute_quantile_s(histogram, 0.5),
+            p99_s=_compute_quantile_s(histogram, 0.99),
         )
-    return rows
 
 
-def _seconds(ps: float | None) -> float | None:
-    return None if ps is None else ps / PS_PER_S
+def _compute_quantile_s(histogram: Ints, quantile: float) -> float | None:
+    if not histogram.any():
+        return None
+    return get_bucket_midpoint(find_quantile_bucket(histogram, quantile)) / PS_PER_S

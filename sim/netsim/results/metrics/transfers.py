@@ -1,4 +1,4 @@
-"""Bulk transfers: how long all of one took, and how fast it was in that time."""
+"""The duration and speed of bulk transfers."""
 
 from __future__ import annotations
 
@@ -7,36 +7,40 @@ from collections.abc import Sequence
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import max_ps
+from netsim.results.metrics.latency import compute_max_latency_ps
 from netsim.results.records.run_record import WorkloadRecord
+from netsim.results.schema.base import SamplesByMetric
 
 
-def transfer_samples(
-    parts: Sequence[WorkloadRecord], start_ps: int, duration_ps: int
-) -> dict[str, list[float | None]]:
-    """For each replication ``took_s``, from its start until its last flow ended (None: it had not), and ``speed_bps``, what
-    arrived over that time, or over the time until the end of the run."""
-    times = [_active_ps(part, start_ps, duration_ps) for part in parts]
+def compute_transfer_samples(
+    runs: Sequence[WorkloadRecord], start_ps: int, duration_ps: int
+) -> SamplesByMetric:
+    """Return `transfer_time_s` and `speed_bps` for each run of a bulk transfer.
+
+    A transfer that did not finish has no transfer time, and its speed is measured up to the end of
+    the run.
+    """
+    active = [(run, _compute_active_ps(run, start_ps, duration_ps)) for run in runs]
     return {
-        "took_s": [
-            None if ps is None or part.fates[:, -1].any() else ps / PS_PER_S
-            for part, ps in zip(parts, times, strict=True)
+        "transfer_time_s": [
+            None if time_ps is None or run.fates[:, -1].any() else time_ps / PS_PER_S
+            for run, time_ps in active
         ],
         "speed_bps": [
-            None if ps is None else part.goodput_bytes_in_period * 8 * PS_PER_S / ps
-            for part, ps in zip(parts, times, strict=True)
+            None if time_ps is None else run.goodput_bytes_in_period * 8 * PS_PER_S / time_ps
+            for run, time_ps in active
         ],
     }
 
 
-def _active_ps(part: WorkloadRecord, start_ps: int, duration_ps: int) -> int | None:
-    """How long any flow was under way; None if none began. A failed one ended at the end of its time slice, or before."""
-    fates = part.fates.sum(axis=0)
-    if not fates.any():
+def _compute_active_ps(run: WorkloadRecord, start_ps: int, duration_ps: int) -> int | None:
+    """Return how long at least one flow was in progress, or None if no flow started."""
+    outcomes = run.fates.sum(axis=0)
+    if not outcomes.any():
         return None
-    if fates[-1]:
+    if outcomes[-1]:  # A flow was still in progress at the end.
         return max(duration_ps - start_ps, 1)
-    if fates[1:].any():
-        last = int(np.flatnonzero(part.ended[:, :2].any(axis=1)).max(initial=0))
-        return max((last + 1) * part.slice_ps - start_ps, 1)
-    return max_ps(part)
+    if outcomes[1:].any():  # For a failed flow, only the time slice of its end is recorded.
+        last_slice = int(np.flatnonzero(run.ended[:, :2].any(axis=1)).max(initial=0))
+        return max((last_slice + 1) * run.slice_ps - start_ps, 1)
+    return compute_max_latency_ps(run)

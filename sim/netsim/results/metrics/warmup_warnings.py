@@ -1,59 +1,56 @@
-"""Warnings about a warm-up that is too short, workload by workload."""
+"""Detects workloads whose latency has not settled by the end of the warm-up (MSER-5)."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
+from netsim.core.messages import Message, message
 from netsim.core.stats.mser import MIN_BATCHES, OBSERVATIONS_PER_BATCH, detect_initial_transient
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_exact_duration
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord, WorkloadRecord
-from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 
-_STEP_PS = PS_PER_S // 10
+#: A suggested warm-up is rounded up to a multiple of this.
+_SUGGESTION_STEP_PS = PS_PER_S // 10
 
 
-def settling_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> list[str]:
-    """One sentence for each workload whose latency has not settled when counting begins.
+def find_warmup_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[Message]:
+    """Yield a warning for each workload that needs a longer warm-up.
 
-    Only loads that ask alike all the time have a settled state, and only until the first fault or operation.
+    Only a constant load has a steady state, and only until the first fault or operation.
     """
-    events = [event.at for event in (*scenario.faults, *scenario.operations)]
-    until_ps = min([scenario.duration, *events])
-    warnings = []
+    event_times_ps = [event.at for event in (*scenario.faults, *scenario.operations)]
+    until_ps = min([scenario.duration, *event_times_ps])
     for name, load in scenario.load.items():
-        if not _steady(load):
+        has_ramp = load.rate is not None and len(load.rate.points) != 1
+        if load.bulk is not None or load.start or has_ramp:
             continue
-        more_ps = unsettled_ps([record.workloads[name] for record in records], until_ps)
-        if more_ps:
-            wanted = -(-(scenario.warmup_ps + more_ps) // _STEP_PS) * _STEP_PS
-            warnings.append(
-                f"The warm-up of {format_exact_duration(scenario.warmup_ps)} is too short for {name}: its latency still "
-                f"differs in the first {format_exact_duration(more_ps)} after it (MSER-5); try warmup: "
-                f"{format_exact_duration(wanted)}"
+        transient_ps = measure_transient_ps([run.workloads[name] for run in records], until_ps)
+        if transient_ps:
+            steps = -(-(scenario.warmup_ps + transient_ps) // _SUGGESTION_STEP_PS)
+            yield message(
+                "run_warning.short_warmup",
+                workload=name,
+                warmup_s=scenario.warmup_ps / PS_PER_S,
+                transient_s=transient_ps / PS_PER_S,
+                suggested_s=steps * _SUGGESTION_STEP_PS / PS_PER_S,
             )
-    return warnings
 
 
-def _steady(load: WorkloadSpec) -> bool:
-    if load.bulk is not None or load.start:
-        return False
-    return load.rate is None or len(load.rate.points) == 1
-
-
-def unsettled_ps(parts: Sequence[WorkloadRecord], until_ps: int) -> int:
-    """How long after the warm-up the latency still differs (ps); 0 if it has settled or nobody can tell."""
-    width = parts[0].slice_ps
-    whole = min(len(parts[0].histogram), until_ps // width)
-    for size in range(1, whole // MIN_BATCHES + 1):
-        groups = [(k * size, (k + 1) * size) for k in range(whole // size)]
+def measure_transient_ps(runs: Sequence[WorkloadRecord], until_ps: int) -> int:
+    """Return how long after the warm-up the latency settles; 0 if it has, or data is too sparse."""
+    slice_ps = runs[0].slice_ps
+    full_slices = min(len(runs[0].histogram), until_ps // slice_ps)
+    for size in range(1, full_slices // MIN_BATCHES + 1):
+        batches = [(index * size, (index + 1) * size) for index in range(full_slices // size)]
         if all(
-            part.histogram[a:b].sum() >= OBSERVATIONS_PER_BATCH for part in parts for a, b in groups
+            run.histogram[slice(*batch)].sum() >= OBSERVATIONS_PER_BATCH
+            for run in runs
+            for batch in batches
         ):
-            break
-    else:
-        return 0
-    series = [[compute_mean_latency_ps(part, a, b) or 0.0 for a, b in groups] for part in parts]
-    return detect_initial_transient(series) * size * width
+            means = [
+                [compute_mean_latency_ps(run, *batch) or 0.0 for batch in batches] for run in runs
+            ]
+            return detect_initial_transient(means) * size * slice_ps
+    return 0

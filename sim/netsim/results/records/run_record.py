@@ -13,7 +13,9 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.cause import Cause
+from netsim.core.messages import Message
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
+from netsim.results.schema.failovers import RecoveryState
 
 #: Fate 0 is "completed"; the others are the error causes of ``result.json``.
 REQUEST_OUTCOMES = (
@@ -164,7 +166,7 @@ class RecoveryOutcome:
     that is to run, but the swarm can do less than before), or None: it was under way. ``missed``: numbers of the failover
     clock that should have come. ``stands``: whether nothing in the scenario would change it later."""
 
-    state: str | None
+    state: RecoveryState | None
     cause: Cause | None = None
     missed: frozenset[str] = frozenset()
     stands: bool = False
@@ -195,4 +197,4 @@ class RunRecord:
     queues: dict[str, QueueRecord] = field(default_factory=dict)
     #: Of services that change by themselves: number -> value, None where it is not known.
     services: dict[str, dict[str, float | None]] = field(default_factory=dict)
-    warnings: list[str] = field(default_factory=list)
+    warnings: list[Message] = field(default_factory=list)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Self
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import AfterValidator, BaseModel, ConfigDict
 
-from netsim.core.stats.intervals import Estimate, RoundedFloat
+from netsim.core.stats.intervals import Estimate, RoundedFloat, estimate_mean
 
 #: The values of each run, in run order, by metric. None where a run has no value.
 SamplesByMetric = dict[str, list[float | None]]
@@ -31,3 +33,20 @@ class SampledEstimate(Estimate):
     """An estimate with the value of each run, which is null where the event did not happen."""
 
     samples: tuple[RoundedFloat | None, ...] = ()
+
+    @classmethod
+    def from_samples(cls, samples: Sequence[float | None], minimum: float = 0) -> Self:
+        """Estimate the mean of the known samples, with the interval clipped at `minimum`."""
+        mean = estimate_mean(samples).within(minimum)
+        return cls(mean.value, mean.low, mean.high, mean.reason, tuple(samples))
+
+
+def require_keys(*keys: str) -> AfterValidator:
+    """Return a validator that rejects a dictionary unless it has all the given keys."""
+
+    def check(estimates: dict[str, Estimate]) -> dict[str, Estimate]:
+        if missing := [key for key in keys if key not in estimates]:
+            raise ValueError(f"missing {', '.join(missing)}")
+        return estimates
+
+    return AfterValidator(check)

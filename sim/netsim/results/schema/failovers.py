@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Literal
 
+from netsim.core.cause import Cause
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
 
@@ -37,7 +38,7 @@ class FailoverMetrics(ResultModel):
     """The worst state at the end of any run. `degraded` means that all tasks run, but clients are
     not served as before, the cluster lost redundancy or an update was rolled back. Null if
     recovery was still in progress."""
-    cause: Any
+    cause: Cause | None
     """What prevented or delayed recovery. Null if nothing did."""
     failed_requests: RoundedFloat
     """The number of requests per run that failed because of the event: the failures until the

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from typing import Literal
+from typing import Any, Literal
 
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import RoundedFloat
@@ -24,9 +24,9 @@ class RunCommand(ResultModel):
 
     file: str | None
     """The scenario file, as it was given. Null if the scenario did not come from a file."""
-    set: dict[str, str]
+    set: dict[str, Any]
     """The `--set` overrides: YAML values by key path."""
-    add: dict[str, str]
+    add: dict[str, Any]
     """The `--add` overrides: YAML values by key path."""
     load: str | None
     """The `--load` factor, such as `3x`. Null if the load was not scaled."""
@@ -93,7 +93,7 @@ class Manifest(ResultModel):
     """The level of all confidence intervals, from 0 to 1."""
     interval_method: Literal["t_interval", "batch_means"]
     """A t interval across several runs, or batch means within a single run."""
-    interrupted: bool
+    interrupted: bool = False
     """Whether the simulation was stopped before its last run."""
     command: RunCommand | None = None
     """The command that reproduces the result."""

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from netsim.core.stats.intervals import Estimate
-from netsim.results.schema.base import ResultModel
+from netsim.results.schema.base import ResultModel, require_keys
 
 
 class ResourceMetrics(ResultModel):
@@ -16,7 +18,7 @@ class ResourceMetrics(ResultModel):
     """The node that the resource belongs to."""
     utilization: Estimate
     """The fraction of the measured period in which the resource was busy, from 0 to 1."""
-    wait_s: dict[str, Estimate]
+    wait_s: Annotated[dict[str, Estimate], require_keys("mean", "p99")]
     """The `mean` and `p99` of the time spent waiting for the resource."""
     drops: int
     """The number of drops in the measured period, summed over all runs."""

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from netsim.core.stats.intervals import Estimate
-from netsim.results.schema.base import ResultModel, SampledEstimate
+from netsim.results.schema.base import ResultModel, SampledEstimate, require_keys
 
 
 class JobMetrics(ResultModel):
@@ -31,9 +33,9 @@ class AutoscalingMetrics(ResultModel):
 class QueueMetrics(ResultModel):
     """A message queue during the measured period. Counts are per run."""
 
-    depth: dict[str, Estimate]
+    depth: Annotated[dict[str, Estimate], require_keys("mean", "max", "end")]
     """The number of waiting messages: the `mean` over time, the `max`, and at the `end`."""
-    wait_s: dict[str, Estimate]
+    wait_s: Annotated[dict[str, Estimate], require_keys("mean")]
     """The `mean` time that a message waited for a consumer."""
     oldest_s: Estimate
     """The longest that any message waited, including messages that are still waiting."""

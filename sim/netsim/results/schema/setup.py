@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from pydantic import field_validator
+
 from netsim.core.messages import Message
 from netsim.results.schema.base import ResultModel
+from netsim.scenario.engine_versions import parse_release
 
 
 class NodeGroupSetup(ResultModel):
@@ -79,6 +82,13 @@ class DockerSetup(ResultModel):
     """The Docker Engine version of each node group, such as `29.7`."""
     relevant_differences: list[str]
     """The known differences between Docker Engine versions that affect this scenario."""
+
+    @field_validator("releases")
+    @classmethod
+    def _check_releases(cls, releases: dict[str, str]) -> dict[str, str]:
+        for release in releases.values():
+            parse_release(release)
+        return releases
 
 
 class Setup(ResultModel):

@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Any, Self
+from typing import Annotated, Any, Self
 
 from pydantic import Field, model_validator
 
 from netsim.core.metrics import LATENCY_STATISTICS
-from netsim.core.stats.intervals import Estimate
-from netsim.results.schema.base import ResultModel, SamplesByMetric
+from netsim.core.stats.intervals import Estimate, RoundedFloat
+from netsim.results.schema.base import ResultModel, SamplesByMetric, require_keys
 
 
 class LatencyHistogram(ResultModel):
     """The completed requests of all runs by latency. Empty bins are left out."""
 
-    low_s: list[float] = []
+    low_s: list[RoundedFloat] = []
     """The lower edge of each bin."""
-    high_s: list[float] = []
+    high_s: list[RoundedFloat] = []
     """The upper edge of each bin."""
     counts: list[int] = []
     """The number of requests in each bin."""
@@ -67,7 +67,9 @@ class WorkloadMetrics(ResultModel):
     """The number of failed requests by error, such as `timeout` or `refused`."""
     error_rate: Estimate
     """The fraction of finished requests that failed, from 0 to 1."""
-    latency_s: dict[str, Estimate] = Field(json_schema_extra=_list_latency_statistics)
+    latency_s: Annotated[dict[str, Estimate], require_keys("mean", "p50", "p99")] = Field(
+        json_schema_extra=_list_latency_statistics
+    )
     """The mean, percentiles and maximum of the latency of successful requests."""
     outage_s: Estimate
     """The total time during which more than 1% of the requests failed."""

@@ -1,1 +1,6 @@
-"""The expectations package."""
+"""Evaluates the scenario's thresholds, such as `users.latency.p99 < 50ms`.
+
+`netsim.scenario` parses them. Start with `evaluate`, which looks up the metric of each threshold.
+`verdict` compares its confidence interval with the limit. `baseline` handles limits that are
+relative to an earlier result, and `missed_milestones` recovery steps that never happened.
+"""

@@ -1,108 +1,105 @@
-"""Expectations against a stored result: ``users.latency.p99 < baseline + 5%`` and ``baseline: +5%``."""
+"""Thresholds relative to an earlier result: `users.latency.p99 < baseline + 5%`, `baseline: +5%`."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+import operator
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
+from netsim.core.messages import message
+from netsim.core.metrics import COMPARED_METRICS
 from netsim.core.stats.compare import REASON_ZERO_BASELINE, MeanComparison, compare_means
-from netsim.core.stats.intervals import Estimate
-from netsim.results.metrics.user_metrics import FELT
-from netsim.results.thresholds.verdict import Judged, Status, judged, together
+from netsim.results.schema.base import SamplesByMetric
+from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.results.thresholds.verdict import (
+    build_verdict,
+    evaluate_estimate,
+    get_workload_metric,
+    select_worst,
+)
 from netsim.scenario.thresholds import Threshold
 
-if TYPE_CHECKING:
-    from netsim.results.result import Result
 
-NO_BASELINE = "no baseline was given: --baseline FILE names a result.json"
-Samples = Mapping[str, Sequence[float | None]]
+class BaselineSamples(NamedTuple):
+    """The samples of the baseline and of the current result. They are paired if seeds are equal."""
 
+    baseline: SamplesByMetric
+    current: SamplesByMetric
+    is_paired: bool
 
-class Against(NamedTuple):
-    """The samples of a run, and of the stored one if there is one; ``paired`` if they share their seed."""
-
-    own: Samples
-    base: Samples | None = None
-    paired: bool = False
-
-    @classmethod
-    def of(cls, own: Samples, seed: int, baseline: Result | None) -> Against:
-        """A run of ``seed`` against a stored result."""
-        if baseline is None:
-            return cls(own)
-        return cls(own, baseline.data.get("samples", {}), baseline.data["manifest"]["seed"] == seed)
-
-    def change(self, path: str) -> MeanComparison | None:
-        """From the stored to the present number; None if one of them has no samples."""
-        base, own = (self.base or {}).get(path), self.own.get(path)
-        return None if base is None or own is None else compare_means(base, own, self.paired)
+    def compute_change(self, path: str) -> MeanComparison | None:
+        """Return the change of a metric from the baseline, or None if either side lacks it."""
+        if path not in self.baseline or path not in self.current:
+            return None
+        return compare_means(self.baseline[path], self.current[path], self.is_paired)
 
 
-def path_of(expectation: Threshold, name: str) -> str:
-    """Where the samples of an expectation's number are."""
-    if expectation.kind == "workload":
-        key = {
-            "latency": f"latency_s.{expectation.detail}",
-            "errors": "error_rate",
-            "outage": "outage_s",
-            "jitter": "jitter_s",
-            "throughput": "throughput_per_s",
-            "goodput": "goodput_bps",
-            "speed": "speed_bps",
-        }.get(expectation.metric, expectation.metric)
-        return f"workloads.{name}.{key}"
-    if expectation.kind == "node":
-        return f"nodes.{name}.{expectation.metric}"
-    return (
-        f"stations.{name}.{'wait_s.mean' if expectation.metric == 'wait' else expectation.metric}"
-    )
-
-
-def judge_relative(
-    expectation: Threshold, names: Sequence[str], against: Against, replications: int
-) -> Judged:
-    """The verdict on a change against the baseline; ``names`` are those that match."""
-    if against.base is None:
-        return Judged(expectation, Estimate(), "inconclusive", reason=NO_BASELINE)
+def evaluate_relative_limit(
+    threshold: Threshold, names: Sequence[str], samples: BaselineSamples, runs: int
+) -> ThresholdResult:
+    """Evaluate the change of one metric for each of the named workloads, nodes or resources."""
     verdicts = []
     for name in names:
-        path = path_of(expectation, name)
-        moved = against.change(path)
-        if moved is None:
-            reason = f"the baseline or this run has no samples of {path}"
-            verdicts.append(
-                Judged(expectation, Estimate(reason=reason), "inconclusive", name, None, reason)
-            )
+        path = _get_sample_path(threshold, name)
+        metric_change = samples.compute_change(path)
+        if metric_change is None:
+            reason = message("threshold_reason.no_samples", metric=path)
+            verdicts.append(build_verdict(threshold, "inconclusive", reason, match=name))
         else:
-            verdicts.append(_judged(expectation, moved, 1, replications, name))
-    return together(expectation, verdicts)
+            verdicts.append(_evaluate_change(threshold, metric_change, runs, name))
+    return select_worst(threshold, verdicts)
 
 
-def judge_everything(
-    expectation: Threshold, workloads: Sequence[str], against: Against, replications: int
-) -> Judged:
-    """The verdict on the largest worsening of anything that users feel."""
-    if against.base is None:
-        return Judged(expectation, Estimate(), "inconclusive", reason=NO_BASELINE)
-    verdicts = []
-    for name in workloads:
-        for key, (word, _, more_is_worse) in FELT.items():
-            moved = against.change(f"workloads.{name}.{key}")
-            if moved is not None and moved.a is not None and moved.b is not None:
-                sign = 1 if more_is_worse else -1
-                verdicts.append(_judged(expectation, moved, sign, replications, f"{name}.{word}"))
+def evaluate_largest_regression(
+    threshold: Threshold, workloads: Iterable[str], samples: BaselineSamples, runs: int
+) -> ThresholdResult:
+    """Evaluate `baseline: +5%`: no compared metric of any workload may get worse by more."""
+    verdicts = [
+        _evaluate_change(
+            threshold,
+            metric_change,
+            runs,
+            f"{name}.{metric.name}",
+            negate=not metric.higher_is_worse,
+        )
+        for name in workloads
+        for path, metric in COMPARED_METRICS.items()
+        if (metric_change := samples.compute_change(f"workloads.{name}.{path}")) is not None
+        and None not in (metric_change.a, metric_change.b)
+    ]
     if not verdicts:
-        reason = "the baseline and this run have no number in common"
-        return Judged(expectation, Estimate(reason=reason), "inconclusive", reason=reason)
-    return together(expectation, verdicts)
+        return build_verdict(
+            threshold, "inconclusive", message("threshold_reason.no_common_metric")
+        )
+    return select_worst(threshold, verdicts)
 
 
-def _judged(
-    expectation: Threshold, moved: MeanComparison, sign: int, replications: int, where: str
-) -> Judged:
-    if moved.relative.reason == REASON_ZERO_BASELINE:
-        low = moved.difference.low
-        status: Status = "fail" if low is not None and low > 0 and sign > 0 else "inconclusive"
-        return Judged(expectation, moved.relative, status, where, None, REASON_ZERO_BASELINE)
-    relative = moved.relative if sign > 0 else moved.relative.falling(lambda x: -x)
-    return judged(expectation, relative, replications, where)
+def _get_sample_path(threshold: Threshold, name: str) -> str:
+    if threshold.kind == "workload":
+        return f"workloads.{name}.{get_workload_metric(threshold).path}"
+    if threshold.kind == "node":
+        return f"nodes.{name}.{threshold.metric}"
+    return f"resources.{name}.{'wait_s.mean' if threshold.metric == 'wait' else threshold.metric}"
+
+
+def _evaluate_change(
+    threshold: Threshold,
+    metric_change: MeanComparison,
+    runs: int,
+    match: str,
+    *,
+    negate: bool = False,
+) -> ThresholdResult:
+    """Evaluate a relative change. `negate` makes a decrease count as positive."""
+    relative = metric_change.relative
+    if (
+        relative.reason == REASON_ZERO_BASELINE
+    ):  # Any significant increase from 0 exceeds every percentage.
+        has_increased = not negate and (metric_change.difference.low or 0) > 0
+        status: Status = "fail" if has_increased else "inconclusive"
+        return build_verdict(threshold, status, REASON_ZERO_BASELINE, match=match)
+    estimate = relative.falling(operator.neg) if negate else relative
+    return evaluate_estimate(threshold, estimate, runs, match)
+
+
+Against = None  # REMOVED

@@ -1,141 +1,152 @@
-"""Expectations against results: which number each one reads, and the verdict."""
+"""Looks up the metric of each threshold and evaluates it."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import replace
-from fnmatch import fnmatchcase
 
+from netsim.core.messages import message
 from netsim.core.stats.intervals import (
     REASON_NO_DATA,
     Estimate,
     estimate_mean,
     estimate_quantile_over_runs,
 )
-from netsim.results.metrics.recovery import judge_missed
-from netsim.results.metrics.resources import StationNumbers
+from netsim.network.model.entities import Model
+from netsim.results.metrics.failovers import collect_worst_times_s
+from netsim.results.metrics.resources import list_resource_names
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.metrics.workloads import WorkloadNumbers
-from netsim.results.thresholds.baseline import Against, judge_everything, judge_relative
-from netsim.results.thresholds.verdict import OVER_REPLICATIONS, Judged, judged, parse, together
-from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch, suggest
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.schema.workloads import WorkloadMetrics
+from netsim.results.thresholds.baseline import (
+    BaselineSamples,
+    evaluate_largest_regression,
+    evaluate_relative_limit,
+)
+from netsim.results.thresholds.missed_milestones import evaluate_missed_milestone
+from netsim.results.thresholds.verdict import (
+    RUN_QUANTILES,
+    build_verdict,
+    evaluate_estimate,
+    get_workload_metric,
+    select_worst,
+)
+from netsim.scenario.problems import Problem, ScenarioError, suggest
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.thresholds import Threshold, is_pattern
+from netsim.scenario.thresholds import Threshold, is_pattern, parse_threshold
 
 
 def evaluate_thresholds(
-    scenario: Scenario, numbers: RunMetrics, against: Against, replications: int
-) -> list[Judged]:
-    """All expectations of the scenario, in its order."""
-    parsed = [parse(text, scenario.load, scenario.node_names()) for text in scenario.thresholds]
-    return [_judge(expectation, numbers, against, replications) for expectation in parsed]
+    scenario: Scenario, metrics: RunMetrics, baseline: BaselineSamples | None = None
+) -> list[ThresholdResult]:
+    """Evaluate all thresholds of a scenario.
 
+    Args:
+        scenario: The scenario whose thresholds are evaluated.
+        metrics: The metrics of its runs.
+        baseline: The samples for relative thresholds, which are inconclusive without them.
 
-def _judge(
-    expectation: Threshold, numbers: RunMetrics, against: Against, replications: int
-) -> Judged:
-    if expectation.kind == "baseline":
-        return judge_everything(expectation, list(numbers.workloads), against, replications)
-    rooms: dict[str, Mapping[str, object]] = {
-        "workload": numbers.workloads,
-        "station": numbers.stations,
-        "node": numbers.model.nodes,
-    }
-    names = expectation.matching(rooms.get(expectation.kind, ())) or [expectation.name]
-    if expectation.relative:
-        return judge_relative(expectation, names, against, replications)
-    if expectation.kind == "failover":
-        never = judge_missed(expectation, numbers.misses.get(expectation.metric, ()))
-        if never is not None:
-            return never
+    Returns:
+        The verdicts, in the order of the scenario.
+    """
     verdicts = []
-    for name in names:
-        where = name if is_pattern(expectation.name) else None
-        estimate = read(replace(expectation, name=name), numbers)
-        verdicts.append(judged(expectation, estimate, replications, where))
-    return together(expectation, verdicts)
+    for index, threshold in enumerate(_parse_thresholds(scenario)):
+        line, column = scenario.line_of(("thresholds", index))
+        verdict = _evaluate(threshold, metrics, baseline)
+        verdicts.append(verdict.model_copy(update={"line": line, "column": column}))
+    return verdicts
 
 
-def check_threshold_resources(scenario: Scenario, names: Iterable[str]) -> None:
-    """Raises `ScenarioError` where an expectation reads a station that there is not."""
-    parsed = enumerate(
-        parse(text, scenario.load, scenario.node_names()) for text in scenario.thresholds
-    )
-    asked = [(k, expectation) for k, expectation in parsed if expectation.kind == "station"]
-    known, problems = list(names) if asked else [], []
-    for k, expectation in asked:
-        if any(fnmatchcase(name, expectation.name) for name in known):
+def check_threshold_resources(model: Model) -> None:
+    """Check that the resources named in thresholds exist. Only the built model knows their names.
+
+    Raises:
+        ScenarioError: A threshold names a resource that does not exist, or its pattern matches none.
+    """
+    scenario, problems = model.scenario, []
+    for index, threshold in enumerate(_parse_thresholds(scenario)):
+        if threshold.kind != "station":
             continue
-        line, col = scenario.line_of(("thresholds", k))
-        file, help = scenario.source or "<scenario>", suggest(expectation.name, known, "stations")
-        expected = (
-            "a pattern that a station matches"
-            if is_pattern(expectation.name)
-            else "the name of a station"
-        )
-        problems.append(
-            Problem(
-                file,
-                line,
-                col,
-                "UNKNOWN_STATION",
-                f"thresholds[{k}]",
-                describe_mismatch(expected, expectation.name),
-                help,
+        names = list(list_resource_names(model))
+        if set(names).isdisjoint(threshold.matching(names)):
+            relation = "matches" if is_pattern(threshold.name) else "is named"
+            problems.append(
+                Problem(
+                    scenario.source or "<scenario>",
+                    *scenario.line_of(("thresholds", index)),
+                    "UNKNOWN_STATION",
+                    f"thresholds[{index}]",
+                    f'no resource {relation} "{threshold.name}"',
+                    suggest(threshold.name, names, "resources"),
+                )
             )
-        )
     if problems:
         raise ScenarioError(problems)
 
 
-def read(expectation: Threshold, numbers: RunMetrics) -> Estimate:
-    """The number that an expectation is about, in the unit of its limit; unknown if there is none."""
-    if expectation.kind == "workload":
-        return _of_workload(expectation, numbers.workloads[expectation.name])
-    if expectation.kind == "station":
-        station = numbers.stations.get(expectation.name)
-        return (
-            Estimate(reason=REASON_NO_DATA)
-            if station is None
-            else _of_station(expectation, station)
-        )
-    if expectation.kind == "node":
-        node = numbers.nodes[expectation.name]
-        return {"cpu": node.cpu, "nic_tx": node.nic_tx, "nic_rx": node.nic_rx}[expectation.metric]
-    if expectation.kind == "bottleneck":
-        bottleneck = numbers.bottleneck
-        return (
-            bottleneck.utilisation if expectation.metric == "utilisation" else bottleneck.headroom
-        )
-    samples = numbers.failovers.get(expectation.metric, ())
-    return estimate_quantile_over_runs(samples, OVER_REPLICATIONS[expectation.detail]).within(0)
+def _parse_thresholds(scenario: Scenario) -> Iterable[Threshold]:
+    for text in scenario.thresholds:
+        yield parse_threshold(text, scenario.load, scenario.node_names())
 
 
-def _of_workload(expectation: Threshold, numbers: WorkloadNumbers) -> Estimate:
-    if expectation.metric == "latency":
-        return numbers.latency_s[expectation.detail]
-    if expectation.metric == "outage":
-        return estimate_quantile_over_runs(
-            numbers.samples["outage_s"], OVER_REPLICATIONS[expectation.detail]
-        ).within(0)
-    if expectation.metric == "completed":
-        return estimate_mean(numbers.samples["completed"]).within(0)
-    if expectation.metric == "failed":
-        return estimate_mean(numbers.samples["failed"]).within(0)
-    if expectation.metric == "jitter":
-        return numbers.jitter_s or Estimate(reason=REASON_NO_DATA)
-    if expectation.metric == "speed":
-        return numbers.transfer.get("speed_bps", Estimate(reason=REASON_NO_DATA))
-    return {
-        "errors": numbers.error_rate,
-        "throughput": numbers.throughput_per_s,
-        "goodput": numbers.goodput_bps,
-    }[expectation.metric]
+def _evaluate(
+    threshold: Threshold, metrics: RunMetrics, baseline: BaselineSamples | None
+) -> ThresholdResult:
+    runs = len(metrics.records)
+    if threshold.kind == "failover":
+        return _evaluate_failover(threshold, metrics)
+    candidates: dict[str, Mapping[str, object]] = {
+        "workload": metrics.workloads,
+        "station": metrics.resources,
+        "node": metrics.model.nodes,
+    }
+    names = threshold.matching(candidates.get(threshold.kind, ())) or [threshold.name]
+    if not threshold.relative:
+        verdicts = [
+            evaluate_estimate(
+                threshold,
+                _get_estimate(threshold, name, metrics),
+                runs,
+                match=name if is_pattern(threshold.name) else None,
+            )
+            for name in names
+        ]
+        return select_worst(threshold, verdicts)
+    if baseline is None:
+        return build_verdict(threshold, "inconclusive", message("threshold_reason.no_baseline"))
+    if threshold.kind == "baseline":
+        return evaluate_largest_regression(threshold, metrics.workloads, baseline, runs)
+    return evaluate_relative_limit(threshold, names, baseline, runs)
 
 
-def _of_station(expectation: Threshold, station: StationNumbers) -> Estimate:
-    if expectation.metric == "utilisation":
-        return station.utilisation
-    if expectation.metric == "wait":
-        return station.wait_mean_s
-    return estimate_mean(station.drops_each).within(0)
+def _evaluate_failover(threshold: Threshold, metrics: RunMetrics) -> ThresholdResult:
+    milestone = "recovered_s" if threshold.metric == "recovery_time" else f"{threshold.metric}_s"
+    if missed := evaluate_missed_milestone(threshold, milestone, metrics.records):
+        return missed
+    times_s = collect_worst_times_s(metrics.records, milestone)
+    estimate = estimate_quantile_over_runs(times_s, RUN_QUANTILES[threshold.detail]).within(0)
+    return evaluate_estimate(threshold, estimate, len(metrics.records))
+
+
+def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estimate:
+    """Return the threshold's metric for the workload, node or resource `name`."""
+    if threshold.kind == "workload":
+        return _get_workload_estimate(threshold, metrics.workloads[name])
+    if threshold.kind != "station":
+        section = metrics.nodes[name] if threshold.kind == "node" else metrics.bottleneck
+        estimate: Estimate = getattr(section, threshold.metric)
+        return estimate
+    if name not in metrics.resources:
+        return Estimate(reason=REASON_NO_DATA)
+    if threshold.metric == "drops":
+        return estimate_mean(metrics.resources.get_samples(name)["drops"]).within(0)
+    resource = metrics.resources[name]
+    return resource.wait_s["mean"] if threshold.metric == "wait" else resource.utilization
+
+
+def _get_workload_estimate(threshold: Threshold, workload: WorkloadMetrics) -> Estimate:
+    path = get_workload_metric(threshold).path
+    samples = workload.samples.get(path, [])
+    if threshold.metric == "outage":
+        return estimate_quantile_over_runs(samples, RUN_QUANTILES[threshold.detail]).within(0)
+    # The request counts have samples, but no estimate of their own.
+    return workload.get_estimates().get(path) or estimate_mean(samples).within(0)

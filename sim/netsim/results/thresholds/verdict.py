@@ -1,174 +1,167 @@
-"""Expectations: ``users.latency.p99 < 50ms``, judged against an estimate and its interval."""
+"""Compares an estimate and its confidence interval with a threshold's limit."""
 
 from __future__ import annotations
 
 import math
+import operator
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence
-from typing import Literal, NamedTuple
 
+from netsim.core.messages import Message, message
+from netsim.core.metrics import WORKLOAD_METRICS, MetricDefinition
 from netsim.core.stats.intervals import (
     CONFIDENCE_LEVEL,
     MIN_BATCHES,
     Estimate,
+    round_for_output,
     t_half_width_factor,
     t_quantile,
 )
-from netsim.scenario.thresholds import Threshold, ThresholdError, parse_threshold
+from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.scenario.thresholds import Threshold
 
-Status = Literal["pass", "fail", "inconclusive"]
-UNDECIDED = "the limit is inside the interval"
-#: More replications than this are no advice.
-MOST = 10_000
+#: No number of additional runs is suggested if the total would exceed this.
+MAX_SUGGESTED_RUNS = 10_000
+#: The quantile across runs for each suffix of an outage or failover threshold. The default is p95.
+RUN_QUANTILES = {"": 0.95, "p50": 0.5, "p95": 0.95, "max": 1.0}
 
-#: Selector of an expectation -> quantile over the replications. Without a selector: the 95th percentile.
-OVER_REPLICATIONS = {"": 0.95, "p50": 0.5, "p95": 0.95, "max": 1.0}
-
-
-def over_replications(expectation: Threshold) -> float | None:
-    """The quantile over the replications that an outage or a failover time is read at; None for other numbers, which are means
-    over them, and for changes."""
-    spread = expectation.kind == "failover" or expectation.metric == "outage"
-    return OVER_REPLICATIONS[expectation.detail] if spread and not expectation.relative else None
+_STATUSES_WORST_FIRST: tuple[Status, ...] = ("fail", "inconclusive", "pass")
+_COMPARISONS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 
 
-class ExpectationError(ValueError):
-    """A line that is no expectation: what was expected, what was found, and from which column (from 1)."""
-
-    def __init__(
-        self, text: str, expected: str, found: str, column: int, help: str | None = None
-    ) -> None:
-        hint = f" ({help})" if help else ""
-        super().__init__(f"column {column} of '{text}': expected {expected}, got {found}{hint}")
-        self.text = text
-        self.expected = expected
-        self.found = found
-        self.column = column
-        self.help = help
+def get_workload_metric(threshold: Threshold) -> MetricDefinition:
+    """Return the registry entry of the metric that a threshold on a workload limits."""
+    is_latency = threshold.metric == "latency"
+    return WORKLOAD_METRICS[f"latency.{threshold.detail}" if is_latency else threshold.metric]
 
 
-class Judged(NamedTuple):
-    """An expectation with the number that was found (in the unit of its limit) and the verdict.
+def get_threshold_unit(threshold: Threshold) -> str:
+    """Return the unit of the limit: `s`, `share`, `/s`, `bit/s`, or "" for counts and ratios."""
+    if threshold.relative or threshold.kind == "node" or threshold.metric == "utilization":
+        return "share"
+    if threshold.kind == "workload":
+        return get_workload_metric(threshold).unit
+    return "s" if threshold.kind == "failover" or threshold.metric == "wait" else ""
 
-    ``where``: which of several matching names the number belongs to. ``more``: about how many replications on top
-    would decide it; None where it is decided or nobody can tell. ``reason``: why it is undecided.
+
+def build_verdict(
+    threshold: Threshold,
+    status: Status,
+    reason: Message | None,
+    *,
+    estimate: Estimate | None = None,
+    match: str | None = None,
+    more_runs: int | None = None,
+) -> ThresholdResult:
+    """Create the result of a threshold whose status is already decided.
+
+    `match` is the name that the estimate belongs to, if the threshold covers several.
     """
-
-    expectation: Threshold
-    estimate: Estimate
-    status: Status
-    where: str | None = None
-    more: int | None = None
-    reason: str | None = None
-
-
-def judged(
-    expectation: Threshold, estimate: Estimate, replications: int, where: str | None = None
-) -> Judged:
-    """The verdict on one number, and what would decide it if it is open."""
-    status = compare_with_limit(estimate, expectation.op, expectation.limit)
-    if status != "inconclusive":
-        return Judged(expectation, estimate, status, where)
-    more = estimate_additional_runs(estimate, expectation.limit, replications)
-    return Judged(expectation, estimate, status, where, more, estimate.reason or UNDECIDED)
-
-
-def together(expectation: Threshold, each: Sequence[Judged]) -> Judged:
-    """The verdict on several numbers that must all satisfy one expectation: the worst of them stands for all."""
-    order = {"fail": 0, "inconclusive": 1, "pass": 2}
-    sign = 1 if expectation.op in ("<", "<=") else -1
-
-    def bad(one: Judged) -> tuple[int, float]:
-        value = one.estimate.value
-        return order[one.status], math.inf if value is None else -sign * value
-
-    worst = min(each, key=bad)
-    mores = [one.more for one in each if one.status == "inconclusive"]
-    more = None if None in mores else max((n for n in mores if n is not None), default=None)
-    return Judged(expectation, worst.estimate, worst.status, worst.where, more, worst.reason)
-
-
-def estimate_additional_runs(estimate: Estimate, limit: float, replications: int) -> int | None:
-    """About how many replications on top leave the limit outside the interval, if value and spread stay.
-
-    The interval of n replications is t(n - 1) s / sqrt(n) to each side; s comes from the present one. None without an
-    interval, or if `MOST` replications would not do.
-    """
-    value, low, high = estimate.value, estimate.low, estimate.high
-    if value is None or low is None or high is None or value == limit:
-        return None
-    half, distance = max(high - value, value - low), abs(value - limit)
-    spread = (
-        half / t_half_width_factor(replications)
-        if replications > 1
-        else half / t_quantile((1 + CONFIDENCE_LEVEL) / 2, MIN_BATCHES - 1)
+    estimate = estimate or Estimate()
+    uses_quantile = threshold.kind == "failover" or threshold.metric == "outage"
+    return ThresholdResult(
+        text=threshold.text,
+        value=round_for_output(estimate.value),
+        low=round_for_output(estimate.low),
+        high=round_for_output(estimate.high),
+        status=status,
+        limit=threshold.limit,
+        unit=get_threshold_unit(threshold),
+        relative=threshold.relative,
+        worst_match=match,
+        run_quantile=RUN_QUANTILES[threshold.detail]
+        if uses_quantile and not threshold.relative
+        else None,
+        more_runs=more_runs,
+        reason=reason,
     )
 
-    def decides(n: int) -> bool:
-        return spread * t_half_width_factor(n) < distance
 
-    first = max(replications + 1, 2)
-    if not decides(MOST):
-        return None
-    needed = bisect_left(range(first, MOST + 1), True, key=decides) + first
-    return needed - replications
+def evaluate_estimate(
+    threshold: Threshold, estimate: Estimate, runs: int, match: str | None = None
+) -> ThresholdResult:
+    """Decide a threshold from an estimate over `runs` runs. If it is inconclusive, say why."""
+    status = compare_with_limit(estimate, threshold.op, threshold.limit)
+    if status != "inconclusive":
+        return build_verdict(threshold, status, None, estimate=estimate, match=match)
+    return build_verdict(
+        threshold,
+        status,
+        estimate.reason or message("threshold_reason.limit_in_interval"),
+        estimate=estimate,
+        match=match,
+        more_runs=estimate_additional_runs(estimate, threshold.limit, runs),
+    )
 
 
-def parse(text: str, workloads: Iterable[str], nodes: Iterable[str] = ()) -> Threshold:
-    """One line; names may stand in double quotes. Raises `ExpectationError`.
+def select_worst(threshold: Threshold, verdicts: Sequence[ThresholdResult]) -> ThresholdResult:
+    """Return the worst of the verdicts on several metrics that must all meet one threshold.
 
-    Limits come out in seconds, requests per second, bit/s, shares of 1 or counts.
+    Its `more_runs` is the number needed to decide all the inconclusive ones.
     """
-    try:
-        return parse_threshold(text, workloads, nodes)
-    except ThresholdError as error:
-        raise ExpectationError(
-            text, error.expected, error.found, error.column, error.help
-        ) from None
+    sign = -1 if threshold.op in ("<", "<=") else 1
+    worst = min(
+        verdicts,
+        key=lambda verdict: (
+            _STATUSES_WORST_FIRST.index(verdict.status),
+            math.inf if verdict.value is None else sign * verdict.value,
+        ),
+    )
+    needed = [verdict.more_runs for verdict in verdicts if verdict.status == "inconclusive"]
+    more_runs = None if None in needed else max(filter(None, needed), default=None)
+    return worst.model_copy(update={"more_runs": more_runs})
 
 
-def get_threshold_unit(expectation: Threshold) -> str:
-    """The unit of its numbers: ``s``, ``share``, ``/s``, ``bit/s``, or nothing for counts and ratios."""
-    if expectation.relative:
-        return "share"
-    if expectation.kind == "failover" or expectation.metric in (
-        "latency",
-        "jitter",
-        "outage",
-        "wait",
-    ):
-        return "s"
-    if expectation.metric in ("errors", "utilisation", "cpu", "nic_tx", "nic_rx"):
-        return "share"
-    return {"throughput": "/s", "goodput": "bit/s", "speed": "bit/s"}.get(expectation.metric, "")
+def estimate_additional_runs(estimate: Estimate, limit: float, runs: int) -> int | None:
+    """Estimate how many more runs would move the limit outside the confidence interval.
+
+    This assumes that the value and the standard deviation s stay the same. The half-width for n
+    runs is t(n - 1) * s / sqrt(n).
+
+    Returns:
+        The number, or None if there is no interval or `MAX_SUGGESTED_RUNS` would not be enough.
+    """
+    value, low, high = estimate.value, estimate.low, estimate.high
+    if value is None or low is None or high is None:
+        return None
+    factor = (
+        t_half_width_factor(runs)
+        if runs > 1
+        else t_quantile((1 + CONFIDENCE_LEVEL) / 2, MIN_BATCHES - 1)
+    )
+    deviation = max(high - value, value - low) / factor
+
+    def is_enough(total_runs: int) -> bool:
+        return deviation * t_half_width_factor(total_runs) < abs(value - limit)
+
+    if not is_enough(MAX_SUGGESTED_RUNS):
+        return None
+    return 1 + bisect_left(range(runs + 1, MAX_SUGGESTED_RUNS + 1), True, key=is_enough)  # noqa: FBT003
 
 
 def compare_with_limit(estimate: Estimate, op: str, limit: float) -> Status:
-    """pass if the whole interval satisfies ``op limit``, fail if all of it violates; else inconclusive."""
+    """Return `pass` if the entire interval meets the limit, and `fail` if none of it does.
+
+    Args:
+        estimate: The measured value. Without an interval, the result is `inconclusive`.
+        op: One of `<`, `<=`, `>` and `>=`.
+        limit: The limit, in the unit of the estimate.
+    """
     if estimate.value is None or estimate.low is None or estimate.high is None:
         return "inconclusive"
-    low, high = meets_limit(estimate.low, op, limit), meets_limit(estimate.high, op, limit)
-    if low and high:
-        return "pass"
-    return "inconclusive" if low or high else "fail"
+    ends_met = meets_limit(estimate.low, op, limit) + meets_limit(estimate.high, op, limit)
+    return _STATUSES_WORST_FIRST[ends_met]
 
 
 def meets_limit(value: float, op: str, limit: float) -> bool:
-    """``value op limit``."""
-    if op == "<":
-        return value < limit
-    if op == "<=":
-        return value <= limit
-    if op == ">":
-        return value > limit
-    if op == ">=":
-        return value >= limit
-    raise ValueError(f"expected one of < <= > >=, got {op}")
+    """Evaluate `value op limit`, where `op` is one of `<`, `<=`, `>` and `>=`."""
+    return bool(_COMPARISONS[op](value, limit))
 
 
 def combine_statuses(statuses: Iterable[Status]) -> Status:
-    """Of all together: fail if one fails, else inconclusive if one is, else pass."""
-    distinct = set(statuses)
-    if "fail" in distinct:
-        return "fail"
-    return "inconclusive" if "inconclusive" in distinct else "pass"
+    """Return the worst status: `fail`, then `inconclusive`. Without any status, return `pass`."""
+    return min(statuses, key=_STATUSES_WORST_FIRST.index, default="pass")
+
+
+ExpectationError = None  # REMOVED
+parse = None  # REMOVED

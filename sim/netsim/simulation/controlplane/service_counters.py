@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def counted(swarm: Swarm, reactions: Sequence[Reaction] = ()) -> dict[str, dict[str, float | None]]:
-    """By service, as it is now. Of a job: ``completed`` and ``failed`` tasks since it last began, and ``over_s``, when
+    """By service, as it is now. Of a job: ``completed`` and ``failed`` tasks since it last began, and ``finished_at_s``, when
     the last one that was wanted had completed (None: not yet). With a rule: ``replicas_mean`` and ``replicas_max`` that
     were wanted in the measured period, and ``decisions``."""
     counters: dict[str, dict[str, float | None]] = {}
@@ -21,7 +21,7 @@ def counted(swarm: Swarm, reactions: Sequence[Reaction] = ()) -> dict[str, dict[
         if service.spec.is_job:
             run = swarm.jobs.now[name]
             at = None if run.over_at is None else run.over_at / PS_PER_S
-            counters[name] = {"completed": run.done, "failed": run.failed, "over_s": at}
+            counters[name] = {"completed": run.done, "failed": run.failed, "finished_at_s": at}
         elif service.spec.autoscale is not None:
             mine = [one for one in reactions if isinstance(one, Decision) and one.service == name]
             counters[name] = _replicas(

@@ -18,6 +18,7 @@ from functools import partial
 
 import numpy as np
 
+from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import swarm_table
@@ -170,7 +171,13 @@ class Passes:
     def _told(self, control: Managed, base: Managed, plane: DataPlane) -> RunRecord:
         """The record of a data plane with the changes of ``base``, and what ``control`` tells of the control plane."""
         record = replace(control, later=base.later).told(drain(plane))
-        return replace(record, warnings=[*record.warnings, *self._late(), *self.warnings])
+        return replace(
+            record,
+            warnings=[
+                *record.warnings,
+                *(message("verbatim.text", text=t) for t in [*self._late(), *self.warnings]),
+            ],
+        )
 
     def _late(self) -> Iterator[str]:
         """The longest wait of control messages, where that is longer than a probe waits for its answer."""

@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from netsim.core.stats.intervals import round_for_output
 from netsim.core.stats.sequential import INITIAL_REPLICATIONS, find_least_precise, plan_next_total
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.workloads import compute_workload_samples
+from netsim.results.schema.manifest import PrecisionReport
 
 if TYPE_CHECKING:
     from netsim.results.records.run_record import RunRecord
@@ -23,9 +23,9 @@ MAX_REPLICATIONS = 100
 MOST = 10_000
 
 REACHED = "precision"
-BY_COUNT = "max_replications"
+BY_COUNT = "max_runs"
 BY_TIME = "max_time"
-NOTHING = "nothing to measure"
+NOTHING = "no_data"
 
 
 @dataclass(slots=True)
@@ -76,16 +76,20 @@ class Rounds:
         self.looks.append(len(records))
         self.worst, self.stopped = find_least_precise(_measured(scenario, records)), BY_TIME
 
-    def to_dict(self) -> dict[str, object]:
-        """``manifest.precision``."""
-        path, half = self.worst or (None, None)
-        return {
-            "wanted": self.precision,
-            "reached": round_for_output(half),
-            "number": path,
-            "stopped": self.stopped,
-            "rounds": self.looks,
-        }
+    def build_report(self) -> PrecisionReport | None:
+        """Return the precision that was reached, or None if no precision was requested."""
+        if self.precision is None:
+            return None
+        metric, achieved = self.worst or (None, None)
+        return PrecisionReport.model_validate(
+            {
+                "target": self.precision,
+                "achieved": achieved,
+                "metric": metric,
+                "stopped_by": self.stopped,
+                "runs_at_checks": self.looks,
+            }
+        )
 
 
 def rounds(

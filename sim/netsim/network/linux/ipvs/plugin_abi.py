@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from netsim.core.jit.compiled import LazyUnit
 from netsim.core.jit.types import CompileError
+from netsim.core.messages import Message, message
 from netsim.network.linux.ipvs import dispatch
 from netsim.network.linux.ipvs.layout import service_at
 from netsim.network.linux.ipvs.registry import installed
@@ -96,18 +97,23 @@ def _guarded(name: str, function: Callable[..., Any]) -> Callable[..., int]:
     return call
 
 
-def plugged_warnings(names: set[str]) -> list[str]:
+def plugged_warnings(names: set[str]) -> list[Message]:
     """What is to be told of the schedulers that a run used: those that are not compiled, and what their code raised."""
     warnings = []
     for name in sorted(names - set(dispatch.NAMES)):
         why = plugged(name).why
         if why:
             warnings.append(
-                f"the scheduler {name} is not compiled and runs as Python code, which takes longer: {why}"
+                message("run_warning.scheduler_interpreted", scheduler=name, reason=why)
             )
         error = RAISED.pop(name, None)
         if error is not None:
             warnings.append(
-                f"the scheduler {name} failed, and nobody was chosen then: {type(error).__name__}: {error}"
+                message(
+                    "run_warning.scheduler_failed",
+                    scheduler=name,
+                    exception=type(error).__name__,
+                    detail=str(error),
+                )
             )
     return warnings

@@ -8,6 +8,7 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Ints
+from netsim.core.messages import Message, message
 from netsim.network.drivers.ipam import address_to_int
 from netsim.network.linux import sysctl as sysctls
 from netsim.network.linux.conntrack import layout as y
@@ -306,7 +307,7 @@ class NetState:
         peaks = {name: y.node_at(self.table.memory, row).peak for name, row in self.nodes.items()}
         return {name: peak for name, peak in sorted(peaks.items()) if peak}
 
-    def warnings(self) -> list[str]:
+    def warnings(self) -> list[Message]:
         """What broke connections without a request's error naming it, and what helps."""
         broken = self.table.tables.broken
         own = plugged_warnings(
@@ -318,12 +319,5 @@ class NetState:
             self.model.scenario.duration + self.model.scenario.warmup_ps
             < sysctls.timeouts_ps()["idle"]
         ):
-            why = "their back end had been removed; who keeps connections has to open new ones and ask again (retries: 1)"
-        else:
-            why = (
-                "entries are dropped after 900 s without a packet, or with their back end; let clients send keep-alives before that "
-                "(net.ipv4.tcp_keepalive_time below 900 s), close idle connections (idle: 10min), or go round IPVS with "
-                "endpoint_mode: dnsrr or ports in mode host"
-            )
-        told = f"{broken} packets of open connections met no IPVS entry and were answered with RST"
-        return [*own, f"{told}: {why}"]
+            return [*own, message("run_warning.ipvs_backend_removed", packets=broken)]
+        return [*own, message("run_warning.ipvs_entry_expired", packets=broken)]

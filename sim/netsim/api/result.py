@@ -1,0 +1,99 @@
+"""`netsim.Result` and `netsim.load_result`."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Any, Self
+
+from netsim.report.save import result_to_dict, result_to_json, save_result
+from netsim.results import io
+from netsim.results.result import Result as ResultData
+
+if TYPE_CHECKING:
+    import plotly.graph_objects as go
+
+
+class Result(ResultData):
+    """The result of simulating a scenario.
+
+    The sections of `result.json` are typed attributes, such as `summary` and `thresholds`. The
+    sections `workloads`, `nodes` and `resources` are called `workload_metrics`, `node_metrics` and
+    `resource_metrics`, because the short names return pandas DataFrames.
+
+    Example:
+        >>> import netsim
+        >>> result = netsim.run("scenarios/quickstart.yaml", runs=2, advice="none")
+        >>> p99 = result.workload_metrics["users"].latency_s["p99"]
+        >>> p99.low <= p99.value <= p99.high
+        True
+        >>> float(result.workloads.loc["users", "error_rate"])
+        0.0
+    """
+
+    @classmethod
+    def wrap(cls, result: ResultData) -> Self:
+        """Add this class's methods to the plain result that the lower layers produce."""
+        wrapped = cls.model_construct(**dict(result))
+        return wrapped.with_tables(result.all_resources, result.series, result.source)
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the content of `result.json` as plain data, including the text of messages."""
+        return result_to_dict(self)
+
+    def to_json(self) -> str:
+        """Return the text of `result.json`."""
+        return result_to_json(self)
+
+    def save(self, directory: str | os.PathLike[str]) -> list[str]:
+        """Write `result.json`, the CSV tables, the report and, with thresholds, `junit.xml`.
+
+        Args:
+            directory: The output directory, which is created if needed.
+
+        Returns:
+            The paths of the files. The last one is `report.html`.
+
+        Raises:
+            OSError: A file cannot be written. No file is replaced then.
+        """
+        return save_result(self, directory)
+
+    def figure(self, name: str) -> go.Figure:
+        """Return one of the report's charts as a Plotly figure.
+
+        Args:
+            name: The name of the chart, such as "latency" or "throughput".
+        """
+        from netsim.report.html.figures import figure
+
+        return figure(self, name).figure()
+
+    def _repr_html_(self) -> str:
+        """Render the result in a Jupyter notebook."""
+        from netsim.report.html.notebook import html
+
+        return html(self)
+
+
+def load_result(path: str | os.PathLike[str]) -> Result:
+    """Load a result that `Result.save` or `netsim run --out` wrote.
+
+    Args:
+        path: The output directory, or its `result.json`. The CSV tables next to that file are read
+            if they exist. Without them, the result has no time series and at most 200 resources.
+
+    Returns:
+        The result.
+
+    Raises:
+        ResultError: A file cannot be read, is damaged or has a different schema version.
+
+    Example:
+        >>> import netsim, tempfile
+        >>> result = netsim.run("scenarios/quickstart.yaml", runs=2, advice="none")
+        >>> with tempfile.TemporaryDirectory() as directory:
+        ...     paths = result.save(directory)
+        ...     netsim.load_result(directory).to_dict() == result.to_dict()
+        True
+    """
+    return Result.wrap(io.load_result(path))

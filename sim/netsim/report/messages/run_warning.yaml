@@ -1,0 +1,20 @@
+# Warnings about a simulation as a whole.
+interrupted: Interrupted. The result covers the {{ completed }} of {{ planned }} runs that finished.
+advice_interrupted: Interrupted. All runs finished, but the capacity search was skipped.
+short_warmup: >-
+  The warm-up of {{ warmup_s | duration }} is too short for {{ workload }}: its latency takes another
+  {{ transient_s | duration }} to settle. Set `warmup: {{ "%g" | format(suggested_s) }}s`.
+ipvs_backend_removed: >-
+  {{ packets | plural("packet") }} on open connections got a TCP reset because the backend had been removed
+  from IPVS. Clients that keep connections open must reconnect and retry (`retries: 1`).
+ipvs_entry_expired: >-
+  {{ packets | plural("packet") }} on open connections got a TCP reset because IPVS had no entry for the
+  connection. IPVS drops an entry after 900 s without traffic, or when its backend is removed. Set
+  net.ipv4.tcp_keepalive_time below 900 s, close idle connections (`idle: 10min`), or bypass IPVS with
+  `endpoint_mode: dnsrr` or host-mode ports.
+scheduler_interpreted: >-
+  The IPVS scheduler {{ scheduler }} could not be compiled and runs as Python code, which is slower:
+  {{ reason }}
+scheduler_failed: >-
+  The IPVS scheduler {{ scheduler }} raised an exception, so no backend was selected:
+  {{ exception }}: {{ detail }}

@@ -1,0 +1,11 @@
+# Why a threshold is inconclusive, or failed without a measured value.
+limit_in_interval: the limit is inside the 95% confidence interval
+no_baseline: no baseline was given; pass an earlier result with --baseline
+no_samples: the baseline or this result has no samples of {{ metric }}
+no_common_metric: the baseline and this result have no metric in common
+run_too_short: >-
+  the run ended {{ observed_s | duration }} after "{{ event }}"; a duration of
+  {{ needed_s | duration }} would decide it
+never_reached: >-
+  {% if cause %}never happened: {{ cause }}{% else %}did not happen within {{ observed_s | duration }}
+  of "{{ event }}"{% endif %}{% if count < runs %} (in {{ count }} of {{ runs }} runs){% endif %}

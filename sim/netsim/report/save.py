@@ -1,0 +1,65 @@
+"""Writes a result's files, with all its messages rendered as English."""
+
+from __future__ import annotations
+
+import json
+import os
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from netsim.report.messages import render
+from netsim.results.io import (
+    REPORT_FILE,
+    RESOURCES_FILE,
+    RESULT_FILE,
+    TIMESERIES_FILE,
+    format_csv,
+    format_resources_csv,
+    write_texts,
+)
+from netsim.results.metrics.timeseries import SeriesRow
+from netsim.results.result import Result
+
+JUNIT_FILE = "junit.xml"
+
+_dump_json = partial(json.dumps, ensure_ascii=False, allow_nan=False)
+
+
+def result_to_dict(result: Result) -> dict[str, Any]:
+    """Return the content of `result.json` as plain data."""
+    return result.model_dump(mode="json", by_alias=True, context=render)
+
+
+def result_to_json(result: Result) -> str:
+    """Return the text of `result.json`. Equal runs give equal text, except for `wall_s`.
+
+    Each path, input and list of samples takes a single line, which keeps the file short.
+    """
+    document = result_to_dict(result)
+    paths = ",".join(f"\n  {_dump_json(path)}" for path in document.pop("paths"))
+    compact = f',\n "paths": [{paths}\n ]'
+    for section in ("inputs", "samples"):
+        items = document.pop(section).items()
+        lines = ",".join(f"\n  {_dump_json(key)}: {_dump_json(value)}" for key, value in items)
+        compact += f',\n "{section}": {{{lines}\n }}'
+    return _dump_json(document, indent=1).removesuffix("\n}") + compact + "\n}\n"
+
+
+def save_result(result: Result, directory: str | os.PathLike[str]) -> list[str]:
+    """Write all files of a result. `netsim.Result.save` documents the details."""
+    # The renderers are slow to import, and most callers of this module only need JSON.
+    from netsim.report.ci.junit import junit_xml
+    from netsim.report.html.pages import render as render_run
+
+    texts = {
+        RESULT_FILE: result_to_json(result),
+        TIMESERIES_FILE: format_csv(SeriesRow._fields, result.series),
+        RESOURCES_FILE: format_resources_csv(result),
+        **({JUNIT_FILE: junit_xml(result)} if result.thresholds else {}),
+        REPORT_FILE: render_run(result),
+    }
+    paths = write_texts(directory, texts)
+    if not result.thresholds:  # A CI server must not pick up the verdicts of an earlier run.
+        Path(directory, JUNIT_FILE).unlink(missing_ok=True)
+    return paths

@@ -1,0 +1,196 @@
+"""Lists the modeling assumptions that apply to a scenario."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import Model
+from netsim.network.model.fabric import nodes_by_rack, site_of
+from netsim.network.model.gossip_load import steady_gossip_bps
+from netsim.network.model.swarm_constants import swarm_table
+from netsim.results.docker_releases import list_release_assumptions
+from netsim.scenario.call_graph import compute_call_depth_limit
+from netsim.scenario.engine_versions import get_engine_value
+from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.schema.ingress import LoadBalancerSpec
+from netsim.scenario.schema.root import Scenario
+
+
+def list_assumptions(model: Model, engine: str) -> Iterator[Message]:
+    """Yield the assumptions about the network, hardware, software and measurement, in that order."""
+    scenario = model.scenario
+    yield _describe_ingress(model)
+    yield message(
+        "modeling.external_clients",
+        clients=scenario.outside.clients,
+        rtt_s=scenario.outside.rtt / PS_PER_S,
+    )
+    yield from _list_fabric_assumptions(model)
+    yield from _list_hardware_assumptions(scenario)
+    yield from _list_host_profiles(model)
+    yield from list_release_assumptions(scenario)
+    yield from _list_software_assumptions(scenario)
+    yield from _list_control_plane_assumptions(model, engine)
+    yield message("modeling.warmup", warmup_s=scenario.warmup_ps / PS_PER_S)
+    yield message("modeling.latency")
+
+
+def describe_fabric(model: Model) -> Message:
+    """Describe the topology of the physical network in a few words."""
+    leaf_spine, wan = model.fabric.leaf_spine, model.fabric.wan
+    racks = leaf_spine and message(
+        "setup.leaf_spine",
+        racks=len(nodes_by_rack(model)),
+        spines=leaf_spine.spines,
+        uplink_bps=leaf_spine.uplink,
+    )
+    sites = wan and message(
+        "setup.wan",
+        sites=len({site_of(model, node) for node in model.nodes.values()}),
+        rate_bps=wan.rate,
+        latency_s=wan.latency / PS_PER_S,
+    )
+    return message("setup.fabric", layers=[layer for layer in (racks, sites) if layer])
+
+
+def _describe_ingress(model: Model) -> Message:
+    balancer = model.scenario.outside.load_balancer
+    vrrp, check = balancer.vrrp, balancer.healthcheck
+    if vrrp is not None:
+        return message(
+            "modeling.vrrp",
+            nodes=model.entry_nodes(),
+            version=vrrp.version,
+            advert_interval_s=vrrp.advert_int / PS_PER_S,
+            preempts=not vrrp.nopreempt,
+        )
+    return message(
+        "modeling.load_balancer",
+        nodes=None if balancer.nodes == "all" else model.entry_nodes(),
+        algorithm=balancer.algorithm,
+        check_interval_s=None if check is None else check.interval / PS_PER_S,
+        check_failures=None if check is None else check.failures,
+        is_default=balancer == LoadBalancerSpec(),
+    )
+
+
+def _list_fabric_assumptions(model: Model) -> Iterator[Message]:
+    fabric = model.scenario.fabric
+    latency_s = fabric.latency / PS_PER_S
+    if fabric.leaf_spine is None and fabric.wan is None:
+        yield message(
+            "modeling.single_switch",
+            capacity_bps=fabric.rate,
+            latency_s=latency_s,
+            buffer_bytes=fabric.buffer,
+        )
+    else:
+        yield message(
+            "modeling.several_switches",
+            topology=describe_fabric(model),
+            latency_s=latency_s,
+            buffer_bytes=fabric.buffer,
+        )
+    if fabric.alpha is not None:
+        yield message("modeling.shared_buffer", alpha=fabric.alpha)
+
+
+def _list_hardware_assumptions(scenario: Scenario) -> Iterator[Message]:
+    for name, group in scenario.nodes.items():
+        if group.machine is not None:
+            facts = load_machine_catalog()[group.machine].values()
+            uncertain = sorted({fact.source for fact in facts if fact.confidence == "low"})
+            yield message(
+                "modeling.machine", group=name, machine=group.machine, uncertain=uncertain
+            )
+        if group.smt is not None:
+            yield message("modeling.smt", group=name, speed=group.smt)
+        if group.sockets > 1:
+            yield message("modeling.numa", group=name, sockets=group.sockets)
+        if (burst := group.nic.burst) is not None:
+            yield message(
+                "modeling.burst_credit",
+                group=name,
+                credit_bytes=burst.credit,
+                baseline_bps=burst.baseline,
+            )
+    for name, hypervisor in scenario.hypervisors.items():
+        if hypervisor.nic is not None:
+            yield message("modeling.shared_nic", hypervisor=name)
+
+
+def _list_host_profiles(model: Model) -> Iterator[Message]:
+    """Yield the source of the stage costs, once for each profile that the scenario refers to."""
+    groups_by_reference: dict[str, list[str]] = {}
+    for name, group in model.scenario.nodes.items():
+        groups_by_reference.setdefault(group.profile, []).append(name)
+    profile_by_group = {node.group: node.profile for node in model.nodes.values()}
+    name_counts = Counter(
+        profile_by_group[groups[0]].name for groups in groups_by_reference.values()
+    )
+    for reference, groups in groups_by_reference.items():
+        profile = profile_by_group[groups[0]]
+        yield message(
+            "modeling.host_profile",
+            groups=sorted(groups),
+            # Profile files in different directories can have the same name.
+            profile=profile.name if name_counts[profile.name] == 1 else reference,
+            description=profile.description,
+        )
+
+
+def _list_software_assumptions(scenario: Scenario) -> Iterator[Message]:
+    for preset in scenario.habits:
+        yield message(
+            "modeling.software_preset",
+            endpoint=preset.party,
+            software=preset.what,
+            is_explicit=preset.said,
+            settings=[(setting.word, setting.value) for setting in preset.values],
+        )
+    if depth := compute_call_depth_limit(scenario):
+        yield message("modeling.call_cycle", depth=depth)
+    if (store := scenario.cluster_store) is not None:
+        yield message("modeling.cluster_store", store=store.kind, nodes=len(scenario.store_nodes()))
+    live_restore = [name for name, group in scenario.nodes.items() if group.live_restore]
+    if live_restore and scenario.services:
+        yield message("modeling.live_restore", groups=live_restore)
+    services = scenario.services.items()
+    if sticky := [name for name, service in services if service.ipvs.persistence is not None]:
+        yield message("modeling.persistence", services=sticky)
+    if cpu_bound := [
+        name
+        for name, service in services
+        if service.work.background_threads and service.image.job_duration is not None
+    ]:
+        yield message("modeling.cpu_bound_jobs", services=cpu_bound)
+
+
+def _list_control_plane_assumptions(model: Model, engine: str) -> Iterator[Message]:
+    """Yield the assumptions about faults and about how the load and the control plane interact."""
+    scenario, constants = model.scenario, swarm_table()
+    if any(fault.steal and constants.stands_still(fault.share or 0) for fault in scenario.faults):
+        yield message("modeling.standstill", stolen_fraction=1 - constants.standstill_left)
+    if scenario.load and scenario.services and engine != "flow":
+        gossip_bps = steady_gossip_bps(model, constants)
+        if gossip_bps.any():
+            low_bps, high_bps = float(gossip_bps.min()), float(gossip_bps.max())
+            yield message("modeling.gossip", low_bps=low_bps, high_bps=high_bps)
+    if not scenario.changes:
+        yield message("modeling.no_faults")
+    elif scenario.load:
+        if scenario.services:
+            speeds = {node.group: node.profile.speed for node in model.nodes.values()}
+            start_cpu_s = {
+                get_engine_value("start_work_s", scenario.release(group)) / speed
+                for group, speed in speeds.items()
+            }
+            yield message(
+                "modeling.container_cpu",
+                start_s=sorted(start_cpu_s),
+                stop_s=constants.stop_work_ps / PS_PER_S / min(speeds.values()),
+            )
+        yield message("modeling.control_traffic")
