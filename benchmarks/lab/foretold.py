@@ -16,7 +16,7 @@ from typing import Any
 
 from netsim.analysis.loading import loads
 from netsim.analysis.run import run
-from netsim.analysis.verify import way_s
+from netsim.analysis.verify import get_client_network_time_s
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
 from netsim.scenario.overrides import Overrides
@@ -70,7 +70,7 @@ def under_load(folder: Path, real: list[dict[str, Any]]) -> Iterator[Row]:
             name,
             f"{name} at {asked}, s",
             said["workloads"]["users"]["latency_s"][name]["value"]
-            - way_s(found, "users"),  # the lab has none
+            - get_client_network_time_s(found, "users"),  # the lab has none
             fmean(times),
             times,
         )

@@ -18,7 +18,7 @@ import numpy as np
 
 from netsim.analysis.loading import loads
 from netsim.analysis.run import run
-from netsim.analysis.verify import way_s
+from netsim.analysis.verify import get_client_network_time_s
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
 from netsim.scenario.load_factor import scale_load
@@ -61,7 +61,10 @@ def answers(scenario: Scenario) -> tuple[list[float], list[float]]:
     """Quantiles of users' answers, and of how late the probe was done (s)."""
     said: Any = run(scenario, advice="none").data["workloads"]
     users, probe = (
-        [said[name]["latency_s"][key]["value"] - way_s(scenario, name) for key in TOLD]
+        [
+            said[name]["latency_s"][key]["value"] - get_client_network_time_s(scenario, name)
+            for key in TOLD
+        ]
         for name in ("users", "probe")
     )
     return users, [value - PROBE_S for value in probe]

@@ -11,25 +11,29 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from netsim.analysis.check import Checked as Checked
-    from netsim.analysis.check import check as check
-    from netsim.analysis.compare.diff import Comparison as Comparison
-    from netsim.analysis.compare.run import compare as compare
-    from netsim.analysis.plan.search import Plan as Plan
-    from netsim.analysis.plan.search import plan as plan
+    from netsim.analysis.plan.search import SearchOptions as SearchOptions
     from netsim.analysis.run import Execution as Execution
     from netsim.analysis.run import ProgressCallbacks as ProgressCallbacks
     from netsim.analysis.run import Stopping as Stopping
-    from netsim.analysis.sweep.run import sweep as sweep
-    from netsim.analysis.trace import Trace as Trace
-    from netsim.analysis.trace import trace as trace
+    from netsim.analysis.sweep.sensitivity import Sensitivity as Sensitivity
+    from netsim.api.check import CheckReport as CheckReport
+    from netsim.api.check import check as check
+    from netsim.api.compare import Comparison as Comparison
+    from netsim.api.compare import compare as compare
     from netsim.api.load import load as load
+    from netsim.api.plan import Plan as Plan
+    from netsim.api.plan import plan as plan
     from netsim.api.result import Result as Result
     from netsim.api.result import load_result as load_result
     from netsim.api.run import run as run
+    from netsim.api.sweep import Sweep as Sweep
+    from netsim.api.sweep import sweep as sweep
+    from netsim.api.trace import Trace as Trace
+    from netsim.api.trace import trace as trace
     from netsim.core.errors import EngineError as EngineError
     from netsim.core.errors import NetsimError as NetsimError
     from netsim.core.errors import ResultError as ResultError
+    from netsim.core.extras import MissingExtraError as MissingExtraError
     from netsim.importers.stack.importer import import_stack as import_stack
     from netsim.network.model.problems import ModelError as ModelError
     from netsim.network.path.routes import UnreachableError as UnreachableError
@@ -41,14 +45,15 @@ if TYPE_CHECKING:
 #: The module that defines each public name. It is imported on first use, which keeps
 #: `import netsim` and `netsim --help` fast.
 _MODULE_BY_NAME = {
-    "Checked": "netsim.analysis.check",
-    "Comparison": "netsim.analysis.compare.diff",
+    "CheckReport": "netsim.api.check",
+    "Comparison": "netsim.api.compare",
     "EngineError": "netsim.core.errors",
     "Execution": "netsim.analysis.run",
+    "MissingExtraError": "netsim.core.extras",
     "ModelError": "netsim.network.model.problems",
     "NetsimError": "netsim.core.errors",
     "Overrides": "netsim.scenario.overrides",
-    "Plan": "netsim.analysis.plan.search",
+    "Plan": "netsim.api.plan",
     "Problem": "netsim.scenario.problems",
     "ProgressCallbacks": "netsim.analysis.run",
     "ReachError": "netsim.network.path.routes",
@@ -56,17 +61,20 @@ _MODULE_BY_NAME = {
     "ResultError": "netsim.core.errors",
     "Scenario": "netsim.scenario.schema.root",
     "ScenarioError": "netsim.scenario.problems",
+    "SearchOptions": "netsim.analysis.plan.search",
+    "Sensitivity": "netsim.analysis.sweep.sensitivity",
     "Stopping": "netsim.analysis.run",
-    "Trace": "netsim.analysis.trace",
-    "check": "netsim.analysis.check",
-    "compare": "netsim.analysis.compare.run",
+    "Sweep": "netsim.api.sweep",
+    "Trace": "netsim.api.trace",
+    "check": "netsim.api.check",
+    "compare": "netsim.api.compare",
     "import_stack": "netsim.importers.stack.importer",
     "load": "netsim.api.load",
     "load_result": "netsim.api.result",
-    "plan": "netsim.analysis.plan.search",
+    "plan": "netsim.api.plan",
     "run": "netsim.api.run",
-    "sweep": "netsim.analysis.sweep.run",
-    "trace": "netsim.analysis.trace",
+    "sweep": "netsim.api.sweep",
+    "trace": "netsim.api.trace",
 }
 if not TYPE_CHECKING:  # Type checkers take the public names from the imports above.
     __all__ = list(_MODULE_BY_NAME)

@@ -11,8 +11,8 @@ from xml.etree import ElementTree
 import pytest
 from markdown_it import MarkdownIt
 
-from netsim.analysis.compare.diff import Comparison, compare_results
-from netsim.cli.compare import comparison_text
+from netsim.analysis.compare.diff import compare_results
+from netsim.api.compare import Comparison
 from netsim.report.ci.junit import junit_xml
 from netsim.report.html import compare_page as comparisons
 from netsim.report.html import pages
@@ -20,12 +20,13 @@ from netsim.report.html import plan_page as plans
 from netsim.report.html import sweep_page as sweeps
 from netsim.report.html.notebook import html
 from netsim.report.html.svg import latency_svg
-from netsim.report.text.markdown import comparison_markdown, result_markdown
+from netsim.report.text.compare import render_comparison_markdown, render_comparison_text
+from netsim.report.text.markdown import result_markdown
 from netsim.report.text.terminal import summary
 from netsim.results.io import load_result, stations_text, timeseries_text
 from netsim.results.result import Result
 from netsim.results.source_locations import github_commands, sarif_text
-from tests.analysis.sweep.sweeps_by_hand import plan, sweep
+from tests.analysis.sample_results import make_plan, make_sweep
 from tests.helpers import ROOT
 from tests.report.planted import ORDERS, PLANT, READ, Reader, planted
 
@@ -97,7 +98,7 @@ def test_what_build_servers_read(hostile: Result) -> None:
 
 def test_markdown(hostile: Result, both: Comparison) -> None:
     reader = MarkdownIt("commonmark", {"html": True}).enable("table")
-    for text in (result_markdown(hostile), comparison_markdown(both)):
+    for text in (result_markdown(hostile), render_comparison_markdown(both)):
         page = Reader(reader.render(text))
         wanted = {
             "h2",
@@ -123,14 +124,14 @@ def test_tables_and_the_terminal(hostile: Result, both: Comparison) -> None:
     for text in (stations_text(hostile), timeseries_text(hostile)):
         assert READ in text
         assert formulas(text) == []
-    for text in (summary(hostile, []), comparison_text(both), stations_text(hostile)):
+    for text in (summary(hostile, []), render_comparison_text(both), stations_text(hostile)):
         assert READ in text
         assert not set(ORDERS) & set(text)
     assert PLANT not in str(hostile.data)
 
 
 def test_sweeps_and_plans() -> None:
-    known, asked = sweep(), plan()
+    known, asked = make_sweep(), make_plan()
     paths = {path: f"{path}{PLANT}" for path in known.varied}
     points = [
         replace(

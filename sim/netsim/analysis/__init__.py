@@ -1,1 +1,10 @@
-"""The analysis package."""
+"""Analyses that answer a question about a scenario, usually by simulating it several times.
+
+Every analysis returns typed data without prose. `netsim.report` renders it.
+
+- `loading` reads a scenario or stack file. `check` and `trace` inspect it without simulating.
+- `run` simulates it, and `advice` searches for its capacity, its bottleneck and fixes.
+- `plan` searches for a load or node count, and `sweep` simulates many variants.
+- `compare` compares two results, and `verify` compares a result with measurements.
+- `document` has the base class of their results.
+"""

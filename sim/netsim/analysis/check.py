@@ -1,115 +1,89 @@
-"""``netsim.check``: what can be said of a scenario without simulating it."""
+"""Validation of a scenario and its limits, without simulation."""
 
 from __future__ import annotations
 
-import dataclasses
 import os
 from collections.abc import Mapping
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
 
+from pydantic import Field, computed_field
+
+from netsim.analysis.document import AnalysisModel, get_hostnames
 from netsim.analysis.loading import load
+from netsim.core.messages import Message
 from netsim.network.build import build_model
-from netsim.network.limits.base import check_limits
-from netsim.network.model.entities import Model
-from netsim.scenario.findings import WILL_NOT_DEPLOY
+from netsim.network.limits import Limit, check_limits
+from netsim.scenario.findings import WILL_NOT_DEPLOY, Finding
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
 
-if TYPE_CHECKING:
-    import pandas as pd
 
+class CheckData(AnalysisModel):
+    """The problems, size and limits of a scenario. If it has problems, all else is empty.
 
-@dataclass(frozen=True, slots=True)
-class Checked:
-    """What is wrong with a scenario, how much there is of everything, and its limits, the worst first.
-
-    ``limits`` and ``findings`` (of stack files): as in ``result.json``; a ``status`` of exceeded cannot work. An invalid scenario has
-    problems alone.
+    Attributes:
+        problems: The reasons why the scenario cannot be loaded.
+        nodes: Number of nodes.
+        networks: Number of networks.
+        services: Number of services.
+        tasks: Number of tasks.
+        workloads: Number of workloads.
+        thresholds: Number of thresholds.
+        limits: The usage of every limit, worst first.
+        findings: Problems in the scenario's stack files.
+        warnings: Deprecated keys in the scenario.
+        hostnames: The user's hostnames by node name.
     """
 
-    problems: list[Problem]
-    counts: dict[str, int] = field(default_factory=dict)
-    limits: list[dict[str, Any]] = field(default_factory=list)
-    findings: list[dict[str, Any]] = field(default_factory=list)
+    problems: tuple[Problem, ...] = ()
+    nodes: int = 0
+    networks: int = 0
+    services: int = 0
+    tasks: int = 0
+    workloads: int = 0
+    thresholds: int = 0
+    limits: tuple[Limit, ...] = ()
+    findings: tuple[Finding, ...] = ()
+    warnings: tuple[Message, ...] = ()
+    hostnames: dict[str, str] = Field(default_factory=dict)
 
+    @computed_field  # type: ignore[prop-decorator]
     @property
     def valid(self) -> bool:
-        """Whether the scenario can be read, and its stack files be deployed."""
-        return not self.problems and self.refused is None
+        """Whether the scenario loads and `docker stack deploy` accepts its stack files."""
+        return not self.problems and all(item.code != WILL_NOT_DEPLOY for item in self.findings)
 
     @property
-    def refused(self) -> str | None:
-        """Why `docker stack deploy` refuses its stack files; None if it takes them."""
-        return next(
-            (one["detail"]["code"] for one in self.findings if one["code"] == WILL_NOT_DEPLOY), None
-        )
-
-    @property
-    def exceeded(self) -> list[dict[str, Any]]:
-        """The hard limits beyond which it cannot work."""
-        return [limit for limit in self.limits if limit["status"] == "exceeded"]
-
-    @property
-    def frame(self) -> pd.DataFrame:
-        """One row per limit."""
-        import pandas as pd
-
-        return pd.DataFrame(self.limits)
-
-    def to_dict(self) -> dict[str, Any]:
-        """As ``netsim check --format json`` prints it."""
-        problems = [dataclasses.asdict(problem) for problem in self.problems]
-        return (
-            {"valid": self.valid, "problems": problems, **self.counts}
-            | ({} if self.problems else {"limits": self.limits})
-            | ({"findings": self.findings} if self.findings else {})
-        )
-
-    def _repr_html_(self) -> str:
-        if self.problems:
-            from html import escape
-
-            return f"<pre>{escape(str(ScenarioError(self.problems)))}</pre>"
-        return str(self.frame.to_html(index=False))
+    def exceeded(self) -> list[Limit]:
+        """The hard limits that are exceeded."""
+        return [limit for limit in self.limits if limit.status == "exceeded"]
 
 
 def check(
     scenario: Scenario | str | os.PathLike[str],
     overrides: Mapping[str, object] | Overrides | None = None,
-) -> Checked:
-    """Read a scenario, or check one that was read, and count its limits. ``overrides``: as for `netsim.load`, for a file.
-
-    Problems are in the answer and not raised.
-    """
+) -> CheckData:
+    """Validate a scenario and count its limits. `netsim.check` documents the arguments."""
     try:
-        parsed = scenario if isinstance(scenario, Scenario) else load(scenario, overrides)
-        model = build_model(parsed, audit=True)
-        if (
-            parsed.thresholds
-        ):  # only then: results need numpy, which takes longer to load than most checks last
+        if not isinstance(scenario, Scenario):
+            scenario = load(scenario, overrides)
+        model = build_model(scenario, audit=True)
+        if scenario.thresholds:
+            # This module imports NumPy, which takes longer than most checks.
             from netsim.results.thresholds.evaluate import check_threshold_resources
 
             check_threshold_resources(model)
     except ScenarioError as error:
-        return Checked(error.problems)
-    limits = [limit.model_dump(mode="json") for limit in check_limits(model)]
-    return Checked(
-        [],
-        _counts(parsed, model),
-        limits,
-        [note.model_dump(mode="json") for note in parsed.findings],
+        return CheckData(problems=tuple(error.problems))
+    return CheckData(
+        nodes=len(model.nodes),
+        networks=len(scenario.networks),
+        services=len(model.services),
+        tasks=len(model.tasks),
+        workloads=len(scenario.load),
+        thresholds=len(scenario.thresholds),
+        limits=tuple(check_limits(model)),
+        findings=scenario.findings,
+        warnings=scenario.warnings,
+        hostnames=get_hostnames(scenario),
     )
-
-
-def _counts(scenario: Scenario, model: Model) -> dict[str, int]:
-    """How much there is of everything."""
-    return {
-        "nodes": len(model.nodes),
-        "networks": len(scenario.networks),
-        "services": len(model.services),
-        "tasks": len(model.tasks),
-        "workloads": len(scenario.load),
-        "expectations": len(scenario.thresholds),
-    }

@@ -1,18 +1,49 @@
-"""Base classes of the typed results that `plan`, `sweep`, `compare` and the others return."""
+"""The base class and shared parts of the typed results of `check`, `plan`, `sweep` and others."""
 
 from __future__ import annotations
 
+from typing import Self
+
 from pydantic import BaseModel, ConfigDict
+
+from netsim.core.messages import Message, message
+from netsim.network.build import build_model
+from netsim.network.limits import check_limits
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
 
 
 class AnalysisModel(BaseModel):
     """An immutable record whose fields are the keys of a JSON object."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
+    model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True, defer_build=True)
+
+    @classmethod
+    def wrap(cls, plain: AnalysisModel) -> Self:
+        """Return the same data as an instance of this subclass of its class."""
+        return cls.model_construct(**dict(plain))
 
 
-class ScenarioIdentity(AnalysisModel):
-    """The name of a scenario and the SHA-256 hash of its content."""
+def get_hostnames(scenario: Scenario) -> dict[str, str]:
+    """Map node names such as `worker-1` to the hostnames that the scenario gives, if any."""
+    return {
+        f"{group}-{index + 1}": spec.hostname(group, index)
+        for group, spec in scenario.nodes.items()
+        if spec.hostnames
+        for index in range(spec.count)
+    }
 
-    name: str
-    sha256: str
+
+def describe_invalid_scenario(error: ScenarioError) -> Message:
+    """Return the first problem of a scenario variant as the reason for rejecting it."""
+    return message("analysis.invalid_scenario", problem=error.problems[0].summary)
+
+
+def find_blocking_limit(scenario: Scenario) -> Message | None:
+    """Describe the first hard limit that prevents a simulation, or return None.
+
+    Raises:
+        ScenarioError: The model cannot be built.
+    """
+    limits = () if scenario.tolerant else check_limits(build_model(scenario, audit=True))
+    return next((limit.detail for limit in limits if limit.blocks_simulation), None)

@@ -1,60 +1,85 @@
-"""``netsim.trace``: the way of a request and its reply through a scenario, stage by stage."""
+"""The network path of one request and its reply, stage by stage."""
 
 from __future__ import annotations
 
 import os
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
 
+from pydantic import Field
+
+from netsim.analysis.document import AnalysisModel, get_hostnames
 from netsim.analysis.loading import load
+from netsim.core.messages import Message
 from netsim.network.build import build_model
-from netsim.network.path import trace as way
+from netsim.network.path import trace as path_trace
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
 
-if TYPE_CHECKING:
-    import pandas as pd
+
+class TraceStage(AnalysisModel):
+    """One processing step of a packet.
+
+    Attributes:
+        stage: Name of the step, such as `vxlan.encap`.
+        node: The node on which it happens.
+        resource: The CPU or link that it uses, or "-" for a pure delay.
+        ns: Its duration in nanoseconds.
+        bytes_added: Header bytes that it adds. Negative if it removes a header.
+    """
+
+    stage: str
+    node: str
+    resource: str = Field(validation_alias="station")
+    ns: float
+    bytes_added: int
 
 
-@dataclass(frozen=True, slots=True)
-class Trace:
-    """What a request and its reply pass on idle stations; ``data`` as ``netsim trace --format json`` prints it."""
+class TraceData(AnalysisModel):
+    """The stages of a request and its reply over an open connection in an idle cluster.
 
-    data: dict[str, Any]
+    Attributes:
+        source: The sender (`from` in JSON).
+        target: The destination as it was given (`to` in JSON).
+        backend: The task or container that responds.
+        ingress_node: The node through which an external request enters, or None.
+        kind: How the destination is reached, such as through a VIP or the routing mesh.
+        payload_bytes: The size of the request and of the reply.
+        lookup: The DNS lookup that a new connection would need. It is not part of the total.
+        request: The stages from the source to the backend.
+        reply: The stages from the backend to the source.
+        total_ns: The round-trip time without application work, in nanoseconds.
+        warnings: Deprecated keys in the scenario.
+        hostnames: The user's hostnames by node name.
+    """
+
+    source: str = Field(alias="from")
+    target: str = Field(alias="to")
+    backend: str = Field(validation_alias="answered_by")
+    ingress_node: str | None = Field(validation_alias="entered_by")
+    kind: str
+    payload_bytes: int
+    lookup: tuple[TraceStage, ...]
+    request: tuple[TraceStage, ...]
+    reply: tuple[TraceStage, ...]
+    total_ns: float
+    warnings: tuple[Message, ...] = ()
+    hostnames: dict[str, str] = Field(default_factory=dict)
 
     @property
     def total_s(self) -> float:
-        """Time there and back (s), without the application's work."""
-        return float(self.data["total_ns"]) / 1e9
-
-    @property
-    def stages(self) -> pd.DataFrame:
-        """One row per stage: way (request, reply, or lookup before a new connection), stage, node, station, ns and bytes added."""
-        import pandas as pd
-
-        rows = [
-            {"way": name, **stage}
-            for name in ("request", "reply", "lookup")
-            for stage in self.data[name]
-        ]
-        return pd.DataFrame(rows)
-
-    def _repr_html_(self) -> str:
-        return str(self.stages.to_html(index=False))
+        """The round-trip time without application work, in seconds."""
+        return self.total_ns / 1e9
 
 
 def trace(
     scenario: Scenario | str | os.PathLike[str],
     source: str,
     target: str,
-    payload_bytes: int = way.DEFAULT_PAYLOAD_BYTES,
-    overrides: Mapping[str, object] | Overrides | None = None,
-) -> Trace:
-    """The stages between two endpoints of a scenario, or of the file that holds it.
-
-    ``source``: outside, a task, a service, a container or a node; ``target``: the same, or ``service:port``. Raises
-    `ScenarioError`, and `ReachError` where there is no way.
-    """
-    parsed = scenario if isinstance(scenario, Scenario) else load(scenario, overrides)
-    return Trace(way.trace(build_model(parsed), source, target, payload_bytes))
+    payload_bytes: int,
+    overrides: Mapping[str, object] | Overrides | None,
+) -> TraceData:
+    """Trace a request between two endpoints. `netsim.trace` documents the arguments."""
+    if not isinstance(scenario, Scenario):
+        scenario = load(scenario, overrides)
+    path = path_trace.trace(build_model(scenario), source, target, payload_bytes)
+    return TraceData(**path, warnings=scenario.warnings, hostnames=get_hostnames(scenario))

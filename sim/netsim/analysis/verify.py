@@ -1,316 +1,335 @@
-"""What a model says beside what was measured at a running swarm, each with its error, and what explains it where it is far off."""
+"""Validation of a scenario against a recording of the real swarm.
+
+The scenario is simulated at the recorded load, and its CPU usage, throughput and latency are
+compared with the measurements. Mismatches are traced back to the scenario's assumptions.
+"""
 
 from __future__ import annotations
 
-import json
-import os
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
-from typing import Any
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
+from typing import Literal
 
-from netsim.core.old_formatting import quantity
+from pydantic import computed_field
+
+from netsim.analysis.document import AnalysisModel
+from netsim.core.errors import ResultError
+from netsim.core.messages import Message, message
+from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.as_stack import strip_stack_prefixes
 from netsim.importers.live.costs import compute_recorded_rps, fit_cpu_time
 from netsim.importers.live.recording import Recording
 from netsim.importers.live.usage import measure_service_usage, measure_usage
 from netsim.importers.stack.assumption_comments import replace_assumptions
-from netsim.results.io import REPORT_FILE, write_texts
 from netsim.results.result import Result
 from netsim.scenario.call_graph import count_requests_by_endpoint
 from netsim.scenario.load_factor import scale_load
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 
-VERIFICATION = "verification.json"
-#: Use of so little is nobody's concern, whatever share it is off by (cores).
-FEW_CORES = 0.02
-#: So many guesses are tried where something is far off, each at both ends; one explains it that leaves at most so much of the error.
-MAX_TRIED, LEFT = 6, 0.75
+#: CPU usage below this number of cores is too small for its relative error to matter.
+MIN_JUDGED_CORES = 0.02
+#: The number of assumptions that are simulated at both ends of their range to explain a mismatch.
+MAX_ASSUMPTIONS_TRIED = 6
+#: An assumption explains a mismatch if changing it leaves at most this fraction of the error.
+MAX_REMAINING_ERROR = 0.75
 
 
-@dataclass(frozen=True, slots=True)
-class Row:
-    """One number. ``unit``: cores, /s or s; ``ends``: the 95 % interval of the model's; ``error``: of the model, as a share of what was measured;
-    ``judged``: whether it counts; ``guess``: what explains it best, if it is far off."""
+class VerifiedMetric(AnalysisModel):
+    """One predicted value and its measurement.
 
-    what: str
-    unit: str
-    model: float
-    measured: float
-    ends: tuple[float, float] | None = None
+    Attributes:
+        metric: A service's name or `node HOSTNAME` (CPU usage), `requests`, or `latency p99`.
+        unit: "cores", "/s" or "s".
+        model: The predicted value.
+        model_95: Its 95% confidence interval, if it has one.
+        measured: The measured value.
+        judged: Whether the value is large enough for its error to count.
+        explanation: The most likely cause of a mismatch.
+    """
+
+    metric: str
+    unit: Literal["cores", "/s", "s"]
+    model: RoundedFloat
+    model_95: tuple[RoundedFloat, RoundedFloat] | None = None
+    measured: RoundedFloat
     judged: bool = True
-    guess: str = ""
+    explanation: Message | None = None
 
+    @computed_field  # type: ignore[prop-decorator]
     @property
-    def error(self) -> float:
-        """0.1: the model says 10 % more than there is."""
+    def error(self) -> RoundedFloat:
+        """The relative error: 0.1 means that the prediction is 10% above the measurement."""
         return self.model / self.measured - 1 if self.measured else float(self.model > 0)
 
-    @property
-    def texts(self) -> tuple[str, str, str, str]:
-        """What it is, the model's number, the measured one, and the error."""
-        model, measured = _text(self.model, self.unit), _text(self.measured, self.unit)
-        return self.what, model, measured, f"{self.error:+.0%}" if self.judged else "-"
-
-    def to_dict(self) -> dict[str, Any]:
-        """As plain data."""
-        return {
-            "what": self.what,
-            "unit": self.unit,
-            "model": float(f"{self.model:.6g}"),
-            "model_95": self.ends and [float(f"{end:.6g}") for end in self.ends],
-            "measured": float(f"{self.measured:.6g}"),
-            "error": round(self.error, 4),
-            "judged": self.judged,
-            "guess": self.guess or None,
-        }
+    def is_mismatch(self, tolerance: float) -> bool:
+        """Return whether the error counts and exceeds the tolerance (a fraction)."""
+        return self.judged and abs(self.error) > tolerance
 
 
-def _text(value: float, unit: str) -> str:
-    return f"{value:.3g} cores" if unit == "cores" else quantity(value, unit)
+class VerificationData(AnalysisModel):
+    """The comparison of a scenario with a recording.
 
+    Attributes:
+        scenario: Name of the scenario.
+        against: Name of the recording.
+        tolerance: The largest relative error that passes, as a fraction.
+        load_factor: The factor that scaled the scenario's load to the recorded load. None if the
+            recording has no request rate, in which case the load was not changed.
+        runs: Number of runs.
+        rows: The compared metrics.
+    """
 
-@dataclass(frozen=True, slots=True)
-class Verification:
-    """A scenario beside a recording. ``within``: the largest error that passes (share); ``load_factor``: by how much the scenario's load was
-    multiplied, None where nobody knows the requests of the time that was measured."""
-
-    scenario: Scenario
-    source: str
-    within: float
+    scenario: str
+    against: str
+    tolerance: float
     load_factor: float | None
-    rows: Sequence[Row]
-    manifest: Mapping[str, Any]
+    runs: int
+    rows: tuple[VerifiedMetric, ...]
 
     @property
-    def wrong(self) -> list[Row]:
-        """What is further off."""
-        return [row for row in self.rows if row.judged and abs(row.error) > self.within]
+    def mismatches(self) -> list[VerifiedMetric]:
+        """The metrics whose error exceeds the tolerance."""
+        return [row for row in self.rows if row.is_mismatch(self.tolerance)]
 
+    @computed_field  # type: ignore[prop-decorator]
     @property
-    def verdict(self) -> str:
-        """All of it in a sentence."""
-        judged, within = sum(row.judged for row in self.rows), f"{100 * self.within:g} %"
-        if self.wrong:
-            return f"{len(self.wrong)} of {judged} numbers are off by more than {within}."
-        return f"All {judged} numbers are within {within}."
-
-    @property
-    def load(self) -> str:
-        """With which load the model was run."""
-        if self.load_factor is None:
-            return "No file tells the requests of the time that was measured, so the scenario's own load was run"
-        return f"The scenario was run with {self.load_factor:.3g} times its load, which is what came as the swarm was measured"
-
-    def json(self) -> str:
-        """``verification.json`` as text."""
-        data = {
-            "scenario": self.scenario.name,
-            "against": self.source,
-            "within": self.within,
-            "load_factor": self.load_factor,
-            "rows": [row.to_dict() for row in self.rows],
-            "failed": len(self.wrong),
-        }
-        return json.dumps(data, indent=1, ensure_ascii=False, allow_nan=False) + "\n"
-
-    def save(self, directory: str | os.PathLike[str]) -> list[str]:
-        """Write verification.json and report.html; their paths, the report last. Raises ``OSError``."""
-        from netsim.report.html.verify_page import render
-
-        return write_texts(directory, {VERIFICATION: self.json(), REPORT_FILE: render(self)})
+    def failed(self) -> int:
+        """The number of mismatches."""
+        return len(self.mismatches)
 
 
 def verify(
     scenario: Scenario,
     recording: Recording,
-    source: str,
-    within: float,
+    recording_name: str,
+    tolerance: float,
     simulate: Callable[[Scenario], Result],
-) -> Verification:
-    """Compare all that both know. ``source``: what the recording is called; ``within``: the largest error (share) for which no explanation is
-    looked for. ``simulate`` is asked once, and again for guesses that may explain an error. Raises `ScenarioError`."""
-    factor = _load_factor(scenario, recording)
-    if factor is not None:
-        scenario = scale_load(scenario, factor)
-    result = simulate(scenario)
-    rows = _rows(scenario, result, recording)
-    known = [
-        _by_chance(_by_its_cost(scenario, row), within)
-        if row.judged and abs(row.error) > within
-        else row
-        for row in rows
-    ]
-    if any(row.judged and abs(row.error) > within and not row.guess for row in known):
-        known = _by_trials(
-            scenario, known, within, lambda one: _rows(one, simulate(one), recording)
-        )
-    return Verification(scenario, source, within, factor, known, result.data["manifest"])
+) -> VerificationData:
+    """Compare a scenario with a recording and explain the mismatches.
 
+    Args:
+        scenario: The model of the swarm.
+        recording: The measurements.
+        recording_name: The name to show for the recording.
+        tolerance: The largest relative error that passes, as a fraction.
+        simulate: Simulates a scenario. It is called once, and again for each assumption that is
+            tried as an explanation.
 
-def _load_factor(scenario: Scenario, recording: Recording) -> float | None:
-    """By how much the load has to be multiplied to be that of the measurement; None where no file tells requests of that time."""
-    rate = compute_recorded_rps(recording.swarm, recording.traffic)
-    asked = sum(
+    Returns:
+        The compared metrics.
+
+    Raises:
+        ScenarioError: The scenario cannot be simulated.
+        ResultError: The scenario and the recording have nothing in common.
+    """
+    recorded_rps = compute_recorded_rps(recording.swarm, recording.traffic)
+    scenario_rps = sum(
         load.rate.points[0][1]
         for load in scenario.load.values()
         if load.from_ == "outside" and load.rate is not None
     )
-    return rate / asked if rate and asked else None
-
-
-def _rows(scenario: Scenario, result: Result, recording: Recording) -> list[Row]:
-    rates: dict[str, float] = {}
-    for name, load in scenario.load.items():
-        served = (
-            result.data["workloads"].get(name, {}).get("throughput_per_s", {}).get("value") or 0.0
+    load_factor = recorded_rps / scenario_rps if recorded_rps and scenario_rps else None
+    if load_factor is not None:
+        scenario = scale_load(scenario, load_factor)
+    result = simulate(scenario)
+    rows = _compare_metrics(scenario, result, recording)
+    if not rows:
+        raise ResultError(
+            f"{scenario.name} and {recording_name} have no service or workload in common; "
+            f"generate a matching scenario with: netsim import {recording_name}"
         )
-        for party, times in count_requests_by_endpoint(scenario, load.to, load.from_).items():
-            rates[party] = rates.get(party, 0.0) + served * times
+    mismatches = [row for row in rows if row.is_mismatch(tolerance)]
+    explanations = {
+        row.metric: _explain_by_cpu_time(scenario, row) or _explain_by_noise(row, tolerance)
+        for row in mismatches
+    }
+    if unexplained := [row for row in mismatches if explanations[row.metric] is None]:
+        explanations |= _explain_by_trials(
+            scenario, unexplained, lambda trial: _compare_metrics(trial, simulate(trial), recording)
+        )
+    return VerificationData(
+        scenario=scenario.name,
+        against=recording_name,
+        tolerance=tolerance,
+        load_factor=load_factor,
+        runs=result.manifest.runs,
+        rows=tuple(
+            row.model_copy(update={"explanation": explanations.get(row.metric)}) for row in rows
+        ),
+    )
+
+
+def _compare_metrics(
+    scenario: Scenario, result: Result, recording: Recording
+) -> list[VerifiedMetric]:
+    rps_by_service: dict[str, float] = defaultdict(float)
+    for name, workload in result.workload_metrics.items():
+        load = scenario.load[name]
+        for service, calls in count_requests_by_endpoint(scenario, load.to, load.from_).items():
+            rps_by_service[service] += (workload.throughput_per_s.value or 0.0) * calls
     return [
-        *_services(scenario, rates, recording),
-        *_nodes(scenario, result, rates, recording),
-        *_users(scenario, result, recording),
+        *_compare_cpu_usage(scenario, result, rps_by_service, recording),
+        *_compare_requests(scenario, result, recording),
     ]
 
 
-def _idle(recording: Recording) -> dict[str, float]:
-    """Cores that each task of a service uses without any request, by the service's full name: no model has them. Only where that is sure."""
-    idle: dict[str, float] = {}
-    if recording.traffic is None:
-        return {}
-    for full in recording.swarm.services:
-        boxes = [box for box in recording.swarm.containers if box.service == full]
-        cost = fit_cpu_time(boxes, recording.traffic)
-        if cost is not None:
-            idle[full] = cost.idle_cpus / len(boxes)
-    return idle
+def _estimate_idle_cores(recording: Recording) -> dict[str, float]:
+    """Estimate the cores that one task uses without requests, by the service's name in Docker."""
+    idle_cores = {}
+    for service in recording.swarm.services:
+        containers = [item for item in recording.swarm.containers if item.service == service]
+        if recording.traffic and (cost := fit_cpu_time(containers, recording.traffic)):
+            idle_cores[service] = cost.idle / len(containers)
+    return idle_cores
 
 
-def _services(scenario: Scenario, rates: dict[str, float], recording: Recording) -> Iterator[Row]:
-    short, idle = (
-        strip_stack_prefixes(recording.swarm, list(recording.swarm.services)),
-        _idle(recording),
-    )
-    for full, use in measure_service_usage(recording.swarm).items():
-        name = short.get(full, full)
-        if rates.get(name):
-            cores = rates[name] * scenario.services[name].work.cpu.mean / PS_PER_S
-            tasks = max(use.containers, recording.swarm.running_tasks.get(full, 0))
-            used = use.cores - tasks * idle.get(full, 0.0)
-            yield Row(name, "cores", cores, used, None, max(cores, used) > FEW_CORES)
+def _compare_cpu_usage(
+    scenario: Scenario, result: Result, rps_by_service: Mapping[str, float], recording: Recording
+) -> Iterator[VerifiedMetric]:
+    """Compare the CPU usage that requests cause, by service and then by node.
 
-
-def _nodes(
-    scenario: Scenario, result: Result, rates: dict[str, float], recording: Recording
-) -> Iterator[Row]:
-    """Use by containers of services that get requests: what others do by themselves no model has."""
-    short, idle = (
-        strip_stack_prefixes(recording.swarm, list(recording.swarm.services)),
-        _idle(recording),
-    )
-    used: dict[str, float] = {}
-    for box in recording.swarm.containers:
-        use = measure_usage(box)
-        if use is not None and rates.get(short.get(box.service, "")):
-            used[box.host] = used.get(box.host, 0.0) + use.cores - idle.get(box.service, 0.0)
+    The model has neither idle usage nor services without requests, so both are left out.
+    """
+    swarm, idle_cores = recording.swarm, _estimate_idle_cores(recording)
+    scenario_names = strip_stack_prefixes(swarm, list(swarm.services))
+    for service, usage in measure_service_usage(swarm).items():
+        name = scenario_names.get(service, service)
+        if rps := rps_by_service.get(name):
+            predicted = rps * scenario.services[name].work.cpu.mean / PS_PER_S
+            tasks = max(usage.containers, swarm.running.get(service, 0))
+            yield _compare_cores(name, predicted, usage.cores - tasks * idle_cores.get(service, 0))
+    cores_by_host: dict[str, float] = defaultdict(float)
+    for container in swarm.containers:
+        used = measure_usage(container)
+        if used is not None and rps_by_service.get(scenario_names.get(container.service, "")):
+            cores_by_host[container.host] += used.cores - idle_cores.get(container.service, 0)
     for group, spec in scenario.nodes.items():
-        for k in range(spec.count):
-            name, real = f"{group}-{k + 1}", spec.hostname(group, k)
-            share = result.data["nodes"].get(name, {}).get("cpu", {}).get("value")
-            if real in used and share is not None:
-                cores = share * spec.cores
-                judged = max(cores, used[real]) > FEW_CORES
-                ends = _ends(result.data["nodes"][name]["cpu"], spec.cores)
-                yield Row(f"node {real}", "cores", cores, used[real], ends, judged)
+        for index in range(spec.count):
+            host = spec.hostname(group, index)
+            node = result.node_metrics.get(f"{group}-{index + 1}")
+            if host in cores_by_host and node is not None and node.cpu.value is not None:
+                predicted, interval = node.cpu.value * spec.cores, _get_bounds(node.cpu, spec.cores)
+                yield _compare_cores(f"node {host}", predicted, cores_by_host[host], interval)
 
 
-def _users(scenario: Scenario, result: Result, recording: Recording) -> Iterator[Row]:
-    traffic = recording.traffic
-    outside = [name for name, load in scenario.load.items() if load.from_ == "outside"]
-    if traffic is None or not outside:
-        return
-    workloads = [result.data["workloads"][name] for name in outside]
-    rate = compute_recorded_rps(recording.swarm, traffic)
-    if rate:
-        served = sum(one["throughput_per_s"]["value"] or 0.0 for one in workloads)
-        ends = _ends(workloads[0]["throughput_per_s"]) if len(outside) == 1 else None
-        yield Row("requests", "/s", served, rate, ends)
-    if traffic.latency_s and len(outside) == 1:
-        away = 0.0 if traffic.is_client_side else way_s(scenario, outside[0])
-        for name in ("p50", "p90", "p99"):
-            value = workloads[0]["latency_s"][name]["value"]
-            if value is not None and name in traffic.latency_s:
-                ends = _ends(workloads[0]["latency_s"][name], less=away)
-                yield Row(
-                    f"latency {name}", "s", max(0.0, value - away), traffic.latency_s[name], ends
-                )
-
-
-def way_s(scenario: Scenario, load: str) -> float:
-    """What the way from outside takes of an answer (s), of which a log at the entrance knows nothing: a round trip, and as many more as it takes to open a
-    connection, if each request opens one."""
-    opened = scenario.load[load].connection
-    trips = 1 if opened.requests != 1 else 3 if opened.tls else 2
-    return trips * scenario.outside.rtt / PS_PER_S
-
-
-def _ends(
-    estimate: Mapping[str, Any], times: float = 1.0, less: float = 0.0
-) -> tuple[float, float] | None:
-    if estimate.get("low") is None or estimate.get("high") is None:
-        return None
-    return max(0.0, times * estimate["low"] - less), max(0.0, times * estimate["high"] - less)
-
-
-def _by_its_cost(scenario: Scenario, row: Row) -> Row:
-    """What a request would have to cost at a service for its use to fit, if that is a guess."""
-    own = [
-        one
-        for one in scenario.assumptions
-        if one.path[:2] == ("services", row.what) and "work" in one.path
-    ]
-    if row.unit != "cores" or not own or not row.model:
-        return row
-    mean = scenario.services[row.what].work.cpu.mean * row.measured / row.model / PS_PER_S
-    return replace(
-        row,
-        guess=f"{format_key_path(own[0].path)} is guessed as {own[0].value}; {mean * 1000:.3g}ms would fit",
+def _compare_cores(
+    name: str, predicted: float, measured: float, interval: tuple[float, float] | None = None
+) -> VerifiedMetric:
+    return VerifiedMetric(
+        metric=name,
+        unit="cores",
+        model=predicted,
+        model_95=interval,
+        measured=measured,
+        judged=max(predicted, measured) > MIN_JUDGED_CORES,
     )
 
 
-def _by_chance(row: Row, within: float) -> Row:
-    """Where the interval of the model's number reaches what would pass, nobody knows yet whether it is off."""
-    if row.guess or row.ends is None:
-        return row
-    low, high = (end / row.measured - 1 if row.measured else 0.0 for end in row.ends)
-    if low > within or high < -within:
-        return row
-    return replace(row, guess="this may be chance: more --replications would tell")
+def _compare_requests(
+    scenario: Scenario, result: Result, recording: Recording
+) -> Iterator[VerifiedMetric]:
+    """Compare the throughput of the external workloads and, if there is only one, its latency."""
+    traffic = recording.traffic
+    names = [name for name, load in scenario.load.items() if load.from_ == "outside"]
+    if traffic is None or not names:
+        return
+    workloads = [result.workload_metrics[name] for name in names]
+    if recorded_rps := compute_recorded_rps(recording.swarm, traffic):
+        yield VerifiedMetric(
+            metric="requests",
+            unit="/s",
+            model=sum(workload.throughput_per_s.value or 0.0 for workload in workloads),
+            model_95=_get_bounds(workloads[0].throughput_per_s) if len(names) == 1 else None,
+            measured=recorded_rps,
+        )
+    if len(names) > 1:
+        return
+    network_s = 0.0 if traffic.clients else get_client_network_time_s(scenario, names[0])
+    for name, latency in workloads[0].latency_s.items():
+        if latency.value is not None and name in traffic.latency:
+            yield VerifiedMetric(
+                metric=f"latency {name}",
+                unit="s",
+                model=max(0.0, latency.value - network_s),
+                model_95=_get_bounds(latency, offset=-network_s),
+                measured=traffic.latency[name],
+            )
 
 
-def _by_trials(
-    scenario: Scenario, rows: list[Row], within: float, rows_of: Callable[[Scenario], list[Row]]
-) -> list[Row]:
-    """Each guess at both of its ends: the one that leaves least of an error explains it best."""
-    best: dict[str, tuple[float, str]] = {}
-    for guess in [one for one in scenario.assumptions if one.low != one.high][:MAX_TRIED]:
-        for end in {guess.low, guess.high} - {guess.value}:
-            changed = replace_assumptions(scenario, {guess: end})
+def get_client_network_time_s(scenario: Scenario, workload: str) -> float:
+    """Return the part of a workload's latency that a server-side access log does not include.
+
+    That is one round trip to the client, plus the TCP and TLS handshakes if every request opens a
+    connection.
+    """
+    connection = scenario.load[workload].connection
+    round_trips = 1 if connection.requests != 1 else 3 if connection.tls else 2
+    return round_trips * scenario.outside.rtt / PS_PER_S
+
+
+def _get_bounds(
+    estimate: Estimate, scale: float = 1.0, offset: float = 0.0
+) -> tuple[float, float] | None:
+    if estimate.low is None or estimate.high is None:
+        return None
+    return max(0.0, scale * estimate.low + offset), max(0.0, scale * estimate.high + offset)
+
+
+def _explain_by_cpu_time(scenario: Scenario, row: VerifiedMetric) -> Message | None:
+    """If a service's CPU time per request is assumed, name the value that fits the measurement."""
+    assumed = next(
+        (
+            g
+            for g in scenario.assumptions
+            if g.path[:2] == ("services", row.metric) and "work" in g.path
+        ),
+        None,
+    )
+    if row.unit != "cores" or assumed is None or not row.model:
+        return None
+    cpu_s = scenario.services[row.metric].work.cpu.mean / PS_PER_S
+    return message(
+        "analysis.fitting_cpu_time",
+        path=format_key_path(assumed.path),
+        assumed=assumed.value,
+        fitting_s=cpu_s * row.measured / row.model,
+    )
+
+
+def _explain_by_noise(row: VerifiedMetric, tolerance: float) -> Message | None:
+    """Attribute a mismatch to sampling noise if its confidence interval reaches the tolerance."""
+    if row.model_95 is None:
+        return None
+    low, high = (bound / row.measured - 1 if row.measured else 0.0 for bound in row.model_95)
+    return None if low > tolerance or high < -tolerance else message("analysis.sampling_noise")
+
+
+def _explain_by_trials(
+    scenario: Scenario,
+    mismatches: list[VerifiedMetric],
+    compare: Callable[[Scenario], list[VerifiedMetric]],
+) -> dict[str, Message]:
+    """Simulate assumptions at both ends of their range, and find the best fit for each mismatch."""
+    explanations = {row.metric: message("analysis.unexplained") for row in mismatches}
+    error_to_beat = {row.metric: MAX_REMAINING_ERROR * abs(row.error) for row in mismatches}
+    uncertain = [assumed for assumed in scenario.assumptions if assumed.low != assumed.high]
+    for assumed in uncertain[:MAX_ASSUMPTIONS_TRIED]:
+        for value in sorted({assumed.low, assumed.high} - {assumed.value}):
+            trial = replace_assumptions(scenario, {assumed: value})
             try:
-                tried = rows_of(changed) if changed is not None else []
+                rows = [] if trial is None else compare(trial)
             except ScenarioError:
                 continue
-            for row in tried:
-                text = f"{format_key_path(guess.path)} is guessed as {guess.value}; with {end} this is off by {row.error:+.0%}"
-                if row.what not in best or abs(row.error) < best[row.what][0]:
-                    best[row.what] = abs(row.error), text
-    explained = []
-    for row in rows:
-        if row.judged and abs(row.error) > within and not row.guess:
-            left, text = best.get(row.what, (abs(row.error), ""))
-            explains = left <= LEFT * abs(row.error)
-            row = replace(row, guess=text if explains else "no guess in the scenario explains it")
-        explained.append(row)
-    return explained
+            for row in rows:
+                if abs(row.error) < error_to_beat.get(row.metric, 0.0):
+                    error_to_beat[row.metric] = abs(row.error)
+                    explanations[row.metric] = message(
+                        "analysis.better_assumption",
+                        path=format_key_path(assumed.path),
+                        assumed=assumed.value,
+                        value=value,
+                        error=row.error,
+                    )
+    return explanations

@@ -1,8 +1,13 @@
-"""The command line: one module for each command, named as it is.
+"""The `netsim` command: it parses arguments, calls the library and sets the exit code.
 
-1. `main` knows the commands, and calls the function ``command`` of the one that was asked for.
-2. That reads its options (`common`; `live` for those that ask a running swarm), and only then imports what does the work, so that help is fast.
-3. While it works, `progress` says how far it is, on standard error.
-4. It prints the answer (a run's is `summary`), and `ci` writes what build servers get.
-5. It ends with an exit code of `common.Code`; `common.explain` makes a message and such a code of whatever was raised.
+`main` registers the commands. Each command has a module of the same name, and imports the library
+only inside its function, so that `--help` starts quickly. The other modules are shared:
+
+- `base` formats the help, accepts old option names and catches errors.
+- `options` and `live` declare the options that several commands have.
+- `errors` defines the exit codes and prints exceptions.
+- `output` and `ci` write to the terminal, to files and to CI services.
+- `progress` shows the progress of long operations.
+
+The text of the results is in `netsim.report.text`.
 """

@@ -1,100 +1,54 @@
-"""``netsim check``: read and check a scenario, without simulating."""
+"""`netsim check`: validate a scenario without simulating it."""
 
 from __future__ import annotations
 
-import json
-from collections.abc import Mapping, Sequence
-from typing import Any
-
 import typer
 
-from netsim.cli.common import (
-    Additions,
-    Code,
-    Factor,
-    Format,
-    Output,
-    Overrides,
-    Quiet,
-    ScenarioFile,
-    guarded,
-    parse_overrides,
-    say,
-)
+from netsim.cli import options
+from netsim.cli.errors import ExitCode, print_stderr
+from netsim.cli.options import OutputFormat
+from netsim.cli.output import print_result, print_warnings
 
 
-@guarded
-def command(
-    file: ScenarioFile,
-    overrides: Overrides = None,
-    additions: Additions = None,
-    load_factor: Factor = None,
-    output: Output = Format.TEXT,
-    quiet: Quiet = False,
+def check_scenario(
+    file: options.ScenarioArgument,
+    *,
+    set_values: options.SetOption = None,
+    add_values: options.AddOption = None,
+    load_factor: options.LoadFactorOption = None,
+    out: options.OutFileOption = None,
+    output_format: options.FormatOption = OutputFormat.TEXT,
+    verbose: options.VerboseOption = False,
+    quiet: options.QuietOption = False,
 ) -> None:
-    """Read and check a scenario and its limits, without simulating. All problems are told at once.
+    """Validate a scenario or stack file and check its limits, without simulating.
 
-    Exit code 3: the scenario is invalid, or docker stack deploy refuses its stack files; 4: a hard limit is exceeded.
+    Reports all errors, not just the first. Limits include subnet addresses, conntrack entries,
+    ports and MTU. Exits with code 3 if the file is invalid or docker stack deploy would reject it,
+    and with code 4 if a hard limit is exceeded.
+
+    Examples:
+        netsim check docker-stack.yml
+        netsim check scenario.yaml --set services.web.replicas=300 -v
     """
-    from netsim.analysis.check import check
+    from netsim.api.check import check
+    from netsim.report.text.check import render_check, render_check_errors
     from netsim.scenario.problems import ScenarioError
 
-    checked = check(file, parse_overrides(overrides, additions, load_factor))
-    if output is Format.JSON:
-        typer.echo(json.dumps(checked.to_dict(), indent=1, ensure_ascii=False))
-    elif checked.problems:
-        raise ScenarioError(checked.problems)
-    elif not quiet:
-        told = ", ".join(
-            f"{n} {what if n != 1 else what[:-1]}" for what, n in checked.counts.items()
-        )
-        typer.echo(f"{file}: {checked.refused or f'valid: {told}'}")
-        if checked.findings:
-            typer.echo(
-                f"\n{findings_text([one for one in checked.findings if one['text'] != checked.refused])}\n"
-            )
-        typer.echo(limits_text(checked.limits))
-    exceeded = tell_exceeded(str(file), checked.limits)
-    raise typer.Exit(exceeded if checked.valid else Code.INVALID)
-
-
-def findings_text(findings: Sequence[Mapping[str, Any]]) -> str:
-    """What is found in stack files, each with its place."""
-    return "\n".join(
-        f"{one['file']}:{one['line']}: {one['code']} {one['text']}" for one in findings
+    report = check(file, options.parse_overrides(set_values, add_values, load_factor))
+    is_text = output_format is OutputFormat.TEXT
+    if report.problems and is_text:
+        raise ScenarioError(report.problems)
+    print_warnings(report.warnings)
+    print_result(
+        report.to_json,
+        lambda: render_check(report, str(file), verbose=verbose),
+        output_format,
+        quiet=quiet,
+        file=out,
     )
-
-
-def limits_text(limits: Sequence[Mapping[str, Any]]) -> str:
-    """The limits as a table, the worst first."""
-    from netsim.report.text.terminal import table
-
-    rows: list[tuple[str, ...]] = [
-        ("limit", "where", "used", "max", "status", "line", "what counts")
-    ]
-    for limit in limits:
-        most = "-" if limit["max"] is None else f"{limit['max']:,}"
-        line = str(limit["line"] or "-")
-        numbers = (f"{limit['used']:,}", most)
-        rows.append(
-            (limit["id"], limit["where"], *numbers, limit["status"], line, limit["detail"]["code"])
-        )
-    return table(rows, right=(2, 3, 5))
-
-
-def tell_exceeded(file: str, limits: Sequence[Mapping[str, Any]]) -> Code:
-    """The exceeded hard limits on standard error, each with its place; the exit code."""
-    exceeded = [limit for limit in limits if limit["status"] == "exceeded"]
-    for limit in exceeded:
-        place = f"{file}:{limit['line']}" if limit["line"] else file
-        numbers = f"expected at most {limit['max']:,}, got {limit['used']:,}"
-        say(
-            f"{place}: LIMIT {limit['path']}: {limit['id']} of {limit['where']}: {numbers} ({limit['detail']})"
-        )
-        if limit["fix"]:
-            say(f"  help: {limit['fix']}")
-    if not exceeded:
-        return Code.DONE
-    count = len(exceeded)
-    say(f"{count} hard limit{' is' if count == 1 else 's are'} exceeded: this cannot work")
-    return Code.LIMIT
+    if (quiet or out or not is_text) and (errors := render_check_errors(report, str(file))):
+        print_stderr(errors)
+    if not report.valid:
+        raise typer.Exit(ExitCode.INVALID_INPUT)
+    raise typer.Exit(ExitCode.LIMIT_EXCEEDED if report.exceeded else ExitCode.OK)

@@ -1,4 +1,4 @@
-"""What build servers get: a summary page, remarks beside the scenario's lines, a SARIF file."""
+"""Output for CI services: Markdown summaries, SARIF and GitHub annotations."""
 
 from __future__ import annotations
 
@@ -7,51 +7,38 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from netsim.cli.common import UsageError, on_github, say
+from netsim.cli.errors import describe_write_error, is_github_actions, print_stderr, print_warning
+from netsim.cli.output import write_output
 
 if TYPE_CHECKING:
     from netsim.results.result import Result
 
 
-def write_summary(markdown: str, file: Path | None) -> None:
-    """Write Markdown to ``file``, and append it to the page that GitHub Actions shows for a step.
+def write_summary(render_markdown: Callable[[], str], file: Path | None) -> None:
+    """Write a Markdown summary to `file`, and append it to the GitHub Actions job summary.
 
-    Raises `UsageError` where ``file`` cannot be written.
+    Raises:
+        UsageError: The file cannot be written. A failure with the job summary is only a warning.
     """
-    from netsim.results.io import write_atomic
-
     if file is not None:
-        _guarded_write(file, markdown, write_atomic)
-    page = os.environ.get("GITHUB_STEP_SUMMARY")
-    if page:
+        write_output(render_markdown(), file)
+    if job_summary := os.environ.get("GITHUB_STEP_SUMMARY"):
         try:
-            with open(page, "a", encoding="utf-8") as stream:
-                stream.write(markdown + "\n")
+            with open(job_summary, "a", encoding="utf-8") as stream:
+                stream.write(render_markdown() + "\n")
         except OSError as error:
-            say(f"netsim: no summary for GitHub: {(error.strerror or 'an error').lower()}")
+            print_warning(describe_write_error("the GitHub job summary", error))
 
 
-def tell_servers(result: Result, summary: Path | None, sarif: Path | None) -> None:
-    """Everything about one result: summary, SARIF, and on GitHub Actions remarks (on standard error, which the
-    runner reads as well, so that standard output stays what was asked for)."""
-    if summary is not None or os.environ.get("GITHUB_STEP_SUMMARY"):
-        from netsim.report.text.markdown import result_markdown
+def write_ci_reports(result: Result, summary_file: Path | None, sarif_file: Path | None) -> None:
+    """Write the requested summary and SARIF files and, in GitHub Actions, the annotations."""
+    from netsim.report.ci.annotations import render_github_annotations, render_sarif
+    from netsim.report.text.markdown import render_run_markdown
 
-        write_summary(result_markdown(result), summary)
-    if sarif is not None:
-        from netsim.results.io import write_atomic
-        from netsim.results.source_locations import sarif_text
-
-        _guarded_write(sarif, sarif_text(result), write_atomic)
-    if on_github():
-        from netsim.results.source_locations import github_commands
-
-        for line in github_commands(result):
-            say(line)
-
-
-def _guarded_write(file: Path, text: str, write: Callable[[Path, str], None]) -> None:
-    try:
-        write(file, text)
-    except OSError as error:
-        raise UsageError(f"cannot write {file}: {(error.strerror or 'an error').lower()}") from None
+    write_summary(lambda: render_run_markdown(result), summary_file)
+    if sarif_file is not None:
+        write_output(render_sarif(result), sarif_file)
+    if is_github_actions():
+        # The runner reads both streams, and standard output may be piped to another program.
+        for line in render_github_annotations(result):
+            print_stderr(line)

@@ -1,4 +1,4 @@
-"""``netsim init``: a first scenario to change."""
+"""`netsim init`: create an example scenario."""
 
 from __future__ import annotations
 
@@ -8,30 +8,38 @@ from typing import Annotated
 
 import typer
 
-from netsim.cli.common import Quiet, UsageError, guarded
+from netsim.cli import options
+from netsim.cli.errors import UsageError
+from netsim.cli.output import explain_write_errors
 
 
-def starter() -> str:
-    """The starter scenario, with a comment on every part."""
+def read_starter_scenario() -> str:
+    """Return the commented example scenario that `netsim init` writes."""
     return (files("netsim") / "data" / "starter.yaml").read_text(encoding="utf-8")
 
 
-@guarded
-def command(
-    file: Annotated[Path, typer.Argument(metavar="FILE", help="Where to write it.")] = Path(
-        "scenario.yaml"
-    ),
-    quiet: Quiet = False,
+def create_scenario(
+    file: Annotated[
+        Path, typer.Argument(metavar="[FILE]", help="The file to create. Default: scenario.yaml.")
+    ] = Path("scenario.yaml"),
+    *,
+    out: Annotated[
+        Path | None,
+        options.declare_option("-o --out FILE", "Same as the FILE argument.", options.OUTPUT_PANEL),
+    ] = None,
+    quiet: options.QuietOption = False,
 ) -> None:
-    """Write a first scenario, with a comment on every part. Never overwrites a file."""
-    try:
-        with file.open("x", encoding="utf-8", newline="\n") as stream:
-            stream.write(starter())
-    except FileExistsError:
-        raise UsageError(f"{file} exists and stays as it is; name another file") from None
-    except OSError as error:
-        raise UsageError(f"cannot write {file}: {(error.strerror or 'an error').lower()}") from None
+    """Create a commented example scenario to start from.
+
+    An existing file is never overwritten.
+
+    Examples:
+        netsim init shop.yaml
+    """
+    file = out or file
+    if file.exists():
+        raise UsageError(f"{file} already exists; choose another file name")
+    with explain_write_errors(file), file.open("x", encoding="utf-8", newline="\n") as stream:
+        stream.write(read_starter_scenario())
     if not quiet:
-        typer.echo(
-            f"{file} is written. Next: netsim check {file}, then netsim run {file} --out out"
-        )
+        typer.echo(f"Created {file}. Edit it, then simulate it:\n  netsim run {file} -o out")

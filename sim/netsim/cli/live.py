@@ -1,132 +1,129 @@
-"""Options of the commands that ask a running swarm or read its logs, and the asking."""
+"""The options and steps that `import` and `record` share: measuring a swarm and reading logs."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
-import typer
-
-from netsim.cli.common import UsageError, say
+from netsim.cli.errors import print_stderr, print_warning
+from netsim.cli.options import declare_option, parse_seconds
+from netsim.core.formatting import format_count
 
 if TYPE_CHECKING:
     from netsim.importers.live.recording import Recording
     from netsim.importers.logs.traffic import Traffic
 
-#: Looks at use while requests are counted as well, so that the cost of one can be told from idle use (count).
-LOOKS = 20
-#: Counters of a Prometheus are asked for so long before the first look, since it takes a sample a minute by default (s).
-LATEST_S = 60.0
+SWARM_PANEL = "Swarm options"
+TRAFFIC_PANEL = "Traffic options"
+#: With a request source, CPU usage is sampled this often to separate per-request from idle usage.
+USAGE_SAMPLE_COUNT = 20
+MIN_SAMPLE_INTERVAL_S = 2.0
+#: The default scrape interval of Prometheus. Queries reach back this much further.
+SCRAPE_INTERVAL_S = 60.0
 
-Live = Annotated[
-    bool,
-    typer.Option("--live", help="Ask the engines of a running swarm; nothing is changed there."),
-]
-Hosts = Annotated[
+HostsOption = Annotated[
     list[str] | None,
-    typer.Option(
-        "--host",
-        metavar="URL",
-        help="An engine to ask: unix://, ssh://, tcp:// or the name of a context; without it, the one that docker asks. "
-        "May be given for each node: use of processors is told by each engine alone.",
+    declare_option(
+        "--host URL",
+        "A Docker daemon to query: a unix://, ssh:// or tcp:// URL, or a context name. Repeat it "
+        "for every node, because each daemon reports only its own CPU usage. Default: the daemon "
+        "that the docker command uses.",
+        SWARM_PANEL,
     ),
 ]
-For = Annotated[
+DurationOption = Annotated[
     str,
-    typer.Option(
-        "--for", metavar="TIME", help="How long use of processors and networks is looked at."
+    declare_option(
+        "--duration DURATION",
+        "How long to measure CPU and network usage. Default: 60s.",
+        SWARM_PANEL,
     ),
 ]
-Prometheus = Annotated[
+PrometheusOption = Annotated[
     str | None,
-    typer.Option(
-        metavar="URL",
-        help="A Prometheus that scrapes cAdvisor, for use of tasks whose engines are not asked.",
+    declare_option(
+        "--prometheus URL",
+        "A Prometheus server with cAdvisor metrics, for the nodes that --host does not cover.",
+        SWARM_PANEL,
     ),
 ]
-Requests = Annotated[
+RequestsOption = Annotated[
     Path | None,
-    typer.Option(
-        "--requests",
-        metavar="FILE",
-        help="An access log of the entrance, what k6 or Locust wrote of a test, or a HAR file: how many requests come, how large, how fast. "
-        "With --prometheus also a counter there, like traefik_entrypoint_requests_total.",
+    declare_option(
+        "--requests FILE",
+        "Read request rates, sizes and latencies from an access log of the edge proxy, k6 or "
+        "Locust output, or a HAR file. With --prometheus, this can also be the name of a counter, "
+        "such as traefik_entrypoint_requests_total.",
+        TRAFFIC_PANEL,
     ),
 ]
-LogFormat = Annotated[
+LogFormatOption = Annotated[
     str | None,
-    typer.Option(
-        "--log-format",
-        metavar="PROGRAM=FORMAT",
-        help="Whose log it is, and its format as in that program's settings, like 'nginx=$msec $request_time \"$request\" $status'; "
-        "not needed for formats that programs write by themselves.",
+    declare_option(
+        "--log-format PROGRAM=FORMAT",
+        "A custom access log format in the program's own syntax, such as "
+        "'nginx=$msec $request_time \"$request\" $status'. Standard formats are detected.",
+        TRAFFIC_PANEL,
     ),
 ]
 
 
-def look_at(
-    hosts: list[str] | None,
-    seconds: str,
-    prometheus: str | None,
-    log: Path | None,
-    form: str | None,
-    quiet: bool,
+@dataclass(frozen=True)
+class TrafficSource:
+    """The values of `--requests`, `--log-format` and `--prometheus`."""
+
+    requests: Path | None
+    log_format: str | None
+    prometheus_url: str | None
+
+    def read(self, window_s: float = 0.0, *, quiet: bool) -> Traffic | None:
+        """Read the requests from the file, or the last `window_s` of a Prometheus counter.
+
+        Returns:
+            None if `--requests` was not given.
+        """
+        from netsim.importers.live.prometheus import read_request_counter
+        from netsim.importers.logs.sources import read_traffic
+
+        if self.requests is None:
+            return None
+        if self.prometheus_url is None or self.requests.exists():
+            traffic = read_traffic(self.requests, self.log_format)
+        else:
+            traffic = read_request_counter(self.prometheus_url, str(self.requests), window_s)
+        if not quiet:
+            print_stderr(f"{self.requests}: {traffic.describe()}")
+            for hint in traffic.hints:
+                print_stderr(f"note: {hint}")
+        return traffic
+
+
+def measure_swarm(
+    hosts: list[str] | None, duration: str, source: TrafficSource, *, quiet: bool
 ) -> Recording:
-    """What runs in a swarm, and its requests; what is missing goes to standard error. Raises `UsageError` if no manager answers."""
-    from netsim.core.time_units import PS_PER_S
-    from netsim.core.units import UnitError, parse_duration
+    """Query a running swarm for `duration` and print a warning for anything that is missing.
+
+    Raises:
+        NetsimError: No manager responds, or the requests cannot be read.
+    """
     from netsim.importers.live.docker_client import record_swarm
+    from netsim.importers.live.prometheus import add_from_prometheus
     from netsim.importers.live.recording import Recording
 
-    try:
-        span = parse_duration(seconds, positive=True) / PS_PER_S
-    except UnitError as error:
-        raise UsageError(f"expected {error.expected}, got --for {seconds}") from None
-    read = None if log is None else _reader(log, form, prometheus)
-    if read is not None:
-        read(5 * LATEST_S, True)  # what cannot be read is told before the wait
-    every = max(2.0, span / LOOKS) if read is not None else 0.0
+    duration_s = parse_seconds("--duration", duration)
+    source.read(5 * SCRAPE_INTERVAL_S, quiet=True)  # An unreadable source fails before the wait.
+    interval_s = max(MIN_SAMPLE_INTERVAL_S, duration_s / USAGE_SAMPLE_COUNT)
     swarm = record_swarm(
         hosts or (),
-        span,
-        every,
-        on_status=(lambda _: None) if quiet else lambda line: say(f"netsim: {line}"),
+        duration_s,
+        interval_s if source.requests else 0.0,
+        (lambda line: None) if quiet else print_stderr,
     )
-    if prometheus is not None:
-        from netsim.importers.live.prometheus import add_from_prometheus
-
-        count = add_from_prometheus(swarm, prometheus, span)
+    if source.prometheus_url is not None:
+        count = add_from_prometheus(swarm, source.prometheus_url, duration_s)
         if not quiet:
-            say(f"netsim: use of {count} more tasks is from {prometheus}")
-    for text in swarm.missing:
-        say(f"netsim: {text}")
-    return Recording(swarm, None if read is None else read(span + LATEST_S, quiet))
-
-
-def _reader(
-    log: Path, form: str | None, prometheus: str | None
-) -> Callable[[float, bool], Traffic]:
-    """How requests are read, of the last seconds if it is a counter of a Prometheus and no file; the second argument is ``quiet``."""
-    if prometheus is None or log.exists():
-        return lambda _, quiet: read_requests(log, form, quiet)
-    from netsim.importers.live.prometheus import read_request_counter
-
-    return lambda seconds, quiet: _told(
-        str(log), read_request_counter(prometheus, str(log), seconds), quiet
-    )
-
-
-def read_requests(log: Path, form: str | None, quiet: bool) -> Traffic:
-    """The requests that a file tells of, with what it does not tell on standard error."""
-    from netsim.importers.logs.sources import read_traffic
-
-    return _told(str(log), read_traffic(log, form), quiet)
-
-
-def _told(name: str, traffic: Traffic, quiet: bool) -> Traffic:
-    if not quiet:
-        say(f"netsim: {name}: {traffic.describe()}")
-        for hint in traffic.hints:
-            say(f"netsim: {hint}")
-    return traffic
+            print_stderr(f"Read the usage of {format_count(count, 'more task')} from Prometheus")
+    for problem in swarm.missing:
+        print_warning(problem)
+    return Recording(swarm, source.read(duration_s + SCRAPE_INTERVAL_S, quiet=quiet))

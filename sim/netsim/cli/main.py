@@ -1,106 +1,119 @@
-"""The command ``netsim``. Commands import what they need when they run, so that help is fast."""
+"""The entry point of the `netsim` command."""
 
 from __future__ import annotations
 
 import gc
+import io
 import os
 import sys
 from typing import Annotated
 
 import typer
 
-from netsim.cli import (
-    check,
-    compare,
-    import_,
-    init,
-    plan,
-    record,
-    report,
-    run,
-    schema,
-    sweep,
-    trace,
-    verify,
-    warmup,
-)
-from netsim.cli.common import Code, explain, set_debug
+import netsim
+from netsim.cli.base import NetsimCommand
+from netsim.cli.check import check_scenario
+from netsim.cli.compare import compare_scenarios
+from netsim.cli.errors import ExitCode, report_error
+from netsim.cli.import_ import import_scenario
+from netsim.cli.init import create_scenario
+from netsim.cli.plan import plan_capacity
+from netsim.cli.record import record_swarm
+from netsim.cli.report import regenerate_report
+from netsim.cli.run import run_scenario
+from netsim.cli.schema import print_schema
+from netsim.cli.sweep import run_sweep
+from netsim.cli.trace import trace_request
+from netsim.cli.verify import verify_scenario
+from netsim.cli.warmup import compile_engine
 from netsim.core.process_pool import GC_THRESHOLDS
+
+# Click does not rewrap a paragraph that starts with \b.
+_EPILOG = """\b
+Get started:
+  netsim run docker-stack.yml   Simulate an existing stack file
+  netsim init                   Create an example scenario
+  netsim COMMAND -h             Show the options of a command
+
+\b
+Exit codes:
+  0   success                   4    a hard limit is exceeded
+  1   internal error            98   inconclusive
+  2   invalid command line      99   a threshold or check failed
+  3   invalid input file        130  interrupted
+"""
 
 app = typer.Typer(
     name="netsim",
-    help="Predict how a Docker Swarm carries a load: throughput, latency, errors and what is busiest.",
+    epilog=_EPILOG,
     no_args_is_help=True,
     pretty_exceptions_enable=False,
     rich_markup_mode=None,
+    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
-app.command("run")(run.command)
-app.command("check")(check.command)
-app.command("compare")(compare.command)
-app.command("import")(import_.command)
-app.command("record")(record.command)
-app.command("verify")(verify.command)
-app.command("trace")(trace.command)
-app.command("sweep")(sweep.command)
-app.command("plan")(plan.command)
-app.command("report")(report.command)
-app.command("schema")(schema.command)
-app.command("init")(init.command)
-app.command("warmup")(warmup.command)
+for _name, _function in {
+    "init": create_scenario,
+    "check": check_scenario,
+    "run": run_scenario,
+    "plan": plan_capacity,
+    "sweep": run_sweep,
+    "compare": compare_scenarios,
+    "trace": trace_request,
+    "import": import_scenario,
+    "record": record_swarm,
+    "verify": verify_scenario,
+    "report": regenerate_report,
+    "schema": print_schema,
+    "warmup": compile_engine,
+}.items():
+    app.command(_name, cls=NetsimCommand)(_function)
 
 
-def _version(wanted: bool) -> None:
-    if wanted:
-        import netsim
-
+def _print_version(*, requested: bool) -> None:
+    if requested:
         typer.echo(f"netsim {netsim.__version__}")
         raise typer.Exit
 
 
 @app.callback()
-def options(
+def declare_global_options(
+    *,
     debug: Annotated[
-        bool, typer.Option("--debug", help="Show tracebacks of internal errors.")
+        bool, typer.Option("--debug", help="Print the traceback of an internal error.")
     ] = False,
     version: Annotated[
-        bool, typer.Option("--version", callback=_version, is_eager=True, help="Print the version.")
+        bool,
+        typer.Option(
+            "--version", callback=_print_version, is_eager=True, help="Print the version and exit."
+        ),
     ] = False,
 ) -> None:
-    """Predict how a Docker Swarm carries a load: throughput, latency, errors and what is busiest.
-
-    Exit codes: 0 done and all expectations pass, 1 internal error, 2 usage, 3 invalid scenario, 4 a hard
-    limit is exceeded, 98 inconclusive, 99 an expectation fails.
-    """
-    set_debug(debug)
+    """Simulate a Docker Swarm cluster to predict its capacity, bottlenecks and failover."""
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Run the command line (``sys.argv`` without arguments) and return the exit code."""
-    if argv is None:  # The process belongs to the command, so it may change global settings.
+    """Run a command and return its exit code.
+
+    Args:
+        argv: The arguments. If None, they come from `sys.argv`, and the command assumes that it
+            owns the process and may change global settings.
+    """
+    if argv is None:
         gc.set_threshold(*GC_THRESHOLDS)
         # OpenBLAS threads otherwise spin for a long time after NumPy is imported.
         os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")
-    for stream in (sys.stdout, sys.stderr):
-        reconfigure = getattr(stream, "reconfigure", None)
-        if reconfigure is not None:
-            reconfigure(errors="replace")  # a terminal that has no letter µ still gets the rest
+        for stream in (sys.stdout, sys.stderr):
+            if isinstance(stream, io.TextIOWrapper):
+                stream.reconfigure(errors="replace")  # Some terminals cannot encode µ or ±.
     try:
         app(args=argv, prog_name="netsim")
-    except SystemExit as end:
-        return _code(end.code)
+    except SystemExit as exit_request:
+        return int(exit_request.code or ExitCode.OK)
     except BrokenPipeError:
-        sys.stderr.close()
-        return Code.DONE
+        sys.stderr.close()  # Keeps Python from complaining about the pipe at shutdown.
     except (Exception, KeyboardInterrupt) as error:
-        return explain(error)
-    else:
-        return Code.DONE
+        return report_error(error)
     finally:
         if argv is None:
-            gc.freeze()  # nobody needs what Python would look through once more on its way out: 0.3 s
-
-
-def _code(code: object) -> int:
-    if code is None:
-        return Code.DONE
-    return code if isinstance(code, int) else Code.INTERNAL
+            gc.freeze()  # Skips the collection at shutdown, which takes about 0.3 s.
+    return ExitCode.OK

@@ -1,203 +1,154 @@
-"""``netsim plan``: the most load, the fewest nodes, whether it holds with nodes gone, and how long it will do."""
+"""`netsim plan`: search for the maximum load or the minimum number of nodes."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
-from netsim.cli.common import (
-    Additions,
-    Code,
-    Engine,
-    Factor,
-    Format,
-    Jobs,
-    Output,
-    Overrides,
-    Quiet,
-    ScenarioFile,
-    Seed,
-    UsageError,
-    guarded,
-    parse_overrides,
-    prepare_folder,
-    terminal,
-    writing,
-)
-from netsim.cli.progress import Narrowing
+from netsim.cli import options
+from netsim.cli.errors import ExitCode, UsageError
+from netsim.cli.options import OutputFormat, declare_option
+from netsim.cli.output import prepare_directory, print_result, print_warnings, save_report
+from netsim.cli.progress import CompileProgress, show_search_progress
 
-if TYPE_CHECKING:
-    from netsim.analysis.plan.search import Plan, Told
-
+QUESTION_PANEL = "Planning options"
 _GROWTH = re.compile(r"\+?([0-9]{1,4}(?:\.[0-9]{1,6})?)\s*%\s*/\s*(day|week|month|quarter|year)")
-MAX_NOTES = 6
+_EXIT_CODES = {
+    "found": ExitCode.OK,
+    "pass": ExitCode.OK,
+    "inconclusive": ExitCode.INCONCLUSIVE,
+    "impossible": ExitCode.FAIL,
+    "fail": ExitCode.FAIL,
+}
 
 
-@guarded
-def command(
-    file: ScenarioFile,
+def plan_capacity(
+    file: options.ScenarioArgument,
+    *,
     max_load: Annotated[
         str | None,
-        typer.Option(
-            "--max-load", metavar="WORKLOAD", help="How much of this workload can be carried?"
+        declare_option(
+            "--max-load WORKLOAD", "Find the maximum load of this workload.", QUESTION_PANEL
         ),
     ] = None,
     min_nodes: Annotated[
         str | None,
-        typer.Option("--min-nodes", metavar="GROUP", help="How few nodes of this group will do?"),
+        declare_option(
+            "--min-nodes GROUP", "Find the minimum number of nodes in this group.", QUESTION_PANEL
+        ),
     ] = None,
     n_plus: Annotated[
         int,
-        typer.Option(
-            "--n-plus", min=0, max=10, help="With any so many nodes gone; alone: does it hold?"
+        declare_option(
+            "--n-plus N",
+            "Require the thresholds to be met with any N nodes down. Used alone, this checks the "
+            "scenario as it is.",
+            QUESTION_PANEL,
+            min=0,
+            max=10,
         ),
     ] = 0,
-    keep: Annotated[
+    thresholds: Annotated[
         list[str] | None,
-        typer.Option(
-            "--keep",
-            metavar="EXPECTATION",
-            help='What has to hold, like "p99 < 50ms"; may be given many times. Without it what the scenario expects.',
+        declare_option(
+            "--threshold CONDITION",
+            'A condition to meet, such as "p99 < 50ms". Repeatable. Default: the thresholds in '
+            "the scenario.",
+            QUESTION_PANEL,
         ),
     ] = None,
     growth: Annotated[
         str | None,
-        typer.Option(
-            metavar="SHARE/PERIOD", help="How long is there with this growth, like 3%/month?"
+        declare_option(
+            "--growth RATE",
+            "With --max-load, estimate when a load that grows at this rate, such as 3%/month, "
+            "reaches the maximum.",
+            QUESTION_PANEL,
         ),
     ] = None,
+    set_values: options.SetOption = None,
+    add_values: options.AddOption = None,
+    load_factor: options.LoadFactorOption = None,
     tolerance: Annotated[
-        str, typer.Option(metavar="SHARE", help="How well the load has to be known, to each side.")
+        str,
+        declare_option(
+            "--tolerance PERCENT",
+            "Search until the maximum load is known within this margin. Default: 2%.",
+            options.SIMULATION_PANEL,
+        ),
     ] = "2%",
-    max_replications: Annotated[
-        int, typer.Option(min=2, max=10_000, help="Most repetitions of one point.")
+    max_runs: Annotated[
+        int,
+        declare_option(
+            "--max-runs N",
+            "Maximum number of runs for each load or node count. Default: 40.",
+            options.SIMULATION_PANEL,
+            min=2,
+            max=options.MAX_RUNS,
+        ),
     ] = 40,
-    seed: Seed = None,
-    engine: Engine = "auto",
-    jobs: Jobs = 0,
-    overrides: Overrides = None,
-    additions: Additions = None,
-    load_factor: Factor = None,
-    out: Annotated[
-        Path | None, typer.Option(metavar="DIR", help="Write plan.json and report.html here.")
-    ] = None,
-    output: Output = Format.TEXT,
-    quiet: Quiet = False,
+    seed: options.SeedOption = None,
+    engine: options.EngineOption = "auto",
+    jobs: Annotated[int, options.declare_jobs(0)] = 0,
+    out: Annotated[Path | None, options.declare_out_directory("report.html and plan.json")] = None,
+    output_format: options.FormatOption = OutputFormat.TEXT,
+    verbose: options.VerboseOption = False,
+    quiet: options.QuietOption = False,
 ) -> None:
-    """Answer a question of capacity by search over runs, and say how sure the answer is and what limits it.
+    """Find the maximum load or the minimum node count, or check N+1 redundancy.
 
-    Exit codes: 0 found or holds, 98 inconclusive, 99 it does not hold, or never.
+    Simulates the scenario at different loads or sizes until it finds the point at which the
+    thresholds fail. Exits with code 0 if it finds an answer or the check passes, 98 if the result
+    is inconclusive, and 99 if the thresholds cannot be met.
+
+    Examples:
+        netsim plan scenario.yaml --max-load users --threshold "p99 < 200ms" --growth 5%/month
+        netsim plan scenario.yaml --min-nodes worker --n-plus 1
     """
-    from netsim.analysis.plan.search import plan
-    from netsim.cli.progress import Compiling
-    from netsim.core.process_pool import count_usable_cores
+    from netsim.analysis.plan.search import SearchOptions
+    from netsim.analysis.run import ProgressCallbacks
+    from netsim.api.plan import plan
+    from netsim.core.units import parse_precision
+    from netsim.report.text.plan import render_plan_text
 
-    rate, share = read_growth(growth), read_tolerance(tolerance)
-    if out is not None:
-        prepare_folder(out)
-    with _progress(not quiet and terminal(), share) as told:
-        planned = plan(
+    margin = options.parse_quantity("--tolerance", tolerance, parse_precision)
+    prepare_directory(out)
+    with show_search_progress(margin, quiet=quiet) as on_point:
+        result = plan(
             file,
             max_load=max_load,
             min_nodes=min_nodes,
             n_plus=n_plus,
-            keep=keep or (),
-            growth=rate,
-            overrides=parse_overrides(overrides, additions, load_factor),
-            seed=seed,
-            engine=engine,
-            jobs=jobs or count_usable_cores(),
-            tolerance=share,
-            max_replications=max_replications,
-            on_point=told,
-            on_compile=None if quiet else Compiling().told,
+            thresholds=thresholds or (),
+            growth=None if growth is None else _parse_growth(growth),
+            overrides=options.parse_overrides(set_values, add_values, load_factor),
+            search=SearchOptions(
+                tolerance=margin, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
+            ),
+            execution=options.build_execution(jobs),
+            progress=ProgressCallbacks(on_compile=None if quiet else CompileProgress()),
         )
-    with writing(out):
-        paths = planned.save(out) if out is not None else []
-    if output is Format.JSON:
-        typer.echo(planned.json(), nl=False)
-    elif not quiet:
-        typer.echo(plan_text(planned))
-        if paths:
-            typer.echo(f"\nReport: {paths[-1]}")
-    raise typer.Exit(exit_code(planned))
+    report_path = save_report(result, out)
+    print_warnings(result.warnings)
+    print_result(
+        result.to_json,
+        lambda: render_plan_text(result, report_path, verbose=verbose),
+        output_format,
+        quiet=quiet,
+    )
+    is_interrupted = result.manifest.interrupted
+    raise typer.Exit(ExitCode.INTERRUPTED if is_interrupted else _EXIT_CODES[result.status])
 
 
-def exit_code(plan: Plan) -> Code:
-    """What the shell gets."""
-    if plan.interrupted:
-        return Code.INTERRUPTED
-    if plan.status in ("found", "holds"):
-        return Code.DONE
-    return Code.INCONCLUSIVE if plan.status == "inconclusive" else Code.FAILED
-
-
-def read_growth(text: str | None) -> tuple[float, str] | None:
-    """``3%/month`` as (0.03, "month"). Raises `UsageError`."""
-    if text is None:
-        return None
+def _parse_growth(text: str) -> tuple[float, str]:
+    """Parse `3%/month` to `(0.03, "month")`."""
     match = _GROWTH.fullmatch(text.strip())
     if match is None or float(match[1]) == 0:
         raise UsageError(
-            f"expected --growth like 3%/month (day, week, month, quarter or year), got --growth {text}"
+            f"invalid --growth {text}: expected a percentage per day, week, month, quarter or "
+            "year, such as 3%/month"
         )
     return float(match[1]) / 100, match[2]
-
-
-def read_tolerance(text: str) -> float:
-    """A share like ``2%``. Raises `UsageError`."""
-    from netsim.core.units import UnitError, parse_precision
-
-    try:
-        return parse_precision(text)
-    except UnitError:
-        raise UsageError(
-            f"expected a share between 0 and 100 %, like 2%, got --tolerance {text}"
-        ) from None
-
-
-def plan_text(plan: Plan) -> str:
-    """Question, answer, what limits it, price and time, and what the reader has to know."""
-    from netsim.report.text import plan as words
-
-    manifest = plan.manifest
-    implied = len(plan.kept.texts) - plan.kept.implied
-    keep = [f"{text} (implied)" if k >= implied else text for k, text in enumerate(plan.kept.texts)]
-    lines = [words.question_text(plan), f"Kept: {'; '.join(keep)}", "", words.answer_text(plan)]
-    lines += [
-        line
-        for line in (words.limited_text(plan), words.growth_text(plan), words.price_text(plan))
-        if line
-    ]
-    looked = sum(
-        point.outcome.replications > 0 or point.outcome.side == "bad" for point in plan.points
-    )
-    points = f"{looked} point{'' if looked == 1 else 's'}"
-    lines += [
-        "",
-        f"{points}, {manifest['replications']} replications, seed {manifest['seed']}, engine "
-        f"{manifest['engine']}, {manifest['wall_s']:.1f} s of computing",
-    ]
-    if plan.value is not None and not plan.contradictions:
-        lines[-1] += (
-            "; less was better and more was worse wherever looked" if words.is_load(plan) else ""
-        )
-    return "\n".join([*lines, *(f"Note: {note}" for note in plan.notes[:MAX_NOTES])])
-
-
-@contextmanager
-def _progress(shown: bool, tolerance: float) -> Iterator[Told | None]:
-    """A line on standard error with the last point that was decided, how far the search is, and the time left; or nothing."""
-    if not shown:
-        yield None
-        return
-    from rich.console import Console
-
-    search = Narrowing(tolerance)
-    with Console(stderr=True).status("the first point") as line:
-        yield lambda text, side, at: line.update(search.told(text, side, at))

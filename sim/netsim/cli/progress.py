@@ -1,140 +1,173 @@
-"""How far long work is, on standard error: compiling, and simulating."""
+"""Progress displays on standard error for compiling, simulating and searching."""
 
 from __future__ import annotations
 
 import math
+import os
+import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import timedelta
-from typing import ClassVar
+from typing import TYPE_CHECKING
 
 import typer
 
-from netsim.cli.common import say, terminal
+from netsim.cli.errors import print_stderr
+from netsim.core.formatting import format_number
 
-#: Of a run: when so much is done, what it took counts as much as its forecast.
-TRUST = 0.1
+if TYPE_CHECKING:
+    from netsim.analysis.plan.result import PlanPoint
+    from netsim.analysis.run import ProgressCallbacks
 
-
-class Compiling:
-    """Says once that the engine is compiled, and about how long that takes; on a terminal, also how far it is."""
-
-    def __init__(self) -> None:
-        self.live = terminal()
-        self.begun = False
-
-    def told(self, share: float, left_s: float) -> None:
-        """So much of it is done (0 to 1), and the rest takes about so long."""
-        from netsim.core.jit.compiled import CODE_CACHE_DIR, NO_CACHE_WARNING
-
-        if not self.begun:
-            self.begun = True
-            after = "the next start finds it ready" if CODE_CACHE_DIR else NO_CACHE_WARNING
-            say(f"netsim: compiling for this machine takes about {_rounded(left_s)}; {after}")
-        if self.live:
-            typer.echo(
-                f"\rnetsim: {share:4.0%} compiled" + ("\n" if share == 1 else ""),
-                err=True,
-                nl=False,
-            )
+#: In the estimate of the time left, the forecast weighs as much as this fraction of observed work.
+FORECAST_WEIGHT = 0.1
 
 
-class Narrowing:
-    """How far a search for the edge between good and bad points is: between which it lies, and about how long it still takes.
-
-    ``tolerance``: the search ends when both are this near (share); ``clock``: seconds.
-    """
-
-    SIDES: ClassVar[dict[str, str]] = {"good": "holds", "bad": "fails", "open": "undecided"}
-
-    def __init__(self, tolerance: float, clock: Callable[[], float] = time.monotonic) -> None:
-        self.tolerance, self.clock = tolerance, clock
-        self.began = clock()
-        self.sides: dict[float, str] = {}
-
-    def told(self, text: str, side: str, at: float | None) -> str:
-        """A line for the point that was just decided, at ``at`` of the axis; None where there is no axis."""
-        line = f"{text}: {self.SIDES[side]}"
-        if at is None:
-            return line
-        self.sides[at] = side
-        good, bad = (
-            [x for x, where in self.sides.items() if where == wanted] for wanted in ("good", "bad")
-        )
-        if not good or not bad:
-            return f"{line}; looking for a point that {'fails' if good else 'holds'}"
-        near = min(
-            ((a, b) for a in good for b in bad), key=lambda pair: abs(math.log(pair[0] / pair[1]))
-        )
-        halvings = math.log2(
-            max(1.0, abs(math.log(near[0] / near[1])) / math.log1p(2 * self.tolerance or 0.02))
-        )
-        left_s = (self.clock() - self.began) / len(self.sides) * (math.ceil(halvings) + 1)
-        return f"{line}; between {min(near):.5g} and {max(near):.5g}; about {_rounded(left_s)} left"
+def is_interactive() -> bool:
+    """Return whether standard error is a terminal that can redraw lines."""
+    return sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
 
 
-def _rounded(seconds: float) -> str:
-    """``40 s`` or ``3 min``: more is not known."""
+def format_rough_duration(seconds: float) -> str:
+    """Format an uncertain duration to the nearest 10 seconds or minute: `40 s`, `3 min`."""
     return f"{max(1, round(seconds / 10)) * 10} s" if seconds < 100 else f"{seconds / 60:.0f} min"
 
 
-class TimeLeft:
-    """How far a run is, and about how long it still takes: at first by the forecast, since nothing moves while a large swarm is set up, and more and more by how
-    long it has taken so far. ``clock``: seconds."""
+class CompileProgress:
+    """A callback that announces compilation once and, on a terminal, shows its progress."""
+
+    def __init__(self) -> None:
+        self._is_announced = False
+
+    def __call__(self, fraction: float, remaining_s: float) -> None:
+        """Show that `fraction` of the engine is compiled and about `remaining_s` are left."""
+        from netsim.core.jit.compiled import CODE_CACHE_DIR
+
+        if not self._is_announced:
+            self._is_announced = True
+            caching = (
+                "Later runs will reuse it."
+                if CODE_CACHE_DIR
+                else "Set NETSIM_CACHE_DIR to a writable directory to avoid this in later runs."
+            )
+            duration = format_rough_duration(remaining_s)
+            print_stderr(f"Compiling the simulation engine (about {duration}). {caching}")
+        if is_interactive():
+            typer.echo(f"\rCompiling {fraction:4.0%}", err=True, nl=fraction == 1)
+
+
+class TimeLeftEstimator:
+    """Estimates the remaining time of a simulation.
+
+    At first it relies on the forecast, because no progress is reported while a large swarm is set
+    up. The observed speed takes over as work gets done.
+
+    Args:
+        clock: Returns the current time in seconds.
+    """
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
-        self.clock = clock
-        self.began = clock()
-        self.done = self.took_s = 0.0
-        self.foretold_s: float | None = None
+        self._clock = clock
+        self._started_at_s = clock()
+        self._elapsed_at_update_s = 0.0
+        self._forecast_s: float | None = None
+        self.fraction_done = 0.0
 
-    def expect(self, seconds: float) -> None:
-        """It begins now, and is foretold to take so long."""
-        self.began, self.foretold_s = self.clock(), seconds
+    def set_forecast(self, total_s: float) -> None:
+        """Restart the clock with a forecast of the total time."""
+        self._started_at_s, self._forecast_s = self._clock(), total_s
 
-    def __call__(self, done: float) -> None:
-        """So much of it is done (0 to 1)."""
-        if done > self.done:
-            self.done, self.took_s = done, self.clock() - self.began
+    def update(self, fraction_done: float) -> None:
+        """Record the fraction of the work that is done, from 0 to 1."""
+        if fraction_done > self.fraction_done:
+            self.fraction_done = fraction_done
+            self._elapsed_at_update_s = self._clock() - self._started_at_s
 
-    def seconds(self) -> float | None:
-        """None while nothing is known, and when it takes longer than was thought."""
-        if self.foretold_s is None:
-            recovered_s = self.took_s / self.done if self.done else 0.0
+    def estimate_remaining_s(self) -> float | None:
+        """Return the seconds left, or None if they are unknown or the estimate has run out."""
+        done, elapsed_s = self.fraction_done, self._elapsed_at_update_s
+        if self._forecast_s is None:
+            total_s = elapsed_s / done if done else 0.0
         else:
-            recovered_s = (self.took_s + TRUST * self.foretold_s) / (self.done + TRUST)
-        left_s = (1 - self.done) * recovered_s - (self.clock() - self.began - self.took_s)
-        return left_s if left_s > 0 else None
-
-    def __rich__(self) -> str:
-        left_s = self.seconds()
-        return (
-            "time left unknown"
-            if left_s is None
-            else f"about {timedelta(seconds=math.ceil(left_s))} left"
-        )
+            total_s = (elapsed_s + FORECAST_WEIGHT * self._forecast_s) / (done + FORECAST_WEIGHT)
+        remaining_s = (1 - done) * total_s - (self._clock() - self._started_at_s - elapsed_s)
+        return remaining_s if remaining_s > 0 else None
 
 
 @contextmanager
-def progress_bar(shown: bool) -> Iterator[TimeLeft | None]:
-    """A bar on standard error while the block runs, or nothing."""
-    if not shown:
-        yield None
+def show_progress(*, quiet: bool) -> Iterator[ProgressCallbacks]:
+    """Yield callbacks that show a progress bar while the block runs, if there is a terminal."""
+    from netsim.analysis.run import ProgressCallbacks
+
+    on_compile = None if quiet else CompileProgress()
+    if quiet or not is_interactive():
+        yield ProgressCallbacks(on_compile=on_compile)
         return
     from rich.console import Console
     from rich.live import Live
     from rich.progress_bar import ProgressBar
     from rich.table import Table
 
-    left = TimeLeft()
+    estimator = TimeLeftEstimator()
 
-    def line() -> Table:
-        grid = Table.grid(padding=(0, 1))
-        grid.add_row("simulating", ProgressBar(1.0, left.done, width=40), f"{left.done:4.0%}", left)
-        return grid
+    def build_line() -> Table:
+        done, remaining_s = estimator.fraction_done, estimator.estimate_remaining_s()
+        time_left = f"about {timedelta(seconds=math.ceil(remaining_s))} left" if remaining_s else ""
+        line = Table.grid(padding=(0, 1))
+        line.add_row("Simulating", ProgressBar(1.0, done, width=40), f"{done:4.0%}", time_left)
+        return line
 
-    with Live(
-        console=Console(stderr=True), transient=True, get_renderable=line, refresh_per_second=10
-    ):
-        yield left
+    console = Console(stderr=True)
+    with Live(console=console, transient=True, get_renderable=build_line, refresh_per_second=10):
+        yield ProgressCallbacks(
+            on_progress=estimator.update, on_compile=on_compile, on_forecast=estimator.set_forecast
+        )
+
+
+class SearchProgress:
+    """Describes how far the bisection of a plan has come.
+
+    Args:
+        tolerance: The relative precision at which the search stops.
+        clock: Returns the current time in seconds.
+    """
+
+    def __init__(self, tolerance: float, clock: Callable[[], float] = time.monotonic) -> None:
+        self._tolerance, self._clock = tolerance, clock
+        self._started_at_s = clock()
+        self._status_by_value: dict[float, str] = {}
+
+    def add_point(self, point: PlanPoint) -> str:
+        """Record an evaluated point and return the status line."""
+        if point.at is None:
+            return "Simulating node failures"
+        self._status_by_value[point.at] = point.status
+        line = f"Searching: {point.status} at {format_number(point.at)}"
+        passing, failing = (
+            [value for value, status in self._status_by_value.items() if status == wanted]
+            for wanted in ("pass", "fail")
+        )
+        if not passing or not failing:
+            return line
+        log_gap, *ends = min((abs(math.log(a / b)), a, b) for a in passing for b in failing)
+        halvings = math.log2(max(1.0, log_gap / math.log1p(2 * self._tolerance)))
+        point_s = (self._clock() - self._started_at_s) / len(self._status_by_value)
+        low, high = map(format_number, sorted(ends))
+        time_left = format_rough_duration(point_s * (math.ceil(halvings) + 1))
+        return f"{line}; the answer is between {low} and {high}; about {time_left} left"
+
+
+@contextmanager
+def show_search_progress(
+    tolerance: float, *, quiet: bool
+) -> Iterator[Callable[[PlanPoint], None] | None]:
+    """Yield a callback that updates a status line, or None if there is no terminal."""
+    if quiet or not is_interactive():
+        yield None
+        return
+    from rich.console import Console
+
+    search = SearchProgress(tolerance)
+    with Console(stderr=True).status("Searching") as status:
+        yield lambda point: status.update(search.add_point(point))

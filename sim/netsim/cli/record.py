@@ -1,4 +1,4 @@
-"""``netsim record``: a running swarm in a folder, without secrets."""
+"""`netsim record`: save the topology and metrics of a running swarm."""
 
 from __future__ import annotations
 
@@ -7,48 +7,66 @@ from typing import Annotated
 
 import typer
 
-from netsim.cli.common import Quiet, guarded, prepare_folder, say, writing
-from netsim.cli.live import For, Hosts, LogFormat, Prometheus, Requests, look_at
+from netsim.cli import live, options
+from netsim.cli.errors import UsageError
+from netsim.cli.options import OUTPUT_PANEL, declare_option
+from netsim.cli.output import explain_write_errors, prepare_directory
+from netsim.core.formatting import format_count
 
 
-@guarded
-def command(
-    folder: Annotated[
-        Path, typer.Argument(metavar="FOLDER", help="Where to write; it is made if it is missing.")
-    ],
-    hosts: Hosts = None,
-    seconds: For = "60s",
-    prometheus: Prometheus = None,
-    log: Requests = None,
-    log_format: LogFormat = None,
-    hide: Annotated[
+def record_swarm(
+    directory: Annotated[
+        Path | None,
+        typer.Argument(metavar="DIR", help="The directory to write to. It is created if needed."),
+    ] = None,
+    *,
+    hosts: live.HostsOption = None,
+    duration: live.DurationOption = "60s",
+    prometheus_url: live.PrometheusOption = None,
+    requests: live.RequestsOption = None,
+    log_format: live.LogFormatOption = None,
+    out: Annotated[
+        Path | None, declare_option("-o --out DIR", "Same as the DIR argument.", OUTPUT_PANEL)
+    ] = None,
+    anonymize: Annotated[
         bool,
-        typer.Option(
+        declare_option(
             "--hide-names",
-            help="Give nodes, services, networks, labels, own images and paths of requests other names.",
+            "Anonymize the names of nodes, services, networks, labels and private images, and "
+            "request paths.",
+            OUTPUT_PANEL,
         ),
     ] = False,
-    quiet: Quiet = False,
+    quiet: options.QuietOption = False,
 ) -> None:
-    """Write what a running swarm is and does into a folder, for netsim import and verify, here or on another machine.
+    """Record the topology and metrics of a running swarm.
 
-    Values of variables, tokens, commands and addresses of clients are never written.
+    Use the recording with netsim import and netsim verify, on this or another machine. The swarm
+    is not modified. The recording never contains values of environment variables, tokens, commands
+    or client addresses.
+
+    Examples:
+        netsim record recording --host ssh://manager-1 --host ssh://worker-1 --duration 5m
     """
     from netsim.importers.live.anonymize import anonymize_routes, anonymize_swarm
     from netsim.importers.live.recording import Recording
     from netsim.results.io import write_texts
 
-    prepare_folder(folder)
-    recording = look_at(hosts, seconds, prometheus, log, log_format, quiet)
-    if hide:
-        recording = Recording(
-            anonymize_swarm(recording.swarm),
-            recording.traffic and anonymize_routes(recording.traffic),
-        )
-    with writing(folder):
-        write_texts(folder, recording.serialize_files())
+    directory = out or directory
+    if directory is None:
+        raise UsageError("no output directory was given; for example, run: netsim record recording")
+    prepare_directory(directory)
+    source = live.TrafficSource(requests, log_format, prometheus_url)
+    recording = live.measure_swarm(hosts, duration, source, quiet=quiet)
+    if anonymize:
+        traffic = recording.traffic and anonymize_routes(recording.traffic)
+        recording = Recording(anonymize_swarm(recording.swarm), traffic)
+    with explain_write_errors(directory):
+        write_texts(directory, recording.serialize_files())
     if not quiet:
-        say(
-            f"{folder} is written: {len(recording.swarm.nodes)} nodes, {len(recording.swarm.services)} services"
+        nodes = format_count(len(recording.swarm.nodes), "node")
+        services = format_count(len(recording.swarm.services), "service")
+        typer.echo(
+            f"Recorded {nodes} and {services} in {directory}. To generate a scenario, run:\n"
+            f"  netsim import {directory} -o swarm.yaml"
         )
-        say(f"Next: netsim import {folder} -o swarm.yaml")

@@ -1,4 +1,4 @@
-"""``netsim report``: render the report of a result again."""
+"""`netsim report`: regenerate the HTML report of a saved result."""
 
 from __future__ import annotations
 
@@ -7,34 +7,45 @@ from typing import Annotated
 
 import typer
 
-from netsim.cli.common import Quiet, UsageError, guarded
+from netsim.cli import options
+from netsim.cli.errors import print_warning
+from netsim.cli.options import OUTPUT_PANEL, declare_option
+from netsim.cli.output import prepare_directory, write_output
 
 
-@guarded
-def command(
-    folder: Annotated[Path, typer.Argument(metavar="DIR", help="A folder that netsim run wrote.")],
+def regenerate_report(
+    source: Annotated[
+        Path, typer.Argument(metavar="DIR", help="A directory written by netsim run --out.")
+    ],
+    *,
     out: Annotated[
         Path | None,
-        typer.Option(metavar="DIR", help="Where to write; without it, beside the result."),
+        declare_option(
+            "-o --out DIR",
+            "Write report.html to this directory. Default: the result's directory.",
+            OUTPUT_PANEL,
+        ),
     ] = None,
-    show: Annotated[
-        bool, typer.Option("--open", help="Show the page in the browser as well.")
+    open_browser: Annotated[
+        bool, declare_option("--open", "Open the report in the default browser.", OUTPUT_PANEL)
     ] = False,
-    quiet: Quiet = False,
+    quiet: options.QuietOption = False,
 ) -> None:
-    """Render report.html and latency.svg again from the files of a result."""
-    from netsim.report.html.pages import write_report
+    """Regenerate the HTML report of a saved result, without simulating.
 
-    try:
-        paths = write_report(folder, out)
-    except OSError as error:
-        reason = (error.strerror or "an error").lower()
-        raise UsageError(f"cannot write to {out or folder}: {reason}") from None
+    Examples:
+        netsim report out --open
+    """
+    import webbrowser
+
+    from netsim.report.html.run_page import render_run
+    from netsim.results.io import REPORT_FILE, load_result
+
+    result = load_result(source)
+    page = (out or (source if source.is_dir() else source.parent)) / REPORT_FILE
+    prepare_directory(page.parent)
+    write_output(render_run(result), page)
     if not quiet:
-        typer.echo("\n".join(paths))
-    if show:
-        import webbrowser
-
-        page = next(path for path in paths if path.endswith(".html"))
-        if not webbrowser.open(Path(page).resolve().as_uri()):
-            typer.echo(f"netsim: no browser is there to show {page}", err=True)
+        typer.echo(f"Report: {page}")
+    if open_browser and not webbrowser.open(page.resolve().as_uri()):
+        print_warning(f"cannot open {page}: no browser was found")

@@ -1,4 +1,4 @@
-"""``netsim run``: simulate a scenario and tell the answer."""
+"""`netsim run`: simulate a scenario."""
 
 from __future__ import annotations
 
@@ -7,242 +7,225 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from netsim.cli.common import (
-    Additions,
-    Code,
-    Dask,
-    Engine,
-    Factor,
-    Format,
-    Jobs,
-    Output,
-    Overrides,
-    Quiet,
-    ScenarioFile,
-    Seed,
-    UsageError,
-    guarded,
-    parse_overrides,
-    prepare_folder,
-    print_scenario_warnings,
-    say,
-    terminal,
-    writing,
+from netsim.cli import options
+from netsim.cli.ci import write_ci_reports
+from netsim.cli.errors import ExitCode, UsageError, print_stderr, print_warning
+from netsim.cli.options import OUTPUT_PANEL, OutputFormat, declare_option
+from netsim.cli.output import (
+    prepare_directory,
+    print_result,
+    print_warnings,
+    save_report,
+    write_output,
 )
-from netsim.cli.progress import Compiling, progress_bar
+from netsim.cli.progress import show_progress
+from netsim.core.formatting import format_count, format_list
 
 if TYPE_CHECKING:
+    from netsim.analysis.run import Stopping
     from netsim.network.model.entities import Model
     from netsim.results.result import Result
     from netsim.scenario.schema.root import Scenario
 
+ANALYSIS_PANEL = "Analysis options"
+PRECISION_PANEL = "Precision options"
+_EXIT_CODES = {"pass": ExitCode.OK, "inconclusive": ExitCode.INCONCLUSIVE, "fail": ExitCode.FAIL}
 
-@guarded
-def command(
-    file: ScenarioFile,
-    out: Annotated[
-        Path | None,
-        typer.Option(metavar="DIR", help="Write result.json, tables and report.html here."),
-    ] = None,
-    seed: Seed = None,
-    replications: Annotated[
-        int | None, typer.Option(min=1, max=10_000, help="Repetitions, instead of the scenario's.")
-    ] = None,
-    precision: Annotated[
+
+def run_scenario(
+    file: options.ScenarioArgument,
+    *,
+    set_values: options.SetOption = None,
+    add_values: options.AddOption = None,
+    load_factor: options.LoadFactorOption = None,
+    ignore_limits: Annotated[
+        bool,
+        declare_option(
+            "--ignore-limits", "Simulate even if a hard limit is exceeded.", options.SCENARIO_PANEL
+        ),
+    ] = False,
+    advice: Annotated[
         str | None,
-        typer.Option(
-            metavar="SHARE",
-            help="Repeat until throughput, mean latency and p99 are known to this share, like 5%.",
+        declare_option(
+            "--advice LEVEL",
+            "Effort spent on finding the maximum load, the bottleneck and fixes: none, quick or "
+            "full. Default: quick.",
+            ANALYSIS_PANEL,
         ),
     ] = None,
-    max_replications: Annotated[
+    baseline: Annotated[
+        Path | None,
+        declare_option(
+            "--baseline PATH",
+            "An earlier result (result.json or its directory) for thresholds that refer to a "
+            "baseline.",
+            ANALYSIS_PANEL,
+        ),
+    ] = None,
+    runs: options.RunsOption = None,
+    seed: options.SeedOption = None,
+    engine: options.EngineOption = "auto",
+    jobs: Annotated[int, options.declare_jobs(1)] = 1,
+    dask: options.DaskOption = None,
+    precision: Annotated[
+        str | None,
+        declare_option(
+            "--precision PERCENT",
+            "Add runs until the 95% confidence intervals of throughput, mean latency and p99 are "
+            "within this margin, such as 5%.",
+            PRECISION_PANEL,
+        ),
+    ] = None,
+    max_runs: Annotated[
         int | None,
-        typer.Option(min=2, max=10_000, help="Most repetitions for --precision; without it 100."),
+        declare_option(
+            "--max-runs N",
+            "Maximum number of runs for --precision. Default: 100.",
+            PRECISION_PANEL,
+            min=2,
+            max=options.MAX_RUNS,
+        ),
     ] = None,
     max_time: Annotated[
         str | None,
-        typer.Option(
-            metavar="TIME", help="Begin no repetition for --precision after this time, like 10m."
+        declare_option(
+            "--max-time DURATION", "Time budget for --precision, such as 10m.", PRECISION_PANEL
         ),
     ] = None,
-    engine: Engine = "auto",
-    jobs: Jobs = 1,
-    dask: Dask = None,
-    overrides: Overrides = None,
-    additions: Additions = None,
-    load_factor: Factor = None,
-    baseline: Annotated[
-        Path | None,
-        typer.Option(metavar="FILE", help="A stored result for expectations against a baseline."),
+    out: Annotated[
+        Path | None, options.declare_out_directory("report.html, result.json and CSV tables")
     ] = None,
-    summary_file: Annotated[
+    summary_file: options.SummaryOption = None,
+    sarif_file: Annotated[
         Path | None,
-        typer.Option("--summary", metavar="FILE", help="Write a summary in Markdown here."),
-    ] = None,
-    sarif: Annotated[
-        Path | None,
-        typer.Option(
-            metavar="FILE",
-            help="Write failed expectations and the bottleneck here, as SARIF 2.1.0.",
+        declare_option(
+            "--sarif FILE",
+            "Write failed thresholds and the bottleneck to this file as SARIF 2.1.0.",
+            OUTPUT_PANEL,
         ),
     ] = None,
-    advice: Annotated[
-        str | None,
-        typer.Option(
-            metavar="LEVEL",
-            help="What is tried to say what limits the load and what to change: none, quick or full; without it quick.",
-        ),
-    ] = None,
-    override: Annotated[
+    override_file: Annotated[
         Path | None,
-        typer.Option(
-            metavar="FILE",
-            help="Write advice that was tried here, as a second stack file: docker stack deploy -c docker-stack.yml -c FILE.",
+        declare_option(
+            "--write-override FILE",
+            "Write the recommendations as an override file for docker stack deploy.",
+            OUTPUT_PANEL,
         ),
     ] = None,
-    ignore_limits: Annotated[
-        bool, typer.Option("--ignore-limits", help="Simulate although a hard limit is exceeded.")
-    ] = False,
-    output: Output = Format.TEXT,
-    quiet: Quiet = False,
+    output_format: options.FormatOption = OutputFormat.TEXT,
+    verbose: options.VerboseOption = False,
+    quiet: options.QuietOption = False,
 ) -> None:
-    """Simulate a scenario and tell throughput, latency, errors and what is busiest.
+    """Simulate a scenario and report its capacity, latency and bottleneck.
 
-    What cannot work is refused first (exit code 4), as netsim check tells it.
+    Exits with code 0 if all thresholds pass, 99 if one fails and 98 if one is inconclusive. If a
+    hard limit is exceeded, it exits with code 4 without simulating.
+
+    Examples:
+        netsim run scenario.yaml -o out
+        netsim run scenario.yaml --load 2x --set services.web.replicas=6
+        netsim run docker-stack.yml --write-override fixes.yml
     """
     from netsim.analysis.loading import load
-    from netsim.analysis.run import Execution, ProgressCallbacks, Stopping, resolve_advice
-    from netsim.api.run import run as run_scenario
-    from netsim.cli.ci import tell_servers
-    from netsim.core.process_pool import count_usable_cores
-    from netsim.results.io import load_result
-    from netsim.simulation.runner.run import resolve_engine
+    from netsim.api.run import run
+    from netsim.report.text.terminal import render_run
 
-    resolve_engine(engine)
-    resolve_advice(advice)
-    stored = load_result(baseline) if baseline is not None else None
-    scenario = load(str(file), parse_overrides(overrides, additions, load_factor))
-    print_scenario_warnings(scenario)
-    budget = read_budget(scenario, precision, max_replications, max_time)
-    model = model_that_can_work(str(file), scenario, ignore_limits)
-    if out is not None:
-        prepare_folder(out)
-    with progress_bar(not quiet and terminal()) as progress:
-        result = run_scenario(
+    scenario = load(str(file), options.parse_overrides(set_values, add_values, load_factor))
+    print_warnings(scenario.warnings)
+    stopping = _parse_stopping(scenario, precision, max_runs, max_time)
+    model = _build_model_within_limits(file, scenario, ignore_limits=ignore_limits)
+    prepare_directory(out)
+    with show_progress(quiet=quiet) as progress:
+        result = run(
             model,
             seed=seed,
-            runs=replications,
+            runs=runs,
             engine=engine,
             advice=advice,
-            baseline=stored,
-            stopping=Stopping(precision=budget[0], max_runs=budget[1], max_time_s=budget[2]),
-            execution=Execution(jobs=jobs or count_usable_cores(), dask_address=dask),
-            progress=ProgressCallbacks(
-                on_progress=progress,
-                on_compile=None if quiet else Compiling().told,
-                on_forecast=None if progress is None else progress.expect,
-            ),
+            baseline=baseline,
+            stopping=stopping,
+            execution=options.build_execution(jobs, dask),
+            progress=progress,
         )
-    with writing(out):
-        paths = result.save(out) if out is not None else []
-    tell_servers(result, summary_file, sarif)
-    if override is not None:
-        write_override(scenario, result, override)
-    for warning in result.warnings:
-        say(f"netsim: {warning}")
-    if output is Format.JSON:
-        from netsim.results.io import json_text
-
-        typer.echo(json_text(result), nl=False)
-    elif not quiet:
-        from netsim.report.text.terminal import summary
-
-        typer.echo(summary(result, paths))
-    raise typer.Exit(exit_code(result))
+    report_path = save_report(result, out)
+    write_ci_reports(result, summary_file, sarif_file)
+    if override_file is not None:
+        _write_stack_override(scenario, result, override_file)
+    print_warnings(result.warnings)
+    print_result(
+        result.to_json,
+        lambda: render_run(result, report_path, verbose=verbose),
+        output_format,
+        quiet=quiet,
+    )
+    raise typer.Exit(ExitCode.INTERRUPTED if result.interrupted else _EXIT_CODES[result.status])
 
 
-def write_override(scenario: Scenario, result: Result, file: Path) -> None:
-    """Advice of a result as a second stack file. Raises `UsageError` where there is no stack to add it to."""
-    from netsim.importers.stack.include import read_scenario_stack
-    from netsim.importers.stack.override import build_override_file
-    from netsim.results.io import write_atomic
+def _parse_stopping(
+    scenario: Scenario, precision: str | None, max_runs: int | None, max_time: str | None
+) -> Stopping:
+    from netsim.analysis.run import Stopping
+    from netsim.core.units import parse_precision
 
-    stack = read_scenario_stack(scenario)
-    if stack is None:
-        raise UsageError(
-            "--override goes with a stack file, or with a scenario that has stack: docker-stack.yml"
-        )
-    override = build_override_file(stack, (result.data.get("answer") or {}).get("advice", ()))
-    for text in override.omitted:
-        say(f"netsim: no stack file can say this: {text}")
-    if not override.text:
-        say(
-            f"netsim: {file} is not written: nothing was tried that a stack file says; --advice full tries more"
-        )
-        return
-    with writing(file):
-        write_atomic(file, override.text)
-    say(
-        f"netsim: {file} is written: docker stack deploy -c {' -c '.join(stack.files)} -c {file} STACK"
+    if precision is None and scenario.precision is None and (max_runs or max_time):
+        raise UsageError("--max-runs and --max-time require --precision, such as --precision 5%")
+    return Stopping(
+        precision=None
+        if precision is None
+        else options.parse_quantity("--precision", precision, parse_precision),
+        max_runs=max_runs,
+        max_time_s=None if max_time is None else options.parse_seconds("--max-time", max_time),
     )
 
 
-def read_budget(
-    scenario: Scenario, precision: str | None, most: int | None, time: str | None
-) -> tuple[float | None, int | None, float | None]:
-    """Precision (share), most replications (count) and time (s). Raises `UsageError`."""
-    from netsim.core.time_units import PS_PER_S
-    from netsim.core.units import UnitError, parse_duration, parse_precision
-
-    if precision is None and scenario.precision is None and (most is not None or time is not None):
-        raise UsageError(
-            "--max-replications and --max-time go with --precision, like --precision 5%"
-        )
-    try:
-        share = None if precision is None else parse_precision(precision)
-        seconds = None if time is None else parse_duration(time, positive=True) / PS_PER_S
-    except UnitError as error:
-        given = (
-            f"--precision {precision}"
-            if error.expected.startswith("a precision")
-            else f"--max-time {time}"
-        )
-        raise UsageError(f"expected {error.expected}, got {given}") from None
-    return share, most, seconds
-
-
-def model_that_can_work(file: str, scenario: Scenario, ignore: bool) -> Model:
-    """Exits with the limits that are exceeded. If they are to be ignored, the scenario is told so instead."""
-    from netsim.cli.check import tell_exceeded
+def _build_model_within_limits(file: Path, scenario: Scenario, *, ignore_limits: bool) -> Model:
+    """Build the model, or print the exceeded hard limits and exit unless they are ignored."""
+    from netsim.analysis.document import get_hostnames
     from netsim.network.build import ModelError, build_model
     from netsim.network.limits import check_limits
+    from netsim.report.text.check import render_limits
 
     try:
-        model, whole = build_model(scenario), True
-    except ModelError:  # what is a matter of limits is told as such
-        model, whole = build_model(scenario, audit=True), False
-    if ignore:
+        model, is_complete = build_model(scenario), True
+    except ModelError:
+        # The cause may be an exceeded limit, which has its own message and exit code.
+        model, is_complete = build_model(scenario, audit=True), False
+    if ignore_limits:
         scenario.tolerate()
-        if model.tasks_without_address:
-            names = ", ".join(model.tasks_without_address[:3]) + (
-                " ..." if len(model.tasks_without_address) > 3 else ""
-            )
-            say(
-                f"netsim: {len(model.tasks_without_address)} tasks get no address and do not run: {names}"
-            )
-    elif tell_exceeded(
-        file,
-        [limit.model_dump(mode="json") for limit in check_limits(model) if limit.blocks_simulation],
-    ):
-        say("netsim run --ignore-limits goes on as far as it can")
-        raise typer.Exit(Code.LIMIT)
-    return model if whole else build_model(scenario)
+        if model.starved:
+            tasks, names = format_count(len(model.starved), "task"), model.starved
+            print_warning(f"no IP address is left for {tasks}: {format_list(names, limit=3)}")
+    elif exceeded := [limit for limit in check_limits(model) if limit.blocks_simulation]:
+        print_stderr(render_limits(str(file), exceeded, get_hostnames(scenario)))
+        print_stderr(
+            f"error: {format_count(len(exceeded), 'hard limit')} exceeded; "
+            "pass --ignore-limits to simulate anyway"
+        )
+        raise typer.Exit(ExitCode.LIMIT_EXCEEDED)
+    return model if is_complete else build_model(scenario)
 
 
-def exit_code(result: Result) -> Code:
-    """What the shell gets: interrupted, then the verdict on the expectations."""
-    if result.interrupted:
-        return Code.INTERRUPTED
-    return {"pass": Code.DONE, "inconclusive": Code.INCONCLUSIVE, "fail": Code.FAILED}[
-        result.status
-    ]
+def _write_stack_override(scenario: Scenario, result: Result, file: Path) -> None:
+    """Write the recommendations that a stack file can express as a second stack file."""
+    from netsim.importers.stack.include import read_scenario_stack
+    from netsim.importers.stack.override import build_override_file
+    from netsim.report.messages import render
+
+    stack = read_scenario_stack(scenario)
+    if stack is None:
+        raise UsageError('--write-override requires a stack file, or a scenario with a "stack" key')
+    override = build_override_file(
+        stack,
+        [{"set": item.set, "text": render(item.title)} for item in result.summary.recommendations],
+    )
+    for change in override.left:
+        print_warning(f"a stack file cannot express this recommendation: {change}")
+    if override.text:
+        write_output(override.text, file)
+        flags = " ".join(f"-c {name}" for name in (*stack.files, file))
+        print_stderr(f"Wrote {file}. Deploy it with: docker stack deploy {flags} STACK")
+    else:
+        print_warning(
+            f"{file} was not written because no recommendation applies to the stack file; "
+            "--advice full tries more changes"
+        )

@@ -1,39 +1,47 @@
-"""``netsim schema``: the JSON Schemas."""
+"""`netsim schema`: print a JSON Schema."""
 
 from __future__ import annotations
 
 import json
 from typing import Annotated
 
-import typer
+from netsim.cli import options
+from netsim.cli.errors import UsageError
+from netsim.cli.options import declare_option
+from netsim.cli.output import write_output
 
-from netsim.cli.common import UsageError, guarded
+SCHEMA_PANEL = "Schema options"
 
 
-@guarded
-def command(
+def print_schema(
+    *,
     result: Annotated[
-        bool,
-        typer.Option("--result", help="The schema of result.json instead of that of scenarios."),
+        bool, declare_option("--result", "Print the schema of result.json.", SCHEMA_PANEL)
     ] = False,
     sweep: Annotated[
-        bool,
-        typer.Option("--sweep", help="The schema of sweep files instead of that of scenarios."),
+        bool, declare_option("--sweep", "Print the schema of sweep files.", SCHEMA_PANEL)
     ] = False,
+    out: options.OutFileOption = None,
 ) -> None:
-    """Print the JSON Schema of scenarios, for editors that complete and check."""
+    """Print the JSON Schema of scenario files, sweep files or results.
+
+    Prints the scenario schema by default. Editors use it for completion and validation.
+
+    Examples:
+        netsim schema -o netsim.schema.json
+    """
     if result and sweep:
-        raise UsageError("expected one schema, got --result and --sweep")
+        raise UsageError("--result and --sweep cannot be used together")
     if result:
         from netsim.results.io import build_json_schema
 
-        typer.echo(json.dumps(build_json_schema(), indent=1, ensure_ascii=False))
-        return
-    if sweep:
-        from netsim.analysis.sweep.json_schema import text
+        schema = build_json_schema()
+    elif sweep:
+        from netsim.analysis.sweep.json_schema import build_sweep_schema
 
-        typer.echo(text(), nl=False)
-        return
-    from netsim.scenario.json_schema import read_shipped_schema
+        schema = build_sweep_schema()
+    else:
+        from netsim.scenario.json_schema import read_shipped_schema
 
-    typer.echo(read_shipped_schema(), nl=False)
+        schema = json.loads(read_shipped_schema())
+    write_output(json.dumps(schema, indent=1, ensure_ascii=False), out)

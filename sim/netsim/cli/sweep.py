@@ -1,217 +1,127 @@
-"""``netsim sweep``: many points of one scenario, as one table."""
+"""`netsim sweep`: simulate a scenario with many combinations of values."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import Annotated
 
 import typer
 
-from netsim.cli.common import (
-    Additions,
-    Code,
-    Dask,
-    Engine,
-    Format,
-    Jobs,
-    Output,
-    Overrides,
-    Quiet,
-    Seed,
-    UsageError,
-    guarded,
-    parse_overrides,
-    prepare_folder,
-    say,
-    terminal,
-    writing,
-)
+from netsim.cli import options
+from netsim.cli.errors import ExitCode, UsageError
+from netsim.cli.options import OutputFormat, declare_option
+from netsim.cli.output import explain_write_errors, prepare_directory, print_result, print_warnings
+from netsim.cli.progress import show_progress
 
-if TYPE_CHECKING:
-    from netsim.analysis.sweep.run import Progress
-    from netsim.analysis.sweep.table import Sweep
+SENSITIVITY_PANEL = "Sensitivity options"
 
 
-@guarded
-def command(
-    file: Annotated[Path, typer.Argument(metavar="FILE", help="The sweep, a YAML file.")],
-    out: Annotated[
-        Path | None,
-        typer.Option(metavar="DIR", help="Write points.csv, sweep.json and report.html here."),
-    ] = None,
-    seed: Seed = None,
-    replications: Annotated[
-        int | None, typer.Option(min=1, max=10_000, help="Repetitions of each point.")
-    ] = None,
-    engine: Engine = "auto",
-    jobs: Jobs = 0,
-    dask: Dask = None,
-    overrides: Overrides = None,
-    additions: Additions = None,
+def run_sweep(
+    file: Annotated[
+        Path,
+        typer.Argument(
+            metavar="FILE", help="A sweep file, which names a scenario and the values to vary."
+        ),
+    ],
+    *,
+    set_values: options.SetOption = None,
+    add_values: options.AddOption = None,
+    runs: options.RunsOption = None,
+    seed: options.SeedOption = None,
+    engine: options.EngineOption = "auto",
+    jobs: Annotated[int, options.declare_jobs(0)] = 0,
+    dask: options.DaskOption = None,
     no_cache: Annotated[
-        bool, typer.Option("--no-cache", help="Run points again that were run before.")
+        bool,
+        declare_option(
+            "--no-cache", "Simulate all points, even cached ones.", options.SIMULATION_PANEL
+        ),
     ] = False,
-    parquet: Annotated[
-        bool, typer.Option("--parquet", help="Write points.parquet as well (needs pyarrow).")
-    ] = False,
-    sensitivity: Annotated[
+    method: Annotated[
         str | None,
-        typer.Option(
-            metavar="METHOD",
-            help="Which fields explain a metric? morris (few points) or sobol (shares).",
+        declare_option(
+            "--sensitivity METHOD",
+            "Rank the varied values by their effect on a metric: morris (quick screening) or "
+            'sobol (variance decomposition). Requires the "sensitivity" extra.',
+            SENSITIVITY_PANEL,
         ),
     ] = None,
-    of: Annotated[
+    metric: Annotated[
         str | None,
-        typer.Option(metavar="METRIC", help="The metric to explain; without it the first p99."),
+        declare_option(
+            "--metric METRIC",
+            "The metric to analyze, such as users.throughput. Default: p99 of the first workload.",
+            SENSITIVITY_PANEL,
+        ),
     ] = None,
-    size: Annotated[
+    samples: Annotated[
         int | None,
-        typer.Option(help="Ways through the space (morris, 10) or base points (sobol, 64)."),
+        declare_option(
+            "--samples N",
+            "Number of Morris trajectories (default: 10) or Sobol base samples (default: 64).",
+            SENSITIVITY_PANEL,
+        ),
     ] = None,
-    output: Output = Format.TEXT,
-    quiet: Quiet = False,
+    out: Annotated[
+        Path | None, options.declare_out_directory("report.html, points.csv and sweep.json")
+    ] = None,
+    parquet: Annotated[
+        bool,
+        declare_option(
+            "--parquet",
+            'With --out, also write points.parquet. Requires the "parquet" extra.',
+            options.OUTPUT_PANEL,
+        ),
+    ] = False,
+    output_format: options.FormatOption = OutputFormat.TEXT,
+    verbose: options.VerboseOption = False,
+    quiet: options.QuietOption = False,
 ) -> None:
-    """Run a scenario at many points: all combinations of values, or a sample of ranges.
+    """Simulate a scenario with many combinations of values and tabulate them.
 
-    A sweep that was interrupted goes on where it was; what was run before is not run again.
+    Each combination is a point. Results are cached, so an interrupted sweep continues where it
+    stopped. Exits with code 0 even if points fail their thresholds, and with code 3 if no point
+    could be simulated.
+
+    Examples:
+        netsim sweep sweep.yaml -o out
+        netsim sweep sweep.yaml --sensitivity morris --metric users.latency.p99
     """
-    from netsim.analysis.sweep.run import sweep
-    from netsim.analysis.sweep.sensitivity import sensitivity as explain
-    from netsim.core.process_pool import count_usable_cores
+    from netsim.analysis.sweep.sensitivity import Sensitivity
+    from netsim.api.sweep import sweep
+    from netsim.core.extras import require_extra
+    from netsim.report.text.sweep import render_sweep_text
 
-    if sensitivity is None and (of is not None or size is not None):
-        raise UsageError("--of and --size go with --sensitivity morris or --sensitivity sobol")
+    if method is None and (metric is not None or samples is not None):
+        raise UsageError("--metric and --samples require --sensitivity morris or sobol")
     if parquet:
-        _need_pyarrow()
-    if out is not None:
-        prepare_folder(out)
-    with _progress(not quiet and terminal()) as progress:
-        run = (
-            partial(explain, method=sensitivity, of=of, size=size)
-            if sensitivity is not None
-            else sweep
-        )
-        swept = run(
+        require_extra("parquet", "--parquet")
+    prepare_directory(out)
+    with show_progress(quiet=quiet) as progress:
+        result = sweep(
             file,
+            overrides=options.parse_overrides(set_values, add_values),
             seed=seed,
-            replications=replications,
+            runs=runs,
             engine=engine,
-            jobs=jobs or count_usable_cores(),
-            dask_address=dask,
-            overrides=parse_overrides(overrides, additions),
             cache=not no_cache,
-            on_progress=progress,
+            sensitivity=None
+            if method is None
+            else Sensitivity(method=method, metric=metric, samples=samples),
+            execution=options.build_execution(jobs, dask),
+            progress=progress,
         )
-    with writing(out):
-        paths = swept.save(out, parquet) if out is not None else []
-    if output is Format.JSON:
-        from netsim.analysis.sweep.table import json_text
-
-        typer.echo(json_text(swept), nl=False)
-    elif not quiet:
-        typer.echo(summary(swept, paths))
-    if swept.interrupted:
-        say("netsim: interrupted; the same command goes on where it was")
-        raise typer.Exit(Code.INTERRUPTED)
-    raise typer.Exit(
-        Code.DONE if any(point.status == "ok" for point in swept.points) else Code.INVALID
+    report_path = None
+    if out is not None:
+        with explain_write_errors(out):
+            report_path = result.save(out, parquet=parquet)[-1]
+    print_warnings(result.warnings)
+    print_result(
+        result.to_json,
+        lambda: render_sweep_text(result, report_path, verbose=verbose),
+        output_format,
+        quiet=quiet,
     )
-
-
-def _need_pyarrow() -> None:
-    from importlib.util import find_spec
-
-    if find_spec("pyarrow") is None:
-        raise UsageError("--parquet needs pyarrow: pip install 'swarm-netsim[parquet]'")
-
-
-def summary(sweep: Sweep, paths: list[str]) -> str:
-    """How many points ended how, the cheapest size for each load, and where the table is."""
-    from netsim.analysis.sweep.sizing import sizes, sizes_table, values_text
-    from netsim.analysis.sweep.summaries import answer
-    from netsim.report.text.terminal import table
-
-    counts = sweep.counts()
-    lines = [f"{sweep.scenario}: {len(sweep.points)} points over {', '.join(sweep.varied)}"]
-    told = {
-        "ok": "ran",
-        "invalid": "are invalid",
-        "limit": "exceed a limit",
-        "error": "failed",
-        "not run": "were not run",
-    }
-    for status, text in told.items():
-        if counts.get(status):
-            lines.append(
-                f"  {counts[status]} {text}"
-                + (f" ({counts['cached']} known from before)" if status == "ok" else "")
-            )
-    for point in sweep.points:
-        if point.status not in ("ok", "not run"):
-            lines.append(f"  point {point.number} ({values_text(point.values)}): {point.reason}")
-    so_far = "Of what was run so far: " if sweep.interrupted else ""
-    lines += ["", f"{so_far}{answer(sweep)}"]
-    best = sizes(sweep)
-    if len(best) > 1 and any(one.point for one in best):
-        lines += ["", *table(sizes_table(best)).splitlines(), ""]
-    if sweep.sensitivity is not None:
-        lines += explained(sweep.sensitivity)
-    return "\n".join([*lines, *(f"wrote {path}" for path in paths)])
-
-
-def explained(ranking: dict[str, Any]) -> list[str]:
-    """Which fields explain the metric, the most important first."""
-    from netsim.report.text.terminal import table
-
-    morris = ranking["method"] == "morris"
-    keys = (
-        ("mu_star", "mu_star_half", "sigma")
-        if morris
-        else ("total", "total_half", "first", "first_half")
-    )
-    head = ("", "mu*", "+-", "sigma") if morris else ("", "total", "+-", "alone", "+-")
-    what = "share of the variance that goes with a field, in total and alone (95 %)"
-    if morris:
-        what = "mean change over the whole range of a field (mu*, 95 %), and its spread with the others (sigma)"
-    rows = [
-        (f["path"], *(f"{f[k]:.3g}" if morris else f"{100 * f[k]:.3g} %" for k in keys))
-        for f in ranking["fields"]
-    ]
-    return [
-        "",
-        f"{ranking['of']}: {what}",
-        *table([head, *rows], right=range(1, len(head))).splitlines(),
-    ]
-
-
-@contextmanager
-def _progress(shown: bool) -> Iterator[Progress | None]:
-    """A bar with points done and time left on standard error, or nothing."""
-    if not shown:
-        yield None
-        return
-    from rich.console import Console
-    from rich.progress import (
-        BarColumn,
-        MofNCompleteColumn,
-        Progress,
-        TaskID,
-        TextColumn,
-        TimeRemainingColumn,
-    )
-
-    columns = (TextColumn("points"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
-    with Progress(*columns, console=Console(stderr=True), transient=True) as bar:
-        tasks: list[TaskID] = []
-
-        def told(done: int, total: int, known: int) -> None:
-            if tasks:
-                bar.update(tasks[0], completed=done)
-            else:  # what was known before took no time, and says nothing of the time left
-                tasks.append(bar.add_task("points", total=total, completed=done))
-
-        yield told
+    if result.interrupted:
+        raise typer.Exit(ExitCode.INTERRUPTED)
+    raise typer.Exit(ExitCode.OK if result.simulated_points else ExitCode.INVALID_INPUT)

@@ -1,105 +1,81 @@
-"""``netsim verify``: a model beside what was measured at the running swarm."""
+"""`netsim verify`: validate a scenario against measurements of the real swarm."""
 
 from __future__ import annotations
 
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
-from netsim.cli.common import (
-    Code,
-    Engine,
-    Format,
-    Jobs,
-    Output,
-    Overrides,
-    Quiet,
-    ScenarioFile,
-    Seed,
-    UsageError,
-    guarded,
-    parse_overrides,
-    prepare_folder,
-    say,
-    writing,
-)
+from netsim.cli import options
+from netsim.cli.errors import ExitCode
+from netsim.cli.options import OutputFormat, declare_option
+from netsim.cli.output import prepare_directory, print_result, print_warnings, save_report
 
-if TYPE_CHECKING:
-    from netsim.analysis.verify import Verification
+VERIFICATION_PANEL = "Verification options"
 
 
-@guarded
-def command(
-    file: ScenarioFile,
+def verify_scenario(
+    file: options.ScenarioArgument,
+    *,
     against: Annotated[
-        Path, typer.Option(metavar="SOURCE", help="What was measured: a folder of netsim record.")
+        Path,
+        declare_option(
+            "--against DIR", "A recording made by netsim record. Required.", VERIFICATION_PANEL
+        ),
     ],
-    within: Annotated[
+    tolerance: Annotated[
         str,
-        typer.Option(metavar="SHARE", help="Errors above this end the command with exit code 99."),
+        declare_option(
+            "--tolerance PERCENT",
+            "The largest error that passes. Default: 20%.",
+            VERIFICATION_PANEL,
+        ),
     ] = "20%",
-    seed: Seed = None,
-    replications: Annotated[
-        int | None, typer.Option(min=1, max=10_000, help="Repetitions, instead of the scenario's.")
-    ] = None,
-    engine: Engine = "auto",
-    jobs: Jobs = 1,
-    overrides: Overrides = None,
+    set_values: options.SetOption = None,
+    runs: options.RunsOption = None,
+    seed: options.SeedOption = None,
+    engine: options.EngineOption = "auto",
+    jobs: Annotated[int, options.declare_jobs(1)] = 1,
     out: Annotated[
-        Path | None,
-        typer.Option(metavar="DIR", help="Write verification.json and report.html here."),
+        Path | None, options.declare_out_directory("report.html and verification.json")
     ] = None,
-    output: Output = Format.TEXT,
-    quiet: Quiet = False,
+    output_format: options.FormatOption = OutputFormat.TEXT,
+    verbose: options.VerboseOption = False,
+    quiet: options.QuietOption = False,
 ) -> None:
-    """Tell how far a scenario is from what was measured: use of services and nodes, requests and latency.
+    """Compare a scenario's predictions with a recording of the real swarm.
 
-    Where a log was recorded, the scenario is run at the load of that time. What is far off comes with the guess that explains it best.
+    Checks the CPU usage of services and nodes, the throughput and the latency. If the recording
+    includes requests, the scenario is simulated at the recorded load. For each mismatch, it names
+    the assumption that is most likely to cause it. Exits with code 99 if there is a mismatch.
+
+    Examples:
+        netsim verify swarm.yaml --against recording --tolerance 30%
     """
     from netsim.analysis.loading import load
     from netsim.analysis.run import run
     from netsim.analysis.verify import verify
-    from netsim.core.process_pool import count_usable_cores
-    from netsim.core.units import UnitError, parse_fraction
+    from netsim.api.verify import Verification
+    from netsim.core.units import parse_fraction
     from netsim.importers.live.recording import read_recording
+    from netsim.report.text.verify import render_verification_text
 
-    try:
-        most = parse_fraction(within)
-    except UnitError as error:
-        raise UsageError(f"expected {error.expected}, got --within {within}") from None
-    if out is not None:
-        prepare_folder(out)
-    recording, scenario = read_recording(against), load(str(file), parse_overrides(overrides))
-    simulate = partial(
-        run,
-        seed=seed,
-        replications=replications,
-        engine=engine,
-        jobs=jobs or count_usable_cores(),
-        advice="none",
+    max_error = options.parse_quantity("--tolerance", tolerance, parse_fraction)
+    prepare_directory(out)
+    recording, scenario = read_recording(against), load(file, options.parse_overrides(set_values))
+    print_warnings(scenario.warnings)
+    execution = options.build_execution(jobs)
+    simulate = partial(run, seed=seed, runs=runs, engine=engine, advice="none", execution=execution)
+    result = Verification.wrap(
+        verify(scenario, recording, against.name or str(against), max_error, simulate)
     )
-    verified = verify(scenario, recording, against.name or str(against), most, simulate)
-    if not verified.rows:
-        raise UsageError(
-            f"{file} and {against} have no service or load in common: nothing can be compared"
-        )
-    if verified.load_factor is None and not quiet:
-        say(f"netsim: {verified.load}")
-    with writing(out):
-        paths = verified.save(out) if out is not None else []
-    if output is Format.JSON:
-        typer.echo(verified.json(), nl=False)
-    elif not quiet:
-        typer.echo(_text(verified))
-        if paths:
-            typer.echo(f"\nReport: {paths[-1]}")
-    raise typer.Exit(Code.FAILED if verified.wrong else Code.DONE)
-
-
-def _text(verified: Verification) -> str:
-    from netsim.report.text.terminal import table
-
-    lines = [(*row.texts, row.guess) for row in verified.rows]
-    return f"{table([('', 'model', 'measured', 'error', ''), *lines], right=(1, 2, 3))}\n\n{verified.verdict}"
+    report_path = save_report(result, out)
+    print_result(
+        result.to_json,
+        lambda: render_verification_text(result, report_path, verbose=verbose),
+        output_format,
+        quiet=quiet,
+    )
+    raise typer.Exit(ExitCode.FAIL if result.mismatches else ExitCode.OK)

@@ -1,24 +1,29 @@
-"""``netsim warmup``: compile now, for images and CI."""
+"""`netsim warmup`: compile the simulation engine ahead of time."""
 
 from __future__ import annotations
 
 import typer
 
-from netsim.cli.common import Quiet, guarded
+from netsim.cli import options
+from netsim.cli.errors import print_warning
+from netsim.cli.progress import CompileProgress
+from netsim.core.formatting import format_duration
 
 
-@guarded
-def command(quiet: Quiet = False) -> None:
-    """Compile the fast engine now, so that the first run need not."""
-    from netsim.cli.progress import Compiling
+def compile_engine(*, quiet: options.QuietOption = False) -> None:
+    """Compile the simulation engine now instead of during the first run.
+
+    Use it when you build a container image or a CI cache. Set NETSIM_CACHE_DIR to choose where the
+    compiled code is stored.
+
+    Examples:
+        NETSIM_CACHE_DIR=/var/cache/netsim netsim warmup
+    """
     from netsim.core.jit.compiled import CODE_CACHE_DIR
     from netsim.simulation.runner.precompile import precompile_engine
 
-    seconds = precompile_engine(None if quiet else Compiling().told, everything=True)
-    if not quiet:
-        where = (
-            f"kept in {CODE_CACHE_DIR}"
-            if CODE_CACHE_DIR
-            else "kept nowhere: no folder for it can be written"
-        )
-        typer.echo(f"The fast engine is ready after {seconds:.1f} s; compiled code is {where}.")
+    elapsed_s = precompile_engine(None if quiet else CompileProgress(), everything=True)
+    if not CODE_CACHE_DIR:
+        print_warning("the compiled engine was not saved; set NETSIM_CACHE_DIR to a writable path")
+    elif not quiet:
+        typer.echo(f"The engine is ready ({format_duration(elapsed_s)}). Cache: {CODE_CACHE_DIR}")

@@ -109,10 +109,10 @@ def test_a_service_that_is_tied_to_a_dead_host_is_told_to_be_free() -> None:
 
 def test_a_pool_of_the_client_that_is_too_small_is_named_and_not_the_swarm(tmp_path: Path) -> None:
     """2,100/s x 23.5 ms are 49 connections in the mean, and the starter keeps 50: they run out as soon as chance wants more."""
-    from netsim.cli.init import command
+    from netsim.cli.init import create_scenario
 
     file = tmp_path / "starter.yaml"
-    command(file)
+    create_scenario(file)
     found = answer(
         file.read_text(),
         **{"load.users.rate": "{poisson: 2100/s}", "replications": "1", "duration": "5s"},

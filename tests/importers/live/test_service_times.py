@@ -9,7 +9,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.analysis.run import run
-from netsim.analysis.verify import way_s
+from netsim.analysis.verify import get_client_network_time_s
 from netsim.importers.live.api_models import (
     RecordedContainer,
     RecordedNode,
@@ -69,10 +69,10 @@ load: {{users: {{from: outside, to: "web:80", rate: 0.02/s, connection: new}}}}
     alone = compute_throttled_time(
         np.full(100_000, work_s), CFS_PERIOD_S * np.random.default_rng(1).random(100_000), cores
     )
-    assert actual["mean"]["value"] - way_s(scenario, "users") == pytest.approx(
+    assert actual["mean"]["value"] - get_client_network_time_s(scenario, "users") == pytest.approx(
         alone.mean(), rel=0.05
     )
-    assert actual["p90"]["value"] - way_s(scenario, "users") == pytest.approx(
+    assert actual["p90"]["value"] - get_client_network_time_s(scenario, "users") == pytest.approx(
         np.quantile(alone, 0.9), rel=0.05
     )
 

@@ -8,16 +8,13 @@ from pathlib import Path
 
 import pytest
 
-import netsim
 from netsim.analysis.compare.diff import compare_results
-from netsim.analysis.verify import Row, Verification
 from netsim.report.html import compare_page as comparisons
 from netsim.report.html import plan_page as plans
 from netsim.report.html import sweep_page as sweeps
 from netsim.report.html import verify_page as verifications
 from netsim.report.html.pages import plotly_js, render
-from tests.analysis.sweep.sweeps_by_hand import plan, sweep
-from tests.helpers import ROOT
+from tests.analysis.sample_results import make_plan, make_sweep, make_verification
 from tests.report.answers import AGAINST, answered
 from tests.report.browser.chromium import CHROMIUM, Browser, browser
 from tests.report.large import large
@@ -170,26 +167,6 @@ def test_the_first_screen_answers(chromium: Browser, pages: Pages, width: int) -
         assert words in seen, words
 
 
-def verified() -> Verification:
-    """Some numbers fit, others are far off, and one is too small to be judged."""
-    rows = [
-        Row(
-            "api",
-            "cores",
-            0.4,
-            0.2,
-            guess="services.api.work.cpu.exponential.mean is guessed as 10ms; 5ms would fit",
-        ),
-        Row("node worker-1", "cores", 0.42, 0.4, (0.38, 0.46)),
-        Row("log", "cores", 0.001, 0.004, judged=False),
-        Row(
-            "latency p99", "s", 0.9, 0.05, (0.2, 1.9), guess="no guess in the scenario explains it"
-        ),
-    ]
-    scenario = netsim.load(ROOT / "scenarios" / "quickstart.yaml")
-    return Verification(scenario, "friday", 0.2, None, rows, result().data["manifest"])
-
-
 @pytest.mark.parametrize(("width", "dark"), [(1280, True), pytest.param(390, False, marks=SLOW)])
 @pytest.mark.parametrize(
     ("name", "sections", "plots"),
@@ -210,9 +187,9 @@ def test_the_other_pages_too(
     dark: bool,
 ) -> None:
     made = {
-        "sweep": lambda: sweeps.render(sweep()),
-        "plan": lambda: plans.render(plan()),
-        "verify": lambda: verifications.render(verified()),
+        "sweep": lambda: sweeps.render(make_sweep()),
+        "plan": lambda: plans.render(make_plan()),
+        "verify": lambda: verifications.render(make_verification()),
         "compare": lambda: comparisons.render(compare_results(result(), large(5), ("a", "b"))),
     }
     chromium.show(pages.written(made[name]()), width, dark)

@@ -13,7 +13,6 @@ from typing import Any
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.cli.progress import Compiling
 from netsim.core import process_pool as workers
 from netsim.core.cache_dir import find_cache_problem, get_cache_dir
 from netsim.core.jit import code_cache, compiled
@@ -138,21 +137,6 @@ def test_a_change_concerns_who_imports_it() -> None:
     assert not [name for name in needed if name.startswith("netsim.simulation.analytic")]
 
 
-@pytest.mark.parametrize("kept", [True, False])
-def test_one_line_says_what_is_done_and_how_long_it_takes(
-    kept: bool, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.setattr(compiled, "CODE_CACHE_DIR", "somewhere" if kept else None)
-    lines = Compiling()
-    lines.live = False
-    for done in range(101):
-        lines.told(done / 100, (100 - done) / 5)
-    [line] = capsys.readouterr().err.splitlines()
-    assert line.startswith("netsim: compiling for this machine takes about 20 s")
-    assert ("finds it ready" in line) == kept
-    assert ("cannot be kept" in line) != kept
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("writable", [True, False])
 def test_two_processes_start_at_once_on_nothing(writable: bool, tmp_path: Path) -> None:
@@ -168,8 +152,8 @@ def test_two_processes_start_at_once_on_nothing(writable: bool, tmp_path: Path) 
     told = [process.communicate() for process in both]
     assert {process.returncode for process in both} == {0}, told
     for _, errors in told:
-        assert errors.count("compiling for this machine") == 1
-        assert errors.count("cannot be kept") == (not writable)
+        assert errors.count("Compiling the simulation engine") == 1
+        assert errors.count("Set NETSIM_CACHE_DIR") == (not writable)
     assert re.sub(r'"wall_s".*', "", told[0][0]) == re.sub(r'"wall_s".*', "", told[-1][0])
 
 

@@ -1,85 +1,105 @@
-"""What went into two runs, and where it differs."""
+"""The differences between the inputs of two results."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 import yaml
 
+from netsim.analysis.compare.result import InputChange
+from netsim.core.messages import Message, message
 from netsim.results.result import Result
+from netsim.scenario.engine_versions import load_engine_behaviors
 from netsim.scenario.problems import PathTuple, format_key_path
 
-#: What says nothing of how a run goes.
-SILENT = ("name", "description")
-#: What people look for first.
-FIRST = ("load", "services", "nodes")
+#: Keys that do not affect a simulation.
+_IGNORED_KEYS = ("name", "description")
+#: The sections that are listed first.
+_SECTION_ORDER = {"load": 0, "services": 1, "nodes": 2}
+MAX_ENGINE_CHANGES = 3
 
 
-@dataclass(frozen=True, slots=True)
-class InputChange:
-    """A value that differs, in YAML; None on a side that does not give it."""
-
-    path: str
-    a: str | None
-    b: str | None
-
-
-def changed_inputs(a: Result, b: Result) -> list[InputChange]:
-    """All differences: of the load first, then of services and nodes; of how it was run last."""
-    sides = [_said(result) for result in (a, b)]
-    changes = sorted(_changes(sides[0], sides[1], ()), key=lambda one: _rank(one[0]))
-    changes += _changes(_run(a), _run(b), ())
-    return [
-        InputChange(format_key_path(path), _text(one), _text(other)) for path, one, other in changes
-    ]
+def list_input_changes(a: Result, b: Result) -> tuple[InputChange, ...]:
+    """List the scenario keys that differ, followed by the options of the run that differ."""
+    changes = _diff_values(_collect_inputs(a), _collect_inputs(b), ())
+    return tuple(
+        InputChange(path=format_key_path(path), a=_to_yaml_line(old), b=_to_yaml_line(new))
+        for path, old, new in sorted(changes, key=lambda change: _rank_section(change[0][0]))
+    )
 
 
-def _rank(path: PathTuple) -> int:
-    return FIRST.index(str(path[0])) if path[0] in FIRST else len(FIRST)
+def _rank_section(key: str | int) -> int:
+    is_option = str(key).startswith("--") or key == "netsim version"
+    return _SECTION_ORDER.get(str(key), len(_SECTION_ORDER) + is_option)
 
 
-def _said(result: Result) -> dict[str, Any]:
-    """What the scenario says; results of earlier versions have its hash alone."""
-    given = result.data.get("inputs") or {"sha256": result.data["scenario"]["sha256"]}
-    return {key: value for key, value in given.items() if key not in SILENT}
-
-
-def _run(result: Result) -> dict[str, Any]:
-    """How it was run."""
-    manifest = result.data["manifest"]
-    return {
-        "--load": (manifest.get("command") or {}).get("load") or "1x",
-        "--engine": manifest["engine"],
-        "--seed": manifest["seed"],
-        "--replications": manifest["replications"],
-        "netsim": manifest["versions"]["netsim"],
+def _collect_inputs(result: Result) -> dict[str, Any]:
+    manifest = result.manifest
+    return {key: value for key, value in result.inputs.items() if key not in _IGNORED_KEYS} | {
+        "--load": (manifest.command and manifest.command.load) or "1x",
+        "--engine": manifest.engine,
+        "--seed": manifest.seed,
+        "--runs": manifest.runs,
+        "netsim version": manifest.versions["netsim"],
     }
 
 
-def _changes(a: Any, b: Any, path: PathTuple) -> Iterator[tuple[PathTuple, Any, Any]]:
-    """Inside mappings, and lists of as many mappings, value by value; anything else as a whole."""
+def _diff_values(a: Any, b: Any, path: PathTuple) -> Iterator[tuple[PathTuple, Any, Any]]:
+    """Descend into mappings and equally long lists of mappings. Compare other values as a whole."""
+    are_aligned_lists = isinstance(a, list) and isinstance(b, list) and len(a) == len(b)
     if isinstance(a, dict) and isinstance(b, dict):
-        for key in dict.fromkeys([*a, *b]):
-            yield from _changes(a.get(key), b.get(key), (*path, key))
-    elif (
-        isinstance(a, list)
-        and isinstance(b, list)
-        and len(a) == len(b)
-        and any(isinstance(x, dict) for x in a)
-    ):
-        for k, (one, other) in enumerate(zip(a, b, strict=True)):
-            yield from _changes(one, other, (*path, k))
+        for key in a | b:
+            yield from _diff_values(a.get(key), b.get(key), (*path, key))
+    elif are_aligned_lists and any(isinstance(item, dict) for item in a):
+        for index, (old, new) in enumerate(zip(a, b, strict=True)):
+            yield from _diff_values(old, new, (*path, index))
     elif a != b:
         yield path, a, b
 
 
-def _text(value: Any) -> str | None:
-    """As one line of YAML."""
+def _to_yaml_line(value: Any) -> str | None:
     if value is None or isinstance(value, str):
         return value
-    text: str = yaml.safe_dump(
+    text = yaml.safe_dump(
         value, default_flow_style=True, width=10**6, sort_keys=False, allow_unicode=True
     )
     return text.removesuffix("...\n").strip()
+
+
+def list_engine_changes(a: Result, b: Result) -> tuple[Message, ...]:
+    """List the most important effects of a Docker Engine upgrade on these scenarios.
+
+    Returns:
+        Up to `MAX_ENGINE_CHANGES` messages. Empty if both results use the same releases.
+    """
+    old, new = a.setup.docker, b.setup.docker
+    if old.releases == new.releases:
+        return ()
+    changes = []
+    for name, fact in load_engine_behaviors().items():
+        before, after = (
+            _group_by_value({group: fact.at(v).text for group, v in side.releases.items()})
+            for side in (old, new)
+        )
+        if before != after and name in (*old.relevant_differences, *new.relevant_differences):
+            changes.append(
+                message(
+                    "analysis.engine_change",
+                    subject=fact.what,
+                    before=before,
+                    after=after,
+                    old_releases=_group_by_value(old.releases),
+                )
+            )
+    return tuple(changes[:MAX_ENGINE_CHANGES]) or (message("analysis.no_engine_change"),)
+
+
+def _group_by_value(value_by_group: Mapping[str, str]) -> Message:
+    """Describe a property that may differ between node groups."""
+    groups = defaultdict(list)
+    for group, value in value_by_group.items():
+        groups[value].append(group)
+    pairs = [(value, tuple(names) if len(groups) > 1 else ()) for value, names in groups.items()]
+    return message("analysis.by_node_group", values=pairs)

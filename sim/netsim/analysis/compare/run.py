@@ -1,13 +1,14 @@
-"""``netsim.compare``: results, scenarios, or one of each, brought to two results and compared."""
+"""Loading and simulation of the two sides of a comparison."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 
-from netsim.analysis.compare.diff import Comparison, compare_results
+from netsim.analysis.compare.diff import compare_results
+from netsim.analysis.compare.result import ComparisonData
 from netsim.analysis.loading import load
 from netsim.analysis.run import Execution, ProgressCallbacks, run
 from netsim.core.errors import ResultError
@@ -15,78 +16,63 @@ from netsim.results.io import load_result
 from netsim.results.result import Result
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import ProgressCallback
 
-if TYPE_CHECKING:
-    Side = Result | Scenario | str | os.PathLike[str]
+ComparisonInput = Result | Scenario | str | os.PathLike[str]
 
 
 def compare(
-    a: Side,
-    b: Side,
-    seed: int | None = None,
-    replications: int | None = None,
-    engine: str | None = None,
-    jobs: int = 1,
-    overrides: Mapping[str, object] | Overrides | None = None,
-    on_progress: ProgressCallback | None = None,
-    on_compile: Callable[[float, float], None] | None = None,
-) -> Comparison:
-    """How ``b`` differs from ``a``: each a result, a scenario, or the file or folder that holds one.
+    a: ComparisonInput,
+    b: ComparisonInput,
+    *,
+    overrides: Mapping[str, object] | Overrides | None,
+    seed: int | None,
+    runs: int | None,
+    engine: str,
+    execution: Execution | None,
+    progress: ProgressCallbacks | None,
+) -> ComparisonData:
+    """Compare two results or scenarios. `netsim.compare` documents the arguments."""
+    changes = Overrides.of(overrides)
+    names = _get_name(a), " ".join([_get_name(b), *changes.words()])
+    first, second = _load_side(a, Overrides()), _load_side(b, changes)
+    if isinstance(second, Result) and changes != Overrides():
+        raise ResultError(f"--set and --add need a scenario, but {_get_name(b)} is a saved result")
+    scenarios = [side for side in (first, second) if isinstance(side, Scenario)]
+    callbacks = progress or ProgressCallbacks()
 
-    Scenarios are run with common random numbers: a scenario beside a stored result with that result's seed,
-    replications and engine, two scenarios with those of ``a``. ``seed``, ``replications`` and ``engine`` replace
-    them; ``overrides`` (path -> value) change the scenario ``b``. Raises `ScenarioError`, `EngineError`,
-    `ResultError`.
-    """
-    asked = Overrides.of(overrides)
-    names = (_name(a), " ".join([_name(b), *asked.words()]))
-    first, second = _read(a, Overrides()), _read(b, asked)
-    if isinstance(second, Result) and asked != Overrides():
-        raise ResultError(f"expected a scenario to change, got {names[1]}, whose B is a result")
-    count = sum(isinstance(side, Scenario) for side in (first, second))
-    begun = 0
-
-    def result(side: Result | Scenario, other: Result | Scenario) -> Result:
-        """What is not told is as in the other."""
-        nonlocal begun
-        if isinstance(side, Result):
-            return side
-        before, like = begun, _manifest(other)
-        begun += 1
+    def simulate(scenario: Scenario, other: Result | Scenario, position: int) -> Result:
+        """Simulate with the other side's settings, so that the runs can be paired."""
+        template = other.manifest if isinstance(other, Result) else None
+        on_progress = callbacks.on_progress
         return run(
-            side,
-            seed=seed if seed is not None else like[0],
-            runs=replications if replications is not None else like[1],
-            engine=engine or like[2],
+            scenario,
+            seed=template.seed if template and seed is None else seed,
+            runs=template.runs if template and runs is None else runs,
+            engine=template.engine if template and engine == "auto" and scenario.load else engine,
             advice="none",
-            progress=ProgressCallbacks(
-                on_progress=None
-                if on_progress is None
-                else lambda done: on_progress((before + done) / count),
-                on_compile=on_compile,
+            execution=execution,
+            progress=replace(
+                callbacks,
+                on_progress=on_progress
+                and (lambda done: on_progress((position + done) / len(scenarios))),
+                on_forecast=None,
             ),
-            execution=Execution(jobs=jobs),
         )
 
-    first = result(first, second)
-    second = result(second, first)
-    return compare_results(first, second, names if names[0] != names[1] else None)
+    if isinstance(first, Scenario):
+        first = simulate(first, second, 0)
+    if isinstance(second, Scenario):
+        second = simulate(second, first, len(scenarios) - 1)
+    comparison = compare_results(first, second, names if names[0] != names[1] else None)
+    warnings = dict.fromkeys(warning for scenario in scenarios for warning in scenario.warnings)
+    return comparison.model_copy(update={"warnings": tuple(warnings)})
 
 
-def _manifest(side: Result | Scenario) -> tuple[int | None, int | None, str]:
-    """Seed, replications and engine of a result; a scenario brings its own."""
-    if isinstance(side, Scenario):
-        return None, None, "fast"
-    manifest = side.data["manifest"]
-    return manifest["seed"], manifest["replications"], manifest["engine"]
+def _get_name(side: ComparisonInput) -> str:
+    return side.name if isinstance(side, (Result, Scenario)) else os.fspath(side)
 
 
-def _name(side: Side) -> str:
-    return os.fspath(side) if isinstance(side, (str, os.PathLike)) else side.name
-
-
-def _read(side: Side, overrides: Overrides) -> Result | Scenario:
+def _load_side(side: ComparisonInput, overrides: Overrides) -> Result | Scenario:
     if isinstance(side, (Result, Scenario)):
         return side
     path = Path(side)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import Literal
 
-from pydantic import Field
+from pydantic import Field, computed_field
 
-from netsim.analysis.document import AnalysisModel, ScenarioIdentity
+from netsim.analysis.document import AnalysisModel
 from netsim.core.messages import Message
+from netsim.results.schema.manifest import ScenarioIdentity
+from netsim.results.schema.thresholds import Status, ThresholdResult
 
-PointResult = Literal["pass", "fail", "inconclusive"]
 PlanStatus = Literal["found", "impossible", "pass", "fail", "inconclusive"]
 
 
@@ -46,41 +47,29 @@ class PlanSummary(AnalysisModel):
     high: float | None = None
 
 
-class ThresholdReading(AnalysisModel):
-    """The value of a threshold's metric at one point, with its 95% confidence interval."""
-
-    text: str
-    value: float | None
-    low: float | None
-    high: float | None
-    limit: float
-    unit: str
-    status: PointResult
-
-
 class PlanPoint(AnalysisModel):
     """One load or node count that the search evaluated, with its worst set of failed nodes.
 
     Attributes:
         at: The load or node count. None if the plan only checks redundancy.
         status: Whether the scenario sustains its load and meets all thresholds at this point.
-        nodes_down: Hostnames of the nodes that were removed.
+        nodes_down: Names of the nodes that were removed.
         runs: Number of runs. 0 if the point was rejected without simulation.
         reason: Why the point failed or is inconclusive, unless a threshold explains it.
-        thresholds: One reading for each of `Plan.thresholds`. Empty without runs.
-        worst_threshold: The reading that is closest to its limit, or furthest beyond it.
+        thresholds: One result for each of `Plan.thresholds`. Empty without runs.
+        worst_threshold: The threshold that is closest to its limit, or furthest beyond it.
         bottleneck: Name of the busiest resource, such as `worker-1/cpu`.
         utilization: Utilization of that resource, from 0 to 1.
         errors: Number of failed requests by cause.
     """
 
     at: float | None
-    status: PointResult
+    status: Status
     nodes_down: tuple[str, ...] = ()
     runs: int = 0
     reason: Message | None = None
-    thresholds: tuple[ThresholdReading, ...] = ()
-    worst_threshold: ThresholdReading | None = None
+    thresholds: tuple[ThresholdResult, ...] = ()
+    worst_threshold: ThresholdResult | None = None
     bottleneck: str | None = None
     utilization: float | None = None
     errors: dict[str, int] = {}
@@ -145,6 +134,8 @@ class PlanData(AnalysisModel):
             search assumes that there are none.
         points: All evaluated points in ascending order.
         notes: Caveats about the answer.
+        warnings: Deprecated keys in the scenario.
+        hostnames: The user's hostnames by node name.
     """
 
     schema_version: int = Field(default=2, serialization_alias="schema")
@@ -160,4 +151,12 @@ class PlanData(AnalysisModel):
     contradictions: tuple[tuple[float, float], ...] = ()
     points: tuple[PlanPoint, ...] = ()
     notes: tuple[Message, ...] = ()
+    warnings: tuple[Message, ...] = ()
+    hostnames: dict[str, str] = Field(default_factory=dict)
     manifest: PlanManifest
+
+    @computed_field  # type: ignore[prop-decorator]
+    @property
+    def monotone(self) -> bool:
+        """Whether the points are consistent with one boundary between passing and failing."""
+        return not self.contradictions

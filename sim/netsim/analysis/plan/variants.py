@@ -1,158 +1,128 @@
-"""Variations of a scenario that plans ask about: more or less load, other numbers of nodes, nodes that are gone."""
+"""Variants of a scenario in which some nodes are down."""
 
 from __future__ import annotations
 
 import itertools
-from collections import Counter
-from collections.abc import Iterator
-from dataclasses import dataclass
-from typing import Any
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping
 
 from netsim.core.errors import EngineError
-from netsim.scenario.problems import suggest
+from netsim.core.messages import Message, message
 from netsim.scenario.schema.root import Scenario
 
-#: More sets of nodes than this are not tried one by one.
-MAX_SETS = 500
+#: The maximum number of different sets of failed nodes. Each one is simulated at every point.
+MAX_FAILURE_SETS = 500
 
 
-def present_load(scenario: Scenario, name: str) -> tuple[float, str]:
-    """The load of a workload and its unit: the greatest rate of arrivals (``/s``), or ``users``. Raises `EngineError`."""
-    load = scenario.load.get(name)
-    if load is None:
-        help = suggest(name, scenario.load, "workloads")
-        raise EngineError(
-            f"expected the name of a workload, got --max-load {name}"
-            + (f" ({help})" if help else "")
-        )
-    if load.rate is not None:
-        return max(rate for _, rate in load.rate.points), "/s"
-    if load.users is not None:
-        return float(load.users), "users"
-    raise EngineError(
-        f"expected a workload with arrivals or users, got --max-load {name}, which is a bulk transfer"
-    )
+def list_failure_sets(scenario: Scenario, size: int) -> list[tuple[str, ...]]:
+    """List the sets of `size` nodes that can fail, with one representative for equivalent sets.
 
+    Nodes are equivalent if they have the same group and labels, and the scenario does not refer
+    to them by name.
 
-@dataclass(frozen=True, slots=True)
-class Gone:
-    """Nodes that are taken away, by name; others just like them would do as well."""
-
-    names: tuple[str, ...] = ()
-
-    def __str__(self) -> str:
-        return " and ".join(self.names)
-
-
-def losses(scenario: Scenario, count: int) -> list[Gone]:
-    """Every set of ``count`` nodes, one for those that are alike: of one group, with equal labels, not named anywhere.
-
-    Raises `EngineError` where there are no more nodes than that, or too many sets.
+    Raises:
+        EngineError: No node would be left, or there are more than `MAX_FAILURE_SETS` sets.
     """
-    if count >= sum(spec.count for spec in scenario.nodes.values()):
-        raise EngineError(f"expected fewer than all nodes, got --n-plus {count}")
-    classes: dict[tuple[Any, ...], list[str]] = {}
-    named = _named(scenario)
+    node_count = sum(spec.count for spec in scenario.nodes.values())
+    if size >= node_count:
+        raise EngineError(f"--n-plus {size} must be less than the number of nodes ({node_count})")
+    referenced = _list_referenced_nodes(scenario)
+    nodes_by_class = defaultdict(list)
     for group, spec in scenario.nodes.items():
-        for i in range(spec.count):
-            name = f"{group}-{i + 1}"
-            labels = tuple(spec.label(key, i) for key in spec.labels)
-            own = name if {name, spec.hostname(group, i)} & named else ""
-            classes.setdefault((group, labels, own), []).append(name)
-    sets: list[Gone] = []
-    for chosen in itertools.combinations_with_replacement(list(classes), count):
-        taken = Counter(chosen)
-        if all(n <= len(classes[kind]) for kind, n in taken.items()):
-            sets.append(
-                Gone(
-                    tuple(
-                        name for kind, n in taken.items() for name in reversed(classes[kind][-n:])
-                    )
-                )
-            )
-        if len(sets) > MAX_SETS:
+        for index in range(spec.count):
+            name = f"{group}-{index + 1}"
+            labels = tuple(spec.label(key, index) for key in spec.labels)
+            is_referenced = not referenced.isdisjoint({name, spec.hostname(group, index)})
+            nodes_by_class[group, labels, name if is_referenced else ""].append(name)
+    failure_sets = []
+    for classes in itertools.combinations_with_replacement(nodes_by_class, size):
+        # Removing the last nodes of a class renumbers the fewest others.
+        names = tuple(
+            name for key, n in Counter(classes).items() for name in nodes_by_class[key][::-1][:n]
+        )
+        if len(names) == size:
+            failure_sets.append(names)
+        if len(failure_sets) > MAX_FAILURE_SETS:
             raise EngineError(
-                f"expected at most {MAX_SETS} different sets of nodes, got more with --n-plus {count}"
+                f"--n-plus {size} gives more than {MAX_FAILURE_SETS} different sets of failed "
+                "nodes; use a smaller number"
             )
-    return sets
+    return failure_sets
 
 
-def _named(scenario: Scenario) -> set[str]:
-    """Nodes that something in the scenario calls by name."""
+def _list_referenced_nodes(scenario: Scenario) -> set[str]:
     names = {container.node for container in scenario.containers.values()}
     if scenario.outside.load_balancer.nodes != "all":
-        names |= set(scenario.outside.load_balancer.nodes)
+        names.update(scenario.outside.load_balancer.nodes)
     for service in scenario.services.values():
-        names |= {word for text in service.placement.constraints for word in text.split()}
+        for constraint in service.placement.constraints:
+            names.update(constraint.split())
     return names
 
 
-def without(scenario: Scenario, gone: Gone) -> tuple[Scenario, str | None]:
-    """The scenario without these nodes, as it is when the swarm has placed everything anew; or what cannot go on.
-
-    Later nodes of a group move up by one, and with them what calls them by name.
-    """
-    managers = [name for name in scenario.node_names() if _role(scenario, name) == "manager"]
-    left = [name for name in managers if name not in gone.names]
-    if len(left) <= len(managers) // 2 and len(left) < len(managers):
-        return (
-            scenario,
-            f"{len(left)} of {len(managers)} managers are no majority: nothing starts elsewhere",
-        )
+def find_fatal_loss(scenario: Scenario, nodes_down: Collection[str]) -> Message | None:
+    """Return why the swarm cannot recover from losing these nodes, or None if it may recover."""
+    managers = [
+        name
+        for name in scenario.node_names()
+        if scenario.nodes[name.rpartition("-")[0]].role == "manager"
+    ]
+    remaining = len(set(managers).difference(nodes_down))
+    if remaining < len(managers) and remaining <= len(managers) // 2:
+        return message("analysis.quorum_lost", remaining=remaining, managers=len(managers))
     for name, container in scenario.containers.items():
-        if container.node in gone.names:
-            return scenario, f"the container {name} is on {container.node} and starts nowhere else"
-    moved = dict(_moved(scenario, gone))
-    nodes = {}
+        if container.node in nodes_down:
+            return message("analysis.container_lost", container=name, node=container.node)
+    ingress_nodes = scenario.outside.load_balancer.nodes
+    if ingress_nodes != "all" and set(ingress_nodes) <= set(nodes_down):
+        return message("analysis.ingress_lost")
+    return None
+
+
+def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
+    """Return the scenario as it is after the swarm has rescheduled the tasks of these nodes.
+
+    The remaining nodes of each group are renumbered, along with all references to them.
+
+    Args:
+        scenario: The scenario with all nodes.
+        nodes_down: Names of nodes for which `find_fatal_loss` returns None.
+    """
+    groups, new_names = {}, {}
     for group, spec in scenario.nodes.items():
-        staying = [i for i in range(spec.count) if f"{group}-{i + 1}" not in gone.names]
-        if staying:
-            labels = {key: tuple(str(spec.label(key, i)) for i in staying) for key in spec.labels}
-            hostnames = tuple(spec.hostname(group, i) for i in staying) if spec.hostnames else ()
-            words = {"count": len(staying), "labels": labels, "hostnames": hostnames}
-            nodes[group] = spec.model_copy(update=words)
-    entry = scenario.outside.load_balancer
-    if entry.nodes != "all":
-        entries = tuple(moved[name] for name in entry.nodes if name in moved)
-        if not entries:
-            return scenario, "no node is left that traffic from outside enters by"
-        entry = entry.model_copy(update={"nodes": entries})
+        remaining = [i for i in range(spec.count) if f"{group}-{i + 1}" not in nodes_down]
+        new_names |= {f"{group}-{i + 1}": f"{group}-{n}" for n, i in enumerate(remaining, 1)}
+        if remaining:
+            labels = {key: tuple(str(spec.label(key, i)) for i in remaining) for key in spec.labels}
+            hostnames = tuple(spec.hostname(group, i) for i in remaining) if spec.hostnames else ()
+            groups[group] = spec.model_copy(
+                update={"count": len(remaining), "labels": labels, "hostnames": hostnames}
+            )
+    balancer = scenario.outside.load_balancer
+    if balancer.nodes != "all":
+        ingress_nodes = tuple(new_names[name] for name in balancer.nodes if name in new_names)
+        balancer = balancer.model_copy(update={"nodes": ingress_nodes})
+    new_names |= dict.fromkeys(nodes_down, "-")  # No node has this name.
     services = {}
     for name, service in scenario.services.items():
-        texts = tuple(_renamed(text, moved, gone) for text in service.placement.constraints)
-        placement = service.placement.model_copy(update={"constraints": texts})
+        constraints = tuple(_rename_node(text, new_names) for text in service.placement.constraints)
+        placement = service.placement.model_copy(update={"constraints": constraints})
         services[name] = service.model_copy(update={"placement": placement})
-    update = {
-        "nodes": nodes,
-        "outside": scenario.outside.model_copy(update={"load_balancer": entry}),
-        "services": services,
-        "containers": {
-            name: container.model_copy(update={"node": moved[container.node]})
-            for name, container in scenario.containers.items()
-        },
-    }
-    return scenario.model_copy(update=update), None
+    return scenario.model_copy(
+        update={
+            "nodes": groups,
+            "outside": scenario.outside.model_copy(update={"load_balancer": balancer}),
+            "services": services,
+            "containers": {
+                name: container.model_copy(update={"node": new_names[container.node]})
+                for name, container in scenario.containers.items()
+            },
+        }
+    )
 
 
-def _role(scenario: Scenario, node: str) -> str:
-    return scenario.nodes[node.rpartition("-")[0]].role
-
-
-def _moved(scenario: Scenario, gone: Gone) -> Iterator[tuple[str, str]]:
-    """Name -> name afterwards, of the nodes that stay."""
-    for group, spec in scenario.nodes.items():
-        number = 0
-        for i in range(spec.count):
-            if f"{group}-{i + 1}" not in gone.names:
-                number += 1
-                yield f"{group}-{i + 1}", f"{group}-{number}"
-
-
-def _renamed(constraint: str, moved: dict[str, str], gone: Gone) -> str:
-    """A constraint on a host's name, for the names afterwards; no node is called ``-``."""
-    key, _, rest = constraint.partition(" ")
-    operator, _, value = rest.partition(" ")
-    if key != "node.hostname":
-        return constraint
-    after = "-" if value in gone.names else moved.get(value, value)
-    return f"{key} {operator} {after}"
+def _rename_node(constraint: str, new_names: Mapping[str, str]) -> str:
+    """Update the node name in a `node.hostname` placement constraint."""
+    comparison, _, name = constraint.rpartition(" ")
+    is_on_hostname = comparison.startswith("node.hostname ")
+    return f"{comparison} {new_names.get(name, name)}" if is_on_hostname else constraint

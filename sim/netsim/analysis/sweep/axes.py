@@ -1,146 +1,174 @@
-"""What is varied: lists and ranges of one field, and the designs that make points of them."""
+"""The values that a sweep gives to each varied path, and the designs that combine them."""
 
 from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from netsim.analysis.sweep.quantity import join, split
+from netsim.analysis.sweep.quantity import split_quantity
+from netsim.core.errors import NetsimError
 from netsim.scenario.overrides import to_yaml_text
+from netsim.scenario.problems import format_yaml_value, suggest
 
 DESIGNS = ("grid", "lhs", "sobol")
-#: More points than this are a mistake.
+#: A sweep with more points is almost certainly a mistake.
 MAX_POINTS = 100_000
+DEFAULT_STEPS = 5
+_RANGE_KEYS = ("from", "to", "steps", "log")
 
 
 @dataclass(frozen=True, slots=True)
-class Listed:
-    """These values and no others; each is a text in YAML."""
+class ListAxis:
+    """An explicit list of values, each as YAML text."""
 
     values: tuple[str, ...]
 
-    def at(self, share: float) -> str:
-        """The value at a share from 0 to 1 of the list."""
-        return self.values[min(int(share * len(self.values)), len(self.values) - 1)]
+    def get_value(self, position: float) -> str:
+        """Return the value at a position from 0 (first) to 1 (last)."""
+        return self.values[min(int(position * len(self.values)), len(self.values) - 1)]
 
-    def grid(self) -> tuple[str, ...]:
-        """All of them."""
+    def list_grid_values(self) -> tuple[str, ...]:
+        """Return the values that a grid design uses: all of them."""
         return self.values
 
 
 @dataclass(frozen=True, slots=True)
-class Ranged:
-    """All values between two ends, which are included. ``whole``: only whole numbers; ``log``: evenly by ratio."""
+class RangeAxis:
+    """A range of values that includes both ends.
+
+    Attributes:
+        low: The lower end, in `unit`.
+        high: The upper end, in `unit`.
+        unit: The unit as written in the sweep file, or "".
+        steps: Number of values in a grid design.
+        is_integer: Whether values are rounded to integers.
+        is_logarithmic: Whether values are spaced by ratio instead of by difference.
+    """
 
     low: float
     high: float
     unit: str
     steps: int
-    whole: bool
-    log: bool
+    is_integer: bool
+    is_logarithmic: bool
 
-    def at(self, share: float) -> str:
-        """The value at a share from 0 to 1 of the range."""
-        if self.whole and not self.log:
-            whole = math.floor(self.low + share * (self.high - self.low + 1))
-            return join(min(whole, self.high), self.unit, True)
-        if self.log:
-            number = self.low * (self.high / self.low) ** share
-        else:
-            number = self.low + share * (self.high - self.low)
-        return join(number, self.unit, self.whole)
+    def get_value(self, position: float) -> str:
+        """Return the value at a position from 0 (`low`) to 1 (`high`), as YAML text."""
+        if self.is_integer and not self.is_logarithmic:
+            # Rounding would pick both ends only half as often as the other integers.
+            integer = math.floor(self.low + position * (self.high - self.low + 1))
+            return self._to_yaml(min(integer, self.high))
+        return self._to_yaml(self._interpolate(position))
 
-    def grid(self) -> tuple[str, ...]:
-        """``steps`` of them, both ends among them, each once."""
-        if self.steps == 1:
-            return (join(self.low, self.unit, self.whole),)
-        shares = [k / (self.steps - 1) for k in range(self.steps)]
-        if self.log:
-            numbers = [self.low * (self.high / self.low) ** share for share in shares]
-        else:
-            numbers = [self.low + share * (self.high - self.low) for share in shares]
-        return tuple(dict.fromkeys(join(number, self.unit, self.whole) for number in numbers))
+    def list_grid_values(self) -> tuple[str, ...]:
+        """Return `steps` evenly spaced values, without duplicates."""
+        positions = (step / max(1, self.steps - 1) for step in range(self.steps))
+        return tuple(dict.fromkeys(self._to_yaml(self._interpolate(at)) for at in positions))
 
+    def _interpolate(self, position: float) -> float:
+        if self.is_logarithmic:
+            return float(self.low * (self.high / self.low) ** position)
+        return self.low + position * (self.high - self.low)
 
-Axis = Listed | Ranged
+    def _to_yaml(self, number: float) -> str:
+        return f"{round(number)}" if self.is_integer else f"{number:.6g}{self.unit}"
 
 
-class AxisError(ValueError):
-    """A value that cannot be varied so: what was expected and what was found."""
+Axis = ListAxis | RangeAxis
 
-    def __init__(self, expected: str, found: str, help: str | None = None) -> None:
-        super().__init__(f"expected {expected}, got {found}")
-        self.expected = expected
-        self.found = found
+
+class AxisError(NetsimError, ValueError):
+    """An entry under `vary` is neither a valid list nor a valid range."""
+
+    def __init__(self, message: str, help: str | None = None) -> None:
+        super().__init__(message)
         self.help = help
 
 
-def axis(value: object) -> Axis:
-    """A list of values, or ``{from: LOW, to: HIGH, steps: N, log: true}``. Raises `AxisError`."""
-    from netsim.scenario.problems import format_yaml_value, suggest
+def parse_axis(value: object) -> Axis:
+    """Parse a list of values, or a range such as `{from: 1ms, to: 9ms, steps: 3, log: true}`.
 
-    if isinstance(value, list):
-        if not value:
-            raise AxisError("a list of values", "an empty list")
-        return Listed(tuple(dict.fromkeys(to_yaml_text(item) for item in value)))
-    if not isinstance(value, dict):
-        raise AxisError("a list of values, or {from: LOW, to: HIGH}", format_yaml_value(value))
-    known = ("from", "to", "steps", "log")
-    for key in value:
-        if key not in known:
-            raise AxisError(
-                "from, to, steps or log", format_yaml_value(key), suggest(key, known, "keys")
-            )
-    ends = []
-    for key in ("from", "to"):
-        end = split(value.get(key))
-        if end is None:
-            raise AxisError(f"a number with its unit for {key}", format_yaml_value(value.get(key)))
-        ends.append(end)
-    (low, unit), (high, other) = ends
-    if unit != other:
-        raise AxisError(
-            "the same unit for from and to", f"{unit or 'no unit'} and {other or 'no unit'}"
-        )
-    steps, log = value.get("steps", 5), value.get("log", False)
-    if isinstance(steps, bool) or not isinstance(steps, int) or not 1 <= steps <= MAX_POINTS:
-        raise AxisError(
-            f"a whole number from 1 to {MAX_POINTS} for steps", format_yaml_value(steps)
-        )
-    if not isinstance(log, bool):
-        raise AxisError("true or false for log", format_yaml_value(log))
-    if low > high or (log and low <= 0):
-        raise AxisError(
-            "from below to" if low > high else "from above 0 with log",
-            format_yaml_value(value["from"]),
-        )
-    whole = not unit and all(isinstance(value[key], int) for key in ("from", "to"))
-    return Ranged(low, high, unit, steps, whole, log)
-
-
-def points(axes: Mapping[str, Axis], design: str, count: int, seed: int) -> list[dict[str, str]]:
-    """The points of a design: for each, the value of every path. Equal ones occur once.
-
-    ``grid``: all combinations; ``lhs`` and ``sobol``: ``count`` points of `scipy.stats.qmc`, scrambled by ``seed``.
+    Raises:
+        AxisError: The value is neither.
     """
-    names = list(axes)
-    if design == "grid":
-        rows: Sequence[Sequence[str]] = list(
-            itertools.product(*(axes[name].grid() for name in names))
+    if isinstance(value, list) and value:
+        return ListAxis(tuple(dict.fromkeys(to_yaml_text(item) for item in value)))
+    if not isinstance(value, dict):
+        raise AxisError(
+            f"expected a list of values or {{from: LOW, to: HIGH}}, got {format_yaml_value(value)}"
         )
-    else:
-        from scipy.stats import qmc
+    for key in value:
+        if key not in _RANGE_KEYS:
+            raise AxisError(
+                f"a range has no key {format_yaml_value(key)}", suggest(key, _RANGE_KEYS, "keys")
+            )
+    low, unit = _parse_range_end(value, "from")
+    high, high_unit = _parse_range_end(value, "to")
+    if unit != high_unit:
+        raise AxisError(
+            f'"from" and "to" must use the same unit, got {value["from"]} and {value["to"]}'
+        )
+    steps, is_logarithmic = value.get("steps", DEFAULT_STEPS), value.get("log", False)
+    if type(steps) is not int or not 1 <= steps <= MAX_POINTS:
+        raise AxisError(
+            f'"steps" must be an integer from 1 to {MAX_POINTS}, got {format_yaml_value(steps)}'
+        )
+    if not isinstance(is_logarithmic, bool):
+        raise AxisError(f'"log" must be true or false, got {format_yaml_value(is_logarithmic)}')
+    if low > high:
+        raise AxisError(f'"from" ({value["from"]}) is greater than "to" ({value["to"]})')
+    if is_logarithmic and low <= 0:
+        raise AxisError(f"a logarithmic range must start above 0, got {value['from']}")
+    is_integer = isinstance(value["from"], int) and isinstance(value["to"], int)
+    return RangeAxis(low, high, unit, steps, is_integer, is_logarithmic)
 
-        if design == "lhs":
-            shares = qmc.LatinHypercube(len(names), rng=seed).random(count)
-        else:
-            whole = 1 << max(
-                0, math.ceil(math.log2(count))
-            )  # Sobol points are balanced in powers of two
-            shares = qmc.Sobol(len(names), rng=seed).random(whole)[:count]
-        rows = [
-            [axes[name].at(float(u)) for name, u in zip(names, row, strict=True)] for row in shares
-        ]
-    return [dict(zip(names, row, strict=True)) for row in dict.fromkeys(map(tuple, rows))]
+
+def _parse_range_end(range_keys: Mapping[str, object], key: str) -> tuple[float, str]:
+    end = split_quantity(range_keys.get(key))
+    if end is None:
+        raise AxisError(
+            f'"{key}" must be a number or a quantity, got {format_yaml_value(range_keys.get(key))}'
+        )
+    return end
+
+
+def get_point(axes: Mapping[str, Axis], positions: Iterable[float]) -> dict[str, str]:
+    """Map a point of the unit cube, with one coordinate per axis, to a value for each path."""
+    return {
+        path: axis.get_value(float(position))
+        for (path, axis), position in zip(axes.items(), positions, strict=True)
+    }
+
+
+def drop_duplicate_points(points: Iterable[dict[str, str]]) -> list[dict[str, str]]:
+    """Keep the first occurrence of each point."""
+    return list({tuple(point.values()): point for point in points}.values())
+
+
+def generate_points(
+    axes: Mapping[str, Axis], design: str, count: int, seed: int
+) -> list[dict[str, str]]:
+    """Generate the distinct points of a design.
+
+    Args:
+        axes: The axis of each varied path.
+        design: "grid" (all combinations), "lhs" (Latin hypercube) or "sobol" (Sobol sequence).
+        count: Number of samples. A grid ignores it.
+        seed: Random seed for the samples. A grid ignores it.
+
+    Returns:
+        For each point, the value of each path as YAML text.
+    """
+    if design == "grid":
+        rows = itertools.product(*(axis.list_grid_values() for axis in axes.values()))
+        return [dict(zip(axes, row, strict=True)) for row in rows]
+    from scipy.stats import qmc
+
+    if design == "lhs":
+        samples = qmc.LatinHypercube(len(axes), rng=seed).random(count)
+    else:
+        # A Sobol sequence is balanced only if its length is a power of two.
+        samples = qmc.Sobol(len(axes), rng=seed).random(1 << (count - 1).bit_length())[:count]
+    return drop_duplicate_points(get_point(axes, sample) for sample in samples)

@@ -1,61 +1,56 @@
-"""Points that were run before: one small file each, named by a hash of everything that decides its numbers."""
+"""The on-disk cache of sweep points: one file each, named by a hash of all its inputs."""
 
 from __future__ import annotations
 
 import hashlib
-import json
+from contextlib import suppress
 from functools import cache
+from importlib.resources import files
 from pathlib import Path
-from typing import Any
 
+from netsim.analysis.sweep.result import SweepPoint
+from netsim.core.atomic_write import replace_files
 from netsim.core.cache_dir import get_cache_root
-from netsim.results.io import write_atomic
 from netsim.scenario.schema.root import Scenario
 
 
-def folder() -> Path:
-    """Where points are kept."""
+def get_cache_directory() -> Path:
+    """Return the directory of the cached points."""
     return Path(get_cache_root()) / "points"
 
 
 @cache
-def sources() -> str:
-    """A hash of the package: other code may give other numbers."""
+def _hash_package() -> str:
+    """Hash netsim's code and data, because a change to either can change the results."""
     digest = hashlib.blake2b(digest_size=16)
-    root = Path(__file__).parents[2]
+    root = Path(str(files("netsim")))
     for path in sorted(p for p in root.rglob("*") if p.suffix in (".py", ".yaml", ".json")):
         digest.update(path.relative_to(root).as_posix().encode() + b"\0" + path.read_bytes())
     return digest.hexdigest()
 
 
-def key(scenario: Scenario, seed: int, replications: int, engine: str) -> str:
-    """The hash of a point: its scenario with all defaults, the profiles that it names, how it is run, and the code."""
-    digest = hashlib.blake2b(digest_size=20)
-    digest.update(scenario.model_dump_json(by_alias=True).encode())
-    base = Path(scenario.source).parent if scenario.source else Path()
-    for name in sorted({group.profile for group in scenario.nodes.values()}):
-        path = base / name
-        if name.endswith((".yaml", ".yml")) and path.is_file():
-            digest.update(name.encode() + b"\0" + path.read_bytes())
-    digest.update(f"{seed} {replications} {engine} {sources()} {scenario.tolerant}".encode())
-    return digest.hexdigest()
+def get_cache_file(scenario: Scenario, seed: int, runs: int, engine: str) -> Path:
+    """Return the file for a point. Its name also covers the host profiles and netsim's code."""
+    digest = hashlib.blake2b(scenario.model_dump_json(by_alias=True).encode(), digest_size=20)
+    directory = Path(scenario.source).parent if scenario.source else Path()
+    for profile in sorted({group.profile for group in scenario.nodes.values()}):
+        if profile.endswith((".yaml", ".yml")) and (directory / profile).is_file():
+            digest.update(profile.encode() + b"\0" + (directory / profile).read_bytes())
+    digest.update(f"{seed} {runs} {engine} {_hash_package()} {scenario.tolerant}".encode())
+    key = digest.hexdigest()
+    return get_cache_directory() / key[:2] / f"{key}.json"
 
 
-def get(key: str) -> dict[str, Any] | None:
-    """What a point gave, if it was run before."""
+def read_cached_point(file: Path) -> SweepPoint | None:
+    """Return the point in a cache file, or None if the file is missing or damaged."""
     try:
-        stored = json.loads((folder() / key[:2] / f"{key}.json").read_text(encoding="utf-8"))
+        return SweepPoint.model_validate_json(file.read_bytes())
     except (OSError, ValueError):
         return None
-    return stored if isinstance(stored, dict) else None
 
 
-def put(key: str, row: dict[str, Any]) -> bool:
-    """Keep what a point gave; whether that was possible."""
-    path = folder() / key[:2] / f"{key}.json"
-    try:
-        path.parent.mkdir(parents=True, exist_ok=True)
-        write_atomic(path, json.dumps(row, allow_nan=False))
-    except OSError:
-        return False
-    return True
+def write_cached_point(file: Path, point: SweepPoint) -> None:
+    """Store a point. An unwritable cache is ignored, because it only saves time."""
+    with suppress(OSError):
+        file.parent.mkdir(parents=True, exist_ok=True)
+        replace_files({str(file): point.model_dump_json().encode()})

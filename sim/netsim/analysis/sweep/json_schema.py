@@ -1,90 +1,66 @@
-"""The JSON Schema of sweep files, for editors that complete and check (draft-07)."""
+"""The JSON Schema of sweep files, for completion and validation in editors."""
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
-from netsim.analysis.sweep.axes import DESIGNS, MAX_POINTS
+from netsim.analysis.sweep.axes import DEFAULT_STEPS, DESIGNS, MAX_POINTS
+from netsim.analysis.sweep.spec import MAX_RUNS, MAX_SEED
 from netsim.scenario.json_schema import DRAFT
 
-_SCALAR: dict[str, Any] = {"type": ["string", "number"]}
-_RANGE: dict[str, Any] = {
-    "type": "object",
-    "description": "All values between two ends, which are included; in a grid, steps of them.",
-    "properties": {
-        "from": {**_SCALAR, "description": "The lower end, like 2, 100/s or 2ms."},
-        "to": {**_SCALAR, "description": "The upper end, in the same unit."},
-        "steps": {
-            "type": "integer",
-            "minimum": 1,
-            "maximum": MAX_POINTS,
-            "description": "Values in a grid (count); without it 5.",
-        },
-        "log": {"type": "boolean", "description": "Evenly by ratio."},
-    },
-    "required": ["from", "to"],
-    "additionalProperties": False,
-}
-_TEXTS: dict[str, Any] = {"type": "array", "items": {"type": "string"}}
+
+def _build_object(properties: dict[str, Any], *required: str) -> dict[str, Any]:
+    return {
+        "type": "object",
+        "properties": properties,
+        "required": list(required),
+        "additionalProperties": False,
+    }
 
 
-def build() -> dict[str, Any]:
-    """The schema."""
-    properties: dict[str, Any] = {
+def _build_integer(minimum: int, maximum: int, description: str) -> dict[str, Any]:
+    return {"type": "integer", "minimum": minimum, "maximum": maximum, "description": description}
+
+
+def build_sweep_schema() -> dict[str, Any]:
+    """Return the JSON Schema (draft-07) of sweep files."""
+    scalar = {"type": ["string", "number"]}
+    range_keys = {
+        "from": scalar | {"description": "Lower end of the range, such as 2, 100/s or 2ms."},
+        "to": scalar | {"description": "Upper end of the range (inclusive), in the same unit."},
+        "steps": _build_integer(
+            1, MAX_POINTS, f"Number of values in a grid design. Default: {DEFAULT_STEPS}."
+        ),
+        "log": {"type": "boolean", "description": "Space the values logarithmically."},
+    }
+    sweep_keys = {
         "scenario": {
             "type": "string",
-            "description": "The scenario's file, seen from the sweep file.",
+            "description": "Path of the scenario file, relative to the sweep file.",
         },
         "vary": {
             "type": "object",
             "minProperties": 1,
-            "description": "Paths of the scenario, as --set takes them, with a list of values or a range.",
-            "additionalProperties": {"anyOf": [{"type": "array", "minItems": 1}, _RANGE]},
+            "description": "Scenario paths (as for --set), each with a list of values or a range.",
+            "additionalProperties": {
+                "anyOf": [{"type": "array", "minItems": 1}, _build_object(range_keys, "from", "to")]
+            },
         },
         "design": {
             "enum": list(DESIGNS),
-            "description": "grid: all combinations; lhs or sobol: points of them.",
+            "description": "How to choose points: grid (all combinations, the default), "
+            "lhs (Latin hypercube sample) or sobol (Sobol sequence).",
         },
-        "points": {
-            "type": "integer",
-            "minimum": 1,
-            "maximum": MAX_POINTS,
-            "description": "Points of lhs or sobol (count).",
-        },
-        "seed": {
-            "type": "integer",
-            "minimum": 0,
-            "maximum": 2**31 - 1,
-            "description": "Seed of the sample, not of the runs.",
-        },
+        "points": _build_integer(1, MAX_POINTS, "Number of points to sample with lhs or sobol."),
+        "seed": _build_integer(
+            0, MAX_SEED, "Random seed for sampling points. It does not affect the simulation."
+        ),
         "where": {
-            "anyOf": [{"type": "string"}, _TEXTS],
-            "description": "Constraints that points satisfy, like services.web.replicas * 2 >= services.db.replicas.",
+            "anyOf": [{"type": "string"}, {"type": "array", "items": {"type": "string"}}],
+            "description": "Conditions that a point must satisfy to be simulated, such as "
+            "services.web.replicas * 2 >= services.db.replicas.",
         },
-        "replications": {
-            "type": "integer",
-            "minimum": 1,
-            "maximum": 10_000,
-            "description": "Repetitions of each point (count), instead of the scenario's.",
-        },
+        "runs": _build_integer(1, MAX_RUNS, "Runs per point. Default: the scenario's setting."),
     }
-    inner = {
-        "type": "object",
-        "properties": properties,
-        "required": ["scenario", "vary"],
-        "additionalProperties": False,
-    }
-    return {
-        "$schema": DRAFT,
-        "title": "netsim sweep",
-        "type": "object",
-        "properties": {"sweep": inner},
-        "required": ["sweep"],
-        "additionalProperties": False,
-    }
-
-
-def text() -> str:
-    """The schema as text."""
-    return json.dumps(build(), indent=1, ensure_ascii=False) + "\n"
+    root = _build_object({"sweep": _build_object(sweep_keys, "scenario", "vary")}, "sweep")
+    return {"$schema": DRAFT, "title": "netsim sweep", **root}

@@ -1,54 +1,52 @@
-"""Values with units as numbers that can be compared and interpolated: ``2ms``, ``10Gbit``, ``400/s``, ``5%``, 3."""
+"""Numeric handling of scenario values with units, such as `2ms`, `10Gbit`, `400/s` or `5%`."""
 
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 
-_NUMBER = re.compile(r"\s*([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)\s*(.*?)\s*")
+from netsim.core import units
+from netsim.core.time_units import PS_PER_S
+
+_NUMBER_AND_UNIT = re.compile(r"\s*([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)\s*(.*?)\s*")
+# Each parser with the divisor that converts its result to the base unit.
+_PARSERS = (
+    (units.parse_duration, PS_PER_S),
+    (units.parse_bit_rate, 1),
+    (units.parse_size, 1),
+    (units.parse_per_second, 1),
+    (units.parse_fraction, 1),
+    (units.parse_price, 1),
+)
 
 
-def split(value: object) -> tuple[float, str] | None:
-    """The number and the unit behind it; None for what is no number."""
+def split_quantity(value: object) -> tuple[float, str] | None:
+    """Split a value into its number and unit. Return None if it does not start with a number."""
     if isinstance(value, bool):
         return None
     if isinstance(value, (int, float)):
         return float(value), ""
-    match = _NUMBER.fullmatch(value) if isinstance(value, str) else None
+    match = _NUMBER_AND_UNIT.fullmatch(value) if isinstance(value, str) else None
     return (float(match[1]), match[2]) if match else None
 
 
-def size(value: object) -> float | None:
-    """What a value is in its base unit (s, bit/s, B, 1/s, share), so that 2ms < 1s; None where it is no quantity."""
-    parts = split(value)
+def to_base_unit(value: object) -> float | None:
+    """Convert a value to its base unit, so that `2ms` compares as less than `1s`.
+
+    Args:
+        value: A number, or text with a number and a unit.
+
+    Returns:
+        The value in seconds, bit/s, bytes, 1/s, price per hour or as a fraction. None if the
+        value is not a quantity.
+    """
+    parts = split_quantity(value)
     if parts is None:
         return None
-    if not parts[1]:
-        return parts[0]
-    from netsim.core.units import (
-        UnitError,
-        parse_bit_rate,
-        parse_duration,
-        parse_fraction,
-        parse_per_second,
-        parse_price,
-        parse_size,
-    )
-
-    for parser, scale in (
-        (parse_duration, 1e12),
-        (parse_bit_rate, 1),
-        (parse_size, 1),
-        (parse_per_second, 1),
-        (parse_fraction, 1),
-        (parse_price, 1),
-    ):
-        try:
-            return float(parser(value)) / scale
-        except UnitError:
-            continue
+    number, unit = parts
+    if not unit:
+        return number
+    for parse, divisor in _PARSERS:
+        with suppress(units.UnitError):
+            return float(parse(value)) / divisor
     return None
-
-
-def join(number: float, unit: str, whole: bool) -> str:
-    """A number and its unit as a scenario says it."""
-    return f"{round(number)}{unit}" if whole else f"{number:.6g}{unit}"

@@ -1,129 +1,137 @@
-"""The sweep loop: points are looked up, the others run, and nothing that was run is run again."""
+"""The sweep loop: it takes each point from the cache or simulates it."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping
-from pathlib import Path
-from typing import Any
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
+from itertools import islice
+from typing import NamedTuple
 
+from netsim.analysis.document import describe_invalid_scenario
 from netsim.analysis.loading import load
-from netsim.analysis.sweep import cache as store
-from netsim.analysis.sweep.executors import Job, run_all
-from netsim.analysis.sweep.spec import SweepSpec, read
-from netsim.analysis.sweep.table import Point, Sweep
-from netsim.analysis.sweep.worker import OK
+from netsim.analysis.run import Execution, ProgressCallbacks
+from netsim.analysis.sweep.axes import drop_duplicate_points, get_point
+from netsim.analysis.sweep.cache import get_cache_file, read_cached_point, write_cached_point
+from netsim.analysis.sweep.result import SweepData, SweepPoint
+from netsim.analysis.sweep.sensitivity import Sensitivity, rank_paths, sample_unit_cube
+from netsim.analysis.sweep.spec import SweepSpec, read_sweep_file
+from netsim.analysis.sweep.worker import simulate_point
+from netsim.core.errors import EngineError
+from netsim.core.messages import message
 from netsim.scenario.key_paths import filter_path_problems
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.executor import MAX_WORKER_DEATHS, WorkerDiedError, WorkerPool
 from netsim.simulation.runner.run import catch_interrupt, resolve_engine
 
-INVALID, NOT_RUN = "invalid", "not run"
-#: Called with points done, points in all, and how many of those were known.
-Progress = Callable[[int, int, int], None]
+
+class _PointTask(NamedTuple):
+    """The arguments of `simulate_point`."""
+
+    point: SweepPoint
+    scenario: Scenario
+    seed: int
+    runs: int
+    engine: str
 
 
 def sweep(
-    spec: SweepSpec | str | os.PathLike[str],
+    file: str | os.PathLike[str],
     *,
-    seed: int | None = None,
-    replications: int | None = None,
-    engine: str = "auto",
-    jobs: int = 1,
-    dask_address: str | None = None,
-    overrides: Mapping[str, object] | Overrides | None = None,
-    cache: bool = True,
-    on_progress: Progress | None = None,
-) -> Sweep:
-    """Run every point of a sweep file, or of a `SweepSpec`, and return the table.
-
-    All points use the same ``seed``, so that they share their random numbers. ``jobs``: processes at the same time;
-    ``dask_address``: a Dask scheduler instead. The table does not depend on either. ``cache``: points that were run
-    before, by this code, are not run again. Ctrl-C ends with what is there; the next start goes on from it.
-    Raises `ScenarioError` and `EngineError`.
-    """
-    if not isinstance(spec, SweepSpec):
-        spec = read(spec)
-    resolved = resolve_engine(engine)
-    asked = Overrides.of(overrides)
-    _refuse_wrong_paths(spec, asked)
-    points, waiting = _points(spec, seed, replications, resolved, asked, cache)
-    known = sum(point.cached for point in points)
-    done = len(points) - len(waiting)
-
-    def finished(number: int, row: dict[str, Any]) -> None:
-        nonlocal done
-        point, (_, _, key) = points[number], waiting[number]
-        point.status, point.reason = row["status"], row["reason"]
-        point.metrics, point.expectations, point.wall_s = (
-            row["metrics"],
-            row["expectations"],
-            row["wall_s"],
-        )
-        if cache and point.status == OK:
-            store.put(key, row)
-        done += 1
-        if on_progress is not None:
-            on_progress(done, len(points), known)
-
-    if on_progress is not None:
-        on_progress(done, len(points), known)
-    with catch_interrupt() as stop:
-        todo: list[Job] = [(number, arguments) for number, (arguments, _, _) in waiting.items()]
-        run_all(todo, dask_address or jobs, stop.is_set, finished)
-    return Sweep(
-        str(Path(spec.scenario).name),
-        list(spec.axes),
-        spec.design,
-        points,
-        any(p.status == NOT_RUN for p in points),
-    )
-
-
-def _refuse_wrong_paths(spec: SweepSpec, asked: Overrides) -> None:
-    """What no point could do anything with; all else may depend on what a point varies."""
-    try:
-        load(spec.scenario, asked)
-    except ScenarioError as error:
-        wrong = filter_path_problems(error)
-        if wrong:
-            raise ScenarioError(wrong) from None
-
-
-def _points(
-    spec: SweepSpec,
+    overrides: Mapping[str, object] | Overrides | None,
     seed: int | None,
-    replications: int | None,
+    runs: int | None,
     engine: str,
-    overrides: Overrides,
     cache: bool,
-) -> tuple[list[Point], dict[int, tuple[tuple[Any, ...], str, str]]]:
-    """All points, and by number what of them has to be run: arguments of `run_point`, the engine, the key."""
-    points: list[Point] = []
-    waiting: dict[int, tuple[tuple[Any, ...], str, str]] = {}
-    for number, values in enumerate(spec.points()):
-        point = Point(number, values, NOT_RUN, "", {}, {})
-        points.append(point)
+    sensitivity: Sensitivity | None,
+    execution: Execution | None,
+    progress: ProgressCallbacks | None,
+) -> SweepData:
+    """Simulate all points of a sweep file. `netsim.sweep` documents the arguments."""
+    spec, engine, base = read_sweep_file(file), resolve_engine(engine), Overrides.of(overrides)
+    _check_override_paths(spec, base)
+    if sensitivity is None:
+        design = spec.list_points()
+    elif spec.constraints:
+        raise EngineError('--sensitivity samples all combinations of values; remove "where"')
+    else:
+        positions = sample_unit_cube(list(spec.axes), sensitivity, spec.seed)
+        design = drop_duplicate_points(get_point(spec.axes, row) for row in positions)
+
+    points = [SweepPoint(point=index, values=values) for index, values in enumerate(design)]
+    tasks, cache_files = {}, {}
+    for index, point in enumerate(points):
         try:
-            scenario = load(spec.scenario, overrides.but(values))
+            scenario = load(spec.scenario, base.but(point.values))
         except ScenarioError as error:
-            first = error.problems[0]
-            point.status, point.reason = (
-                INVALID,
-                first.summary,
-            )
+            reason = describe_invalid_scenario(error)
+            points[index] = point.model_copy(update={"status": "invalid", "reason": reason})
             continue
-        used = scenario.seed if seed is None else seed
-        count = replications or spec.replications or scenario.runs
-        key = store.key(scenario, used, count, engine)
-        row = store.get(key) if cache else None
-        if row is None:
-            waiting[number] = ((scenario, used, count, engine), engine, key)
+        settings = scenario.seed if seed is None else seed, runs or spec.runs or scenario.runs
+        cache_files[index] = get_cache_file(scenario, *settings, engine)
+        if cache and (stored := read_cached_point(cache_files[index])):
+            update = {"point": index, "values": point.values, "cached": True}
+            points[index] = stored.model_copy(update=update)
         else:
-            point.status, point.reason, point.cached = row["status"], row["reason"], True
-            point.metrics, point.expectations, point.wall_s = (
-                row["metrics"],
-                row["expectations"],
-                row["wall_s"],
-            )
-    return points, waiting
+            tasks[index] = _PointTask(point, scenario, *settings, engine)
+
+    with catch_interrupt() as interrupt:
+        finished = _simulate_points(tasks, execution or Execution(), interrupt.is_set)
+        for count, point in enumerate(finished, 1):
+            points[point.point] = point
+            if cache and point.status == "ok":
+                write_cached_point(cache_files[point.point], point)
+            if progress is not None and progress.on_progress is not None:
+                progress.on_progress(count / len(tasks))
+    result = SweepData(
+        scenario=spec.scenario.name,
+        design=spec.design if sensitivity is None else sensitivity.method,
+        varied=tuple(spec.axes),
+        interrupted=any(point.status == "not run" for point in points),
+        points=tuple(points),
+        warnings=spec.warnings,
+    )
+    if sensitivity is None or result.interrupted:
+        return result
+    ranking = rank_paths(spec, sensitivity, positions, result)
+    return result.model_copy(update={"sensitivity": ranking})
+
+
+def _check_override_paths(spec: SweepSpec, overrides: Overrides) -> None:
+    """Reject overrides with unknown paths. Other problems may not apply to every point."""
+    try:
+        load(spec.scenario, overrides)
+    except ScenarioError as error:
+        if problems := filter_path_problems(error):
+            raise ScenarioError(problems) from None
+
+
+def _simulate_points(
+    tasks: Mapping[int, _PointTask], execution: Execution, should_stop: Callable[[], bool]
+) -> Iterator[SweepPoint]:
+    """Yield the points as they finish. A point that keeps killing its worker gets an error."""
+    if execution.dask_address is None and execution.jobs == 1:
+        for task in tasks.values():
+            point = simulate_point(*task)
+            if point.status != "not run":
+                yield point
+            if point.status == "not run" or should_stop():
+                break
+        return
+    remaining, deaths = dict(tasks), Counter[int]()
+    with WorkerPool(execution.dask_address or execution.jobs) as pool:
+        while remaining and not should_stop():
+            try:
+                for index, point in pool.run_tasks(simulate_point, remaining, should_stop):
+                    del remaining[index]
+                    yield point
+            except WorkerDiedError:
+                if execution.dask_address:  # Dask has already retried the point.
+                    raise
+                # Points start in order, so one of the first ones must have been running.
+                deaths.update(islice(remaining, execution.jobs))
+                failure = {"status": "error", "reason": message("analysis.worker_died")}
+                for index in [index for index in remaining if deaths[index] >= MAX_WORKER_DEATHS]:
+                    yield remaining.pop(index).point.model_copy(update=failure)

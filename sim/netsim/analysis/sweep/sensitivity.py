@@ -1,183 +1,152 @@
-"""Which of the varied fields explain a metric: Morris' screening and Sobol's indices, by SALib.
+"""Global sensitivity analysis with SALib: which varied paths have the most effect on a metric.
 
-Morris (Technometrics 33, 1991; mu* by Campolongo et al., Environmental Modelling & Software 22, 2007) changes one field
-at a time along random ways through the space: few points, an order of importance. Sobol's indices (Mathematics and
-Computers in Simulation 55, 2001; estimators by Saltelli et al., Computer Physics Communications 181, 2010) split the
-variance over the space: many points, shares. Both come with the half width of a 95 % bootstrap interval.
+Morris screening changes one path at a time along random trajectories. It needs few points and
+gives a ranking (Morris, Technometrics 33, 1991; mu* from Campolongo et al., Environmental Modelling
+& Software 22, 2007). Sobol indices need many points and attribute the metric's variance to the
+paths (Sobol, Mathematics and Computers in Simulation 55, 2001; estimators from Saltelli et al.,
+Computer Physics Communications 181, 2010). Confidence intervals come from bootstrapping.
 """
 
 from __future__ import annotations
 
-import os
 import warnings
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 
-from netsim.analysis.sweep.spec import SweepSpec, read
-from netsim.analysis.sweep.table import Sweep
+from netsim.analysis.sweep.axes import get_point
+from netsim.analysis.sweep.result import ParameterEffect, SensitivityRanking, SweepData
+from netsim.analysis.sweep.spec import SweepSpec
+from netsim.analysis.sweep.summaries import P99_SUFFIX
 from netsim.core.arrays import Floats
 from netsim.core.errors import EngineError
+from netsim.core.extras import require_extra
+from netsim.scenario.problems import suggest
 
-METHODS = ("morris", "sobol")
-#: Ways through the space; base points (a power of two).
-SIZES = {"morris": 10, "sobol": 64}
-LEVELS = 4
-RESAMPLES = 1000
-#: What is asked for unless somebody says otherwise.
-USUAL = ".latency.p99"
+DEFAULT_SAMPLES = {"morris": 10, "sobol": 64}
+MORRIS_LEVELS = 4
+BOOTSTRAP_RESAMPLES = 1000
+#: The keys of SALib's output for each field of `ParameterEffect`.
+_SALIB_KEYS = {
+    "morris": {"effect": "mu_star", "effect_half_width": "mu_star_conf", "sigma": "sigma"},
+    "sobol": {
+        "effect": "ST",
+        "effect_half_width": "ST_conf",
+        "first_order": "S1",
+        "first_order_half_width": "S1_conf",
+    },
+}
 
 
-@dataclass(frozen=True, slots=True)
-class Influence:
-    """What one field does to the metric.
+@dataclass(frozen=True)
+class Sensitivity:
+    """A request for a sensitivity analysis, which replaces the design of a sweep.
 
-    Morris: ``main`` is mu*, the mean absolute change over the field's whole range (unit of the metric), ``other`` is
-    sigma, its spread: large where the effect depends on the other fields or is curved. Sobol: ``main`` is the total
-    index, the share of the variance that goes with the field alone and together with others, ``other`` the first-order
-    index, the share that goes with it alone (half width ``other_half``). ``half``: half width of main's 95 % interval.
+    Attributes:
+        method: "morris" (quick screening) or "sobol" (variance decomposition).
+        metric: Path of the metric to analyze. Defaults to the p99 latency of the first workload.
+        samples: Number of Morris trajectories (default 10) or Sobol base samples (default 64,
+            must be a power of two).
     """
 
-    path: str
-    main: float
-    half: float
-    other: float
-    other_half: float | None = None
+    method: str
+    metric: str | None = None
+    samples: int | None = None
 
 
-def shares(names: Sequence[str], method: str, size: int, seed: int) -> Floats:
-    """The points of the method in the unit cube: one row for each point, one column for each name. Raises
-    `EngineError` without SALib, and for a size that the method cannot use."""
-    if method not in METHODS:
-        raise EngineError(f"expected morris or sobol, got --sensitivity {method}")
-    if size < 2 or (method == "sobol" and size & (size - 1)):
-        what = "a power of two" if method == "sobol" else "at least 2"
-        raise EngineError(f"expected {what} for {method}, got --size {size}")
-    try:
-        from SALib.sample import morris, sobol
-    except ImportError:
-        raise EngineError(
-            "--sensitivity needs SALib: pip install 'swarm-netsim[sensitivity]'"
-        ) from None
-    if method == "morris":
-        return np.asarray(
-            morris.sample(_problem(names), size, num_levels=LEVELS, seed=seed), np.float64
-        )
-    sample = sobol.sample(_problem(names), size, calc_second_order=False, seed=seed)
-    return np.asarray(sample, np.float64)
+def sample_unit_cube(paths: Sequence[str], request: Sensitivity, seed: int) -> Floats:
+    """Generate the points that a method needs, with one row per point and one column per path.
+
+    Raises:
+        EngineError: The method or the number of samples is invalid.
+        MissingExtraError: SALib is not installed.
+    """
+    if request.method not in DEFAULT_SAMPLES:
+        raise EngineError(f'unknown sensitivity method "{request.method}": use morris or sobol')
+    samples = _get_sample_count(request)
+    if samples < 2 or (request.method == "sobol" and samples.bit_count() != 1):
+        valid = "a power of two, such as 64" if request.method == "sobol" else "at least 2"
+        raise EngineError(f"invalid --samples {samples}: {request.method} needs {valid}")
+    require_extra("sensitivity", "--sensitivity")
+    from SALib.sample import morris, sobol
+
+    problem = _define_problem(paths)
+    if request.method == "morris":
+        return np.asarray(morris.sample(problem, samples, num_levels=MORRIS_LEVELS, seed=seed))
+    return np.asarray(sobol.sample(problem, samples, calc_second_order=False, seed=seed))
 
 
-def influences(
-    names: Sequence[str], method: str, points: Floats, values: Floats, seed: int
-) -> list[Influence]:
-    """What the values at the points of `shares` say of each name, the most important first."""
-    if float(np.ptp(values)) == 0:
-        return [
-            Influence(name, 0.0, 0.0, 0.0, 0.0 if method == "sobol" else None) for name in names
-        ]
-    with warnings.catch_warnings():
-        warnings.simplefilter(
-            "ignore"
-        )  # bootstrap samples without variance; SALib's own use of pandas
-        analysis = _analysed(names, method, points, values, seed)
-    return sorted(analysis, key=lambda one: -one.main)
+def estimate_effects(
+    paths: Sequence[str], method: str, positions: Floats, values: Floats, seed: int
+) -> tuple[ParameterEffect, ...]:
+    """Estimate the effect of each path, largest first.
 
-
-def _analysed(
-    names: Sequence[str], method: str, points: Floats, values: Floats, seed: int
-) -> list[Influence]:
+    Args:
+        paths: The varied paths.
+        method: "morris" or "sobol".
+        positions: The points from `sample_unit_cube`.
+        values: The metric at each of these points.
+        seed: Random seed for bootstrapping.
+    """
     from SALib.analyze import morris, sobol
 
-    if method == "morris":
-        told: dict[str, Any] = morris.analyze(
-            _problem(names), points, values, num_resamples=RESAMPLES, num_levels=LEVELS, seed=seed
-        )
-        rows = zip(names, told["mu_star"], told["mu_star_conf"], told["sigma"], strict=True)
-        return [Influence(name, float(a), float(b), float(c)) for name, a, b, c in rows]
-    told = sobol.analyze(
-        _problem(names), values, calc_second_order=False, num_resamples=RESAMPLES, seed=seed
+    keys, problem = _SALIB_KEYS[method], _define_problem(paths)
+    bootstrap = {"num_resamples": BOOTSTRAP_RESAMPLES, "seed": seed}
+    # SALib warns about resamples without variance and about its own use of pandas.
+    with warnings.catch_warnings(action="ignore"):
+        if np.ptp(values) == 0:
+            indices = dict.fromkeys(keys.values(), [0.0] * len(paths))
+        elif method == "morris":
+            indices = morris.analyze(
+                problem, positions, values, num_levels=MORRIS_LEVELS, **bootstrap
+            )
+        else:
+            indices = sobol.analyze(problem, values, calc_second_order=False, **bootstrap)
+    effects = (
+        ParameterEffect(path=path, **{name: float(indices[key][i]) for name, key in keys.items()})
+        for i, path in enumerate(paths)
     )
-    keys = ("ST", "ST_conf", "S1", "S1_conf")
-    columns = zip(names, *(told[key] for key in keys), strict=True)
-    return [Influence(name, *(float(x) for x in row)) for name, *row in columns]
+    return tuple(sorted(effects, key=lambda effect: -effect.effect))
 
 
-def _problem(names: Sequence[str]) -> dict[str, Any]:
-    return {"num_vars": len(names), "names": list(names), "bounds": [[0.0, 1.0]] * len(names)}
+def rank_paths(
+    spec: SweepSpec, request: Sensitivity, positions: Floats, sweep: SweepData
+) -> SensitivityRanking:
+    """Rank the varied paths of a completed sweep over the points from `sample_unit_cube`.
 
-
-def sensitivity(
-    spec: SweepSpec | str | os.PathLike[str],
-    method: str,
-    *,
-    of: str | None = None,
-    size: int | None = None,
-    **how: Any,
-) -> Sweep:
-    """Run a sweep's fields at the points of ``method`` and tell which explain the metric ``of``.
-
-    ``of``: a column of the table; without it the first p99. ``size``: ways (morris) or base points (sobol). ``how``: as
-    for `netsim.sweep`. The answer is in ``sensitivity`` of the sweep; there is none if it was interrupted. Raises
-    `ScenarioError` and `EngineError`.
+    Raises:
+        EngineError: The metric does not exist, or some point has no value for it.
     """
-    from netsim.analysis.sweep.run import sweep
-
-    if not isinstance(spec, SweepSpec):
-        spec = read(spec)
-    if spec.where:
-        raise EngineError("--sensitivity needs every combination of the ranges: leave out where")
-    names = list(spec.axes)
-    used = SIZES.get(method, 2) if size is None else size
-    points = shares(names, method, used, spec.seed)
-    rows = [
-        tuple(spec.axes[name].at(float(x)) for name, x in zip(names, row, strict=True))
-        for row in points
-    ]
-    distinct = list(dict.fromkeys(rows))
-    chosen = [dict(zip(names, row, strict=True)) for row in distinct]
-    swept = sweep(replace(spec, design=method, chosen=chosen), **how)
-    if swept.interrupted:
-        return swept
-    metric = of or next((name for name in swept.columns() if name.endswith(USUAL)), None)
-    if metric is None or metric not in swept.columns():
-        from netsim.scenario.problems import suggest
-
-        help = suggest(
-            metric, [c for c in swept.columns() if not c.endswith((".low", ".high"))], "columns"
-        )
+    names = [name for name in sweep.metric_names if not name.endswith((".low", ".high"))]
+    metric = request.metric or next((name for name in names if name.endswith(P99_SUFFIX)), None)
+    if metric is None or metric not in sweep.metric_names:
+        problem = f'unknown metric "{metric}"' if metric else "the results have no p99 latency"
+        hint = suggest(metric, names, "metrics") or "pass a column of points.csv as --metric"
+        raise EngineError(f"{problem}; {hint}")
+    value_by_point = {tuple(p.values.values()): p.get_number(metric) for p in sweep.points}
+    if missing := [point for point in sweep.points if point.get_number(metric) is None]:
+        example = ", ".join(f"{path}={value}" for path, value in missing[0].values.items())
         raise EngineError(
-            f"expected a column of the table, got --of {metric}" + (f" ({help})" if help else "")
+            f"{len(missing)} of {len(sweep.points)} points have no value for {metric}, such as "
+            f"{example} (status: {missing[0].status}); narrow the ranges, or run the sweep "
+            "without --sensitivity to see why"
         )
-    known = {
-        row: point.metrics.get(metric) for row, point in zip(distinct, swept.points, strict=True)
-    }
-    missing = [point for point in swept.points if point.metrics.get(metric) is None]
-    if missing:
-        reason = missing[0].reason or f"{metric} is unknown"
-        at = ", ".join(f"{path} {value}" for path, value in missing[0].values.items())
-        raise EngineError(
-            f"{len(missing)} of {len(swept.points)} points have no {metric}, the first with {at}: {reason}"
-        )
-    values = np.array([known[row] for row in rows], np.float64)
-    told = influences(names, method, points, values, spec.seed)
-    swept.sensitivity = {
-        "method": method,
-        "of": metric,
-        "size": used,
-        "fields": [_row(one, method) for one in told],
-    }
-    return swept
+    values = np.array(
+        [value_by_point[tuple(get_point(spec.axes, row).values())] for row in positions], np.float64
+    )
+    return SensitivityRanking(
+        method=request.method,
+        metric=metric,
+        samples=_get_sample_count(request),
+        fields=estimate_effects(list(spec.axes), request.method, positions, values, spec.seed),
+    )
 
 
-def _row(one: Influence, method: str) -> dict[str, Any]:
-    if method == "morris":
-        return {"path": one.path, "mu_star": one.main, "mu_star_half": one.half, "sigma": one.other}
-    return {
-        "path": one.path,
-        "total": one.main,
-        "total_half": one.half,
-        "first": one.other,
-        "first_half": one.other_half,
-    }
+def _get_sample_count(request: Sensitivity) -> int:
+    return DEFAULT_SAMPLES[request.method] if request.samples is None else request.samples
+
+
+def _define_problem(paths: Sequence[str]) -> dict[str, Any]:
+    return {"num_vars": len(paths), "names": list(paths), "bounds": [[0.0, 1.0]] * len(paths)}

@@ -1,21 +1,16 @@
-"""What to buy for each load: of the points of a sweep that hold, the cheapest."""
+"""The cheapest passing point of a sweep for each load."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
-from netsim.analysis.sweep.quantity import size
-from netsim.analysis.sweep.table import verdict
-
-if TYPE_CHECKING:
-    from netsim.analysis.sweep.table import Point, Sweep
+from netsim.analysis.sweep.quantity import to_base_unit
+from netsim.analysis.sweep.result import PRICE_METRIC, SweepData, SweepPoint
 from netsim.scenario.renamed_keys import current_path
 
-PRICE = "price_per_h"
-#: Words of a workload that say how much is asked; the others say how, and can be chosen like what is bought.
-DEMAND = (
+#: Workload keys that set the demand. All other keys are choices, like the node count.
+DEMAND_KEYS = (
     "rate",
     "users",
     "think_time",
@@ -28,93 +23,56 @@ DEMAND = (
 
 
 @dataclass(frozen=True, slots=True)
-class Size:
-    """The cheapest point that carries a load and meets all expectations; None: no point surely does.
+class CheapestPoint:
+    """The cheapest point that passes at one load.
 
-    ``load``: the varied values that say how much is asked, by path. ``cost``: price per hour, or without prices the value of
-    the one other field that is varied; ``open``: cheaper points that cannot be decided.
+    Attributes:
+        load: The varied values that set the demand, by path. Empty if the demand is not varied.
+        point: The point, or None if no point passes at this load.
+        cost: Its price per hour or, without prices, the value of the only other varied path.
+        inconclusive: Cheaper points that might pass with more runs.
     """
 
     load: dict[str, str]
-    point: Point | None
+    point: SweepPoint | None
     cost: float | None
-    open: list[Point]
+    inconclusive: list[SweepPoint]
 
 
-def demand_paths(sweep: Sweep) -> list[str]:
-    """The varied paths that say how much is asked."""
-    parts = {path: current_path(path).split(".") for path in sweep.varied}
-    return [
-        path
-        for path, words in parts.items()
-        if words[0] == "load" and len(words) > 2 and words[2] in DEMAND
-    ]
+def find_cheapest_points(sweep: SweepData) -> list[CheapestPoint]:
+    """Find the cheapest passing point for each load.
 
+    Args:
+        sweep: The results.
 
-def sizes(sweep: Sweep) -> list[Size]:
-    """One for each load, from small to large; none where nothing tells what is cheaper."""
-    demand = demand_paths(sweep)
-    choices = [path for path in sweep.varied if path not in demand]
-    groups: dict[tuple[str, ...], list[tuple[float, Point]]] = {}
-    for point in sweep.points:
-        if point.status == "ok":
-            cost = _cost(point, choices)
-            if cost is None:
-                return []
-            groups.setdefault(tuple(point.values[path] for path in demand), []).append(
-                (cost, point)
-            )
-    chosen = []
-    for values, points in sorted(
-        groups.items(), key=lambda item: [(size(x) or 0.0, x) for x in item[0]]
-    ):
-        ranked = sorted(points, key=lambda pair: (pair[0], pair[1].number))
-        best = next(((cost, point) for cost, point in ranked if verdict(point) == "pass"), None)
-        cheaper = [
+    Returns:
+        One entry per load, in ascending order. Empty if the points cannot be ranked by cost,
+        which takes either prices or exactly one varied quantity apart from the load.
+    """
+    demand_paths = [path for path in sweep.varied if _is_demand_path(path)]
+    choice_paths = [path for path in sweep.varied if path not in demand_paths]
+    by_load = defaultdict(list)
+    for point in sweep.simulated_points:
+        cost = point.get_number(PRICE_METRIC)
+        if cost is None and len(choice_paths) == 1:
+            cost = to_base_unit(point.values[choice_paths[0]])
+        if cost is None:
+            return []
+        by_load[tuple(point.values[path] for path in demand_paths)].append((cost, point))
+    cheapest = []
+    for load in sorted(by_load, key=lambda texts: [(to_base_unit(x) or 0.0, x) for x in texts]):
+        ranked = sorted(by_load[load], key=lambda pair: pair[0])
+        best_cost, best = next((pair for pair in ranked if pair[1].result == "pass"), (None, None))
+        inconclusive = [
             point
             for cost, point in ranked
-            if verdict(point) == "inconclusive" and (best is None or cost < best[0])
+            if point.result == "inconclusive" and (best_cost is None or cost < best_cost)
         ]
-        load = dict(zip(demand, values, strict=True))
-        chosen.append(Size(load, best and best[1], best and best[0], cheaper))
-    return chosen
+        values = dict(zip(demand_paths, load, strict=True))
+        cheapest.append(CheapestPoint(values, best, best_cost, inconclusive))
+    return cheapest
 
 
-def _cost(point: Point, choices: list[str]) -> float | None:
-    price = point.metrics.get(PRICE)
-    if isinstance(price, (int, float)):
-        return float(price)
-    return size(point.values[choices[0]]) if len(choices) == 1 else None
-
-
-def chosen_text(choice: Size) -> str:
-    """``nodes.worker.count 2 for 0.7/h``: what to buy for a load."""
-    if choice.point is None:
-        return "none surely holds"
-    rest = {path: value for path, value in choice.point.values.items() if path not in choice.load}
-    price = f" for {choice.cost:.4g}/h" if PRICE in choice.point.metrics else ""
-    return (values_text(rest) or "as it is") + price
-
-
-def open_text(choice: Size) -> str:
-    """The cheaper points that more replications may show to hold."""
-    return "; ".join(
-        values_text(
-            {path: value for path, value in point.values.items() if path not in choice.load}
-        )
-        for point in choice.open
-    )
-
-
-def values_text(values: Mapping[str, str]) -> str:
-    """``nodes.worker.count 2, load.users.rate 100/s``."""
-    return ", ".join(f"{path} {value}" for path, value in values.items())
-
-
-def sizes_table(sized: list[Size]) -> list[tuple[str, str, str]]:
-    """A head and a row for each load."""
-    rows = [
-        (values_text(one.load) or "the load", chosen_text(one), open_text(one) or "-")
-        for one in sized
-    ]
-    return [("load", "cheapest that holds", "cheaper, but undecided"), *rows]
+def _is_demand_path(path: str) -> bool:
+    keys = current_path(path).split(".")
+    return keys[0] == "load" and len(keys) > 2 and keys[2] in DEMAND_KEYS

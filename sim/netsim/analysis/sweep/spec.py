@@ -1,257 +1,236 @@
-"""The sweep file: ``sweep: {scenario: FILE, vary: {PATH: VALUES}, design: grid|lhs|sobol, points: N}``."""
+"""Reading and validation of sweep files."""
 
 from __future__ import annotations
 
+import math
 import os
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from netsim.analysis.sweep.axes import DESIGNS, MAX_POINTS, Axis, AxisError, Listed, axis, points
-from netsim.analysis.sweep.constraints import Constraint, ConstraintError
+from netsim.analysis.loading import load
+from netsim.analysis.sweep.axes import (
+    DESIGNS,
+    MAX_POINTS,
+    Axis,
+    AxisError,
+    generate_points,
+    parse_axis,
+)
+from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
+from netsim.core.messages import Message, message
 from netsim.scenario.engine_versions import restore_release_at
 from netsim.scenario.key_paths import filter_path_problems
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
     ScenarioError,
-    describe_mismatch,
     format_key_path,
     format_yaml_value,
     suggest,
 )
+from netsim.scenario.renamed_keys import current_path
 from netsim.scenario.yaml_tree import YamlNode, decode_text, parse_yaml, read_text
 
-KEYS = ("scenario", "vary", "design", "points", "seed", "where", "replications")
+SWEEP_KEYS = ("scenario", "vary", "design", "points", "seed", "where", "runs")
+#: Old keys and their replacements. They keep working, with a warning.
+RENAMED_SWEEP_KEYS = {"replications": "runs"}
+MAX_RUNS = 10_000
+MAX_SEED = 2**31 - 1
 
 
-@dataclass(slots=True)
+@dataclass(frozen=True, slots=True)
 class SweepSpec:
-    """What to run. ``scenario``: path of the scenario's file; ``seed``: of the design, not of the runs;
-    ``chosen``: these points instead of the design's."""
+    """The content of a sweep file.
+
+    Attributes:
+        scenario: Path of the scenario file.
+        axes: The values of each varied path.
+        design: "grid", "lhs" or "sobol".
+        sample_count: Number of points to sample. A grid ignores it.
+        seed: Random seed for sampling points. It does not affect the simulation.
+        constraints: Conditions that every point must satisfy.
+        runs: Runs per point, or None for the scenario's setting.
+        warnings: Deprecated keys in the sweep file or the scenario.
+    """
 
     scenario: Path
     axes: dict[str, Axis]
     design: str = "grid"
-    count: int = 0
+    sample_count: int = 0
     seed: int = 1
-    where: list[Constraint] = field(default_factory=list)
-    replications: int | None = None
-    file: str = "<sweep>"
-    chosen: list[dict[str, str]] | None = None
+    constraints: list[SweepConstraint] = field(default_factory=list)
+    runs: int | None = None
+    warnings: tuple[Message, ...] = ()
 
-    def points(self) -> list[dict[str, str]]:
-        """The points that satisfy all constraints, in the order of the design."""
-        if self.chosen is not None:
-            return self.chosen
-        every = points(self.axes, self.design, self.count, self.seed)
-        return [point for point in every if all(one.holds(point) for one in self.where)]
+    def list_points(self) -> list[dict[str, str]]:
+        """Return the points of the design that satisfy all constraints."""
+        points = generate_points(self.axes, self.design, self.sample_count, self.seed)
+        return [p for p in points if all(rule.is_satisfied_by(p) for rule in self.constraints)]
 
 
-class _Reader:
-    """Collects problems with their places while it reads."""
+def read_sweep_file(path: str | os.PathLike[str]) -> SweepSpec:
+    """Read and validate a sweep file and the scenario that it refers to.
 
-    def __init__(self, tree: YamlNode, file: str, problems: list[Problem]) -> None:
-        self.tree, self.file, self.problems = tree, file, problems
-
-    def problem(
-        self,
-        path: PathTuple,
-        code: str,
-        expected: str,
-        found: str,
-        help: str | None = None,
-        of_key: bool = False,
-        column: int = 0,
-    ) -> None:
-        file, line, col = self.tree.place(path, of_key=of_key)
-        self.problems.append(
-            Problem(
-                file,
-                line,
-                col + column,
-                code,
-                format_key_path(path),
-                describe_mismatch(expected, found),
-                help,
-            )
-        )
-
-    def whole(self, path: PathTuple, value: object, low: int, high: int) -> int:
-        if isinstance(value, bool) or not isinstance(value, int) or not low <= value <= high:
-            self.problem(
-                path,
-                "OUT_OF_RANGE",
-                f"a whole number from {low} to {high}",
-                format_yaml_value(value),
-            )
-            return low
-        return value
-
-    def axes(self, written: object) -> dict[str, Axis]:
-        if not isinstance(written, dict) or not written:
-            expected = (
-                "paths of the scenario with their values, like services.web.replicas: [10, 20]"
-            )
-            self.problem(("sweep", "vary"), "WRONG_TYPE", expected, format_yaml_value(written))
-            return {}
-        axes: dict[str, Axis] = {}
-        for path, value in written.items():
-            try:
-                axes[path] = axis(restore_release_at(path, value))
-            except AxisError as error:
-                self.problem(
-                    ("sweep", "vary", path), "BAD_VALUE", error.expected, error.found, error.help
-                )
-        return axes
-
-    def where(self, written: object, paths: list[str]) -> list[Constraint]:
-        texts = [written] if isinstance(written, str) else written
-        if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
-            self.problem(
-                ("sweep", "where"),
-                "WRONG_TYPE",
-                "constraints, a list of texts",
-                format_yaml_value(written),
-            )
-            return []
-        made = []
-        for i, text in enumerate(texts):
-            path: PathTuple = (
-                ("sweep", "where") if isinstance(written, str) else ("sweep", "where", i)
-            )
-            try:
-                made.append(Constraint(text, paths))
-            except ConstraintError as error:
-                self.problem(
-                    path, "BAD_VALUE", error.expected, error.found, column=error.column - 1
-                )
-        return made
-
-
-def read(path: str | os.PathLike[str]) -> SweepSpec:
-    """A sweep file. Raises `ScenarioError` with all problems, those of the scenario that it names too."""
+    Raises:
+        ScenarioError: Either file is invalid. The exception lists every problem.
+    """
     file = os.fspath(path)
     problems: list[Problem] = []
-    text = decode_text(read_text(file).encode("utf-8", "surrogatepass"), file)
-    tree = parse_yaml(text, file, problems)
-    reader = _Reader(tree, file, problems)
-    spec = _spec(reader, tree.plain(), Path(file).parent)
-    if problems:
+    tree = parse_yaml(
+        decode_text(read_text(file).encode("utf-8", "surrogatepass"), file), file, problems
+    )
+    spec = _SweepReader(tree, problems).read(Path(file).parent)
+    if spec is None or problems:
         raise ScenarioError(
             sorted(dict.fromkeys(problems), key=lambda p: (p.file != file, p.line, p.col))
         )
-    assert spec is not None
-    spec.file = file
     return spec
 
 
-def _spec(reader: _Reader, plain: object, folder: Path) -> SweepSpec | None:
-    if not isinstance(plain, dict) or not isinstance(plain.get("sweep"), dict):
-        said = plain.get("sweep") if isinstance(plain, dict) else plain
-        what = "sweep: {scenario: FILE, vary: {...}}"
-        reader.problem(("sweep",), "MISSING", what, format_yaml_value(said))
+class _SweepReader:
+    """Converts the YAML tree of a sweep file and collects its problems with their positions."""
+
+    def __init__(self, tree: YamlNode, problems: list[Problem]) -> None:
+        self._tree, self._problems = tree, problems
+        self._settings: dict[str, Any] = {}
+        self._warnings: list[Message] = []
+
+    def read(self, directory: Path) -> SweepSpec | None:
+        """Return the sweep, or None if the file is too incomplete to describe one."""
+        root = self._tree.plain()
+        if not isinstance(root, dict) or not isinstance(root.get("sweep"), dict):
+            help = "a sweep file has the form sweep: {scenario: FILE, vary: {PATH: VALUES}}"
+            self._report((), "MISSING", 'this file has no "sweep" section', help)
+            return None
+        for key in root.keys() - {"sweep"}:
+            location = self._tree.place((key,), of_key=True)
+            text = 'a sweep file has only the top-level key "sweep"'
+            self._problems.append(Problem(*location, "UNKNOWN_KEY", format_yaml_value(key), text))
+        self._settings = root["sweep"]
+        runs_key = "runs"
+        for key in self._settings:
+            if key in RENAMED_SWEEP_KEYS and RENAMED_SWEEP_KEYS[key] not in self._settings:
+                self._warn_renamed((key,), key, RENAMED_SWEEP_KEYS[key])
+                runs_key = key
+            elif key not in SWEEP_KEYS:
+                hint = suggest(key, SWEEP_KEYS, "keys")
+                self._report(
+                    (key,),
+                    "UNKNOWN_KEY",
+                    f"unknown key {format_yaml_value(key)}",
+                    hint,
+                    of_key=True,
+                )
+        axes = self._read_axes()
+        design, sample_count = self._read_design(axes)
+        seed = self._read_integer("seed", 0, MAX_SEED)
+        runs = self._read_integer(runs_key, 1, MAX_RUNS)
+        constraints = self._read_constraints(axes)
+        if not isinstance(self._settings.get("scenario"), str):
+            self._report(("scenario",), "MISSING", "the path of a scenario file is required")
+            return None
+        scenario = directory / self._settings["scenario"]
+        self._check_scenario(scenario, axes)
+        seed = 1 if seed is None else seed
+        return SweepSpec(
+            scenario, axes, design, sample_count, seed, constraints, runs, tuple(self._warnings)
+        )
+
+    def _report(
+        self,
+        path: PathTuple,
+        code: str,
+        text: str,
+        help: str | None = None,
+        *,
+        of_key: bool = False,
+        column_offset: int = 0,
+    ) -> None:
+        """Add a problem at a path below `sweep`."""
+        path = ("sweep", *path)
+        file, line, column = self._tree.place(path, of_key=of_key)
+        self._problems.append(
+            Problem(file, line, column + column_offset, code, format_key_path(path), text, help)
+        )
+
+    def _warn_renamed(self, path: PathTuple, old: str, new: str) -> None:
+        file, line, _ = self._tree.place(("sweep", *path), of_key=True)
+        self._warnings.append(message("scenario.renamed", file=file, line=line, old=old, new=new))
+
+    def _read_integer(self, key: str, low: int, high: int) -> int | None:
+        value = self._settings.get(key)
+        if value is None or (type(value) is int and low <= value <= high):
+            return value
+        text = f"expected an integer from {low} to {high}, got {format_yaml_value(value)}"
+        self._report((key,), "OUT_OF_RANGE", text)
         return None
-    for key in plain:
-        if key != "sweep":
-            reader.problem(
-                (key,), "UNKNOWN_KEY", "only the key sweep", format_yaml_value(key), of_key=True
-            )
-    words: dict[str, Any] = plain["sweep"]
-    for key in words:
-        if key not in KEYS:
-            help = suggest(key, KEYS, "keys")
-            reader.problem(
-                ("sweep", key),
-                "UNKNOWN_KEY",
-                "a known key",
-                format_yaml_value(key),
-                help,
-                of_key=True,
-            )
-    scenario = _scenario(reader, words.get("scenario"), folder)
-    axes = reader.axes(words.get("vary"))
-    design = words.get("design", "grid")
-    if design not in DESIGNS:
-        reader.problem(
-            ("sweep", "design"), "BAD_VALUE", "grid, lhs or sobol", format_yaml_value(design)
-        )
-        design = "grid"
-    count = _count(reader, words, str(design), axes)
-    seed = reader.whole(("sweep", "seed"), words.get("seed", 1), 0, 2**31 - 1)
-    where = reader.where(words.get("where", []), list(axes))
-    again = words.get("replications")
-    if again is not None:
-        again = reader.whole(("sweep", "replications"), again, 1, 10_000)
-    if scenario is not None:
-        reader.problems += _unknown_paths(reader, scenario, axes)
-    return SweepSpec(scenario or folder, axes, str(design), count, seed, where, again)
 
+    def _read_axes(self) -> dict[str, Axis]:
+        varied = self._settings.get("vary")
+        if not isinstance(varied, dict) or not varied:
+            text = f"expected scenario paths with their values, got {format_yaml_value(varied)}"
+            help = "for example, vary: {services.web.replicas: [2, 4, 8]}"
+            self._report(("vary",), "WRONG_TYPE", text, help)
+            return {}
+        axes = {}
+        for path, values in varied.items():
+            if current_path(path) != path:
+                self._warn_renamed(("vary", path), path, current_path(path))
+            try:
+                axes[path] = parse_axis(restore_release_at(path, values))
+            except AxisError as error:
+                self._report(("vary", path), "BAD_VALUE", str(error), error.help)
+        return axes
 
-def _scenario(reader: _Reader, written: object, folder: Path) -> Path | None:
-    if not isinstance(written, str):
-        reader.problem(
-            ("sweep", "scenario"), "MISSING", "the file of a scenario", format_yaml_value(written)
-        )
-        return None
-    return folder / written
+    def _read_design(self, axes: dict[str, Axis]) -> tuple[str, int]:
+        """Return the design and its number of samples."""
+        design = self._settings.get("design", "grid")
+        sample_count = self._read_integer("points", 1, MAX_POINTS)
+        grid_size = math.prod(len(axis.list_grid_values()) for axis in axes.values())
+        if design not in DESIGNS:
+            text = f"expected grid, lhs or sobol, got {format_yaml_value(design)}"
+            self._report(("design",), "BAD_VALUE", text)
+        elif design != "grid" and self._settings.get("points") is None:
+            help = 'add the number of points to sample, such as "points: 50"'
+            self._report((), "MISSING", f'the {design} design requires "points"', help)
+        elif design == "grid" and "points" in self._settings:
+            text = 'a grid simulates all combinations, so "points" has no effect'
+            help = 'remove "points", or add "design: lhs"'
+            self._report(("points",), "BAD_VALUE", text, help, of_key=True)
+        elif design == "grid" and grid_size > MAX_POINTS:
+            text = f"the grid has {grid_size:,} points, but the maximum is {MAX_POINTS:,}"
+            self._report(("vary",), "TOO_LARGE", text, 'sample it with "design: lhs" and "points"')
+        return str(design), sample_count or 0
 
+    def _read_constraints(self, axes: dict[str, Axis]) -> list[SweepConstraint]:
+        where = self._settings.get("where", [])
+        texts = [where] if isinstance(where, str) else where
+        if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
+            text = f"expected a condition or a list of conditions, got {format_yaml_value(where)}"
+            self._report(("where",), "WRONG_TYPE", text)
+            return []
+        constraints = []
+        for index, text in enumerate(texts):
+            try:
+                constraints.append(SweepConstraint(text, axes))
+            except ConstraintError as error:
+                path: PathTuple = ("where",) if isinstance(where, str) else ("where", index)
+                self._report(path, "BAD_VALUE", str(error), column_offset=error.column - 1)
+        return constraints
 
-def _count(reader: _Reader, words: dict[str, Any], design: str, axes: dict[str, Axis]) -> int:
-    if design == "grid":
-        if "points" in words:
-            reader.problem(
-                ("sweep", "points"),
-                "BAD_VALUE",
-                "points only with lhs or sobol",
-                format_yaml_value(words["points"]),
-                "a grid has all combinations of its values",
-                of_key=True,
-            )
-        total = 1
-        for one in axes.values():
-            total *= len(one.grid())
-        if total > MAX_POINTS:
-            reader.problem(
-                ("sweep", "vary"),
-                "TOO_LARGE",
-                f"at most {MAX_POINTS} points",
-                str(total),
-                "use design: lhs with points: N",
-            )
-        return total
-    if "points" not in words:
-        reader.problem(("sweep",), "MISSING", f"the key points with {design}", "nothing")
-        return 1
-    return reader.whole(("sweep", "points"), words["points"], 1, MAX_POINTS)
-
-
-def _unknown_paths(reader: _Reader, scenario: Path, axes: dict[str, Axis]) -> list[Problem]:
-    """Problems of the scenario itself, and of paths that it has not."""
-    from netsim.analysis.loading import load
-
-    try:
-        load(scenario)
-    except ScenarioError as error:
-        return list(error.problems)
-    try:
-        load(
-            scenario,
-            {
-                path: one.values[0] if isinstance(one, Listed) else one.at(0)
-                for path, one in axes.items()
-            },
-        )
-    except ScenarioError as error:
-        problems = []
-        for problem in filter_path_problems(error):
-            file, line, col = reader.tree.place(("sweep", "vary", problem.path), of_key=True)
-            place = format_key_path(("sweep", "vary", problem.path))
-            help = (
-                (problem.help or "").partition("--add ")[0].strip()
-            )  # a sweep varies what is there
-            problems.append(
-                replace(problem, file=file, line=line, col=col, path=place, help=help or None)
-            )
-        return problems
-    return []
+    def _check_scenario(self, scenario: Path, axes: dict[str, Axis]) -> None:
+        """Report the scenario's own problems, or else the varied paths that it does not have."""
+        try:
+            self._warnings += load(scenario).warnings
+        except ScenarioError as error:
+            self._problems += error.problems
+            return
+        try:
+            load(scenario, {path: axis.get_value(0) for path, axis in axes.items()})
+        except ScenarioError as error:
+            for problem in filter_path_problems(error):
+                # A sweep can only vary existing values, so the hint about --add does not apply.
+                help = (problem.help or "").partition("--add ")[0].strip() or None
+                path = ("vary", problem.path)
+                self._report(path, problem.code, problem.message, help, of_key=True)

@@ -1,363 +1,237 @@
-"""What a sweep says, as plain numbers and sentences: responses, load curves, maps, fronts, and the best points."""
+"""Views of a sweep's results for charts: responses, load curves, heatmaps and Pareto fronts."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import combinations
-from typing import TYPE_CHECKING
+from statistics import fmean
 
-from netsim.analysis.sweep.quantity import size
-from netsim.analysis.sweep.sizing import PRICE, chosen_text, open_text, sizes, values_text
-from netsim.analysis.sweep.table import verdict
-from netsim.core.old_formatting import quantity
+from netsim.analysis.sweep.quantity import to_base_unit
+from netsim.analysis.sweep.result import PRICE_METRIC, UTILIZATION_METRIC, SweepData, SweepPoint
 from netsim.scenario.renamed_keys import current_path
 
-if TYPE_CHECKING:
-    from netsim.analysis.sweep.table import Point, Sweep
-
-#: Metrics that a page draws, the first of a kind that a sweep has.
-DRAWN = (".latency.p99", ".throughput", ".errors", "bottleneck.utilisation")
-MAX_VALUES = 50
+P99_SUFFIX = ".latency.p99"
+_KEY_METRIC_SUFFIXES = (P99_SUFFIX, ".throughput", ".errors", UTILIZATION_METRIC)
+_UNIT_BY_SUFFIX = {
+    ".reached": "share",
+    ".outage": "s",
+    ".throughput": "/s",
+    ".offered": "/s",
+    ".errors": "share",
+    ".utilization": "share",
+    ".goodput": "bit/s",
+}
+# Charts become unreadable beyond these sizes.
+MAX_AXIS_VALUES = 50
 MAX_CURVES = 6
-MAX_MAPS = 3
+MAX_HEATMAPS = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Response:
-    """How a metric answers to one varied path: for each of its values the mean over all points that have it, and
-    the least and greatest."""
+class MetricResponse:
+    """The mean, minimum and maximum of a metric for each value of one varied path."""
 
     path: str
     metric: str
     values: list[str]
-    mean: list[float]
-    least: list[float]
-    greatest: list[float]
-
-    def reading(self) -> str:
-        """One sentence."""
-        if len(self.values) < 2:
-            return f"{self.metric} is {shown(self.metric, self.mean[0])} at the only value."
-        low, high = min(self.mean), max(self.mean)
-        if low == high:
-            return f"{self.metric} is {shown(self.metric, low)} at every value."
-        at_low, at_high = self.values[self.mean.index(low)], self.values[self.mean.index(high)]
-        return (
-            f"{self.metric} is least ({shown(self.metric, low)}) at {at_low} and greatest "
-            f"({shown(self.metric, high)}) at {at_high}."
-        )
+    means: list[float]
+    minimums: list[float]
+    maximums: list[float]
 
 
 @dataclass(frozen=True, slots=True)
-class Curve:
-    """Latency of a workload against its load (1/s, or users), all other varied fields held at ``fixed``.
+class SweepLoadCurve:
+    """The latency of a workload against its load, with all other varied paths held constant.
 
-    ``p50``, ``p99`` in s; ``low`` and ``high`` the ends of p99's interval. ``knee``: the index of the load at which
-    throughput over mean latency is greatest (Kleinrock's power, ICC 1979); None if that is at an end of the curve.
+    Attributes:
+        workload: Name of the workload.
+        path: The varied path that sets the load.
+        fixed: The values of the other varied paths.
+        loads: The loads in ascending order, in `unit`.
+        p50_s: Median latency at each load.
+        p99_s: 99th percentile of latency at each load.
+        p99_low_s: Lower end of the 95% confidence interval of `p99_s`.
+        p99_high_s: Upper end of that interval.
+        knee_index: Index of the load that maximizes throughput divided by mean latency
+            (Kleinrock's power, ICC 1979). None if that is the first or last load.
     """
 
     workload: str
     path: str
-    fixed: str
+    fixed: dict[str, str]
     loads: list[float]
-    p50: list[float | None]
-    p99: list[float | None]
-    low: list[float | None]
-    high: list[float | None]
-    knee: int | None
+    p50_s: list[float | None]
+    p99_s: list[float | None]
+    p99_low_s: list[float | None]
+    p99_high_s: list[float | None]
+    knee_index: int | None
 
     @property
     def unit(self) -> str:
-        """Of the loads."""
+        """The unit of `loads`: "users" or "/s"."""
         return "users" if self.path.endswith(".users") else "/s"
 
 
 @dataclass(frozen=True, slots=True)
-class Map:
-    """A metric's mean over all points with the same two values; None where there are none. Rows are ``ys``."""
+class SweepHeatmap:
+    """The mean of a metric over two varied paths. `rows[y][x]` is None for a missing pair."""
 
-    x: str
-    y: str
+    x_path: str
+    y_path: str
     metric: str
-    xs: list[str]
-    ys: list[str]
+    x_values: list[str]
+    y_values: list[str]
     rows: list[list[float | None]]
 
 
 @dataclass(frozen=True, slots=True)
-class Candidate:
-    """A point with what it costs and what it gives; ``best``: no other is better in one and as good in the other."""
+class ParetoCandidate:
+    """A point in a trade-off. It is optimal if no other point dominates it."""
 
-    number: int
-    cost: float
-    gain: float
-    met: str
-    best: bool
+    point: SweepPoint
+    x: float
+    latency_s: float
+    is_optimal: bool
 
 
 @dataclass(frozen=True, slots=True)
-class Front:
-    """Candidates by two metrics; less is better in both, unless ``more`` is (of the first, as throughput)."""
+class ParetoFront:
+    """The trade-off between p99 latency and `x_metric`, which is the price or the throughput."""
 
-    cost: str
-    gain: str
-    more: bool
-    candidates: list[Candidate]
-
-
-def unit_of(metric: str) -> str:
-    """The unit of a metric's path."""
-    if ".latency." in metric or metric.endswith(".outage") or metric.startswith("failover."):
-        return "share" if metric.endswith(".reached") else "s"
-    ends = {
-        ".throughput": "/s",
-        ".offered": "/s",
-        ".errors": "share",
-        ".utilisation": "share",
-        ".goodput": "bit/s",
-    }
-    return next((unit for end, unit in ends.items() if metric.endswith(end)), "")
+    x_metric: str
+    latency_metric: str
+    candidates: list[ParetoCandidate]
 
 
-def shown(metric: str, value: float | None) -> str:
-    """A metric's value for people."""
-    unit = unit_of(metric)
-    return quantity(value, unit) if unit or value is None else f"{value:.4g}"
+def get_metric_unit(metric: str) -> str:
+    """Return the unit of a metric path as `format_quantity` expects it, or "" if it has none."""
+    is_time = ".latency." in metric or metric.startswith("failover.")
+    units = (unit for suffix, unit in _UNIT_BY_SUFFIX.items() if metric.endswith(suffix))
+    return next(units, "s" if is_time else "")
 
 
-def ran(sweep: Sweep) -> list[Point]:
-    """The points that have numbers."""
-    return [point for point in sweep.points if point.status == "ok"]
+def list_key_metrics(sweep: SweepData) -> list[str]:
+    """Return the paths of the p99, throughput, error and utilization metrics, in this order."""
+    names = sweep.metric_names
+    return [name for suffix in _KEY_METRIC_SUFFIXES for name in names if name.endswith(suffix)]
 
 
-def drawn_metrics(sweep: Sweep) -> list[str]:
-    """The metrics that a page draws, in the order of their kinds."""
-    names = dict.fromkeys(name for point in ran(sweep) for name in point.metrics)
-    return [name for end in DRAWN for name in names if name.endswith(end)]
+def _sort_distinct(values: Iterable[str]) -> list[str]:
+    """Sort distinct values: quantities by magnitude, then other text alphabetically."""
+    return sorted(
+        set(values), key=lambda text: (to_base_unit(text) is None, to_base_unit(text) or 0.0, text)
+    )
 
 
-def number_of(point: Point, metric: str) -> float | None:
-    """A metric of a point, if it is known."""
-    value = point.metrics.get(metric)
-    return float(value) if isinstance(value, (int, float)) else None
+def _group_metric(sweep: SweepData, metric: str, *paths: str) -> dict[tuple[str, ...], list[float]]:
+    """Group the known values of a metric by the values of the given paths."""
+    groups = defaultdict(list)
+    for point in sweep.points:
+        if (number := point.get_number(metric)) is not None:
+            groups[tuple(point.values[path] for path in paths)].append(number)
+    return groups
 
 
-def ordered(values: Sequence[str]) -> list[str]:
-    """Different values, by size where they are quantities."""
-    return sorted(dict.fromkeys(values), key=lambda k: (size(k) is None, size(k) or 0.0, k))
-
-
-def responses(sweep: Sweep) -> list[Response]:
-    """Every drawn metric against every varied path that has at most 50 different values, in the order of the sweep."""
-    series = []
-    for metric in drawn_metrics(sweep):
+def build_responses(sweep: SweepData) -> list[MetricResponse]:
+    """Summarize each key metric by each varied path that has at most `MAX_AXIS_VALUES` values."""
+    responses = []
+    for metric in list_key_metrics(sweep):
         for path in sweep.varied:
-            groups: dict[str, list[float]] = {}
-            for point in ran(sweep):
-                value = number_of(point, metric)
-                if value is not None:
-                    groups.setdefault(point.values[path], []).append(value)
-            if groups and len(groups) <= MAX_VALUES:
-                keys = ordered(list(groups))
-                means = [sum(groups[k]) / len(groups[k]) for k in keys]
-                least, greatest = [min(groups[k]) for k in keys], [max(groups[k]) for k in keys]
-                series.append(Response(path, metric, keys, means, least, greatest))
-    return series
+            groups = _group_metric(sweep, metric, path)
+            if 0 < len(groups) <= MAX_AXIS_VALUES:
+                values = _sort_distinct(value for (value,) in groups)
+                statistics = ([f(groups[value,]) for value in values] for f in (fmean, min, max))
+                responses.append(MetricResponse(path, metric, values, *statistics))
+    return responses
 
 
-def curves(sweep: Sweep) -> list[Curve]:
-    """Latency against load where a workload's load is varied over at least three values; none if too many of them."""
-    lines: list[Curve] = []
-    for path in sweep.varied:
-        parts = current_path(path).split(".")
-        if len(parts) != 3 or parts[0] != "load" or parts[2] not in ("rate", "users"):
+def build_load_curves(sweep: SweepData) -> list[SweepLoadCurve]:
+    """Build a curve wherever at least three points differ only in the load of one workload.
+
+    A workload that would get more than `MAX_CURVES` curves gets none.
+    """
+    curves = []
+    changing = [path for path in sweep.varied if len({p.values[path] for p in sweep.points}) > 1]
+    for path in changing:
+        keys = current_path(path).split(".")
+        if len(keys) != 3 or keys[0] != "load" or keys[2] not in ("rate", "users"):
             continue
-        others = [
-            other
-            for other in sweep.varied
-            if other != path and len({point.values[other] for point in sweep.points}) > 1
+        groups = defaultdict(list)
+        for point in sweep.simulated_points:
+            if (load := to_base_unit(point.values[path])) is not None:
+                fixed = tuple((other, point.values[other]) for other in changing if other != path)
+                groups[fixed].append((load, point))
+        candidates = [
+            _build_load_curve(keys[1], path, dict(fixed), dict(points))
+            for fixed, points in groups.items()
+            if len(points) >= 3
         ]
-        groups: dict[str, list[Point]] = {}
-        for point in ran(sweep):
-            if size(point.values[path]) is not None:
-                fixed = ", ".join(f"{other} {point.values[other]}" for other in others)
-                groups.setdefault(fixed, []).append(point)
-        long = {fixed: points for fixed, points in groups.items() if len(points) >= 3}
-        if len(long) <= MAX_CURVES:
-            lines += [_curve(parts[1], path, fixed, points) for fixed, points in long.items()]
-    return lines
+        if len(candidates) <= MAX_CURVES:
+            curves += candidates
+    return curves
 
 
-def _curve(workload: str, path: str, fixed: str, points: list[Point]) -> Curve:
-    points = sorted(points, key=lambda point: size(point.values[path]) or 0.0)
-    p50, p99, low, high = (
-        [number_of(point, f"{workload}.latency.{key}") for point in points]
-        for key in ("p50", "p99", "p99.low", "p99.high")
+def _build_load_curve(
+    workload: str, path: str, fixed: dict[str, str], point_by_load: dict[float, SweepPoint]
+) -> SweepLoadCurve:
+    loads = sorted(point_by_load)
+    p50_s, p99_s, low_s, high_s, means_s = (
+        [point_by_load[load].get_number(f"{workload}.latency.{name}") for load in loads]
+        for name in ("p50", "p99", "p99.low", "p99.high", "mean")
     )
-    power = []
-    for point in points:
-        rate, mean = (
-            number_of(point, f"{workload}.throughput"),
-            number_of(point, f"{workload}.latency.mean"),
-        )
-        power.append(rate / mean if rate and mean else 0.0)
-    knee = max(range(len(power)), key=power.__getitem__)
-    loads = [size(point.values[path]) or 0.0 for point in points]
-    return Curve(
-        workload,
-        path,
-        fixed,
-        loads,
-        p50,
-        p99,
-        low,
-        high,
-        knee if 0 < knee < len(power) - 1 else None,
-    )
-
-
-def curve_reading(lines: Sequence[Curve]) -> str:
-    """One sentence on where the knees are."""
-    told = []
-    for curve in lines:
-        if curve.knee is not None:
-            load, where = curve.loads[curve.knee], f" ({curve.fixed})" if curve.fixed else ""
-            at = f"{load:g} users" if curve.unit == "users" else quantity(load, "/s")
-            told.append(
-                f"at about {at}{where}, where p99 is {quantity(curve.p99[curve.knee], 's')}"
-            )
-    if not told:
-        return (
-            "There is no knee within the loads tried: vary the load further, or in smaller steps."
-        )
-    rest = "" if len(told) == len(lines) else "; the other curves have none within the loads tried"
-    return (
-        f"The knee is {'; '.join(told)}{rest}. Beyond it latency grows faster than what is carried."
-    )
-
-
-def maps(sweep: Sweep) -> list[Map]:
-    """The first p99, or the first drawn metric, over pairs of varied paths; none for designs that share no values."""
-    metrics = drawn_metrics(sweep)
-    grids: list[Map] = []
-    for x, y in combinations(sweep.varied, 2):
-        xs, ys = (ordered([point.values[path] for point in ran(sweep)]) for path in (x, y))
-        if not metrics or not 1 < len(xs) <= MAX_VALUES or not 1 < len(ys) <= MAX_VALUES:
-            continue
-        if len(xs) * len(ys) > 4 * len(ran(sweep)):
-            continue  # a sample, not a grid
-        cells: dict[tuple[str, str], list[float]] = {}
-        for point in ran(sweep):
-            value = number_of(point, metrics[0])
-            if value is not None:
-                cells.setdefault((point.values[x], point.values[y]), []).append(value)
-        rows = [[_mean(cells.get((a, b))) for a in xs] for b in ys]
-        grids.append(Map(x, y, metrics[0], xs, ys, rows))
-    return grids[:MAX_MAPS]
-
-
-def _mean(values: list[float] | None) -> float | None:
-    return sum(values) / len(values) if values else None
-
-
-def map_reading(grid: Map) -> str:
-    """One sentence."""
-    cells = [
-        (value, a, b)
-        for b, row in zip(grid.ys, grid.rows, strict=True)
-        for a, value in zip(grid.xs, row, strict=True)
-        if value is not None
+    power = [
+        (point_by_load[load].get_number(f"{workload}.throughput") or 0.0) / mean_s if mean_s else 0
+        for load, mean_s in zip(loads, means_s, strict=True)
     ]
-    (low, la, lb), (high, ha, hb) = min(cells), max(cells)
-    return (
-        f"{grid.metric} goes from {shown(grid.metric, low)} ({grid.x} {la}, {grid.y} {lb}) to "
-        f"{shown(grid.metric, high)} ({grid.x} {ha}, {grid.y} {hb})."
-    )
+    peak = power.index(max(power))
+    knee_index = peak if 0 < peak < len(loads) - 1 else None
+    return SweepLoadCurve(workload, path, fixed, loads, p50_s, p99_s, low_s, high_s, knee_index)
 
 
-def front(sweep: Sweep) -> Front | None:
-    """What more money, or more throughput, does to the first p99: which points are worth a look. None without two such
-    numbers that differ."""
-    points, latency = (
-        ran(sweep),
-        next((m for m in drawn_metrics(sweep) if m.endswith(".latency.p99")), None),
-    )
+def build_heatmaps(sweep: SweepData) -> list[SweepHeatmap]:
+    """Tabulate the first key metric over up to `MAX_HEATMAPS` pairs of varied paths."""
+    heatmaps = []
+    points = sweep.simulated_points
+    for metric in list_key_metrics(sweep)[:1]:
+        for x_path, y_path in combinations(sweep.varied, 2):
+            xs, ys = (_sort_distinct(p.values[path] for p in points) for path in (x_path, y_path))
+            # Sampled designs rarely repeat a value and would leave most cells empty.
+            is_dense = len(xs) * len(ys) <= 4 * len(points)
+            if is_dense and all(1 < len(values) <= MAX_AXIS_VALUES for values in (xs, ys)):
+                cells = _group_metric(sweep, metric, x_path, y_path)
+                rows = [[fmean(cells[x, y]) if (x, y) in cells else None for x in xs] for y in ys]
+                heatmaps.append(SweepHeatmap(x_path, y_path, metric, xs, ys, rows))
+    return heatmaps[:MAX_HEATMAPS]
+
+
+def build_pareto_front(sweep: SweepData) -> ParetoFront | None:
+    """Compare the first p99 metric with the price or, if that never varies, the throughput.
+
+    Returns:
+        None if the sweep has no p99, or if neither price nor throughput varies.
+    """
+    latency = next((name for name in sweep.metric_names if name.endswith(P99_SUFFIX)), None)
     if latency is None:
         return None
-    carried = latency.replace(".latency.p99", ".throughput")
-    for cost, more in ((PRICE, False), (carried, True)):
-        pairs = [(p, number_of(p, cost), number_of(p, latency)) for p in points]
-        known = [(p, a, b) for p, a, b in pairs if a is not None and b is not None]
-        if len({a for _, a, _ in known}) > 1:
-            sign = -1.0 if more else 1.0
-            spots = [(sign * a, b) for _, a, b in known]
-            return Front(
-                cost,
-                latency,
-                more,
-                [
-                    Candidate(
-                        p.number,
-                        a,
-                        b,
-                        verdict(p),
-                        not any(_beats(other, (sign * a, b)) for other in spots),
-                    )
-                    for p, a, b in known
-                ],
-            )
+    # With the sign applied, lower is better on both axes.
+    for x_metric, sign in ((PRICE_METRIC, 1), (latency.replace(P99_SUFFIX, ".throughput"), -1)):
+        known = [
+            (point, x, y)
+            for point in sweep.points
+            if (x := point.get_number(x_metric)) is not None
+            and (y := point.get_number(latency)) is not None
+        ]
+        if len({x for _, x, _ in known}) > 1:
+            costs = [(sign * x, y) for _, x, y in known]
+            candidates = [
+                ParetoCandidate(point, x, y, not _is_dominated((sign * x, y), costs))
+                for point, x, y in known
+            ]
+            return ParetoFront(x_metric, latency, candidates)
     return None
 
 
-def _beats(one: tuple[float, float], other: tuple[float, float]) -> bool:
-    return one[0] <= other[0] and one[1] <= other[1] and one != other
-
-
-def front_reading(pareto: Front) -> str:
-    """One sentence."""
-    best = sorted(c.number for c in pareto.candidates if c.best)
-    listed = ", ".join(map(str, best[:12])) + (
-        f" and {len(best) - 12} more" if len(best) > 12 else ""
-    )
-    what = "more is carried" if pareto.more else "less is paid"
-    many = "Point" if len(best) == 1 else "Points"
-    return f"{many} {listed} of {len(pareto.candidates)} cannot be beaten: wherever {what}, {pareto.gain} is greater."
-
-
-def answer(sweep: Sweep) -> str:
-    """How many points hold and the cheapest of them, or what they differ in; a table of `sizes` follows where loads are varied."""
-    points = ran(sweep)
-    if not points:
-        return "No point could be run."
-    if not any(point.expectations for point in points):
-        metric = next(iter(drawn_metrics(sweep)), None)
-        known = [
-            (value, p) for p in points if metric and (value := number_of(p, metric)) is not None
-        ]
-        if metric is None or not known:
-            return "The scenario expects nothing, so no point is better than another."
-        value, best = min(known, key=lambda pair: (pair[0], pair[1].number))
-        word = (
-            "least" if metric.endswith((".latency.p99", ".errors", ".utilisation")) else "smallest"
-        )
-        return (
-            f"The scenario expects nothing; {metric} is {word} at point {best.number} ({values_text(best.values)}): "
-            f"{shown(metric, value)}."
-        )
-    met = [point for point in points if verdict(point) == "pass"]
-    open_ = sum(verdict(point) == "inconclusive" for point in points)
-    undecided = f"; {open_} more cannot be decided with so few replications" if open_ else ""
-    if not met:
-        return f"None of {len(points)} points surely holds{undecided}."
-    counted = (
-        f"{len(met)} of {len(points)} points carry their load and meet all expectations{undecided}"
-    )
-    bought = sizes(sweep)
-    if not bought:
-        return f"{counted}. Give the node groups a price to see which of them is cheapest."
-    if len(bought) == 1:
-        cheaper = open_text(bought[0])
-        rest = f"; cheaper, but undecided: {cheaper}" if cheaper else ""
-        return f"{counted}; the cheapest is {chosen_text(bought[0])}{rest}."
-    return f"{counted}. The cheapest for each load:"
+def _is_dominated(cost: tuple[float, float], others: Iterable[tuple[float, float]]) -> bool:
+    return any(other != cost and other[0] <= cost[0] and other[1] <= cost[1] for other in others)

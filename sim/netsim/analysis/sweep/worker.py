@@ -1,155 +1,127 @@
-"""One point in a worker process: simulate it, and keep of the result what the table shows."""
+"""Simulation of one sweep point, usually in a worker process."""
 
 from __future__ import annotations
 
-import time
-from typing import Any
+from collections.abc import Mapping
 
 import numpy as np
 
 from netsim.analysis.advice.backlog import growing
-from netsim.analysis.advice.sustainability import GROWS
-from netsim.core.stats.intervals import COLUMN_SUFFIXES
-from netsim.results.result import Result, flatten_metrics
-from netsim.scenario.schema.load import WorkloadSpec
+from netsim.analysis.advice.sustainability import FAILS, GROWS
+from netsim.analysis.document import find_blocking_limit
+from netsim.analysis.run import run
+from netsim.analysis.sweep.result import PRICE_METRIC, MetricValues, SweepPoint
+from netsim.core.errors import Interrupted
+from netsim.core.messages import message
+from netsim.core.metrics import WORKLOAD_METRICS
+from netsim.core.stats.intervals import Estimate, round_for_output
+from netsim.results.result import Result
+from netsim.results.schema.base import SampledEstimate
+from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.schema.root import Scenario
 
-OK, LIMIT, FAILED = "ok", "limit", "error"
-#: Beside the scenario's expectations: nobody expects it in words, and everybody does.
-CARRIED = "the load is carried"
-#: From this share of failed requests on it is not, unless the scenario says what it expects of errors.
-FAILING = 0.01
-
-
-def run_point(scenario: Scenario, seed: int, replications: int, engine: str) -> dict[str, Any]:
-    """``{status, reason, metrics, expectations}`` of a point, and ``wall_s``; never an exception."""
-    began = time.perf_counter()
-    try:
-        row = _run(scenario, seed, replications, engine)
-    except Exception as error:
-        row = {
-            "status": FAILED,
-            "reason": f"{type(error).__name__}: {error}"[:300],
-            "metrics": {},
-            "expectations": {},
-        }
-    return {**row, "wall_s": time.perf_counter() - began}
-
-
-def _run(scenario: Scenario, seed: int, replications: int, engine: str) -> dict[str, Any]:
-    from netsim.analysis.run import run
-    from netsim.network.build import build_model
-    from netsim.network.limits import check_limits
-
-    if not scenario.tolerant:
-        model = build_model(scenario, audit=True)
-        over = [limit for limit in check_limits(model) if limit.blocks_simulation]
-        if over:
-            reason = f"{over[0].id} of {over[0].where}: {over[0].used} of {over[0].max}"
-            return {"status": LIMIT, "reason": reason, "metrics": {}, "expectations": {}}
-    result = run(scenario, seed=seed, runs=replications, engine=engine, advice="none")
-    data = result.to_dict()
-    return {
-        "status": OK,
-        "reason": "",
-        "metrics": metrics(data),
-        "expectations": {e["text"]: e["status"] for e in data["expectations"]}
-        | _carried(scenario, result),
-    }
-
-
-def _carried(scenario: Scenario, result: Result) -> dict[str, str]:
-    """Whether all that is asked is answered, whatever the scenario expects; nothing beside changes, after which a backlog may
-    be gone again."""
-    if scenario.changes or not scenario.load:
-        return {}
-    judged = any(".errors" in text or ".failed" in text for text in scenario.thresholds)
-    for name, numbers in result.data["workloads"].items():
-        load = scenario.load[name]
-        failing = not judged and (numbers["error_rate"]["value"] or 0.0) >= FAILING
-        nothing = load.bulk is None and numbers["sent"] and not numbers["completed"]
-        if failing or nothing or _falls_behind(load, name, result):
-            return {CARRIED: "fail"}
-    return {CARRIED: "pass"}
-
-
-def _falls_behind(load: WorkloadSpec, name: str, result: Result) -> bool:
-    """Whether more and more requests wait; users who wait for their answers, and loads that change, cannot tell."""
-    rows = [row for row in result.series_rows if row.workload == name]
-    if load.rate is None or len(load.rate.points) > 1 or len(rows) < 2:
-        return False
-    slice_s = rows[1].t_s - rows[0].t_s
-    started, ended = (
-        np.array(rates) * slice_s
-        for rates in (
-            [r.started_per_s for r in rows],
-            [r.completed_per_s + r.failed_per_s for r in rows],
-        )
-    )
-    return growing(started, ended, result.data["manifest"]["replications"]) > GROWS
-
-
-def metrics(data: dict[str, Any]) -> dict[str, Any]:
-    """Metric path -> value: ``users.latency.p99`` with ``.low`` and ``.high``, counts, the bottleneck, the failover
-    clock, what jobs and rules did, and what all nodes cost together where each group has a price."""
-    values: dict[str, Any] = {}
-    for name, workload in data["workloads"].items():
-        flat = {k: v for k, v in workload.items() if k not in ("attribution", "errors", "reasons")}
-        for column, value in flatten_metrics(flat).items():
-            if isinstance(value, (int, float)) or value is None:
-                values[f"{name}.{_path(column)}"] = value
-    for column, value in flatten_metrics(data["bottleneck"]).items():
-        values[f"bottleneck.{_path(column)}"] = value
-    for number, row in enumerate(data["failovers"], 1):
-        values |= failover_metrics(f"failover.{number}", row)
-    for name, row in data.get("services", {}).items():
-        for number, value in row.items():
-            path = f"services.{name}.{number.removesuffix('_s')}"
-            values |= {
-                path: value["value"],
-                f"{path}.low": value["low"],
-                f"{path}.high": value["high"],
-            }
-    prices = [(group.get("price_per_h"), group["count"]) for group in data["setup"]["nodes"]]
-    if all(price is not None for price, _ in prices):
-        values["price_per_h"] = sum(price * count for price, count in prices)
-    return values
-
-
-def failover_metrics(prefix: str, row: dict[str, Any]) -> dict[str, Any]:
-    """Of one event: ``failover.2.node_down`` with ``.low`` and ``.high``, and ``.reached``: the share of replications
-    that got so far, so that of a link which was dark for a while it is the share of false alarms."""
-    values: dict[str, Any] = {}
-    for name, number in row.items():
-        if isinstance(number, dict) and "samples" in number:  # views of nodes are no number
-            path, samples = f"{prefix}.{name.removesuffix('_s')}", number["samples"]
-            values |= {
-                path: number["value"],
-                f"{path}.low": number["low"],
-                f"{path}.high": number["high"],
-            }
-            values[f"{path}.reached"] = sum(x is not None for x in samples) / len(samples)
-    return values
-
-
-_WORDS = {
-    "latency_s": "latency",
-    "throughput_per_s": "throughput",
-    "goodput_bps": "goodput",
-    "outage_s": "outage",
+#: Sweeps name metrics as thresholds do. This maps the paths in a result to those names.
+_METRIC_NAMES = {metric.path: metric.name for metric in WORKLOAD_METRICS.values()} | {
     "offered_per_s": "offered",
-    "error_rate": "errors",
-    "jitter_s": "jitter",
-    "speed_bps": "speed",
-    "took_s": "took",
+    "recovered_s": "recovery_time",
 }
 
 
-def _path(column: str) -> str:
-    """``latency_s_p99_low`` as the words of expectations: ``latency.p99.low``."""
-    end = next((e for e in COLUMN_SUFFIXES.values() if e and column.endswith(e)), "")
-    bare = column.removesuffix(end)
-    for long, short in _WORDS.items():
-        if bare == long or bare.startswith(f"{long}_"):
-            bare = short + bare[len(long) :].replace("_", ".", 1)
-    return bare + end.replace("_", ".")
+def simulate_point(
+    point: SweepPoint, scenario: Scenario, seed: int, runs: int, engine: str
+) -> SweepPoint:
+    """Return the point with its results, or unchanged after Ctrl-C. Never raise an exception."""
+    try:
+        if limit := find_blocking_limit(scenario):
+            return point.model_copy(update={"status": "limit", "reason": limit})
+        result = run(scenario, seed=seed, runs=runs, engine=engine, advice="none")
+    except Interrupted:
+        return point
+    except Exception as error:  # One failing point must not end a sweep that may take hours.
+        reason = message("analysis.point_failed", error=f"{type(error).__name__}: {error}"[:300])
+        return point.model_copy(update={"status": "error", "reason": reason})
+    if result.interrupted:
+        return point
+    return SweepPoint(
+        point=point.point,
+        values=point.values,
+        status="ok",
+        thresholds={threshold.text: threshold.status for threshold in result.thresholds},
+        sustained=_is_load_sustained(scenario, result),
+        metrics=_collect_metrics(result),
+    )
+
+
+def _is_load_sustained(scenario: Scenario, result: Result) -> bool | None:
+    """Check for errors and backlogs. Return None if faults or operations may explain them."""
+    if scenario.changes or not scenario.load:
+        return None
+    limits_errors = any(".errors" in text or ".failed" in text for text in scenario.thresholds)
+    return not any(
+        (not limits_errors and (workload.error_rate.value or 0.0) >= FAILS)
+        or (scenario.load[name].bulk is None and workload.sent and not workload.completed)
+        or _has_growing_backlog(scenario, name, result)
+        for name, workload in result.workload_metrics.items()
+    )
+
+
+def _has_growing_backlog(scenario: Scenario, workload: str, result: Result) -> bool:
+    """Test for a backlog. Only a workload with a constant open-loop rate can show one."""
+    rate = scenario.load[workload].rate
+    rows = [row for row in result.series if row.workload == workload]
+    if rate is None or len(rate.points) > 1 or len(rows) < 2:
+        return False
+    slice_s = rows[1].t_s - rows[0].t_s
+    started = np.array([row.started_per_s for row in rows]) * slice_s
+    ended = np.array([row.completed_per_s + row.failed_per_s for row in rows]) * slice_s
+    return growing(started, ended, result.manifest.runs) > GROWS
+
+
+def _collect_metrics(result: Result) -> MetricValues:
+    metrics: MetricValues = {}
+    for name, workload in result.workload_metrics.items():
+        metrics |= _flatten_workload(name, workload)
+    metrics["bottleneck.resource"] = result.bottleneck.resource
+    metrics |= flatten_estimates("bottleneck", dict(result.bottleneck))
+    for number, failover in enumerate(result.failovers, 1):
+        metrics |= flatten_estimates(f"failover.{number}", dict(failover), with_reached=True)
+    for name, service in result.services.items():
+        metrics |= flatten_estimates(f"services.{name}", dict(service))
+    if all(group.price_per_h is not None for group in result.setup.nodes):
+        metrics[PRICE_METRIC] = result.price_per_h
+    return metrics
+
+
+def _flatten_workload(prefix: str, workload: WorkloadMetrics) -> MetricValues:
+    metrics = flatten_estimates(prefix, workload.get_estimates())
+    for count in ("sent", "completed", "failed"):
+        metrics[f"{prefix}.{count}"] = getattr(workload, count)
+    for name, route in workload.routes.items():
+        metrics |= _flatten_workload(f"{prefix}.routes.{name}", route)
+    return metrics
+
+
+def flatten_estimates(
+    prefix: str, fields: Mapping[str, object], *, with_reached: bool = False
+) -> MetricValues:
+    """Turn each estimate among the fields into the metrics `NAME`, `NAME.low` and `NAME.high`.
+
+    Args:
+        prefix: The start of every metric's path.
+        fields: Values by their path in a result. Those that are not estimates are ignored.
+        with_reached: Whether to add `NAME.reached`, the fraction of runs in which the event
+            happened. For `node_down` after a short link failure, this is the false alarm rate.
+    """
+    metrics: MetricValues = {}
+    for path, estimate in fields.items():
+        if isinstance(estimate, Estimate):
+            name = f"{prefix}.{_METRIC_NAMES.get(path, path.removesuffix('_s'))}"
+            metrics[name] = round_for_output(estimate.value)
+            metrics |= {
+                f"{name}.low": round_for_output(estimate.low),
+                f"{name}.high": round_for_output(estimate.high),
+            }
+            if with_reached and isinstance(estimate, SampledEstimate) and estimate.samples:
+                reached = sum(sample is not None for sample in estimate.samples)
+                metrics[f"{name}.reached"] = reached / len(estimate.samples)
+    return metrics

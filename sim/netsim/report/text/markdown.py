@@ -5,8 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from netsim.analysis.compare.diff import Comparison, input_rows, row_text, verdict_text
-from netsim.core.old_formatting import found_text, quantity, with_interval
+from netsim.core.old_formatting import found_text, with_interval
 from netsim.report.text.verdict import answer_lines
 from netsim.results.result import Result
 
@@ -53,70 +52,6 @@ def result_markdown(result: Result) -> str:
     return "\n".join(lines) + "\n"
 
 
-def comparison_markdown(comparison: Comparison) -> str:
-    """The verdict and the differences, the most important first."""
-    lines = [
-        f"## netsim: {_cell(comparison.a)} → {_cell(comparison.b)}",
-        "",
-        verdict_text(comparison),
-        "",
-    ]
-    given = input_rows(comparison)[:MAX_ROWS]
-    lines += _table(("input", "A", "B"), given) if given else []
-    lines += (
-        [*(f"- {_cell(line)}" for line in comparison.upgrade), ""] if comparison.upgrade else []
-    )
-    lines += _answers(comparison)
-    rows = [row_text(one) for one in comparison.differences[:MAX_ROWS]]
-    lines += _table(("", "number", "A", "B", "change", "95 %"), rows)
-    lines += [f"- {_cell(note)}" for note in comparison.notes]
-    return "\n".join(lines) + "\n"
-
-
-def _answers(comparison: Comparison) -> list[str]:
-    """What both results say to who has to decide: how much is carried, what a dead node costs, what a stack file brings with it, and
-    latency over load. Nothing where a result was never asked."""
-    a, b = (result.data.get("answer") or {} for result in comparison.results)
-    lines: list[str] = []
-    rows = [
-        (what, *texts)
-        for what, texts in (
-            ("load", (a.get("text", ""), b.get("text", ""))),
-            ("a dead node", tuple((one.get("node_loss") or {}).get("text", "") for one in (a, b))),
-        )
-        if all(texts) and texts[0] != texts[1]
-    ]
-    lines += _table(("", "A", "B"), rows) if rows else []
-    told = [
-        {(one["code"], one["text"]) for one in result.data.get("findings", ())}
-        for result in comparison.results
-    ]
-    for what, texts in (("New", told[1] - told[0]), ("Gone", told[0] - told[1])):
-        lines += [f"- {what}: {_cell(text)}" for _, text in sorted(texts)]
-    lines += [""] if told[0] != told[1] else []
-    points = [
-        (point["offered_per_s"], side, point)
-        for side, one in (("A", a), ("B", b))
-        for point in one.get("curve", ())
-        if point["offered_per_s"]
-    ]
-    if rows and points:
-        head = ("requests", "of", "p50", "p99", "failed")
-        lines += _table(
-            head,
-            [
-                (
-                    quantity(rate, "/s"),
-                    side,
-                    *(quantity(point[key], "s") for key in ("p50_s", "p99_s")),
-                    quantity(point["errors"], "share"),
-                )
-                for rate, side, point in sorted(points, key=lambda one: one[:2])[:MAX_POINTS]
-            ],
-        )
-    return lines
-
-
 def _table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
     lines = [_row(head), _row(["---"] * len(head))]
     return [*lines, *(_row([_cell(cell) for cell in row]) for row in rows), ""]
@@ -137,3 +72,12 @@ def _code(text: str) -> _Code:
 def _cell(text: str) -> str:
     """On one line, with everything spelled out that would be a tag, a link, a picture, emphasis or the end of a cell."""
     return text if isinstance(text, _Code) else _MARKUP.sub(r"\\\g<0>", " ".join(text.split()))
+
+
+def markdown_table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
+    """Return a table."""
+    return "\n".join(_table(columns, rows)).strip()
+
+
+escape_markdown = _cell
+render_run_markdown = result_markdown

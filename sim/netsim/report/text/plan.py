@@ -1,116 +1,186 @@
-"""A plan in words: the question, the answer, what limits it, and what it costs."""
+"""The wording of `netsim plan`, for the terminal and the HTML report."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
-from netsim.core.old_formatting import quantity
+from netsim.analysis.plan.result import PlanData, PlanPoint
+from netsim.core.formatting import (
+    MISSING,
+    format_count,
+    format_duration,
+    format_list,
+    format_number,
+    format_percent,
+    format_quantity,
+    format_rps,
+)
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
+from netsim.report.text.layout import format_section, format_table
+from netsim.report.text.page import (
+    TextTable,
+    format_monthly_cost,
+    format_notes,
+    format_page,
+    replace_node_names,
+)
 
-#: What is less in use has hardly to do with what ended the search (1).
-BUSY = 0.7
-
-if TYPE_CHECKING:
-    from netsim.analysis.plan.search import Plan
-
-
-def is_load(plan: Plan) -> bool:
-    """Whether the most load was asked for."""
-    return plan.question["max_load"] is not None
-
-
-def question_text(plan: Plan) -> str:
-    """What was asked."""
-    n = plan.question["n_plus"]
-    gone = f" with any {'node' if n == 1 else f'{n} nodes'} gone" if n else ""
-    if is_load(plan):
-        return f"{plan.scenario}: the most load of {plan.question['max_load']}{gone}"
-    if plan.question["min_nodes"] is not None:
-        return f"{plan.scenario}: the fewest {plan.question['min_nodes']} nodes{gone}"
-    return f"{plan.scenario}: does it hold{gone}?"
+#: A resource with a lower utilization is unlikely to be what makes a point fail.
+MIN_BOTTLENECK_UTILIZATION = 0.7
 
 
-def amount_text(plan: Plan, value: float | None) -> str:
-    """A value of the axis that was searched, with its unit."""
-    if value is None:
-        return "unknown"
-    if plan.unit == "/s":
-        return f"{value:,.5g}/s" if value < 1e5 else f"{value:,.0f}/s"
-    return f"{value:,.0f} {plan.unit}"
-
-
-def answer_text(plan: Plan) -> str:
-    """The answer with its interval."""
-    words = {
-        "holds": "Yes, it holds.",
-        "fails": "No, it does not hold.",
-        "impossible": "There is none.",
-    }
-    if plan.status in words:
-        return words[plan.status]
-    if plan.value is None:
-        if plan.low is None and plan.high is None:
-            return "Inconclusive."
-        ends = [
-            (word, end)
-            for word, end in (("at least", plan.low), ("at most", plan.high))
-            if end is not None
-        ]
-        between = " and ".join(f"{word} {amount_text(plan, end)}" for word, end in ends)
-        return f"{'Stopped early' if plan.interrupted else 'Inconclusive'}: {between}."
-    text = amount_text(plan, plan.value)
-    if plan.low is not None and plan.high is not None and plan.low != plan.high:
-        text += f" (95 %: {amount_text(plan, plan.low)} to {amount_text(plan, plan.high)})"
-    if plan.present:
-        text += f"; that is {plan.value / plan.present:.3g} times what the scenario has ({amount_text(plan, plan.present)})"
-    return text if plan.status == "found" else f"Inconclusive: about {text}"
-
-
-def limited_text(plan: Plan) -> str:
-    """What fails first, where, and the busiest place there; empty if nothing does."""
-    limited = plan.limited_by()
-    if limited is None or plan.status == "holds":
-        return ""
-    where = "" if limited["at"] is None else f" at {amount_text(plan, limited['at'])}"
-    if limited["gone"]:
-        where += f" with {limited['gone']} gone"
-    if limited["reason"]:
-        return f"Limited by: {limited['reason']}{where}"
-    told = limited["expectation"]
-    if told is None:
-        return ""
-    text = f"Limited by: {told['text']}, which is {quantity(told['value'], told['unit'])}{where}"
-    if limited["station"] and limited["utilisation"] >= BUSY:  # others say nothing of what ended it
-        text += f"; busiest there: {render(resource_label(limited['station']))}, {quantity(limited['utilisation'], 'share')} in use"
-    if limited["errors"]:
-        text += f"; errors: {', '.join(f'{cause} {n:,}' for cause, n in sorted(limited['errors'].items()))}"
-    return text
-
-
-def growth_text(plan: Plan) -> str:
-    """How long the present load may grow; empty if that was not asked."""
-    growth = plan.growth
-    if growth is None:
-        return ""
-    what = f"With {100 * growth['share']:.3g} % more each {growth['per']}"
-    if growth["value"] is None:
-        return f"{what}: unknown"
-    if growth["value"] == 0:
-        return f"{what}: no time is left, the present load is too much already"
-    span = (
-        ""
-        if growth["low"] is None or growth["high"] is None
-        else f" ({growth['low']:.3g} to {growth['high']:.3g})"
+def render_plan_text(
+    plan: PlanData, report_path: str | None = None, *, verbose: bool = False
+) -> str:
+    """Render a plan for the terminal. `verbose` adds every evaluated point."""
+    explicit_count = len(plan.thresholds) - plan.implicit_thresholds
+    thresholds = (
+        f"  {text}" + (" (implicit)" if index >= explicit_count else "")
+        for index, text in enumerate(plan.thresholds)
     )
-    return f"{what}: {growth['value']:.3g} {growth['per']}s{span}"
+    facts = [
+        (label, f"{value} ({detail})" if detail else value)
+        for label, value, detail in list_facts(plan)
+    ]
+    manifest = plan.manifest
+    search = (
+        f"POINTS ({format_count(manifest.runs, 'run')} in {format_duration(manifest.wall_s)}, "
+        f"seed {manifest.seed}, engine {manifest.engine})"
+    )
+    return format_page(
+        describe_header(plan),
+        format_section("THRESHOLDS", *thresholds),
+        format_section("RESULT", format_table(facts)),
+        format_section(search, build_table(plan).format(right=(0, 2))) if verbose else "",
+        format_notes(map(render, plan.notes)),
+        verdict=describe_verdict(plan),
+        report_path=report_path,
+    )
 
 
-def price_text(plan: Plan) -> str:
-    """What it costs; empty without prices."""
-    price = plan.price
-    if price is None:
-        return ""
-    if "per_million_requests" in price:
-        return f"Price: {price['per_h']:.4g}/h, {price['per_million_requests']:.4g} for a million requests at that load"
-    return f"Price: {price['per_h']:.4g}/h instead of {price['present_per_h']:.4g}/h"
+def format_amount(plan: PlanData, value: float | None) -> str:
+    """Format a load or node count in the unit of the plan's search."""
+    if value is None:
+        return MISSING
+    unit = plan.summary.unit
+    return format_rps(value) if unit == "/s" else format_count(value, unit.removesuffix("s"))
+
+
+def describe_header(plan: PlanData) -> str:
+    """State the question that the plan answers."""
+    question = plan.question
+    if question.max_load is not None:
+        subject = f"maximum load of workload {question.max_load}"
+    elif question.min_nodes is not None:
+        subject = f"minimum size of node group {question.min_nodes}"
+    else:
+        subject = f"N+{question.n_plus} redundancy check"
+    return f"{plan.scenario.name}: {subject}{_describe_redundancy(plan)}"
+
+
+def _describe_redundancy(plan: PlanData) -> str:
+    count = plan.question.n_plus
+    return f" with any {format_count(count, 'node')} down" if count else ""
+
+
+def describe_verdict(plan: PlanData) -> tuple[str, str]:
+    """Return PASS, FAIL, INCONCLUSIVE or INTERRUPTED, and the answer in one sentence."""
+    summary, is_load = plan.summary, plan.question.max_load is not None
+    subject = ("Max load" if is_load else "Minimum") + _describe_redundancy(plan)
+    if plan.status == "found":
+        return "PASS", f"{subject}: {format_amount(plan, summary.value)} ({_compare_to_now(plan)})."
+    if plan.status == "pass":
+        return "PASS", f"All thresholds are met{_describe_redundancy(plan)}."
+    if plan.status == "fail":
+        return "FAIL", f"The scenario fails{_locate_point(plan, plan.points[0]) or ' as it is'}."
+    if plan.status == "impossible":
+        ends = (format_amount(plan, plan.points[index].at) for index in (0, -1))
+        kind = "load" if is_load else "node count"
+        return "FAIL", f"No {kind} from {' to '.join(ends)} passes{_describe_redundancy(plan)}."
+    word = "INTERRUPTED" if plan.manifest.interrupted else "INCONCLUSIVE"
+    bounds = [
+        f"{relation} {format_amount(plan, bound)}"
+        for relation, bound in (("at least", summary.low), ("at most", summary.high))
+        if bound is not None
+    ]
+    if not bounds:
+        return word, "The runs could not decide whether the thresholds are met."
+    return word, f"{subject}: {' and '.join(bounds)}."
+
+
+def _compare_to_now(plan: PlanData) -> str:
+    value, current = plan.summary.value or 0.0, plan.summary.current or 1.0
+    if plan.question.max_load is not None:
+        margin = format_percent(abs(value / current - 1), 2)
+        return f"{margin} headroom" if value >= current else f"{margin} below the current load"
+    change = round(value - current)
+    return f"{abs(change)} {'more' if change > 0 else 'fewer'} than now" if change else "unchanged"
+
+
+def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
+    """Yield the label, value and detail of each known part of the answer."""
+    summary, is_load = plan.summary, plan.question.max_load is not None
+    if summary.current is not None:
+        yield (
+            "Current load" if is_load else "Current size",
+            format_amount(plan, summary.current),
+            "",
+        )
+    if summary.value is not None:
+        detail = _compare_to_now(plan)
+        if summary.high is not None and summary.low != summary.high:
+            detail += f", 95% CI {format_number(summary.low)}-{format_amount(plan, summary.high)}"
+        yield "Max load" if is_load else "Minimum size", format_amount(plan, summary.value), detail
+    if (point := plan.limited_by) is not None:
+        label = "Worst case" if plan.status == "pass" else "Limited by"
+        yield label, _explain_point(plan, point), _locate_point(plan, point).strip()
+        if point.bottleneck and (point.utilization or 0.0) >= MIN_BOTTLENECK_UTILIZATION:
+            resource = replace_node_names(render(resource_label(point.bottleneck)), plan.hostnames)
+            yield "Bottleneck", resource, f"{format_percent(point.utilization, 2)} utilized"
+        if point.errors:
+            causes = ", ".join(f"{cause}: {n:,}" for cause, n in sorted(point.errors.items()))
+            yield "Errors", format_count(sum(point.errors.values()), "failed request"), causes
+    if (growth := plan.growth) is not None and growth.value is not None:
+        time_left = f"{format_number(growth.value, 2)} {growth.per}s" if growth.value else "none"
+        yield "Time left", time_left, f"at {format_percent(growth.rate)} growth per {growth.per}"
+    if (price := plan.price) is not None:
+        if price.per_million_requests is None:
+            detail = f"currently {format_monthly_cost(price.current_per_h)}"
+        else:
+            detail = f"{format_number(price.per_million_requests)} per million requests at max load"
+        yield "Cost", f"{format_monthly_cost(price.per_h)} per month", detail
+
+
+def build_table(plan: PlanData) -> TextTable:
+    """Tabulate the points that the search evaluated."""
+    rows: list[tuple[str, ...]] = [
+        (
+            format_amount(plan, point.at),
+            point.status.upper(),
+            str(point.runs),
+            _explain_point(plan, point) + _describe_nodes_down(plan, point),
+        )
+        for point in plan.points
+    ]
+    axis = "Size" if plan.question.max_load is None else "Load"
+    return TextTable((axis, "Result", "Runs", "Closest to failing"), rows)
+
+
+def _explain_point(plan: PlanData, point: PlanPoint) -> str:
+    threshold = point.worst_threshold
+    if point.reason is not None:
+        return replace_node_names(render(point.reason).removesuffix("."), plan.hostnames)
+    if threshold is None:
+        return MISSING
+    return f"{threshold.text}, which is {format_quantity(threshold.value, threshold.unit)}"
+
+
+def _locate_point(plan: PlanData, point: PlanPoint) -> str:
+    position = "" if point.at is None else f" at {format_amount(plan, point.at)}"
+    return position + _describe_nodes_down(plan, point)
+
+
+def _describe_nodes_down(plan: PlanData, point: PlanPoint) -> str:
+    names = [plan.hostnames.get(name, name) for name in point.nodes_down]
+    return f" with {format_list(names)} down" if names else ""

@@ -187,3 +187,6 @@ def _files(paths: Sequence[str]) -> str:
         return "Nothing was written: --out DIR writes result.json, tables and a report."
     names = " ".join(os.path.basename(path) for path in paths)
     return f"Report: {paths[-1]}\nBeside it: {names}"
+
+
+render_run = summary

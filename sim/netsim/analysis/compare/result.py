@@ -1,0 +1,122 @@
+"""The result of `netsim compare`, which also defines `comparison.json`."""
+
+from __future__ import annotations
+
+import math
+from typing import Literal
+
+from pydantic import Field, computed_field
+
+from netsim.analysis.document import AnalysisModel
+from netsim.core.messages import Message
+from netsim.core.stats.intervals import Estimate, RoundedFloat
+from netsim.results.result import Result
+
+#: The significance level, which applies to all metrics of a comparison together.
+SIGNIFICANCE_LEVEL = 0.01
+#: Relative changes up to this size count as no change, even if they are significant.
+MIN_EFFECT = 0.01
+#: Relative changes of at least this size are pointed out even if they are not significant.
+NOTABLE_EFFECT = 0.1
+
+#: In the order of importance.
+ChangeVerdict = Literal["worse", "better", "changed", "unclear", "same"]
+
+
+class InputChange(AnalysisModel):
+    """A scenario key or option that differs. The values are YAML, or None if they are not set."""
+
+    path: str
+    a: str | None
+    b: str | None
+
+
+class MetricChange(AnalysisModel):
+    """The change of one metric from the first result to the second.
+
+    Attributes:
+        metric: The path of the metric, such as `users.latency.p99`.
+        unit: A unit of `netsim.core.formatting.format_quantity`.
+        a: The mean in the first result, or None if it is unknown.
+        b: The mean in the second result.
+        difference: `b - a` with its 95% confidence interval.
+        relative: The difference as a fraction of `a`. It is unknown if `a` is 0.
+        p_adjusted: The two-sided p-value after Holm's correction. None with a single run.
+        verdict: "worse" or "better" ("changed" unless `is_judged`) if the change is significant
+            and larger than 1%; "same" if its whole interval is within 1%; otherwise "unclear".
+        higher_is_worse: Whether an increase is a regression.
+        is_judged: Whether the metric can be a regression. The utilization of a single node or
+            resource cannot, because it moves whenever tasks are placed differently.
+    """
+
+    metric: str
+    unit: str
+    a: RoundedFloat | None
+    b: RoundedFloat | None
+    difference: Estimate
+    relative: Estimate
+    p_adjusted: RoundedFloat | None = None
+    verdict: ChangeVerdict = "unclear"
+    higher_is_worse: bool = Field(default=True, exclude=True)
+    is_judged: bool = Field(default=True, exclude=True)
+
+    @property
+    def effect_size(self) -> float:
+        """The magnitude of the relative change. It is infinite for a change from 0."""
+        if self.relative.value is None:
+            return math.inf if self.difference.value else 0.0
+        return abs(self.relative.value)
+
+    @property
+    def is_adverse(self) -> bool:
+        """Whether the mean moved in the bad direction, significantly or not."""
+        return ((self.difference.value or 0.0) > 0) == self.higher_is_worse
+
+    @property
+    def is_possible_regression(self) -> bool:
+        """Whether the metric looks notably worse, but the runs are too few to be sure."""
+        is_unclear = self.is_judged and self.verdict == "unclear"
+        return is_unclear and self.is_adverse and self.effect_size >= NOTABLE_EFFECT
+
+
+class ComparisonData(AnalysisModel):
+    """The differences between two results.
+
+    Attributes:
+        a: Name of the first result.
+        b: Name of the second result.
+        paired: Whether both used the same seed, so that their runs are compared in pairs.
+        runs: Number of runs in each result.
+        level: The significance level.
+        effect: The smallest relative change that counts.
+        notes: Caveats about the comparison.
+        upgrade: Relevant differences between the Docker Engine releases, if those differ.
+        inputs: The scenario keys and options that differ.
+        differences: The changes of all metrics, most important first.
+        warnings: Deprecated keys in the scenarios.
+        results: The two results. They are not part of the JSON.
+    """
+
+    a: str
+    b: str
+    paired: bool
+    runs: tuple[int, int]
+    level: float = SIGNIFICANCE_LEVEL
+    effect: float = MIN_EFFECT
+    notes: tuple[Message, ...]
+    upgrade: tuple[Message, ...]
+    inputs: tuple[InputChange, ...]
+    differences: tuple[MetricChange, ...]
+    warnings: tuple[Message, ...] = ()
+    results: tuple[Result, Result] = Field(exclude=True, repr=False)
+
+    @property
+    def regressions(self) -> list[MetricChange]:
+        """The metrics that are significantly worse, by more than 1%."""
+        return [change for change in self.differences if change.verdict == "worse"]
+
+    @computed_field  # type: ignore[prop-decorator]
+    @property
+    def regression(self) -> bool:
+        """Whether there is at least one regression."""
+        return bool(self.regressions)

@@ -1,0 +1,97 @@
+"""`netsim.compare`: compare two scenarios or results."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from html import escape
+from typing import TYPE_CHECKING
+
+from netsim.analysis.compare import run as analysis
+from netsim.analysis.compare.result import ComparisonData
+from netsim.analysis.compare.run import ComparisonInput
+from netsim.analysis.run import Execution, ProgressCallbacks
+from netsim.api.document import JsonDocument
+from netsim.report.html.compare_page import render_comparison
+from netsim.report.text.compare import render_comparison_text
+from netsim.results.io import REPORT_FILE, write_texts
+from netsim.results.result import build_data_frame, flatten_metrics
+from netsim.scenario.overrides import Overrides
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+
+class Comparison(ComparisonData, JsonDocument):
+    """The result of `netsim.compare`. `regressions` lists the metrics that got worse."""
+
+    @property
+    def frame(self) -> pd.DataFrame:
+        """A table of all changes with their confidence intervals, indexed by metric."""
+        changes = self.to_dict()["differences"]
+        return build_data_frame(
+            {row.pop("metric"): flatten_metrics(row) for row in changes}, "metric"
+        )
+
+    def save(self, directory: str | os.PathLike[str]) -> list[str]:
+        """Write `comparison.json` and `report.html` to a directory, and return their paths."""
+        texts = {"comparison.json": self.to_json(), REPORT_FILE: render_comparison(self)}
+        return write_texts(directory, texts)
+
+    def _repr_html_(self) -> str:
+        return f"<pre>{escape(render_comparison_text(self, is_gate=True))}</pre>"
+
+
+def compare(
+    a: ComparisonInput,
+    b: ComparisonInput,
+    *,
+    overrides: Mapping[str, object] | Overrides | None = None,
+    seed: int | None = None,
+    runs: int | None = None,
+    engine: str = "auto",
+    execution: Execution | None = None,
+    progress: ProgressCallbacks | None = None,
+) -> Comparison:
+    """Test every metric for a significant change from `a` to `b`.
+
+    Scenarios are simulated with common random numbers. By default, a scenario that is compared
+    with a result uses that result's seed, run count and engine, and two scenarios use those of `a`.
+
+    Args:
+        a: The baseline: a `Result`, a `Scenario`, or the path of a scenario file, a stack file, a
+            `result.json` or its directory.
+        b: The changed version, in any of these forms.
+        overrides: Values to change in the file `b`, as for `netsim.load`.
+        seed: The random seed for the sides that are simulated.
+        runs: The number of runs for the sides that are simulated.
+        engine: The simulation engine, as for `netsim.run`.
+        execution: The number of processes or a Dask address. This does not affect the results.
+        progress: Functions that receive progress updates.
+
+    Returns:
+        The comparison.
+
+    Raises:
+        ScenarioError: A scenario is invalid.
+        ResultError: A result cannot be read, or the sides have no metric in common.
+        EngineError: An option is invalid.
+
+    Example:
+        >>> import netsim
+        >>> file = "scenarios/quickstart.yaml"
+        >>> netsim.compare(file, file, runs=2).regressions
+        []
+    """
+    return Comparison.wrap(
+        analysis.compare(
+            a,
+            b,
+            overrides=overrides,
+            seed=seed,
+            runs=runs,
+            engine=engine,
+            execution=execution,
+            progress=progress,
+        )
+    )

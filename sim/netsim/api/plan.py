@@ -1,0 +1,85 @@
+"""`netsim.plan`: search for the maximum load or the minimum number of nodes."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from html import escape
+
+from netsim.analysis.plan import search as analysis
+from netsim.analysis.plan.result import PlanData, PlanQuestion
+from netsim.analysis.plan.search import SearchOptions
+from netsim.analysis.run import Execution, ProgressCallbacks
+from netsim.api.document import JsonDocument
+from netsim.report.html.plan_page import render_plan
+from netsim.report.text.plan import render_plan_text
+from netsim.results.io import REPORT_FILE, write_texts
+from netsim.scenario.overrides import Overrides
+
+
+class Plan(PlanData, JsonDocument):
+    """The result of `netsim.plan`. The answer is in `summary`."""
+
+    def save(self, directory: str | os.PathLike[str]) -> list[str]:
+        """Write `plan.json` and `report.html` to a directory, and return their paths."""
+        return write_texts(directory, {"plan.json": self.to_json(), REPORT_FILE: render_plan(self)})
+
+    def _repr_html_(self) -> str:
+        return f"<pre>{escape(render_plan_text(self))}</pre>"
+
+
+def plan(
+    file: str | os.PathLike[str],
+    *,
+    max_load: str | None = None,
+    min_nodes: str | None = None,
+    n_plus: int = 0,
+    thresholds: Sequence[str] = (),
+    growth: tuple[float, str] | None = None,
+    overrides: Mapping[str, object] | Overrides | None = None,
+    search: SearchOptions | None = None,
+    execution: Execution | None = None,
+    progress: ProgressCallbacks | None = None,
+) -> Plan:
+    """Find the maximum load or the minimum node count, or check N+n redundancy.
+
+    Args:
+        file: The path of a scenario file or stack file.
+        max_load: The workload whose maximum request rate or user count is searched for.
+        min_nodes: The node group whose minimum size is searched for.
+        n_plus: The number of nodes that may be down. Without `max_load` and `min_nodes`, the
+            scenario is checked as it is.
+        thresholds: The conditions to meet, such as "p99 < 50ms". They default to the scenario's
+            thresholds. Unless one of them limits errors, "errors < 1%" is added.
+        growth: With `max_load`, a growth rate and its period, such as `(0.03, "month")`.
+        overrides: Values to change in the file, as for `netsim.load`.
+        search: The precision, seed and engine of the search.
+        execution: The number of processes. By default, all runs are simulated in the calling
+            process. This does not affect the results.
+        progress: Only `on_compile` is called. See `SearchOptions.on_point` for the search.
+
+    Returns:
+        The plan. After Ctrl-C it is inconclusive and holds the bounds that were found so far.
+
+    Raises:
+        ScenarioError: The scenario is invalid.
+        EngineError: The question or a threshold is invalid.
+
+    Example:
+        >>> import netsim
+        >>> answer = netsim.plan("scenarios/quickstart.yaml", min_nodes="worker")  # doctest: +SKIP
+        >>> answer.status, answer.summary.unit  # doctest: +SKIP
+        ('found', 'nodes')
+    """
+    return Plan.wrap(
+        analysis.plan(
+            file,
+            PlanQuestion(max_load=max_load, min_nodes=min_nodes, n_plus=n_plus),
+            thresholds=thresholds,
+            growth=growth,
+            overrides=overrides,
+            search=search or SearchOptions(),
+            execution=execution or Execution(),
+            progress=progress or ProgressCallbacks(),
+        )
+    )

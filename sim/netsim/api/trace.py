@@ -1,0 +1,68 @@
+"""`netsim.trace`: show the network path of one request."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+from netsim.analysis import trace as analysis
+from netsim.api.document import JsonDocument
+from netsim.network.path.trace import DEFAULT_PAYLOAD_BYTES
+from netsim.scenario.overrides import Overrides
+from netsim.scenario.schema.root import Scenario
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+
+class Trace(analysis.TraceData, JsonDocument):
+    """The result of `netsim.trace`: the stages of a request and its reply."""
+
+    @property
+    def stages(self) -> pd.DataFrame:
+        """A table with one row per stage. Its column `part` is "request", "reply" or "lookup"."""
+        import pandas as pd
+
+        parts = {"request": self.request, "reply": self.reply, "lookup": self.lookup}
+        return pd.DataFrame(
+            {"part": part, **dict(stage)} for part, stages in parts.items() for stage in stages
+        )
+
+    def _repr_html_(self) -> str:
+        return self.stages.to_html(index=False)
+
+
+def trace(
+    scenario: Scenario | str | os.PathLike[str],
+    source: str,
+    target: str,
+    *,
+    payload_bytes: int = DEFAULT_PAYLOAD_BYTES,
+    overrides: Mapping[str, object] | Overrides | None = None,
+) -> Trace:
+    """List the network stages of one request and its reply in an idle cluster.
+
+    The request uses an open connection and goes to the first backend.
+
+    Args:
+        scenario: A `Scenario`, or the path of a scenario file or stack file.
+        source: A service, task, container or node, or "outside" for an external client.
+        target: `SERVICE:PORT`, or anything that is valid as a source.
+        payload_bytes: The size of the request and of the reply.
+        overrides: Values to change in the file, as for `netsim.load`.
+
+    Returns:
+        The stages with their durations.
+
+    Raises:
+        ScenarioError: The scenario is invalid.
+        ReachError: An endpoint does not exist, or the source cannot reach the target.
+
+    Example:
+        >>> import netsim
+        >>> path = netsim.trace("scenarios/quickstart.yaml", "web", "api")
+        >>> "ipvs.hit" in [stage.stage for stage in path.request]
+        True
+    """
+    return Trace.wrap(analysis.trace(scenario, source, target, payload_bytes, overrides))

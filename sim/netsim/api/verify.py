@@ -1,0 +1,19 @@
+"""The result of the `netsim verify` command."""
+
+from __future__ import annotations
+
+import os
+
+from netsim.analysis.verify import VerificationData
+from netsim.api.document import JsonDocument
+from netsim.report.html.verify_page import render_verification
+from netsim.results.io import REPORT_FILE, write_texts
+
+
+class Verification(VerificationData, JsonDocument):
+    """The comparison of a scenario with a recording of the real swarm."""
+
+    def save(self, directory: str | os.PathLike[str]) -> list[str]:
+        """Write `verification.json` and `report.html` to a directory, and return their paths."""
+        texts = {"verification.json": self.to_json(), REPORT_FILE: render_verification(self)}
+        return write_texts(directory, texts)

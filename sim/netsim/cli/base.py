@@ -1,0 +1,74 @@
+"""The behavior that all commands share: help layout, old option names and error handling."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Any
+
+import typer
+from typer.core import TyperCommand
+
+from netsim.cli.errors import print_warning, report_error
+
+#: Old option names and their replacements. They keep working, with a warning.
+RENAMED_OPTIONS = {
+    "--for": "--duration",
+    "--keep": "--threshold",
+    "--max-replications": "--max-runs",
+    "--of": "--metric",
+    "--override": "--write-override",
+    "--replications": "--runs",
+    "--size": "--samples",
+    "--within": "--tolerance",
+}
+
+
+class NetsimCommand(TyperCommand):
+    """A subcommand of `netsim`.
+
+    The docstring of the command's function is its help. The `Examples:` section is printed
+    verbatim after the options, which are grouped by their `rich_help_panel`.
+    """
+
+    # The context and formatter are typed as Any because Typer 0.29 has a private copy of Click.
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self.help, _, self._examples = (self.help or "").partition("\nExamples:\n")
+        self.short_help = self.help.partition("\n")[0]  # Click would truncate it.
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Replace old option names, then parse the arguments."""
+        known = {name for param in self.params for name in param.opts}
+        args = list(args)
+        for index, arg in enumerate(args[: args.index("--") if "--" in args else None]):
+            old = arg.partition("=")[0]
+            if (new := RENAMED_OPTIONS.get(old)) in known:
+                print_warning(f"{old} is deprecated; use {new}")
+                args[index] = arg.replace(old, new, 1)
+        return super().parse_args(ctx, args)
+
+    def invoke(self, ctx: Any) -> Any:
+        """Run the command, and turn any exception into a message and an exit code."""
+        try:
+            return super().invoke(ctx)
+        except (typer.Exit, typer.Abort, BrokenPipeError):
+            raise
+        except (Exception, KeyboardInterrupt) as error:
+            raise typer.Exit(report_error(error, debug=ctx.find_root().params["debug"])) from None
+
+    def format_options(self, ctx: Any, formatter: Any) -> None:
+        """Write the arguments, each group of options and the examples."""
+        panels = defaultdict(list)
+        for param in self.get_params(ctx):
+            if param.param_type_name == "argument":
+                title, label = "Arguments", param.metavar
+            else:
+                title = getattr(param, "rich_help_panel", None) or "Options"
+                label = f"{', '.join(sorted(param.opts, key=len))} {param.metavar or ''}".rstrip()
+            panels[title].append((label, getattr(param, "help", "")))
+        for title, rows in panels.items():
+            with formatter.section(title):
+                formatter.write_dl(rows)
+        examples = "".join(f"  {line.strip()}\n" for line in self._examples.splitlines())
+        formatter.write(f"\nExamples:\n{examples}")

@@ -1,0 +1,96 @@
+"""Exit codes, and the conversion of exceptions to error messages."""
+
+from __future__ import annotations
+
+import errno
+import os
+import traceback
+from enum import IntEnum
+
+import typer
+
+from netsim.core.errors import Interrupted, NetsimError
+from netsim.core.formatting import format_count
+
+# These come from a full, broken or read-only disk, so they are not bugs.
+_DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EIO, errno.EROFS)
+
+
+class ExitCode(IntEnum):
+    """The exit codes of all commands."""
+
+    OK = 0
+    INTERNAL_ERROR = 1
+    USAGE = 2
+    INVALID_INPUT = 3
+    LIMIT_EXCEEDED = 4
+    INCONCLUSIVE = 98
+    FAIL = 99
+    INTERRUPTED = 130
+
+
+class UsageError(NetsimError):
+    """The command line is wrong, or a file that it names cannot be written."""
+
+
+def print_stderr(text: str) -> None:
+    """Print a line that must not mix with the result on standard output."""
+    typer.echo(text, err=True)
+
+
+def print_warning(text: str) -> None:
+    """Print a warning to standard error."""
+    print_stderr(f"warning: {text}")
+
+
+def is_github_actions() -> bool:
+    """Return whether netsim runs in GitHub Actions, which can annotate lines of files."""
+    return os.environ.get("GITHUB_ACTIONS") == "true"
+
+
+def report_error(error: BaseException, *, debug: bool = False) -> ExitCode:
+    """Print an exception to standard error and return its exit code.
+
+    Args:
+        error: Any exception, including `KeyboardInterrupt`.
+        debug: Whether to print the traceback of an internal error. `NETSIM_DEBUG=1` does the same.
+    """
+    from netsim.scenario.problems import ScenarioError
+
+    if isinstance(error, ScenarioError):
+        print_stderr(str(error))
+        print_stderr(f"error: found {format_count(len(error.problems), 'problem')} in the input")
+        if is_github_actions():
+            from netsim.report.ci.annotations import format_github_command
+
+            for problem in error.problems:
+                location = problem.file, problem.line, problem.col
+                print_stderr(
+                    format_github_command("error", problem.summary, problem.code, *location)
+                )
+        return ExitCode.INVALID_INPUT
+    if isinstance(error, KeyboardInterrupt):
+        detail = " before the first run finished" if isinstance(error, Interrupted) else ""
+        print_stderr(f"Interrupted{detail}.")
+        return ExitCode.INTERRUPTED
+    if isinstance(error, NetsimError):
+        print_stderr(f"error: {error}")
+        return ExitCode.USAGE
+    if isinstance(error, OSError) and error.errno in _DISK_ERRORS:
+        print_stderr(f"error: {describe_write_error(error.filename or 'standard output', error)}")
+        return ExitCode.USAGE
+    first_line = str(error).strip().partition("\n")[0][:200]
+    print_stderr(f"internal error: {type(error).__name__}: {first_line}")
+    if debug or os.environ.get("NETSIM_DEBUG", "0") not in ("", "0"):
+        print_stderr("".join(traceback.format_exception(error)).rstrip())
+    else:
+        print_stderr(
+            "This is a bug in netsim. Run the command again with NETSIM_DEBUG=1 and include the "
+            "output in a bug report."
+        )
+    return ExitCode.INTERNAL_ERROR
+
+
+def describe_write_error(target: object, error: OSError) -> str:
+    """Say why a file, directory or stream cannot be written."""
+    return f"cannot write to {target}: {(error.strerror or str(error)).lower()}"

@@ -1,0 +1,206 @@
+"""Options that several commands have, and the parsing of their values."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from enum import StrEnum
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any, TypeVar
+
+import typer
+
+from netsim.cli.errors import UsageError
+
+if TYPE_CHECKING:
+    from netsim.analysis.run import Execution
+    from netsim.scenario.overrides import Overrides
+
+# Titles of the option groups in the help.
+SCENARIO_PANEL = "Scenario options"
+SIMULATION_PANEL = "Simulation options"
+OUTPUT_PANEL = "Output options"
+
+MAX_RUNS = 10_000
+_LOAD_FACTOR = re.compile(r"([0-9]{1,6}(?:\.[0-9]{1,9})?)\s*x?")
+T = TypeVar("T")
+
+
+class OutputFormat(StrEnum):
+    """The format of standard output."""
+
+    TEXT = "text"
+    JSON = "json"
+
+
+def declare_option(usage: str, help: str, panel: str | None = None, **settings: Any) -> Any:
+    """Declare a Typer option.
+
+    Args:
+        usage: The option's names and, if it takes a value, a placeholder: `-o --out DIR`.
+        help: The description, which states the default if there is one.
+        panel: The group in which the help lists the option.
+        **settings: Further arguments of `typer.Option`.
+    """
+    names = usage.split()
+    metavar = None if names[-1].startswith("-") else names.pop()
+    return typer.Option(*names, metavar=metavar, help=help, rich_help_panel=panel, **settings)
+
+
+def declare_out_directory(files: str) -> Any:
+    """Declare `--out DIR` for a command that writes the given files."""
+    return declare_option("-o --out DIR", f"Write {files} to this directory.", OUTPUT_PANEL)
+
+
+def declare_jobs(default: int) -> Any:
+    """Declare `--jobs`, whose help states the given default."""
+    help = f"Number of parallel processes; 0 uses all CPUs. Default: {default}."
+    return declare_option("--jobs N", help, SIMULATION_PANEL, min=0)
+
+
+ScenarioArgument = Annotated[
+    Path, typer.Argument(metavar="FILE", help="A scenario file or a Docker stack file.")
+]
+SetOption = Annotated[
+    list[str] | None,
+    declare_option(
+        "--set PATH=VALUE",
+        "Override a scenario value, such as services.web.replicas=20. Repeatable.",
+        SCENARIO_PANEL,
+    ),
+]
+AddOption = Annotated[
+    list[str] | None,
+    declare_option(
+        "--add PATH=VALUE",
+        "Add a new entry to the scenario, such as networks.backend={}. Repeatable.",
+        SCENARIO_PANEL,
+    ),
+]
+LoadFactorOption = Annotated[
+    str | None,
+    declare_option(
+        "--load FACTOR", "Multiply the load of all workloads, such as 3x or 0.5x.", SCENARIO_PANEL
+    ),
+]
+SeedOption = Annotated[
+    int | None,
+    declare_option(
+        "--seed N",
+        "Random seed. Default: the scenario's seed.",
+        SIMULATION_PANEL,
+        min=0,
+        max=2**63 - 1,
+    ),
+]
+RunsOption = Annotated[
+    int | None,
+    declare_option(
+        "--runs N",
+        "Number of independent runs. More runs give narrower confidence intervals. "
+        "Default: the scenario's setting.",
+        SIMULATION_PANEL,
+        min=1,
+        max=MAX_RUNS,
+    ),
+]
+EngineOption = Annotated[
+    str,
+    declare_option(
+        "--engine NAME",
+        "Simulation engine: fast (compiled), reference (interpreted, same results), "
+        "flow (approximate, bulk transfers only) or auto. Default: auto.",
+        SIMULATION_PANEL,
+    ),
+]
+DaskOption = Annotated[
+    str | None,
+    declare_option(
+        "--dask ADDRESS",
+        'Simulate on the Dask cluster with this scheduler address. Requires the "dask" extra.',
+        SIMULATION_PANEL,
+    ),
+]
+OutFileOption = Annotated[
+    Path | None,
+    declare_option("-o --out FILE", "Write to this file instead of standard output.", OUTPUT_PANEL),
+]
+SummaryOption = Annotated[
+    Path | None,
+    declare_option("--summary FILE", "Write a Markdown summary to this file.", OUTPUT_PANEL),
+]
+FormatOption = Annotated[
+    OutputFormat,
+    declare_option("--format FORMAT", "Output format: text or json. Default: text.", OUTPUT_PANEL),
+]
+VerboseOption = Annotated[bool, declare_option("-v --verbose", "Show more details.", OUTPUT_PANEL)]
+QuietOption = Annotated[
+    bool, declare_option("-q --quiet", "Print only errors and warnings.", OUTPUT_PANEL)
+]
+
+
+def parse_overrides(
+    set_values: Sequence[str] | None,
+    add_values: Sequence[str] | None = None,
+    load_factor: str | None = None,
+) -> Overrides:
+    """Combine the values of `--set`, `--add` and `--load`.
+
+    Raises:
+        UsageError: A value is malformed.
+    """
+    from netsim.scenario.overrides import Overrides
+
+    factor = _LOAD_FACTOR.fullmatch("1" if load_factor is None else load_factor.strip())
+    if factor is None or float(factor[1]) == 0:
+        raise UsageError(
+            f"invalid --load {load_factor}: expected a factor above zero, such as 3x or 0.5x"
+        )
+    return Overrides(
+        _parse_assignments("--set", set_values),
+        _parse_assignments("--add", add_values),
+        float(factor[1]),
+    )
+
+
+def _parse_assignments(option: str, assignments: Sequence[str] | None) -> dict[str, str]:
+    values = {}
+    for assignment in assignments or ():
+        path, equals, value = assignment.partition("=")
+        if not equals or not path.strip():
+            raise UsageError(
+                f"invalid {option} {assignment}: expected PATH=VALUE, "
+                "such as services.web.replicas=20"
+            )
+        values[path.strip()] = value
+    return values
+
+
+def parse_quantity(option: str, text: str, parse: Callable[[str], T]) -> T:
+    """Parse an option's value with a parser from `netsim.core.units`.
+
+    Raises:
+        UsageError: The parser rejects the value.
+    """
+    from netsim.core.units import UnitError
+
+    try:
+        return parse(text)
+    except UnitError as error:
+        raise UsageError(f"invalid {option} {text}: expected {error.expected}") from None
+
+
+def parse_seconds(option: str, text: str) -> float:
+    """Parse a positive duration, such as `10m`, to seconds, or raise `UsageError`."""
+    from netsim.core.time_units import PS_PER_S
+    from netsim.core.units import parse_duration
+
+    return parse_quantity(option, text, lambda x: parse_duration(x, positive=True)) / PS_PER_S
+
+
+def build_execution(jobs: int, dask_address: str | None = None) -> Execution:
+    """Combine the values of `--jobs` and `--dask`."""
+    from netsim.analysis.run import Execution
+    from netsim.core.process_pool import count_usable_cores
+
+    return Execution(jobs=jobs or count_usable_cores(), dask_address=dask_address)

@@ -1,0 +1,88 @@
+"""Writing of results to standard output and to files."""
+
+from __future__ import annotations
+
+import errno
+import os
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Protocol
+
+import typer
+
+from netsim.cli.errors import UsageError, describe_write_error, print_warning
+from netsim.cli.options import OutputFormat
+from netsim.core.atomic_write import replace_files
+
+if TYPE_CHECKING:
+    from netsim.core.messages import Message
+
+
+class SavableResult(Protocol):
+    """A result of the public API, which can be converted to JSON and saved with a report."""
+
+    def to_json(self) -> str:
+        """Return the JSON document, with a final newline."""
+
+    def save(self, directory: Path) -> list[str]:
+        """Write all files and return their paths, with the HTML report last."""
+
+
+@contextmanager
+def explain_write_errors(path: Path) -> Iterator[None]:
+    """Convert an `OSError` while writing to `path` into a `UsageError`."""
+    try:
+        yield
+    except OSError as error:
+        raise UsageError(describe_write_error(path, error)) from None
+
+
+def prepare_directory(directory: Path | None) -> None:
+    """Create the output directory, if any, so that a wrong path fails before a long simulation."""
+    if directory is not None:
+        with explain_write_errors(directory):
+            directory.mkdir(parents=True, exist_ok=True)
+            if not os.access(directory, os.W_OK | os.X_OK):
+                raise PermissionError(errno.EACCES, "permission denied")
+
+
+def write_output(text: str, file: Path | None) -> None:
+    """Write text with one final newline to a file, or to standard output if `file` is None."""
+    text = text.removesuffix("\n") + "\n"
+    if file is None:
+        typer.echo(text, nl=False)
+        return
+    with explain_write_errors(file):
+        replace_files({os.fspath(file): text.encode()})
+
+
+def print_warnings(warnings: Iterable[Message]) -> None:
+    """Print messages as warnings on standard error."""
+    from netsim.report.messages import render
+
+    for warning in warnings:
+        print_warning(render(warning))
+
+
+def save_report(result: SavableResult, directory: Path | None) -> str | None:
+    """Save a result if a directory is given, and return the path of its HTML report."""
+    if directory is None:
+        return None
+    with explain_write_errors(directory):
+        return result.save(directory)[-1]
+
+
+def print_result(
+    to_json: Callable[[], str],
+    to_text: Callable[[], str],
+    output_format: OutputFormat,
+    *,
+    quiet: bool,
+    file: Path | None = None,
+) -> None:
+    """Print a result in the requested format. `quiet` suppresses only text on standard output."""
+    if output_format is OutputFormat.JSON:
+        write_output(to_json(), file)
+    elif file is not None or not quiet:
+        write_output(to_text(), file)

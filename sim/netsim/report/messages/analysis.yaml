@@ -1,0 +1,45 @@
+# Messages of plan, sweep, compare and verify.
+
+# Why a point of a plan or sweep was not simulated
+invalid_scenario: "{{ problem }}"
+point_failed: "the simulation failed with {{ error }}"
+worker_died: the worker process died, probably because it ran out of memory
+quorum_lost: >-
+  the managers lose quorum ({{ remaining }} of {{ managers }} left), so tasks are not rescheduled
+container_lost: "standalone container {{ container }} on {{ node }} is not restarted elsewhere"
+ingress_lost: the load balancer has no node left to send external traffic to
+
+# Notes on a plan
+steady_state_only: >-
+  This result describes the cluster after it has rescheduled the tasks of the failed nodes. To see
+  the errors during the failover, add a crash under "faults" and use netsim run.
+search_range_exhausted: The highest load that the search tries still passes.
+not_monotone: >-
+  The scenario passes at {{ passes | number }} but fails at {{ fails | number }}, so there is no
+  single boundary between passing and failing.
+too_few_runs: >-
+  {{ runs | plural("run") }} per point did not reach the requested precision. Increase --max-runs
+  or the scenario's duration.
+undecided_point: "Some points are inconclusive: {{ reason }}."
+
+# Notes on a comparison
+seeds_differ: >-
+  The seeds differ ({{ seed_a }} and {{ seed_b }}), so the runs cannot be paired and small changes
+  may go undetected.
+single_run: A single run cannot separate a change from random noise. Use --runs 5 or more.
+run_counts_differ: Only the first {{ runs }} runs of each side are compared.
+no_common_service: The two sides have no service in common, so they may be different applications.
+unmatched_workloads: "Not compared, because only one side has them: {{ workloads | listed }}."
+engine_change: "{{ subject }} {{ after }} (with {{ old_releases }}: {{ before }})"
+no_engine_change: No known difference between these releases affects this scenario.
+by_node_group: >-
+  {% for value, groups in values %}{{ value }}{% if groups %} ({{ groups | join(", ") }}){% endif
+  %}{% if not loop.last %}; {% endif %}{% endfor %}
+
+# Likely causes of a mismatch in a verification
+fitting_cpu_time: >-
+  {{ path }} is assumed to be {{ assumed }}; {{ fitting_s | duration }} would match the measurement
+better_assumption: >-
+  {{ path }} is assumed to be {{ assumed }}; with {{ value }}, the error is {{ error | change }}
+sampling_noise: this may be random noise; increase --runs
+unexplained: no assumption in the scenario explains this

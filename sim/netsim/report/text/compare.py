@@ -1,0 +1,194 @@
+"""The wording of `netsim compare`, for the terminal, Markdown and the HTML report."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.analysis.compare.diff import is_minor_change
+from netsim.analysis.compare.result import ComparisonData, InputChange, MetricChange
+from netsim.core.formatting import (
+    MISSING,
+    format_change,
+    format_count,
+    format_list,
+    format_quantity,
+)
+from netsim.core.metrics import WORKLOAD_METRICS
+from netsim.report.messages import render
+from netsim.report.text.layout import format_section, format_table
+from netsim.report.text.markdown import escape_markdown, markdown_table
+from netsim.report.text.page import (
+    TextTable,
+    format_notes,
+    format_page,
+    replace_node_names,
+    shorten_value,
+)
+
+# Limits that apply without `verbose`.
+MAX_INPUTS = 12
+MAX_METRICS = 20
+_NOTE_BY_VERDICT = {"better": "better", "unclear": "not significant"}
+_LABELS = {name: metric.label for name, metric in WORKLOAD_METRICS.items()} | {
+    "completion_rate": "completion rate"
+}
+
+
+def render_comparison_text(
+    comparison: ComparisonData,
+    report_path: str | None = None,
+    *,
+    is_gate: bool = False,
+    verbose: bool = False,
+) -> str:
+    """Render a comparison for the terminal.
+
+    Args:
+        comparison: The comparison.
+        report_path: The HTML report, if one was written.
+        is_gate: Whether a regression makes the command fail.
+        verbose: Whether to show all inputs and metrics, with confidence intervals.
+    """
+    inputs = comparison.inputs[: None if verbose else MAX_INPUTS]
+    hidden_inputs = len(comparison.inputs) - len(inputs)
+    hidden_metrics = len(comparison.differences) - len(_select_changes(comparison, verbose=verbose))
+    word, sentence = describe_verdict(comparison)
+    if comparison.regressions and not is_gate:
+        word, sentence = "DONE", f"{sentence} Pass --fail-on regression to exit with code 99."
+    return format_page(
+        describe_header(comparison),
+        format_section(
+            "CHANGED INPUTS",
+            format_table([_format_input(change) for change in inputs]) or "  none",
+            f"  {hidden_inputs} more (-v lists them)" if hidden_inputs else "",
+        ),
+        format_notes(map(render, comparison.upgrade), "DOCKER ENGINE CHANGES"),
+        format_section(
+            "METRICS",
+            build_table(comparison, verbose=verbose).format(right=(2, 3, 4)),
+            f"  {hidden_metrics} more (-v lists them)" if hidden_metrics else "",
+        ),
+        format_notes(list_notes(comparison)),
+        verdict=(word, sentence),
+        report_path=report_path,
+    )
+
+
+def render_comparison_markdown(comparison: ComparisonData) -> str:
+    """Render a comparison for a pull request comment or a CI job summary."""
+    word, sentence = describe_verdict(comparison)
+    inputs = [
+        (change.path, shorten_value(change.a or MISSING), shorten_value(change.b or MISSING))
+        for change in comparison.inputs[:MAX_INPUTS]
+    ]
+    notes = [*map(render, comparison.upgrade), *list_notes(comparison)]
+    blocks = (
+        f"## netsim: {escape_markdown(comparison.a)} → {escape_markdown(comparison.b)}",
+        f"**{word}** {escape_markdown(sentence)}",
+        markdown_table(("Input", "Before", "After"), inputs) if inputs else "",
+        markdown_table(*build_table(comparison)),
+        "\n".join(f"- {escape_markdown(note)}" for note in notes),
+    )
+    return "\n\n".join(filter(None, blocks)) + "\n"
+
+
+def describe_header(comparison: ComparisonData) -> str:
+    """Name both sides and count their runs."""
+    runs_a, runs_b = comparison.runs
+    runs = (
+        f"{format_count(runs_a, 'run')} each" if runs_a == runs_b else f"{runs_a} and {runs_b} runs"
+    )
+    return f"{comparison.a} -> {comparison.b} ({runs})"
+
+
+def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
+    """Return FAIL if there is a regression and otherwise PASS, with one or two sentences."""
+    if worse := comparison.regressions:
+        names = format_list(map(label_metric, worse), limit=2)
+        return "FAIL", f"{format_count(len(worse), 'regression')}: {names}."
+    if suspects := [change for change in comparison.differences if change.is_possible_regression]:
+        names = format_list(map(label_metric, suspects), limit=2)
+        return "PASS", f"No significant regression, but {names} may be worse. Increase --runs."
+    better = sum(change.verdict == "better" for change in comparison.differences)
+    improved = f" {format_count(better, 'metric')} improved." if better else ""
+    return "PASS", f"No regressions.{improved}"
+
+
+def list_notes(comparison: ComparisonData) -> list[str]:
+    """Return the caveats, and the findings about stack files that appeared or disappeared."""
+    old, new = ({finding.detail for finding in side.findings} for side in comparison.results)
+    return [
+        *map(render, comparison.notes),
+        *sorted(f"New finding: {render(detail)}" for detail in new - old),
+        *sorted(f"Resolved finding: {render(detail)}" for detail in old - new),
+    ]
+
+
+def label_metric(change: MetricChange) -> str:
+    """Return a metric's name for people, such as `p99 latency of users`."""
+    owner, _, name = change.metric.partition(".")
+    if owner == "nodes" and change.is_judged:
+        return f"CPU usage of {name.removesuffix('-*.cpu')} nodes"
+    is_workload = owner != "failover" and name in _LABELS
+    return f"{_LABELS[name]} of {owner}" if is_workload else change.metric
+
+
+def build_table(comparison: ComparisonData, *, verbose: bool = False) -> TextTable:
+    """Tabulate the main changes or, if `verbose`, all changes with their confidence intervals."""
+    rows = list(_compare_summaries(comparison))
+    for change in _select_changes(comparison, verbose=verbose):
+        relative, note = change.relative, _NOTE_BY_VERDICT.get(change.verdict, "")
+        if verbose and relative.low is not None and relative.low != relative.high:
+            interval = f"95% CI {format_change(relative.low)} to {format_change(relative.high)}"
+            note = f"{note}, {interval}" if note else interval
+        rows.append(
+            (
+                _judge_row(change),
+                replace_node_names(label_metric(change), comparison.results[0].summary.hostnames),
+                format_quantity(change.a, change.unit),
+                format_quantity(change.b, change.unit),
+                "none" if change.verdict == "same" else format_change(relative.value),
+                note,
+            )
+        )
+    return TextTable(("", "Metric", "Before", "After", "Change", ""), rows)
+
+
+def _select_changes(comparison: ComparisonData, *, verbose: bool) -> list[MetricChange]:
+    if verbose:
+        return list(comparison.differences)
+    judged = (change for change in comparison.differences if change.is_judged)
+    return [change for change in judged if not is_minor_change(change)][:MAX_METRICS]
+
+
+def _judge_row(change: MetricChange) -> str:
+    if change.is_possible_regression:
+        return "INCONCLUSIVE"
+    return "FAIL" if change.verdict == "worse" else "PASS" if change.is_judged else ""
+
+
+def _compare_summaries(comparison: ComparisonData) -> Iterator[tuple[str, ...]]:
+    """Yield rows for the maximum load and a node failure, which only saved results contain."""
+    summaries = [result.summary for result in comparison.results]
+    max_loads = [summary.capacity and summary.capacity.rps.value for summary in summaries]
+    failed = [s.node_failure and round(s.node_failure.failed_requests) for s in summaries]
+    for label, unit, (a, b) in (
+        ("max load", "/s", max_loads),
+        ("failed requests if a node fails", "", failed),
+    ):
+        if a is not None and b is not None:
+            change = "none" if a == b else format_change(b / a - 1 if a else None)
+            yield (
+                "",
+                label,
+                format_quantity(a, unit),
+                format_quantity(b, unit),
+                change,
+                "not judged",
+            )
+
+
+def _format_input(change: InputChange) -> tuple[str, str]:
+    sign = "+" if change.a is None else "-" if change.b is None else "~"
+    values = (shorten_value(value) for value in (change.a, change.b) if value is not None)
+    return f"{sign} {change.path}", " -> ".join(values)

@@ -1,0 +1,59 @@
+"""The terminal output of `netsim import`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from netsim.core.formatting import format_count, format_list
+from netsim.importers.stack.importer import ImportedStack
+from netsim.report.text.check import render_findings
+from netsim.report.text.layout import format_section, wrap
+from netsim.report.text.page import TextTable, format_page, shorten_value
+from netsim.scenario.problems import format_key_path
+
+MAX_ASSUMPTIONS = 10
+
+
+def render_import(
+    imported: ImportedStack, file: str, edited: Sequence[str], *, verbose: bool = False
+) -> str:
+    """Summarize a scenario that was generated.
+
+    Args:
+        imported: The result of the import.
+        file: The path of the scenario file.
+        edited: The parts of an earlier version of the file that were kept as the user edited them.
+        verbose: Whether to list all assumptions and findings.
+    """
+    assumptions = imported.assumptions if verbose else imported.assumptions[:MAX_ASSUMPTIONS]
+    hidden_count = len(imported.assumptions) - len(assumptions)
+    table = TextTable(
+        ("Input", "Assumed", "Plausible range"),
+        [
+            (
+                format_key_path(item.path),
+                shorten_value(item.value),
+                "-" if item.low == item.high else f"{item.low} to {item.high}",
+            )
+            for item in assumptions
+        ],
+    )
+    # `netsim check` can repeat the findings only if the scenario refers to stack files.
+    if verbose or imported.is_standalone or not imported.findings:
+        findings = render_findings(imported.findings)
+    else:
+        findings = f"  {format_count(len(imported.findings), 'finding')} (-v lists them)"
+    services = format_count(len(imported.stack.services), "service")
+    count = format_count(len(imported.assumptions), "assumed input")
+    return format_page(
+        f"{file}: {services}, {format_count(len(imported.graph), 'call')} between services",
+        format_section(
+            "ASSUMPTIONS (edit them in the scenario if you know better)",
+            table.format(),
+            f"  {hidden_count} more (-v lists them)" if hidden_count else "",
+        ),
+        format_section("FINDINGS", findings),
+        wrap(f"Kept your edits to {format_list(edited)}.", "") if edited else "",
+        f"Next: simulate the scenario.\n  netsim run {file}",
+        verdict=("DONE", f"Wrote {file} with {count}."),
+    )

@@ -1,0 +1,175 @@
+"""The wording of `netsim sweep`, for the terminal and the HTML report."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+
+from netsim.analysis.sweep.result import (
+    PRICE_METRIC,
+    UTILIZATION_METRIC,
+    SensitivityRanking,
+    SweepData,
+    SweepPoint,
+)
+from netsim.analysis.sweep.sizing import find_cheapest_points
+from netsim.analysis.sweep.summaries import P99_SUFFIX, get_metric_unit
+from netsim.core.formatting import format_count, format_percent, format_quantity
+from netsim.report.messages import render
+from netsim.report.text.layout import format_section
+from netsim.report.text.page import TextTable, format_monthly_cost, format_page, shorten_value
+
+#: Without `verbose`, the terminal shows at most this many points.
+MAX_ROWS = 50
+#: Without `verbose`, the table has at most this many columns for each of `_TITLE_BY_SUFFIX`.
+MAX_COLUMNS_PER_KIND = 2
+_TITLE_BY_SUFFIX = {P99_SUFFIX: "p99", ".errors": "errors", ".recovery_time": "recovery"}
+_VERBOSE_TITLE_BY_SUFFIX = {".latency.p50": "p50", ".throughput": "throughput"}
+_WORD_BY_STATUS = {"invalid": "INVALID", "limit": "OVER LIMIT", "error": "ERROR"}
+
+
+def render_sweep_text(
+    sweep: SweepData, report_path: str | None = None, *, verbose: bool = False
+) -> str:
+    """Render a sweep for the terminal. `verbose` adds metrics and lifts the limit on rows."""
+    columns, rows = build_table(sweep, verbose=verbose)
+    # The points of a sensitivity analysis are only samples for its ranking.
+    shown = rows if verbose else rows[: 0 if sweep.sensitivity else MAX_ROWS]
+    metric_columns = range(len(sweep.varied), len(columns) - 1)
+    sections = [
+        format_section(
+            "POINTS",
+            TextTable(columns, shown).format(metric_columns),
+            f"  {len(rows) - len(shown)} more (-v lists them)"
+            if 0 < len(shown) < len(rows)
+            else "",
+        )
+    ]
+    if (ranking := sweep.sensitivity) is not None:
+        title = f"SENSITIVITY of {ranking.metric} ({ranking.method.capitalize()} method)"
+        sections.append(format_section(title, build_sensitivity_table(ranking).format((1, 2))))
+    return format_page(
+        describe_header(sweep), *sections, verdict=describe_verdict(sweep), report_path=report_path
+    )
+
+
+def format_metric(metric: str, value: float | None) -> str:
+    """Format the value of a metric with its unit."""
+    return format_quantity(value, get_metric_unit(metric))
+
+
+def describe_header(sweep: SweepData) -> str:
+    """Name the scenario and count the points."""
+    cached = sum(point.cached for point in sweep.points)
+    details = f"{sweep.design} design" + (f", {cached} from the cache" if cached else "")
+    return f"{sweep.scenario}: {format_count(len(sweep.points), 'point')} ({details})"
+
+
+def describe_verdict(sweep: SweepData) -> tuple[str, str]:
+    """Return DONE, FAIL (no point could be simulated) or INTERRUPTED, and the conclusion."""
+    total = format_count(len(sweep.points), "point")
+    if sweep.interrupted:
+        finished = sum(point.status != "not run" for point in sweep.points)
+        return "INTERRUPTED", f"{finished} of {total} finished. Repeat the command to continue."
+    if not sweep.simulated_points:
+        return "FAIL", "No point could be simulated (exit code 3)."
+    if (ranking := sweep.sensitivity) is not None:
+        if not ranking.fields[0].effect:
+            return "DONE", f"None of the varied values affects {ranking.metric}."
+        return "DONE", f"{ranking.fields[0].path} has the largest effect on {ranking.metric}."
+    results = Counter(point.result for point in sweep.simulated_points)
+    if set(results) == {None}:
+        return "DONE", f"Simulated {results[None]} of {total}. The scenario has no thresholds."
+    sentence = f"{results['pass']} of {total} passed"
+    sentence += f", {results['inconclusive']} inconclusive." if results["inconclusive"] else "."
+    cheapest = find_cheapest_points(sweep)
+    if len(cheapest) == 1 and cheapest[0].point is not None:
+        sentence += f" Cheapest: {_format_values(cheapest[0].point.values)}."
+    elif results["pass"] > 1 and not cheapest:
+        sentence += " Add prices to the node groups to see the cheapest."
+    return "DONE", sentence
+
+
+def _format_values(values: Mapping[str, str]) -> str:
+    return ", ".join(f"{path}={shorten_value(value)}" for path, value in values.items())
+
+
+def build_table(sweep: SweepData, *, verbose: bool = False) -> TextTable:
+    """Tabulate the points with their varied values, main metrics and results."""
+    titles = _choose_metric_columns(sweep, verbose=verbose)
+    choices = find_cheapest_points(sweep)
+    marker = "  <- cheapest" + (" at this load" if len(choices) > 1 else "")
+    cheapest = {choice.point.point for choice in choices if choice.point is not None}
+    rows = [
+        (
+            *map(shorten_value, point.values.values()),
+            *(
+                format_monthly_cost(point.get_number(metric))
+                if metric == PRICE_METRIC
+                else format_metric(metric, point.get_number(metric))
+                for metric in titles
+            ),
+            _describe_point(point, verbose=verbose) + (marker if point.point in cheapest else ""),
+        )
+        for point in sweep.points
+    ]
+    # The first key (`services`, `nodes`, ...) is usually obvious and makes the table too wide.
+    short = [path.partition(".")[2] if path.count(".") > 1 else path for path in sweep.varied]
+    paths = short if len(set(short)) == len(short) else sweep.varied
+    return TextTable((*paths, *titles.values(), "Result"), rows)
+
+
+def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]:
+    """Return the column title of each metric to show."""
+    known = [
+        name
+        for name in sweep.metric_names
+        if ".routes." not in name and any(p.get_number(name) is not None for p in sweep.points)
+    ]
+    titles = {PRICE_METRIC: "Cost/month"} if PRICE_METRIC in known else {}
+    for suffix, title in ((_VERBOSE_TITLE_BY_SUFFIX if verbose else {}) | _TITLE_BY_SUFFIX).items():
+        names = [name for name in known if name.endswith(suffix)]
+        for name in names[: None if verbose else MAX_COLUMNS_PER_KIND]:
+            alone = title if title[-1].isdigit() else title.capitalize()
+            titles[name] = f"{name.removesuffix(suffix)} {title}" if len(names) > 1 else alone
+    return titles | ({UTILIZATION_METRIC: "Max util."} if UTILIZATION_METRIC in known else {})
+
+
+def _describe_point(point: SweepPoint, *, verbose: bool) -> str:
+    if point.reason is not None:
+        return f"{_WORD_BY_STATUS[point.status]}: {render(point.reason)}"
+    if point.result is None:
+        return "-" if point.status == "ok" else "not run"
+    causes = [text for text, status in point.thresholds.items() if status == point.result != "pass"]
+    causes = causes if verbose else []
+    causes += ["overloaded"] if point.sustained is False else []
+    return point.result.upper() + (f": {', '.join(causes)}" if causes else "")
+
+
+def build_sensitivity_table(ranking: SensitivityRanking) -> TextTable:
+    """Tabulate the effect of each varied path, with its 95% confidence interval."""
+    if ranking.method == "morris":
+        return TextTable(
+            ("Input", "Change over its range (mu*)", "Interactions (sigma)"),
+            [
+                (
+                    field.path,
+                    f"{format_metric(ranking.metric, field.effect)} "
+                    f"±{format_metric(ranking.metric, field.effect_half_width)}",
+                    format_metric(ranking.metric, field.sigma),
+                )
+                for field in ranking.fields
+            ],
+        )
+    return TextTable(
+        ("Input", "Variance explained (total)", "Alone (first order)"),
+        [
+            (
+                field.path,
+                f"{format_percent(field.effect, 2)} ±{format_percent(field.effect_half_width, 2)}",
+                f"{format_percent(field.first_order, 2)} "
+                f"±{format_percent(field.first_order_half_width, 2)}",
+            )
+            for field in ranking.fields
+        ],
+    )

@@ -1,0 +1,71 @@
+"""The terminal output of `netsim trace`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from netsim.analysis.trace import TraceData, TraceStage
+from netsim.core.formatting import format_bytes, format_duration
+from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
+from netsim.report.text.layout import format_section, join_sections
+from netsim.report.text.page import TextTable, replace_node_names
+
+#: Host profiles describe only the stages that take CPU time. These are the others.
+_LINK_STAGES = {
+    "nic.tx": "NIC transmits at line rate",
+    "switch": "switch port transmits at line rate",
+    "wire": "propagation delay of the link",
+    "outside": "network latency outside the cluster",
+}
+
+
+def render_trace(trace: TraceData, *, verbose: bool = False) -> str:
+    """Render the stages of a request and its reply.
+
+    Args:
+        trace: The stages.
+        verbose: Whether to add the resource of each stage and the DNS lookup.
+    """
+    ingress = f", through ingress node {trace.ingress_node}" if trace.ingress_node else ""
+    header = (
+        f"{trace.source} -> {trace.target}: served by {trace.backend}{ingress}\n"
+        f"{format_bytes(trace.payload_bytes)} each way on an open connection in an idle cluster"
+    )
+    parts = {"REQUEST": trace.request, "REPLY": trace.reply}
+    if verbose:
+        parts = {"DNS LOOKUP for a new connection": trace.lookup} | parts
+    sections = (
+        format_section(
+            f"{title} ({format_duration(sum(stage.ns for stage in stages) / 1e9)})",
+            _format_stages(trace, stages, verbose=verbose),
+        )
+        for title, stages in parts.items()
+    )
+    return join_sections(
+        replace_node_names(header, trace.hostnames),
+        *sections,
+        f"Round trip: {format_duration(trace.total_s)}, without queueing and application work",
+    )
+
+
+def _format_stages(trace: TraceData, stages: Sequence[TraceStage], *, verbose: bool) -> str:
+    rows = [
+        (
+            stage.stage,
+            format_duration(stage.ns / 1e9),
+            f"{stage.bytes_added:+d} B" if stage.bytes_added else "",
+            replace_node_names(stage.node, trace.hostnames),
+            *([replace_node_names(stage.resource, trace.hostnames)] if verbose else []),
+            _LINK_STAGES.get(stage.stage) or STAGE_DESCRIPTIONS.get(stage.stage, ""),
+        )
+        for stage in stages
+    ]
+    columns = (
+        "Stage",
+        "Time",
+        "Headers",
+        "Node",
+        *(["Resource"] if verbose else []),
+        "Description",
+    )
+    return TextTable(columns, rows).format(right=(1, 2))
