@@ -14,7 +14,7 @@ import time
 from typing import Any
 
 from netsim.core.jit.compiled import entry_point
-from netsim.network.linux.conntrack import steps
+from netsim.network.linux.conntrack import steps, timers
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.conntrack.table import FlowTable
 
@@ -55,7 +55,7 @@ def set_up(
             steps.end(tables, row, now, 0)
             ring[place] = -1
         else:
-            steps.answered(tables, row, now)
+            timers.answered(tables, row, now)
     return failed
 
 

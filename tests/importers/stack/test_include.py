@@ -80,10 +80,7 @@ def test_editing_stack_file_changes_scenario_hash(tmp_path: Path) -> None:
     after = netsim.load(write_files(tmp_path, stack=STACK.replace("replicas: 3", "replicas: 4")))
     assert before.sha256 != after.sha256
     assert (
-        netsim.load(tmp_path / "s.yaml", {"services.web.replicas": 7})
-        .translate_services["web"]
-        .replicas
-        == 7
+        netsim.load(tmp_path / "s.yaml", {"services.web.replicas": 7}).services["web"].replicas == 7
     )
     (tmp_path / "other.yml").write_text(STACK.replace("replicas: 3", "replicas: 5"))
     other = netsim.load(tmp_path / "s.yaml", {"stack": "other.yml"})

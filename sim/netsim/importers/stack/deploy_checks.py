@@ -60,7 +60,7 @@ def summarize_deploy_errors(stack: Stack, findings: Sequence[Finding]) -> Iterat
     detail = message(
         "stack.will_not_deploy",
         export=_suggest_export(stack, needed) if unset and needed else None,
-        missing_files=[item.detail.params["path"] for item in missing],
+        missing_files=list(dict.fromkeys(item.detail.params["path"] for item in missing)),
         line=first.line,
         error=first.detail if others else None,
         fix=first.fix if others else None,

@@ -1,10 +1,15 @@
-"""What Linux does, as functions without a clock, called by the data plane: a packet or a connection and the time go in, a decision comes out.
+"""The behavior of the Linux network stack, as functions that the data plane calls.
 
-1. A new connection passes `conntrack`, where a scheduler of `ipvs` chooses its back end and `nat` its source port; `tcp` has its timers.
-2. `writes` cuts what an application sends into units, and `congestion` says how many may be under way.
-3. At the card, `qdisc` lets flows take turns, and `shaping` holds the transmitter back.
-4. At the receiver, `gro` merges wire packets; datagrams wait in the buffers of `udp`.
-5. All work on cores is stretched by `processors` (speeds, hardware threads, quotas) and `crowd` (shared tables).
+The functions have no clock of their own: a packet or connection and the current time go in, and a
+decision comes out. In the order in which a packet meets them:
 
-`settings` has the sysctls and what differs between kernel versions. Modules name the kernel's own files; tests hold them against a real kernel.
+1. A new connection passes `conntrack`. An `ipvs` scheduler picks its backend and `nat` its source
+   port. `tcp` has its timeouts.
+2. `segmentation` splits a write into skbs, and `congestion` limits how many are in flight.
+3. At the NIC, `qdisc` queues flows fairly and `shaping` limits the rate.
+4. At the receiver, `gro` merges packets, and `udp` accounts for socket buffers.
+5. `cpu_speed` and `contention` scale the CPU time of each stage, which comes from a `host_profile`.
+
+`sysctl` has the kernel settings and the differences between kernel versions. Each module names the
+kernel source that it follows, and the tests compare it with a real kernel.
 """

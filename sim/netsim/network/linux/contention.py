@@ -1,8 +1,8 @@
-"""Stages that take longer the more is going on beside them: cores that work on the same tables, entries in one bucket.
+"""The extra CPU time of receive stages under contention for conntrack's hash table.
 
-Sources: XDP bench01 (550 ns a packet with conntrack and 301 without on one core, 687 and 308 on each of six) for what cores
-cost each other; net/netfilter/nf_conntrack_core.c for the buckets, which all namespaces of a node share
-(``nf_conntrack_hash``), two tuples an entry. Counted is receive work; a sending thread's own look-ups stay as they are.
+Sources: XDP bench01 for the contention between cores (550 ns per packet with conntrack and 301 ns
+without on one core; 687 ns and 308 ns on each of six), and net/netfilter/nf_conntrack_core.c for
+the buckets, which all namespaces of a node share. Only receive work is affected.
 """
 
 from __future__ import annotations
@@ -11,9 +11,16 @@ from __future__ import annotations
 def crowded_ps(
     cost_ps: int, per_core_ppt: int, others: int, chain_ps: int, entries: int, buckets: int
 ) -> int:
-    """What a stage of ``cost_ps`` takes while so many other cores of its node do receive work (``per_core_ppt``:
-    thousandths of the cost for each) and the node's tables have so many entries (``chain_ps``: for as many as there
-    are buckets)."""
-    # Most stages look nothing up, and dividing is slow.
+    """Return the CPU time of a stage, including contention.
+
+    Args:
+        cost_ps: The CPU time without contention.
+        per_core_ppt: The increase for each other core in receive work, in parts per thousand.
+        other_cores: The number of other cores of the node that are in receive work.
+        chain_ps: The increase for an average of one conntrack entry per bucket.
+        entries: The number of conntrack entries on the node.
+        buckets: The number of buckets in the conntrack hash table.
+    """
+    # Most stages do no lookup, and division is slow.
     in_chain_ps = chain_ps * entries // buckets if chain_ps else 0
     return cost_ps + cost_ps * per_core_ppt * others // 1000 + in_chain_ps

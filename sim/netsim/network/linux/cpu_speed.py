@@ -1,7 +1,7 @@
-"""Slower cores, hardware threads that share one, sockets, and limits of processor time: what they cost.
+"""The effect of CPU generations, hardware threads (SMT) and sockets on CPU time.
 
-Linux fills idle cores before it puts a second thread on one (select_idle_core), so with b of 2n hardware threads busy,
-b - n cores have two at the speed that each of two has, and the others run alone.
+Linux fills idle cores before it puts a second thread on one (select_idle_core). With b of 2n
+hardware threads busy, b - n cores therefore run two threads at reduced speed.
 """
 
 from __future__ import annotations
@@ -13,20 +13,24 @@ from netsim.core.data_files import extract_values, load_data_table
 from netsim.network.linux.host_profile import HostProfile, StageCost
 
 MILLION = 10**6
-#: In which a limit (`--cpus`) holds: CFS bandwidth control's period, 100 ms (Documentation/scheduler/sched-bwc.rst).
+#: The period of a CPU limit (Documentation/scheduler/sched-bwc.rst).
 QUOTA_PERIOD_PS = 100 * 10**9
-#: How much of a task's budget a core takes at a time, so that its threads on all cores come to theirs: sched_cfs_bandwidth_slice_us,
-#: 5 ms (the same).
+#: The amount of quota that a core takes at a time (sched_cfs_bandwidth_slice_us).
 QUOTA_SLICE_PS = 5 * 10**9
-#: Stages that copy between the application and the kernel.
+#: Stages that copy data between the application and the kernel.
 COPIES = ("tcp.send", "tcp.recv", "udp.send", "udp.recv")
-#: Stages in which no core works: they wait for an interrupt, or for a core to wake.
+#: Stages that use no CPU: they wait for an interrupt or for a core to wake up.
 WAITS = ("irq.moderation", "core.wake")
 
 
 def smt_loss(busy: int, threads: int, speed: int) -> int:
-    """Millionths of a hardware thread's speed that are lost in the mean while ``busy`` of ``threads``, two on a core, are
-    busy; ``speed``: millionths that each of two on one core has."""
+    """Return the average slowdown of a busy hardware thread, in parts per million.
+
+    Args:
+        busy: The number of busy hardware threads.
+        threads: The total number of hardware threads, two per core.
+        speed: The speed of a thread whose sibling is busy, in parts per million.
+    """
     cores = threads // 2
     if busy <= cores:
         return 0
@@ -34,11 +38,15 @@ def smt_loss(busy: int, threads: int, speed: int) -> int:
 
 
 def threads_give(use: float, threads: int, speed: float) -> float:
-    """The work (seconds of a thread alone, per second) that ``threads`` hardware threads do while the share ``use`` of them is
-    busy in the mean; ``speed``: of each of two on one core, 1: cores of their own.
+    """Return the CPU seconds of work per second that hardware threads deliver.
 
-    How many are busy comes and goes, and those beyond half of them add less. As in the birth and death of M/M/c, with the rates
-    that so many threads have together (Kleinrock, Queueing Systems I, 3.5): the load is looked for that keeps ``use`` busy.
+    The number of busy threads is modeled as a birth-death process like M/M/c, with the service rate
+    that each number of threads has together (Kleinrock, Queueing Systems I, 3.5).
+
+    Args:
+        utilization: The average fraction of the threads that are busy.
+        threads: The number of hardware threads.
+        speed: The relative speed of a thread whose sibling is busy. 1 means dedicated cores.
     """
     if speed == 1 or use <= 0:
         return max(use, 0.0) * threads
@@ -50,24 +58,25 @@ def threads_give(use: float, threads: int, speed: float) -> float:
 
 
 def _busy_share(load: float, threads: int, speed: float) -> float:
-    """The mean share of busy threads under a load that they carry."""
+    """Return the average fraction of threads that are busy under a sustainable load."""
     weight, total, busy = 1.0, 1.0, 0.0
     for count in range(1, threads + 1):
         rate = count - smt_loss(count, threads, round(speed * MILLION)) * count / MILLION
         weight *= load / rate
-        more = weight if count < threads else weight / (1 - load / rate)  # with whoever waits
+        # Includes the states with a queue.
+        more = weight if count < threads else weight / (1 - load / rate)
         total, busy = total + more, busy + more * count
     return busy / total / threads
 
 
 @cache
 def speeds() -> dict[str, float]:
-    """How fast a core is by its generation, as a ratio to those of the shipped profiles."""
+    """Return the speed of each CPU generation, relative to the built-in profiles."""
     return extract_values(load_data_table("generations.yaml"))
 
 
 def of_generation(profile: HostProfile, generation: str) -> HostProfile:
-    """The same kind of machine with cores of another generation."""
+    """Return a host profile with its CPU times scaled to another CPU generation."""
     speed = speeds()[generation]
     if speed == 1:
         return profile
@@ -92,12 +101,12 @@ def _slower(cost: StageCost, speed: float) -> StageCost:
 
 @cache
 def remote_copy() -> float:
-    """How many times the copy costs on another socket than the card's."""
+    """Return the factor by which a copy is slower on a socket other than the NIC's."""
     return float(load_data_table("processors.yaml")["remote_copy"]["value"])
 
 
 def on_sockets(profile: HostProfile, sockets: int) -> HostProfile:
-    """The costs of a machine of so many sockets, in the mean: its card is on one of them, threads run on all."""
+    """Return a host profile with the average copy cost of a multi-socket machine."""
     if sockets == 1:
         return profile
     factor = 1 + (remote_copy() - 1) * (sockets - 1) / sockets

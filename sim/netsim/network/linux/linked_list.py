@@ -1,4 +1,4 @@
-"""Doubly linked lists of rows (include/linux/list.h): a `Queue` has the first and the last one, -1 for nobody."""
+"""Doubly linked lists of records, as in include/linux/list.h. A `Queue` is the list head."""
 
 # mypy: disable-error-code="no-untyped-def,no-untyped-call,untyped-decorator"
 from __future__ import annotations
@@ -7,7 +7,7 @@ from netsim.core.jit.records import Row, make_row_accessor
 
 
 class Linked(Row, line=False):
-    """What a row begins with that stands in such a list."""
+    """The base of every record that can be in a doubly linked list."""
 
     next: int
     prev: int
@@ -17,7 +17,7 @@ linked_at = make_row_accessor(Linked)
 
 
 def put_behind(tables, queue, before_id, row_id):
-    """A row stands behind another one from now on, in front of all if that is -1."""
+    """Insert a record after another one, or at the head if `before_id` is `NO_ROW`."""
     row = linked_at(tables, row_id)
     row.prev = before_id
     if before_id >= 0:
@@ -34,7 +34,7 @@ def put_behind(tables, queue, before_id, row_id):
 
 
 def take_out(tables, queue, row_id):
-    """A row leaves its list; its own links stay as they were."""
+    """Remove a record from its list. Its own links are left unchanged."""
     row = linked_at(tables, row_id)
     if row.prev >= 0:
         linked_at(tables, row.prev).next = row.next

@@ -1,4 +1,4 @@
-"""Which source port a translated connection gets (net/netfilter/nf_nat_core.c, nf_nat_l4proto_unique_tuple)."""
+"""Source port selection for NAT (nf_nat_l4proto_unique_tuple in net/netfilter/nf_nat_core.c)."""
 
 # mypy: disable-error-code="no-untyped-def,no-untyped-call,untyped-decorator"
 from __future__ import annotations
@@ -7,17 +7,20 @@ from netsim.network.linux.conntrack.keys import draw, flow_of_tuple
 from netsim.network.linux.conntrack.layout import CLOSED, RESET, flow_at
 from netsim.network.linux.conntrack.timers import forget
 
-#: Ports tried in the first round, and the size of the round after which it gives up.
+#: The number of ports tried in the first round, and the round size at which the search ends.
 MAX_ATTEMPTS, MIN_ATTEMPTS = 128, 16
-#: Newer kernels try harder in a round's last attempts (NF_NAT_HARDER_THRESH).
+#: Newer kernels evict closing connections in a round's last attempts (NF_NAT_HARDER_THRESH).
 HARDER = 32
 LAST_PORT = 65_535
 
 
 def evict(tables, flow_id, port):
-    """Make room: a connection to the same address that is in TIME_WAIT or CLOSE goes if the new one's sequence number
-    is ahead of its own. Initial numbers of different sources are unrelated (net/core/secure_seq.c): one time in two.
-    Whether it went."""
+    """Try to free a port by evicting a connection in TIME_WAIT or CLOSE. Return True if it went.
+
+    The kernel evicts it if the new sequence number is ahead of the old one. Initial sequence
+    numbers of different sources are unrelated (net/core/secure_seq.c), so this happens half of the
+    time.
+    """
     drawn, state = draw(tables, port), flow_at(tables, flow_id).state
     if (state != CLOSED and state != RESET) or drawn & 2:
         return False
@@ -27,18 +30,26 @@ def evict(tables, flow_id, port):
 
 
 def port_range(port):
-    """The lowest and the highest port that a source port is translated into."""
+    """Return the lowest and highest port to which a source port can be translated."""
     if port < 512:
         return 1, 511
     return (600, 1023) if port < 1024 else (1024, LAST_PORT)
 
 
 def choose_port(tables, space, port, evicts):
-    """The port of a new tuple; 0 if the search gave up (what it has then is dropped when it is confirmed).
+    """Choose the source port of a new NAT tuple.
 
-    The original port, if it is free. Else a search from a random start, at most 128 ports; then half as many from
-    another one, until rounds of fewer than 16 fail too. ``evicts``: in the last 32 of a round what is closing makes
-    room (since Linux 6.5).
+    The original port is kept if it is free. Otherwise, up to 128 ports are tried from a random
+    start, then half as many from another start, until a round of fewer than 16 fails.
+
+    Args:
+        tables: The conntrack state.
+        space: Identifies the tuples among which the port must be unique.
+        port: The original source port.
+        can_evict: Nonzero if closing connections can be evicted, as they can since Linux 6.5.
+
+    Returns:
+        The port, or 0 if the search failed and the packet is dropped.
     """
     if flow_of_tuple(tables, space, port) < 0:
         return port

@@ -1,8 +1,9 @@
-"""Transmit queues of a host in which flows take turns (fq_codel): what a flow that has nothing there need not wait for.
+"""Fair queueing (fq_codel) in a host's transmit queue.
 
-Flows with a backlog are served by turns, a unit each; that is what a queue in the order of arrival does with flows that TCP small
-queues hold to some units. What differs is a flow with nothing in the queue: it goes ahead of all that have (``fq_codel_dequeue``
-takes from the list of new flows first), behind what the card has taken already. ``data/qdisc.yaml`` has the constants.
+Flows with a backlog are served round robin, one skb each. Because TCP small queues limit each flow
+to a few skbs, this is close to FIFO order. The difference is a flow with an empty queue: it goes
+ahead of all others (`fq_codel_dequeue` serves new flows first), behind only what is already in the
+NIC's ring. The constants are in `data/qdisc.yaml`.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from functools import cache
 
 from netsim.core.data_files import extract_values, load_data_table
 
-#: Disciplines by which flows take turns.
+#: The qdiscs that queue each flow separately.
 FAIR = ("fq_codel",)
 
 
@@ -22,15 +23,15 @@ def _constants() -> dict[str, int]:
 
 
 def queues(qdisc: str) -> int:
-    """Queues that a discipline puts flows into by their hash; 0: what comes first is sent first."""
+    """Return the number of per-flow queues of a qdisc, or 0 for FIFO."""
     return _constants()[f"{qdisc}_queues"] if qdisc in FAIR else 0
 
 
 def card_units() -> int:
-    """Units that the card has taken already, if so many wait."""
+    """Return the number of skbs that are already in the NIC's ring when there is a backlog."""
     return _constants()["card_units"]
 
 
 def queue_of(flow: int, count: int) -> int:
-    """The queue of a flow among so many, by its hash (31 bits); that these bits choose other things too does no harm here."""
+    """Return the queue for a 31-bit flow hash, given the number of queues."""
     return (flow >> 4) % count

@@ -1,9 +1,10 @@
-"""How what an application writes is cut into units.
+"""How TCP splits an application's writes into skbs.
 
-TCP fills an skb up to a whole number of segments (`tcp_xmit_size_goal` in net/ipv4/tcp.c), and sends it as soon as it is full
-(`tcp_push_one`). The end of a write is pushed as it is (`tcp_push`): its whole segments in one unit, and what is left of a segment
-in another, since `tcp_mss_split_point` in net/ipv4/tcp_output.c cuts it there while an earlier small packet is not acknowledged.
-Nagle's rule would hold the last one until that acknowledgement is there; between hosts that are near it nearly always is.
+TCP fills an skb with full segments (`tcp_xmit_size_goal` in net/ipv4/tcp.c) and sends it as soon as
+it is full (`tcp_push_one`). The end of a write is pushed as it is (`tcp_push`). Its full segments
+go into one skb and the remainder into another, because `tcp_mss_split_point` splits it there while
+an earlier small packet is unacknowledged. Nagle's algorithm would delay the remainder until that
+ACK arrives, but between nearby hosts it nearly always has.
 """
 
 from __future__ import annotations
@@ -13,9 +14,17 @@ from netsim.core.jit.compiled import entry_point
 
 @entry_point
 def unit_of_write(at: int, write: int, most: int, mss: int) -> int:
-    """Bytes of the unit that begins ``at`` this byte of a stream that is written ``write`` bytes at a time (0: more than a unit
-    is always waiting), of at most ``most``, a multiple of ``mss``. Where a segment is a unit, as on loopback, the end of a write waits for
-    the next one, which fills it (Nagle's rule: tcp_nagle_check in net/ipv4/tcp_output.c)."""
+    """Return the size in bytes of the skb that starts at an offset in a stream.
+
+    If an skb holds only one segment, as on loopback, the end of a write waits for the next write to
+    fill it (tcp_nagle_check in net/ipv4/tcp_output.c).
+
+    Args:
+        offset_bytes: The position in the stream.
+        write_bytes: The size of each write, or 0 if more than one skb is always waiting.
+        max_bytes: The maximum size of an skb, a multiple of `mss`.
+        mss: The maximum segment size.
+    """
     if write <= 0 or mss >= most:
         return most
     left = write - at % write
@@ -26,6 +35,6 @@ def unit_of_write(at: int, write: int, most: int, mss: int) -> int:
 
 @entry_point
 def cut_in_two(at: int, write: int, most: int, mss: int) -> bool:
-    """Whether the unit that begins there is the first of two into which the end of a write is cut."""
+    """Return whether the skb at an offset is the first of two that end a write."""
     left = write - at % write if write > 0 else most
     return mss < left < most and left % mss > 0

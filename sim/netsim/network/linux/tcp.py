@@ -1,4 +1,4 @@
-"""TCP's constants, from ``data/tcp.yaml``, and the rules that need nothing else."""
+"""TCP constants from `data/tcp.yaml`, and the retransmission timeouts derived from them."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from netsim.core.data_files import extract_values, load_data_table
 
 @dataclass(frozen=True, slots=True)
 class TcpTable:
-    """Linux's TCP; times in ps, sizes in bytes. Sources stand in the data file."""
+    """The constants of Linux's TCP implementation. The data file lists their sources."""
 
     initial_window_packets: int
     unit_bytes: int
@@ -27,11 +27,11 @@ class TcpTable:
     tls_answer_bytes: int
 
     def rto_ps(self, srtt_ps: int, losses: int) -> int:
-        """Retransmission timeout after so many losses in a row: it doubles each time."""
+        """Return the retransmission timeout, which doubles with each consecutive loss."""
         return min(self.rto_max_ps, (srtt_ps + self.rto_min_ps) << min(losses, 12))
 
 
 @cache
 def tcp_table() -> TcpTable:
-    """The shipped table."""
+    """Return the built-in TCP constants."""
     return TcpTable(**extract_values(load_data_table("tcp.yaml")))

@@ -1,9 +1,10 @@
-"""UDP sockets: what waits in a receive buffer, as the kernel counts it, from ``data/udp.yaml``.
+"""Accounting of UDP receive buffers, with the constants in `data/udp.yaml`.
 
-A datagram is charged with the memory that its skb takes and not with its bytes: that which its sender allocated, if it stays
-on one node, or a buffer of the card's ring. Up to Linux 6.17 a datagram is taken while what is charged already is not above
-``sk_rcvbuf`` (net/ipv4/udp.c, ``__udp_enqueue_schedule_skb``), so a buffer holds one more than fit into it; since 6.18 ("udp:
-refine __udp_enqueue_schedule_skb() test") it has to fit, unless nothing waits.
+A datagram is charged with the memory of its skb (truesize), not with its length. That is the
+sender's allocation if it stays on one node, and otherwise a buffer of the NIC's ring. Up to Linux
+6.17, a datagram is accepted while the charged memory is at most `sk_rcvbuf`
+(`__udp_enqueue_schedule_skb` in net/ipv4/udp.c), so the buffer holds one more than fits. Since
+6.18, the datagram must fit unless the buffer is empty.
 """
 
 from __future__ import annotations
@@ -15,8 +16,8 @@ from netsim.network.linux.sysctl import numbers
 
 
 @cache
-def truesize_bytes(datagram_bytes: int, by_card: bool) -> int:
-    """What a datagram of so many bytes is charged with; ``by_card``: it came from another node."""
+def truesize_bytes(datagram_bytes: int, *, by_card: bool) -> int:
+    """Return the memory charged for a datagram. `via_nic` is true if it came from another node."""
     known: dict[str, int] = extract_values(load_data_table("udp.yaml"))
     if by_card and datagram_bytes + known["around_bytes"] <= known["card_most_bytes"]:
         return known["skb_bytes"] + known["card_bytes"]
@@ -28,15 +29,15 @@ def truesize_bytes(datagram_bytes: int, by_card: bool) -> int:
 
 
 def has_to_fit(version: float) -> bool:
-    """Whether a kernel takes a datagram only if all of it fits into the buffer."""
+    """Return whether a kernel accepts a datagram only if all of it fits in the buffer."""
     return numbers(version) >= (6, 18)
 
 
 def takes(buffered: int, truesize: int, buffer: int, fit: int) -> bool:
-    """Whether a receive buffer of so many bytes, in which some are taken, takes a datagram; ``fit``: 1 if `has_to_fit`."""
+    """Return whether a receive buffer accepts a datagram. `must_fit` is 1 since Linux 6.18."""
     return buffered == 0 or buffered + fit * truesize <= buffer
 
 
 def holds(buffer_bytes: int, truesize: int, fit: int) -> int:
-    """How many datagrams of one size wait in a buffer at the most."""
+    """Return the maximum number of equally sized datagrams in a receive buffer."""
     return max(1, buffer_bytes // truesize + 1 - fit)

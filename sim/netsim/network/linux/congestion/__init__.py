@@ -1,4 +1,6 @@
-"""Congestion controls as step functions over a few integers, and the window rules that are common to all of them.
+"""TCP congestion control: CUBIC, Reno and BBR, and the window rules that they share.
 
-`steps.acked` decides whether the window may grow (``packets``, the kernel's cwnd); `reno` and `cubic` say how fast, `growth` adds it; `bbr` sets its own.
+Start with `window`, which defines the state, and `steps`, which handles ACKs, losses and timeouts.
+`steps` calls `reno` or `cubic` through `dispatch` to grow the window (see `growth`). `bbr` sets the
+window itself from the measurements in `bbr_model`.
 """

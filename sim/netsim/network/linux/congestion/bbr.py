@@ -1,8 +1,8 @@
-"""BBR, version 1, as in Linux (net/ipv4/tcp_bbr.c; Cardwell and others, BBR: congestion-based congestion control, 2016).
+"""BBR version 1, as in Linux (net/ipv4/tcp_bbr.c; Cardwell et al., BBR, 2016).
 
-It sends at the rate at which data was delivered at best, and keeps twice that rate times the smallest round trip on its way.
-Its states are those of the kernel: STARTUP, DRAIN, PROBE_BW in eight phases, PROBE_RTT every ten seconds. The long-term rate of
-policers is left out. Gains are in 256ths, rates are packets per ns times 2^34.
+BBR paces at the highest measured delivery rate and keeps twice the bandwidth-delay product (BDP) in
+flight. Its modes are STARTUP, DRAIN, PROBE_BW with eight phases, and PROBE_RTT every ten seconds.
+Policer detection is not modeled. Gains are in 256ths, and rates in packets per ns times 2^34.
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ STARTUP, DRAIN, PROBE_BW, PROBE_RTT = range(4)
 HIGH_GAIN = UNIT * 2885 // 1000 + 1  # 2 / ln 2
 DRAIN_GAIN = UNIT * 1000 // 2885
 WINDOW_GAIN = UNIT * 2
-PHASES = 8  # gains 5/4, 3/4 and six times 1
+PHASES = 8  # The gains are 5/4, 3/4, and then 1 for six phases.
 MIN_WINDOW = 4  # bbr_cwnd_min_target
 MIN_RTT_PS = 10 * 10**12  # bbr_min_rtt_win_sec
 PROBE_RTT_PS = 200 * 10**9  # bbr_probe_rtt_mode_ms
-MARGIN = 99  # per cent: bbr_pacing_margin_percent
+MARGIN = 99  # bbr_pacing_margin_percent
 INITIAL = 10  # TCP_INIT_CWND
-UNKNOWN_RTT_PS = 10**9  # 1 ms, before the first sample
+UNKNOWN_RTT_PS = 10**9  # 1 ms, assumed before the first sample.
 
 
 def start(flow):
-    """Nothing is known of the path (bbr_init)."""
+    """Reset the state for a new connection (bbr_init)."""
     reset_model(flow)
     flow.bbr.mode = STARTUP
     flow.bbr.least = NEVER
@@ -52,7 +52,7 @@ def start(flow):
 
 
 def pacing_gain(flow):
-    """What the rate is multiplied by in the present state."""
+    """Return the factor on the pacing rate in the current mode, in 256ths."""
     mode = flow.bbr.mode
     if mode == STARTUP:
         return HIGH_GAIN
@@ -66,7 +66,7 @@ def pacing_gain(flow):
 
 
 def window_gain(flow):
-    """What the bandwidth-delay product is multiplied by."""
+    """Return the factor on the BDP in the current mode, in 256ths."""
     mode = flow.bbr.mode
     if mode == PROBE_BW:
         return WINDOW_GAIN
@@ -74,7 +74,7 @@ def window_gain(flow):
 
 
 def product(flow, gain):
-    """Bandwidth times the smallest round trip times a gain: packets (bbr_bdp)."""
+    """Return the bandwidth-delay product times a gain, in packets (bbr_bdp)."""
     if flow.bbr.least == NEVER:
         return INITIAL
     return (
@@ -83,14 +83,13 @@ def product(flow, gain):
 
 
 def budget(flow, packets):
-    """Room for what is sent in units: three of them, an even number, two more where the rate is probed
-    (bbr_quantization_budget)."""
+    """Add headroom for three skbs and for probing to a window (bbr_quantization_budget)."""
     packets = (packets + 3 * units(flow) + 1) // 2 * 2
     return packets + 2 if flow.bbr.mode == PROBE_BW and flow.bbr.phase == 0 else packets
 
 
 def on_its_way(flow, now, flying):
-    """Packets that will be on their way when the next unit may be sent (bbr_packets_in_net_at_edt)."""
+    """Return the packets in flight at the next send time (bbr_packets_in_net_at_edt)."""
     ahead = max(flow.ready - now, 0) // 1000
     if pacing_gain(flow) > UNIT:
         flying += units(flow)
@@ -98,21 +97,21 @@ def on_its_way(flow, now, flying):
 
 
 def set_rate(flow, gain):
-    """The rate of pacing: it does not fall before the pipe is full (bbr_set_pacing_rate)."""
+    """Set the pacing rate, which only rises until the pipe is full (bbr_set_pacing_rate)."""
     rate = (flow.bbr.best.rate * gain >> 8) * MARGIN // 100
     if flow.bbr.full or rate > flow.bbr.rate:
         flow.bbr.rate = max(rate, 1)
 
 
 def first_rate(flow):
-    """Before anything was delivered: the initial window in a round trip (bbr_init_pacing_rate_from_rtt)."""
+    """Pace the initial window over one RTT (bbr_init_pacing_rate_from_rtt)."""
     rtt = flow.srtt if flow.srtt > 0 else UNKNOWN_RTT_PS
     bandwidth = (flow.packets << RATE_SHIFT) // max(rtt // 1000, 1)
     flow.bbr.rate = max((bandwidth * HIGH_GAIN >> 8) * MARGIN // 100, 1)
 
 
 def acked(flow, now, packets, flying, sent, rtt):
-    """Packets that were sent then are acknowledged; ``flying``: on their way before (bbr_main)."""
+    """Update the model, mode, pacing rate and window after an ACK (bbr_main)."""
     model(flow, now, packets, sent)
     if flow.bbr.round_starts:
         flow.bbr.keep = 0
@@ -125,8 +124,11 @@ def acked(flow, now, packets, flying, sent, rtt):
 
 
 def next_phase(flow, now, flying):
-    """PROBE_BW: a phase lasts the smallest round trip; the first until the pipe is as full as it asks for, the second no longer
-    than there is a queue (bbr_is_next_cycle_phase)."""
+    """Advance to the next PROBE_BW phase when it is due (bbr_is_next_cycle_phase).
+
+    A phase lasts one minimum RTT. The probing phase also lasts until its target is in flight, and
+    the draining phase ends as soon as the queue is gone.
+    """
     if flow.bbr.mode != PROBE_BW:
         return
     over = now - flow.bbr.phase_at > flow.bbr.least
@@ -145,7 +147,7 @@ def next_phase(flow, now, flying):
 
 
 def probe_bandwidth(flow, now):
-    """PROBE_BW begins with any phase but the second, at random (bbr_reset_probe_bw_mode)."""
+    """Enter PROBE_BW in a random phase other than draining (bbr_reset_probe_bw_mode)."""
     flow.bbr.mode = PROBE_BW
     flow.bbr.draws += 1
     draw = (mix(flow.chance, flow.bbr.draws) >> 8 & 0xFFFF) % (PHASES - 1)
@@ -154,7 +156,7 @@ def probe_bandwidth(flow, now):
 
 
 def look_for_full_pipe(flow):
-    """The pipe is full after three rounds in which the rate has not grown by a quarter (bbr_check_full_bw_reached)."""
+    """Mark the pipe as full after 3 rounds without 25% growth (bbr_check_full_bw_reached)."""
     if flow.bbr.full or not flow.bbr.round_starts or flow.bbr.limited > 0:
         return
     if flow.bbr.best.rate >= flow.bbr.full_bw * 5 // 4:
@@ -167,7 +169,7 @@ def look_for_full_pipe(flow):
 
 
 def drain(flow, now, flying):
-    """After STARTUP the queue that it has built is drained (bbr_check_drain)."""
+    """Drain the queue that STARTUP has built, then enter PROBE_BW (bbr_check_drain)."""
     if flow.bbr.mode == STARTUP and flow.bbr.full:
         flow.bbr.mode = DRAIN
     if flow.bbr.mode == DRAIN and on_its_way(flow, now, flying) <= budget(
@@ -177,7 +179,7 @@ def drain(flow, now, flying):
 
 
 def least_round_trip(flow, now, rtt, flying):
-    """The smallest round trip; after ten seconds without a smaller one, four packets for 200 ms (bbr_update_min_rtt)."""
+    """Track the minimum RTT, and probe for it when it expires (bbr_update_min_rtt)."""
     expired = flow.bbr.least != NEVER and now > flow.bbr.least_at + MIN_RTT_PS
     if rtt >= 0 and (rtt < flow.bbr.least or expired):
         flow.bbr.least = max(rtt, 1)
@@ -202,7 +204,7 @@ def least_round_trip(flow, now, rtt, flying):
 
 
 def leave_probe(flow, now):
-    """PROBE_RTT is over when its time is (bbr_check_probe_rtt_done)."""
+    """Leave PROBE_RTT if its time is up (bbr_check_probe_rtt_done)."""
     if flow.bbr.done_at == NEVER or now <= flow.bbr.done_at:
         return
     flow.bbr.least_at = now
@@ -214,7 +216,7 @@ def leave_probe(flow, now):
 
 
 def save(flow):
-    """The window to come back to (bbr_save_cwnd)."""
+    """Remember the window to restore after recovery or PROBE_RTT (bbr_save_cwnd)."""
     if flow.recovery == OPEN and flow.bbr.mode != PROBE_RTT:
         flow.bbr.prior = flow.packets
     else:
@@ -222,8 +224,7 @@ def save(flow):
 
 
 def set_window(flow, packets, flying):
-    """Towards the gain's part of the bandwidth-delay product; in the first round of a recovery, as much as leaves
-    (bbr_set_cwnd)."""
+    """Move the window toward its target, or conserve packets in recovery (bbr_set_cwnd)."""
     window = flow.packets
     if flow.bbr.keep:
         window = max(window, flying + packets)
@@ -243,13 +244,12 @@ def set_window(flow, packets, flying):
 
 
 def lost(flow, packets):
-    """Packets are lost: they leave room for nothing else."""
+    """Reduce the window by the number of lost packets."""
     flow.packets = max(flow.packets - packets, 1)
 
 
 def recover(flow, flying):
-    """A recovery begins. Rates stay: only the window keeps to what leaves for a round
-    (bbr_set_cwnd_to_recover_or_restore)."""
+    """Start packet conservation for one round (bbr_set_cwnd_to_recover_or_restore)."""
     save(flow)
     flow.bbr.keep = 1
     flow.bbr.next_round = flow.bbr.delivered
@@ -257,20 +257,20 @@ def recover(flow, flying):
 
 
 def recovered(flow):
-    """It is over."""
+    """Restore the window at the end of a recovery."""
     flow.bbr.keep = 0
     flow.packets = max(flow.packets, flow.bbr.prior)
 
 
 def timed_out(flow):
-    """The retransmission timer fired (bbr_set_state, TCP_CA_Loss)."""
+    """Handle a retransmission timeout (bbr_set_state with TCP_CA_Loss)."""
     save(flow)
     flow.bbr.full_bw = 0
     flow.bbr.keep = 0
 
 
 def rested(flow, now):
-    """Sending begins with nothing on its way (bbr_cwnd_event, CA_EVENT_TX_START)."""
+    """Handle a restart after an idle period (bbr_cwnd_event with CA_EVENT_TX_START)."""
     if flow.bbr.rate == 0:
         first_rate(flow)
     if flow.bbr.limited == 0:

@@ -1,6 +1,7 @@
-"""What BBR measures: rates of delivery, their maximum over ten rounds, and how much acknowledgements come in lumps.
+"""BBR's measurements: the delivery rate, its maximum over ten rounds, and ACK aggregation.
 
-Rates of delivery are sampled for each acknowledgement as in net/ipv4/tcp_rate.c (Cheng and others, Delivery rate estimation).
+The delivery rate is sampled on each ACK as in net/ipv4/tcp_rate.c (Cheng et al., Delivery Rate
+Estimation).
 """
 
 from __future__ import annotations
@@ -12,35 +13,49 @@ RATE_SHIFT = 34
 ROUNDS = 10  # bbr_bw_rtts
 HALF = 5  # bbr_extra_acked_win_rtts
 LUMP_NS = 100_000_000  # bbr_extra_acked_max_us
-TICK_NS = 976_562  # 1/1024 s: a unit holds about a millisecond of sending (sk_pacing_shift)
-LARGEST = 45  # packets of a unit
-MAX_RATE, LONGEST_NS = 1 << 32, 1 << 30  # their product fits: a packet in 4 ns, and 1.07 s
+TICK_NS = 976_562  # 1/1024 s: an skb holds about a millisecond of data (sk_pacing_shift).
+LARGEST = 45  # The packets in an skb of 64 KiB.
+# A packet every 4 ns, and 1.07 s. Their product fits in 64 bits.
+MAX_RATE, LONGEST_NS = 1 << 32, 1 << 30
+
+#: The value of `CongestionState.prior_delivered` for an ACK that gives no rate sample.
+NO_SAMPLE = -1
+
+
+def pack_delivery_snapshot(flow):
+    """Encode the delivered count and the application-limited flag in one integer for an skb."""
+    return 2 * flow.bbr.delivered + (1 if flow.bbr.limited > 0 else 0)
+
+
+def unpack_delivery_snapshot(snapshot):
+    """Return the delivered count and the application-limited flag of a snapshot."""
+    return snapshot // 2, snapshot % 2
 
 
 def reset_model(flow):
-    """Nothing has been measured."""
+    """Discard all measurements."""
     clear_row(flow.bbr)
 
 
 def units(flow):
-    """Packets in a unit at the present rate (bbr_tso_segs_goal)."""
+    """Return the packets per skb at the current pacing rate (bbr_tso_segs_goal)."""
     return min(max(flow.bbr.rate * TICK_NS >> RATE_SHIFT, 2), LARGEST)
 
 
 def model(flow, now, packets, sent):
-    """An acknowledgement: what was delivered, since when, and what that says of the rate (tcp_rate_gen, bbr_update_bw)."""
+    """Take a delivery rate sample from an ACK (tcp_rate_gen, bbr_update_bw)."""
     flow.bbr.delivered += packets
     flow.bbr.delivered_at = now
     flow.bbr.round_starts = 0
     if flow.bbr.limited > 0 and flow.bbr.delivered > flow.bbr.limited:
         flow.bbr.limited = 0
-    if flow.prior < 0:
+    if flow.prior == NO_SAMPLE:
         return
-    prior, limited = flow.prior // 2, flow.prior % 2
+    prior, limited = unpack_delivery_snapshot(flow.prior)
     flow.bbr.first = sent
     interval = max(sent - flow.prior_first, now - flow.prior_at)
     if interval < flow.least:
-        return  # both ends of it were in one lump
+        return  # Both ends of the interval were in one aggregated ACK.
     if prior >= flow.bbr.next_round:
         flow.bbr.next_round = flow.bbr.delivered
         flow.bbr.rounds += 1
@@ -52,7 +67,7 @@ def model(flow, now, packets, sent):
 
 
 def best_of_ten_rounds(flow, rate):
-    """The windowed maximum of lib/minmax.c."""
+    """Update the maximum rate over ten rounds, using the filter in lib/minmax.c."""
     bbr = flow.bbr
     r, first, second, third = bbr.rounds, bbr.best, bbr.second, bbr.third
     if rate >= first.rate or r - third.round > ROUNDS:
@@ -79,12 +94,13 @@ def best_of_ten_rounds(flow, rate):
 
 
 def note(best, rate, round):
+    """Store a rate and its round in a slot of the maximum filter."""
     best.rate = rate
     best.round = round
 
 
 def lumps(flow, now, packets):
-    """How many packets are acknowledged beyond what the rate explains (bbr_update_ack_aggregation)."""
+    """Measure the packets acknowledged in excess of the rate (bbr_update_ack_aggregation)."""
     if flow.bbr.round_starts:
         flow.bbr.extra_rounds += 1
         if flow.bbr.extra_rounds >= HALF:
@@ -103,6 +119,6 @@ def lumps(flow, now, packets):
 
 
 def aggregation(flow):
-    """Packets that the window holds for lumps (bbr_ack_aggregation_cwnd)."""
+    """Return the extra window for ACK aggregation in packets (bbr_ack_aggregation_cwnd)."""
     most = flow.bbr.best.rate * LUMP_NS >> RATE_SHIFT
     return min(max(flow.bbr.extra, flow.bbr.extra_before), most)

@@ -1,7 +1,8 @@
-"""CUBIC as in Linux (net/ipv4/tcp_cubic.c; RFC 9438), with HyStart: a cubic function of the time since the last loss.
+"""CUBIC with HyStart, as in Linux (net/ipv4/tcp_cubic.c; RFC 9438).
 
-C is 410/1024, beta 717/1024; fast convergence and the region in which Reno would be faster are those of the kernel. Its
-numbers are integers here, too: times in 1/1024 s inside the cubic function, and the slope is looked at once per jiffy.
+The window is a cubic function of the time since the last loss, with C = 410/1024 and beta =
+717/1024. Fast convergence, the Reno-friendly region and the integer arithmetic are the kernel's:
+the function counts time in 1/1024 s, and its slope is updated once per jiffy.
 """
 
 from __future__ import annotations
@@ -12,20 +13,21 @@ from netsim.network.linux.congestion.window import NEVER
 BETA, SCALE = 717, 1024  # tcp_cubic.c: beta, BICTCP_BETA_SCALE
 BIC_SCALE = 41  # bic_scale: C is 10 * 41 / 1024
 SHIFT = 40  # 10 + 3 * BICTCP_HZ
-FRIENDLY = 8 * (SCALE + BETA) // 3 // (SCALE - BETA)  # beta_scale: 15, over 8
-LONGEST = 200_000  # 195 s in 1/1024 s: the cube still fits
+FRIENDLY = 8 * (SCALE + BETA) // 3 // (SCALE - BETA)  # beta_scale: 15, in eighths.
+LONGEST = 200_000  # 195 s in 1/1024 s, so that its cube fits in 64 bits.
 FRACTION_PS = 10**12 // 1024
 JIFFY_PS = 4 * 10**9  # CONFIG_HZ=250, as in Debian 12 and Ubuntu 22.04
 MS_PS = 10**9
 LOW_WINDOW = 16  # hystart_low_window
 MIN_SAMPLES = 8  # HYSTART_MIN_SAMPLES
 SPACING_PS = 2 * MS_PS  # hystart_ack_delta_us
-FOUR_UNITS = 181  # packets: hystart_ack_delay allows for four skbs of 64 KiB at twice the present rate, and 1 ms at most
+# hystart_ack_delay allows for four skbs of 64 KiB at twice the current rate, at most 1 ms.
+FOUR_UNITS = 181
 MIN_DELAY_PS, MAX_DELAY_PS = 4 * MS_PS, 16 * MS_PS  # HYSTART_DELAY_MIN, HYSTART_DELAY_MAX
 
 
 def start(flow):
-    """Nothing is known, neither of a loss nor of the path (bictcp_reset, bictcp_hystart_reset)."""
+    """Forget all losses and RTT samples (bictcp_reset, bictcp_hystart_reset)."""
     flow.cubic.most = 0
     flow.cubic.last = 0
     flow.cubic.jiffy = -NEVER
@@ -43,7 +45,7 @@ def start(flow):
 
 
 def root(number):
-    """The integer cube root."""
+    """Return the integer cube root."""
     guess = int(number ** (1.0 / 3.0))
     while guess * guess * guess > number:
         guess -= 1
@@ -53,9 +55,9 @@ def root(number):
 
 
 def sampled(flow, now, sent, rtt):
-    """A round trip was measured of what was sent then (bictcp_acked)."""
+    """Record an RTT sample of a packet that was sent at `sent_ps` (bictcp_acked)."""
     if flow.cubic.epoch != -NEVER and now - flow.cubic.epoch < 1000 * MS_PS:
-        return  # right after recovery
+        return  # Samples right after a recovery are ignored.
     if flow.cubic.least == 0 or rtt < flow.cubic.least:
         flow.cubic.least = max(rtt, 1)
     if flow.packets < flow.threshold and flow.packets >= LOW_WINDOW:
@@ -63,8 +65,10 @@ def sampled(flow, now, sent, rtt):
 
 
 def hystart(flow, now, sent, rtt):
-    """Leave slow start before a loss: the acknowledgements of a round take half a round trip, or round trips get longer
-    (Ha and Rhee, Taming the elephants: new TCP slow start, 2011; hystart_update)."""
+    """Leave slow start early if an ACK train is long or the RTT rises (hystart_update).
+
+    Source: Ha and Rhee, Taming the Elephants: New TCP Slow Start, 2011.
+    """
     if flow.cubic.round == NEVER or sent >= flow.cubic.round:
         flow.cubic.round = now
         flow.cubic.train = now
@@ -86,7 +90,7 @@ def hystart(flow, now, sent, rtt):
 
 
 def acked(flow, now, packets):
-    """Packets were acknowledged while the window held the sender back (cubictcp_cong_avoid)."""
+    """Grow the window after an ACK to a window-limited sender (cubictcp_cong_avoid)."""
     if flow.packets < flow.threshold:
         packets = slow_start(flow, packets)
         if packets == 0:
@@ -96,7 +100,7 @@ def acked(flow, now, packets):
 
 
 def update(flow, now, packets):
-    """The slope: packets to be acknowledged for one more of the window (bictcp_update)."""
+    """Compute how many ACKed packets increase the window by one (bictcp_update)."""
     window, jiffy = flow.packets, now // JIFFY_PS
     flow.cubic.acked += packets
     if flow.cubic.last == window and jiffy - flow.cubic.jiffy <= 250 // 32:
@@ -116,9 +120,8 @@ def update(flow, now, packets):
         target = flow.cubic.origin - delta if steps < 0 else flow.cubic.origin + delta
         flow.cubic.slope = window // (target - window) if target > window else 100 * window
         if flow.cubic.most == 0:
-            flow.cubic.slope = min(
-                flow.cubic.slope, 20
-            )  # 5 % per round trip where nothing was lost yet
+            # Before the first loss, grow by at least 5% per round trip.
+            flow.cubic.slope = min(flow.cubic.slope, 20)
     per_packet = window * FRIENDLY >> 3
     if flow.cubic.acked > per_packet:
         more = (flow.cubic.acked - 1) // per_packet
@@ -130,7 +133,7 @@ def update(flow, now, packets):
 
 
 def lost(flow):
-    """The threshold after a loss (cubictcp_recalc_ssthresh)."""
+    """Record a loss and return the new slow start threshold (cubictcp_recalc_ssthresh)."""
     window = flow.packets
     flow.cubic.epoch = -NEVER
     if window < flow.cubic.most:
@@ -141,7 +144,7 @@ def lost(flow):
 
 
 def rested(flow, now):
-    """The sender had nothing to send until now: the time does not count (CA_EVENT_TX_START)."""
+    """Exclude an idle period from the time since the last loss (CA_EVENT_TX_START)."""
     idle = now - flow.stamp
     if flow.cubic.epoch != -NEVER and idle > 0:
         flow.cubic.epoch = min(flow.cubic.epoch + idle, now)

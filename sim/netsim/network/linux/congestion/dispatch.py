@@ -1,22 +1,22 @@
-"""Which step functions a connection uses: congestion controls by number, for compiled callers.
+"""Calls the functions of a connection's congestion control algorithm, selected by number.
 
-A control is a module with ``acked`` and ``lost``, and what it needs of ``start``, ``sampled``, ``timed_out`` and ``rested``; it is
-entered in `MODULES` and in the functions below. BBR answers for its whole window itself (``cong_control`` in Linux), so
-`netsim.network.linux.congestion.steps` asks it instead of its own rules.
+An algorithm is a module with `on_ack` and `on_loss`, and optionally `reset_state`, `on_rtt_sample`
+and `on_idle_restart`. To add one, list it in `ALGORITHMS` and in the functions below. BBR manages
+its whole window (`cong_control` in Linux), so `steps` calls it directly.
 """
 
 from __future__ import annotations
 
 from netsim.network.linux.congestion import bbr, cubic, reno
 
-#: Their order gives their numbers.
+#: An algorithm's number is its position here.
 MODULES = (cubic, reno, bbr)
 NAMES = tuple(module.__name__.rpartition(".")[2] for module in MODULES)
 CUBIC, RENO, BBR = range(len(MODULES))
 
 
 def start(flow):
-    """Nothing is known of the path."""
+    """Reset the algorithm's state for a new connection."""
     if flow.control == CUBIC:
         cubic.start(flow)
     elif flow.control == BBR:
@@ -24,13 +24,13 @@ def start(flow):
 
 
 def sampled(flow, now, sent, rtt):
-    """A round trip was measured of what was sent then."""
+    """Pass an RTT sample to the algorithm."""
     if flow.control == CUBIC:
         cubic.sampled(flow, now, sent, rtt)
 
 
 def acked(flow, now, packets):
-    """Packets were acknowledged while the window held the sender back."""
+    """Grow the window after an ACK to a window-limited sender."""
     if flow.control == CUBIC:
         cubic.acked(flow, now, packets)
     else:
@@ -38,17 +38,17 @@ def acked(flow, now, packets):
 
 
 def lost(flow):
-    """The threshold after a loss."""
+    """Record a loss and return the new slow start threshold."""
     return cubic.lost(flow) if flow.control == CUBIC else reno.lost(flow)
 
 
 def timed_out(flow):
-    """The retransmission timer fired: what was learnt of the path does not count any more."""
+    """Discard what the algorithm knows about the path after a retransmission timeout."""
     if flow.control == CUBIC:
         cubic.start(flow)
 
 
 def rested(flow, now):
-    """The sender had nothing to send until now."""
+    """Notify the algorithm that the sender restarts after an idle period."""
     if flow.control == CUBIC:
         cubic.rested(flow, now)

@@ -1,10 +1,10 @@
-"""The two ways in which windows grow by acknowledged packets (tcp_slow_start and tcp_cong_avoid_ai in net/ipv4/tcp_cong.c)."""
+"""Slow start and additive increase (tcp_slow_start and tcp_cong_avoid_ai in tcp_cong.c)."""
 
 from __future__ import annotations
 
 
 def slow_start(flow, packets):
-    """One packet more for each acknowledged one, up to the threshold. How many of them are left."""
+    """Add one packet per ACKed packet up to ssthresh, and return the unused ACKs."""
     window = min(flow.packets + packets, flow.threshold)
     left = packets - (window - flow.packets)
     flow.packets = window
@@ -12,8 +12,8 @@ def slow_start(flow, packets):
 
 
 def additive(flow, per_packet, packets):
-    """One packet more for every ``per_packet`` acknowledged ones."""
-    if flow.count >= per_packet:  # the credit of a time when growth was slower
+    """Add one packet to the window for every `acks_per_increment` ACKed packets."""
+    if flow.count >= per_packet:  # Credit that accumulated while growth was slower.
         flow.count = 0
         flow.packets += 1
     flow.count += packets

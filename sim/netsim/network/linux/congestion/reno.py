@@ -1,4 +1,4 @@
-"""Reno: one packet more per window, half after a loss (RFC 5681; tcp_reno_* in net/ipv4/tcp_cong.c)."""
+"""Reno congestion control (RFC 5681; tcp_reno_* in net/ipv4/tcp_cong.c)."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from netsim.network.linux.congestion.growth import additive, slow_start
 
 
 def acked(flow, packets):
-    """Packets were acknowledged while the window held the sender back."""
+    """Grow the window by slow start, or by one packet per round trip."""
     if flow.packets < flow.threshold:
         packets = slow_start(flow, packets)
         if packets == 0:
@@ -15,5 +15,5 @@ def acked(flow, packets):
 
 
 def lost(flow):
-    """The threshold after a loss."""
+    """Return the slow start threshold after a loss, which is half of the window."""
     return max(flow.packets // 2, 2)

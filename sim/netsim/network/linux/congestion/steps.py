@@ -1,27 +1,41 @@
-"""What every congestion control has in common: when windows grow, when they are cut, and which losses belong together.
+"""The rules that all congestion controls share: window growth, loss recovery and timeouts.
 
-``flow`` is one direction of a connection (`netsim.network.linux.congestion.window.Window`). A unit is known by the time at which
-it was sent, which no two units of a direction share; its last packets, when they alone are lost, by a picosecond more: the
-acknowledgement of those before them tells nothing of them, and that of any later unit does.
+`flow` is the state of one direction of a connection. An skb is identified by its send time, which
+is made unique. If only its last packets are lost, they get that time plus one picosecond: the ACK
+of the earlier packets then says nothing about them, but the ACK of any later skb does.
 """
 
 from __future__ import annotations
 
 from netsim.network.linux.congestion import bbr, dispatch
-from netsim.network.linux.congestion.bbr_model import RATE_SHIFT, TICK_NS, units
+from netsim.network.linux.congestion.bbr_model import (
+    LARGEST,
+    NO_SAMPLE,
+    RATE_SHIFT,
+    TICK_NS,
+    pack_delivery_snapshot,
+    units,
+)
 from netsim.network.linux.congestion.dispatch import BBR
 from netsim.network.linux.congestion.window import INFINITE, LOSS, NEVER, OPEN, RECOVERY
 
-TICK_PS = (
-    10**12 // 1024
-)  # a unit holds about this long of sending (sk_pacing_shift, tcp_tso_autosize)
-LARGEST = 45  # packets of a unit of 64 KiB
-MAX_PACKETS = 48  # the same where segments are shorter: 1,348 B in an overlay over cards of 1400 B; bytes are bounded elsewhere
-MAX_UNITS = 64  # of a window
+#: An skb holds the data of about this much time (sk_pacing_shift, tcp_tso_autosize).
+TICK_PS = 10**12 // 1024
+#: The packets in an skb of 64 KiB with short segments (1,348 B in an overlay with an MTU of 1400).
+MAX_PACKETS = 48
+#: A window is sent in at most this many skbs.
+MAX_UNITS = 64
 
 
 def begin(flow, control, packets, chance):
-    """A connection is new: its initial window; what its draws are made from."""
+    """Initialize the state of a new connection.
+
+    Args:
+        flow: The state to initialize.
+        algorithm: The number of the congestion control algorithm in `dispatch`.
+        packets: The initial window.
+        random_key: The key for the connection's random numbers.
+    """
     flow.control = control
     flow.packets = packets
     flow.threshold = INFINITE
@@ -34,7 +48,7 @@ def begin(flow, control, packets, chance):
     flow.least = 0
     flow.chance = chance
     flow.ready = -NEVER
-    flow.prior = -1
+    flow.prior = NO_SAMPLE
     flow.kept.head = -1
     flow.recovery = OPEN
     flow.repairs = 0
@@ -43,14 +57,13 @@ def begin(flow, control, packets, chance):
 
 
 def measured(flow, rtt):
-    """The first round trip, that of the handshake."""
+    """Record the first RTT sample, which comes from the handshake."""
     flow.srtt = max(rtt, 1)
     flow.least = max(rtt, 1)
 
 
 def unit(flow):
-    """Packets of the units that a window is sent in: a millisecond of it, more over short paths (tcp_tso_autosize and
-    tcp_update_pacing_rate), and few enough for a window that is sent at once."""
+    """Return the packets per skb: about 1 ms of data, more on short paths (tcp_tso_autosize)."""
     if flow.srtt == 0:
         return LARGEST
     packets = units(flow) if flow.control == BBR else paced(flow)
@@ -59,7 +72,7 @@ def unit(flow):
 
 
 def paced(flow):
-    """Packets of a millisecond at the rate of pacing (tcp_update_pacing_rate in net/ipv4/tcp_input.c)."""
+    """Return the packets sent in 1 ms at the pacing rate (tcp_update_pacing_rate)."""
     if flow.control == BBR:
         return flow.bbr.rate * TICK_NS >> RATE_SHIFT
     ratio = 200 if flow.packets < flow.threshold // 2 else 120
@@ -67,47 +80,62 @@ def paced(flow):
 
 
 def queue_limit(flow, size, mss, most):
-    """Bytes that a flow may have in its own host's queues when it sends a unit of ``size`` more (tcp_small_queue_check in
-    net/ipv4/tcp_output.c): a millisecond of pacing, two such units at the least, ``most`` at the most if nothing paces it."""
+    """Return the bytes that TCP small queues allow a flow to have in its host's queues.
+
+    The limit is 1 ms at the pacing rate, but at least two skbs (tcp_small_queue_check in
+    net/ipv4/tcp_output.c). Unless the flow is paced by BBR, it is at most `max_bytes`.
+    """
     limit = max(2 * size, paced(flow) * mss)
     return limit if flow.control == BBR else min(limit, most)
 
 
 def sent(flow, now, alone):
-    """A unit is sent now, ``alone`` if nothing else is on its way: what it is known by. What has to be kept of it, where
-    `keeps` says so, stands in ``prior`` and the two fields after it."""
+    """Record that an skb is sent, and return its unique send time.
+
+    If `needs_rate_samples` is true, the caller must store the three `prior_*` fields with the skb
+    and restore them when it is acknowledged. `is_only_skb` says that nothing else is in flight.
+    """
     flow.stamp = max(now, flow.stamp + 2)
     if flow.control == BBR:
         if alone:
             flow.bbr.first = flow.stamp
             flow.bbr.delivered_at = flow.stamp
-        flow.prior = 2 * flow.bbr.delivered + (1 if flow.bbr.limited > 0 else 0)
+        flow.prior = pack_delivery_snapshot(flow)
         flow.prior_at = flow.bbr.delivered_at
         flow.prior_first = flow.bbr.first
     return flow.stamp
 
 
 def keeps(flow):
-    """Whether something has to be kept of each unit until it is acknowledged."""
+    """Return whether the algorithm needs a delivery snapshot for each skb in flight."""
     return flow.control == BBR
 
 
 def pace(flow, now, packets):
-    """A unit of so many packets leaves: the next one at the rate of pacing."""
+    """Delay the next skb according to the pacing rate and the size of this one."""
     if flow.control == BBR and flow.bbr.rate > 0:
         gap = (packets << RATE_SHIFT) * 1000 // flow.bbr.rate
         flow.ready = max(flow.ready, now) + gap
 
 
 def idle(flow, flying):
-    """There is nothing to send, though the window has room (tcp_rate_check_app_limited)."""
+    """Record that the application has no data to send (tcp_rate_check_app_limited)."""
     if flow.control == BBR and flying < flow.packets:
         flow.bbr.limited = max(flow.bbr.delivered + flying, 1)
 
 
 def acked(flow, now, packets, flying, sent, rtt, again):
-    """An acknowledgement of packets that were sent then, ``again`` if they had been lost before; ``flying``: packets on their
-    way before it; ``rtt``: -1 if it says nothing of the round trip."""
+    """Process an ACK.
+
+    Args:
+        flow: The congestion state.
+        now_ps: The current time.
+        packets: The number of packets acknowledged.
+        in_flight: The packets in flight before this ACK.
+        sent_ps: When the acknowledged packets were sent.
+        rtt_ps: The RTT sample, or -1 if the ACK gives none.
+        was_lost: Nonzero if the packets were retransmissions.
+    """
     flow.newest = max(flow.newest, sent)
     if rtt >= 0:
         srtt = flow.srtt
@@ -122,15 +150,18 @@ def acked(flow, now, packets, flying, sent, rtt, again):
         return
     if flow.recovery == RECOVERY or sent <= flow.cut:
         return
-    # Only a window that was used grows (tcp_is_cwnd_limited in include/net/tcp.h).
+    # Only a window that was fully used grows (tcp_is_cwnd_limited in include/net/tcp.h).
     slow_start = flow.packets < flow.threshold
     if 2 * flying > flow.packets if slow_start else flow.full_at >= sent:
         dispatch.acked(flow, now, packets)
 
 
 def repaired(flow, packets, flying):
-    """Lost packets have come after all. Recovery is over when all that was sent before it has; what was lost of the rest
-    begins the next one (tcp_fastretrans_alert: the cumulative acknowledgement reaches high_seq)."""
+    """Count acknowledged retransmissions, and end the recovery when all are done.
+
+    Losses among the packets that were sent during a recovery start the next one
+    (tcp_fastretrans_alert, when the cumulative ACK reaches high_seq).
+    """
     old = min(packets, flow.repairs)
     flow.repairs -= old
     flow.repairs_next -= min(packets - old, flow.repairs_next)
@@ -145,8 +176,7 @@ def repaired(flow, packets, flying):
 
 
 def lost(flow, packets, flying, sent, again):
-    """Packets sent then are lost, as acknowledgements of newer data or the timer tell, ``again`` if not for the first time;
-    ``flying`` are still on their way."""
+    """Record lost packets and start a recovery if needed. `was_lost` marks a repeated loss."""
     if flow.control == BBR:
         bbr.lost(flow, packets)
     if not again:
@@ -158,12 +188,13 @@ def lost(flow, packets, flying, sent, again):
         return
     if sent > flow.cut or flow.control == BBR:
         recover(flow, flying)
-    else:  # found by the very acknowledgement that ended the recovery to which it belongs: that goes on
+    else:
+        # The ACK that ended a recovery revealed one more loss that belongs to it.
         flow.recovery = RECOVERY
 
 
 def recover(flow, flying):
-    """The window is cut, once for all that was on its way."""
+    """Start a recovery, reducing the window once for everything in flight."""
     flow.cut = flow.stamp + 1
     if flow.control == BBR:
         bbr.recover(flow, flying)
@@ -174,29 +205,38 @@ def recover(flow, flying):
 
 
 def cut(flow):
-    """The threshold after a loss."""
+    """Lower the slow start threshold after a loss."""
     flow.threshold = dispatch.lost(flow)
     flow.count = 0
 
 
 def probe_due(flow, heard, packets, probed, least, alone):
-    """When a tail loss probe is sent (RFC 8985, 7.2; tcp_schedule_loss_probe): two round trips after something was sent or heard
-    last, and ``least`` more, or ``alone`` if one packet is on its way, whose acknowledgement may be delayed. If the retransmission
-    timer is earlier, a probe goes out then. NEVER while losses are repaired, and before the last probe (sent at ``probed``) is
-    answered: then it is the retransmission timer's turn."""
+    """Return when to send a tail loss probe (RFC 8985, 7.2; tcp_schedule_loss_probe).
+
+    Args:
+        flow: The congestion state.
+        last_ack_ps: When the last ACK arrived.
+        packets: The packets in flight.
+        last_probe_ps: When the last probe was sent.
+        margin_ps: The time added to two RTTs.
+        delayed_ack_ps: The margin for a single packet in flight, whose ACK can be delayed.
+
+    Returns:
+        The time, or `NEVER` during recovery and while the last probe is unanswered.
+    """
     if flow.recovery != OPEN or probed > flow.newest or flow.srtt == 0:
         return NEVER
     return max(flow.stamp, heard) + 2 * flow.srtt + (least if packets > 1 else alone)
 
 
 def probe_told(flow, flying):
-    """The acknowledgement of a probe that repaired the only loss: the window is cut all the same (tcp_process_tlp_ack)."""
+    """Reduce the window after a probe has repaired the only loss (tcp_process_tlp_ack)."""
     if flow.recovery == OPEN:
         recover(flow, flying)
 
 
 def timed_out(flow):
-    """The retransmission timer fired: slow start from one packet (tcp_enter_loss)."""
+    """Restart slow start from one packet after a retransmission timeout (tcp_enter_loss)."""
     if flow.control == BBR:
         bbr.timed_out(flow)
     elif flow.recovery == OPEN:
@@ -211,8 +251,7 @@ def timed_out(flow):
 
 
 def rested(flow, now, idle, rto, initial):
-    """The sender begins to send after a rest: the window is halved for each time-out of it, down to the initial one
-    (tcp_cwnd_restart in net/ipv4/tcp_output.c). Nothing is on its way, so all is acknowledged."""
+    """Restart after an idle period, halving the window for each RTO (tcp_cwnd_restart)."""
     if flow.recovery != OPEN:
         flow.recovery = OPEN
         flow.repairs = 0

@@ -1,7 +1,6 @@
-"""The state of one direction of a connection.
+"""The congestion control state of one direction of a TCP connection.
 
-Windows and thresholds count packets (segments of the path's MSS), as ``snd_cwnd`` and ``snd_ssthresh`` in Linux do; times are
-picoseconds of the scenario's clock.
+Windows and thresholds count packets of the path's MSS, like `snd_cwnd` and `snd_ssthresh`.
 """
 
 from __future__ import annotations
@@ -10,99 +9,99 @@ from netsim.core.jit.records import QueueEnds as QueueEnds
 from netsim.core.jit.records import Row, make_root_accessor
 
 
-class Cubic(Row, line=False):
-    """What CUBIC remembers (net/ipv4/tcp_cubic.c)."""
+class CubicState(Row, line=False):
+    """The state of CUBIC (struct bictcp in net/ipv4/tcp_cubic.c)."""
 
-    most: int  # window before the last loss (last_max_cwnd); 0: not known
-    last: int  # window and jiffy when the slope was looked at last
-    jiffy: int
-    epoch: int  # when growth after the last loss began; -NEVER: it has not
-    k: int  # until the cubic function is back at its origin, 1/1024 s
-    origin: int  # packets
-    acked: int  # packets acknowledged, and the window that Reno would have for them
-    reno: int
-    slope: int  # packets to be acknowledged for one more of the window
-    least: int  # smallest round trip seen (delay_min); 0: none
-    round: int  # HyStart: when the present round began, its last acknowledgement, least round trip and their number
-    train: int
-    round_rtt: int
-    samples: int
+    last_max_cwnd: int  # The window before the last loss, or 0 if unknown.
+    last_cwnd: int  # The window when the slope was last updated.
+    last_jiffy: int  # The jiffy of that update.
+    epoch_start_ps: int  # When growth after the last loss began, or -NEVER.
+    time_to_origin: int  # K: the time until the window is back at its origin, in 1/1024 s.
+    origin_cwnd: int  # The plateau of the cubic function.
+    acked_packets: int  # Packets acknowledged toward the next increment of `reno_cwnd`.
+    reno_cwnd: int  # The window that Reno would have.
+    acks_per_increment: int  # The packets to acknowledge for the window to grow by one.
+    min_rtt_ps: int  # 0 if there is no sample.
+    round_start_ps: int  # HyStart: when the current round began.
+    last_train_ack_ps: int  # HyStart: the last ACK of the round's ACK train.
+    round_min_rtt_ps: int  # HyStart: the lowest RTT of the round.
+    sample_count: int  # HyStart: the number of RTT samples in the round.
 
 
-class Best(Row, line=False):
-    """A rate of delivery, and the round that it comes from."""
+class RateSample(Row, line=False):
+    """A delivery rate and the round in which it was measured."""
 
     rate: int
     round: int
 
 
-class Bbr(Row, line=False):
-    """What BBR remembers (net/ipv4/tcp_bbr.c)."""
+class BbrState(Row, line=False):
+    """The state of BBR (struct bbr in net/ipv4/tcp_bbr.c)."""
 
-    delivered: int  # packets, and when the last ones were
-    delivered_at: int
-    first: int  # when the unit was sent that was acknowledged last
-    limited: int  # what is sent before so many are delivered says nothing of the path, since there was nothing to send; 0: no
-    rate: int  # of pacing
-    rounds: int
-    next_round: int  # packets delivered at which a round is over
-    round_starts: int  # whether the present acknowledgement begins one
-    best: Best  # of ten rounds
-    second: Best
-    third: Best
-    epoch: int  # lumps: since when, and packets acknowledged since
-    epoch_acked: int
-    extra: int  # the most beyond the rate in this half and the last one of ten rounds, and rounds in this half
-    extra_before: int
-    extra_rounds: int
-    mode: int
-    least: int  # the smallest round trip of the last ten seconds (ps; NEVER: none), and when it was seen
-    least_at: int
-    done_at: int  # PROBE_RTT ends then; NEVER: not known
-    done_round: int  # whether a round has passed in it
-    phase: int  # of PROBE_BW, and since when
-    phase_at: int
-    full_bw: int  # the rate that has to be surpassed for the pipe not to be full, rounds in which it was not, and whether it is
-    full_rounds: int
-    full: int
-    prior: int  # the window to come back to after recovery or PROBE_RTT
-    keep: int  # packet conservation
-    restart: int  # sending began anew after a rest
-    draws: int
+    delivered: int  # The total number of packets delivered.
+    delivered_at_ps: int  # When the last of them was delivered.
+    first_sent_ps: int  # When the most recently acknowledged skb was sent.
+    app_limited_until: int  # Samples are application-limited up to this `delivered`. 0: none are.
+    pacing_rate: int
+    round_count: int
+    next_round_delivered: int  # The value of `delivered` at which the next round starts.
+    is_round_start: int  # 1 if the current ACK starts a round.
+    best: RateSample  # The three slots of the maximum filter over ten rounds.
+    second: RateSample
+    third: RateSample
+    ack_epoch_start_ps: int  # The start of the current ACK aggregation measurement.
+    ack_epoch_acked: int  # Packets acknowledged since then.
+    extra_acked: int  # The most packets acknowledged in excess of the rate, in this period.
+    previous_extra_acked: int  # The same for the previous period of five rounds.
+    extra_acked_rounds: int  # The rounds in the current period.
+    mode: int  # STARTUP, DRAIN, PROBE_BW or PROBE_RTT.
+    min_rtt_ps: int  # The lowest RTT of the last ten seconds, or NEVER.
+    min_rtt_at_ps: int  # When it was measured.
+    probe_rtt_end_ps: int  # NEVER if it is not known yet.
+    is_probe_rtt_round_done: int
+    cycle_phase: int  # The phase within PROBE_BW.
+    cycle_start_ps: int
+    full_bw: int  # The rate that must grow by 25% for STARTUP to continue.
+    full_bw_rounds: int  # The rounds in which it did not.
+    is_pipe_full: int
+    prior_cwnd: int  # The window to restore after recovery or PROBE_RTT.
+    is_conserving_packets: int
+    is_idle_restart: int
+    draw_count: int  # The number of random numbers drawn.
 
 
 class Window(Row):
-    """How many packets may be on their way."""
+    """The congestion window of a sender, with its RTT estimate and recovery state."""
 
-    control: int  # which one: its place in dispatch.MODULES
+    control: int  # The position of the algorithm in `dispatch.ALGORITHMS`.
     packets: int
-    threshold: int  # packets: slow start ends here
-    count: int  # packets acknowledged towards the next one of the window (snd_cwnd_cnt)
-    cut: int  # the last unit sent before the window was cut: losses up to there belong to the same event
-    recovery: int  # OPEN, RECOVERY or LOSS
-    repairs: int  # packets of this event that are lost and not yet acknowledged, and of what was sent after it began
-    repairs_next: int
-    full_at: int  # when the window last held the sender back
-    srtt: int  # smoothed round trip; 0: not known
-    stamp: int  # when the last unit was sent
-    newest: int  # when the newest unit that has been acknowledged was sent
-    least: int  # the smallest round trip seen; 0: none
-    chance: int  # what draws are made from
-    ready: int  # pacing: the next unit is sent no earlier
-    prior: (
-        int  # of the unit that is being acknowledged, what was kept when it was sent; -1: nothing
-    )
-    prior_at: int
-    prior_first: int
-    kept: QueueEnds  # of units on their way what was kept
-    cubic: Cubic
-    bbr: Bbr
+    threshold: int
+    count: int  # Packets acknowledged toward the next increment (snd_cwnd_cnt).
+    cut: int  # Losses of skbs sent up to this time belong to the current recovery.
+    recovery: int  # OPEN, RECOVERY or LOSS.
+    repairs: int  # Unrepaired lost packets of the current recovery.
+    repairs_next: int  # Lost packets that were sent after the recovery began.
+    full_at: int  # When the window last limited the sender.
+    srtt: int  # The smoothed RTT, or 0 if unknown.
+    stamp: int  # When the last skb was sent.
+    newest: int  # When the newest acknowledged skb was sent.
+    least: int  # 0 if there is no sample.
+    chance: int  # The key for this connection's random numbers.
+    ready: int  # With pacing, the earliest time for the next skb.
+    prior: int  # The delivery snapshot of the skb being acknowledged, or NO_SAMPLE.
+    prior_at: int  # `bbr.delivered_at_ps` when that skb was sent.
+    prior_first: int  # `bbr.first_sent_ps` when that skb was sent.
+    kept: QueueEnds  # The snapshots of the skbs in flight.
+    cubic: CubicState
+    bbr: BbrState
 
 
 window_at = make_root_accessor(Window)
 
+#: The congestion states TCP_CA_Open, TCP_CA_Recovery and TCP_CA_Loss.
 OPEN, RECOVERY, LOSS = range(3)
 
+#: A time later than any in a simulation.
 NEVER = 1 << 62
 #: A threshold that no window reaches (TCP_INFINITE_SSTHRESH in include/net/tcp.h).
 INFINITE = 0x7FFFFFFF

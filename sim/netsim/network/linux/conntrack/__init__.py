@@ -1,10 +1,14 @@
-"""Who passes a node's tables: connections in conntrack, NAT and IPVS, as step functions over one flat array (`layout`).
+"""Connection state in conntrack, NAT and IPVS, stored as records in one array (`layout`).
 
-1. `steps.begin` gives a new connection a row (`free_rows`) and its client's port (`keys`).
-2. `steps.choose` asks IPVS for its destination; a persistent client keeps the one that it had (`templates`).
-3. `steps.pass_tables` counts its entries against the host's maximum (`namespaces`), and has its source translated.
-4. `steps.use` says whether IPVS still knows it, and `steps.end` leaves its entries for TIME_WAIT.
-5. `timers` keeps flows in the order in which they fall due, and `steps.expire` ends them; `scan` and `boot` take entries out before their time.
+A TCP connection goes through these steps:
 
-`datagrams` does the same for UDP, `names` says what DNS answers with, and `table` is all of it for callers in Python.
+1. `steps.begin_connection` allocates a record (`free_rows`) and a client port (`keys`).
+2. `steps.choose_destination` runs the IPVS scheduler, or uses a persistence template (`templates`).
+3. `steps.track_connection` adds its conntrack entries (`namespaces`) and applies source NAT.
+4. `steps.use_connection` checks that IPVS still knows it, and `steps.end_connection` starts
+   TIME_WAIT.
+5. `timers` and `steps.expire_entries` time entries out. `scan` and `boot` remove them early.
+
+`datagrams` does the same for UDP, `names` answers DNS queries from the same lists, and `table`
+allocates the records and wraps the steps for Python callers.
 """

@@ -1,4 +1,4 @@
-"""What a node that lost power has forgotten when it boots: its conntrack, IPVS's connections and templates."""
+"""Clears a node's conntrack entries, IPVS connections and templates when it reboots."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ W_FLOW = Flow.WIDTH
 
 
 def forget_flows(tables, node_id, now):
-    """Entries of flows that time out. Lists are gone through in their order, so that it is the same on any machinery."""
+    """Remove a node's entries from the flows that have a timer, in list order."""
     tables.now = now
     for state in range(STATES):
         flow_id = state_at(tables, state).flows.head
@@ -37,7 +37,7 @@ def forget_flows(tables, node_id, now):
 
 
 def forget_others(tables, first, rows, node_id):
-    """Of a chunk of rows those that stand in no list: what conntrack alone knows, and SYNs that were balanced only."""
+    """Remove a node's entries from the flows in a chunk that are in no timer list."""
     for i in range(rows):
         flow = flow_at(tables, first + i * W_FLOW)
         if flow.port:
@@ -48,18 +48,18 @@ def forget_others(tables, first, rows, node_id):
 
 
 def open_through(tables, flow_id, node_id):
-    """Whether a node's IPVS carries an open connection, which it knows no more once it has booted."""
+    """Return whether a connection is established through a node's IPVS."""
     flow = flow_at(tables, flow_id)
     return flow.state == OPEN and _balanced(tables, flow, node_id)
 
 
 def _balanced(tables, flow, node_id):
-    """Whether a flow's IPVS entry is in a node."""
+    """Return whether a flow's IPVS entry is on a node."""
     return flow.dest_id >= 0 and balancer_at(tables, flow.balancer_id).node_id == node_id
 
 
 def _leave_node(tables, flow, node_id, fragile):
-    """A flow's entries in a node's namespaces go. Whether there were any."""
+    """Remove a flow's conntrack entries on a node. Return whether there were any."""
     met = False
     for i in range(NAMESPACES):
         if flow.held >> i & 1 and namespace_of(tables, flow, i).node_id == node_id:
@@ -69,12 +69,12 @@ def _leave_node(tables, flow, node_id, fragile):
 
 
 def _forget(tables, flow_id, node_id, now):
-    """What is open there is answered with RST from now on; a SYN that comes again begins anew."""
+    """Remove a node's state for one flow. An open connection gets an RST afterward."""
     flow = flow_at(tables, flow_id)
     state = flow.state
     met = _leave_node(tables, flow, node_id, 1 if state in FRAGILE else 0)
     if state in (STREAM, PAUSED):
-        if met or _balanced(tables, flow, node_id):  # the next datagram makes all entries anew
+        if met or _balanced(tables, flow, node_id):  # The next datagram recreates all entries.
             forget(tables, flow_id)
     elif _balanced(tables, flow, node_id):
         no_destination(tables, flow)

@@ -1,9 +1,9 @@
-"""What a datagram does to the tables on its way: a socket's flow keeps its destination for as long as it sends.
+"""Conntrack and IPVS for UDP: a socket keeps its destination for as long as it sends.
 
-Source: ip_vs_in in net/netfilter/ipvs/ip_vs_core.c. A packet that is no SYN goes where its entry leads, whatever the weight of
-that destination. Where the destination was removed it is dropped, and with expire_nodest_conn (which Docker sets) the entry goes,
-so that the next one is balanced anew. Kernels since 5.9 do not wait for that packet: all such entries go a tick of their clock
-after the destination.
+Source: ip_vs_in in net/netfilter/ipvs/ip_vs_core.c. A packet with an entry goes to the entry's
+destination, whatever its weight. If that destination was removed, the packet is dropped. With
+expire_nodest_conn, which Docker sets, the entry then expires and the next packet is scheduled
+again. Since Linux 5.9, such entries expire one jiffy after the destination is removed.
 """
 
 from __future__ import annotations
@@ -24,8 +24,12 @@ from netsim.network.linux.ipvs.layout import AVAILABLE, dest_at
 
 
 def meet(tables, flow_id, now):
-    """A datagram comes to its entries: FINE if it goes where they lead, GONE if it is dropped since that is gone, UNKNOWN if there
-    are none: then it is to be balanced (`steps.choose`), and makes them (`pass_datagram`)."""
+    """Look up the entries of a datagram and refresh their timeouts.
+
+    Returns:
+        `ACCEPTED` if the datagram follows its entries, `DESTINATION_REMOVED` if it is dropped, or
+        `NO_ENTRY` if the caller must schedule it and call `track_datagram`.
+    """
     expire(tables, now)
     flow = flow_at(tables, flow_id)
     if flow.state != STREAM and flow.state != PAUSED:
@@ -39,7 +43,7 @@ def meet(tables, flow_id, now):
             forget(tables, flow_id)
             return GONE if balancer.lingers else UNKNOWN
     unlink(tables, flow_id)
-    if flow.state == PAUSED:  # IPVS knows it, conntrack does not
+    if flow.state == PAUSED:  # IPVS still has an entry, but conntrack does not.
         flow.state = NEW
         flow.in_pkts = 0
         return UNKNOWN
@@ -49,8 +53,7 @@ def meet(tables, flow_id, now):
 
 
 def pass_datagram(tables, flow_id, namespaces, space, now):
-    """A datagram without entries in conntrack makes them, as a SYN does (`steps.pass_tables`); for IPVS it is never an active
-    connection."""
+    """Create the entries of a datagram as for a SYN. IPVS counts them as inactive."""
     met = pass_tables(tables, flow_id, namespaces, space, now)
     if met == FINE:
         closes(tables, flow_id, STREAM, now)

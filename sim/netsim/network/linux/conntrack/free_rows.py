@@ -1,4 +1,4 @@
-"""Rows of the flows' table that are free: whatever comes one by one stands in such a row."""
+"""The pool of free records for flows, templates, pending changes and lazy destinations."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from netsim.network.linux.conntrack.layout import timed_at
 
 
 def take_row(tables):
-    """A row that is free."""
+    """Take a record from the pool and return its ID. The pool must not be empty."""
     row_id = tables.free
     tables.free = timed_at(tables, row_id).next
     tables.left -= 1
@@ -14,7 +14,7 @@ def take_row(tables):
 
 
 def give_back(tables, row_id):
-    """A row that nothing names any more."""
+    """Return a record that is no longer referenced to the pool."""
     timed_at(tables, row_id).next = tables.free
     tables.free = row_id
     tables.left += 1

@@ -1,4 +1,4 @@
-"""The hash table of flows: a client's port, a translated tuple, and a persistent client each name one row. Open addressing."""
+"""An open-addressing hash table that finds flows by client port or NAT tuple, and templates."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from netsim.core.jit.splitmix import mix64
 from netsim.network.linux.conntrack.layout import TEMPLATE, entry_at, flow_at
 
 PORT, TUPLE, CLIENT = 1, 2, 3
-#: A slot holds 31 bits of its key (the lowest is always 1), from which its place follows, and its row.
+#: A slot holds a 31-bit fingerprint of its key, which gives its home position, and a record ID.
 ROW_BITS = 32
 ROW, SHORT = (1 << ROW_BITS) - 1, (1 << 31) - 1
 
 
 @wraps_at_64_bits
 def mix(a, b):
-    """A positive number of 62 bits from two."""
+    """Hash two integers to a positive, odd 62-bit integer."""
     both = (
         np.uint64(a) * np.uint64(0x9E3779B97F4A7C15) + np.uint64(b) + np.uint64(0x632BE59BD9B4E019)
     )
@@ -25,23 +25,23 @@ def mix(a, b):
 
 
 def draw(tables, key):
-    """A random number of 62 bits."""
+    """Return the next 62-bit random number."""
     tables.draws += 1
     return mix(tables.draws, key)
 
 
 def port_key(client, towards, port):
-    """Of a client's port towards somebody."""
+    """Return the hash key of a client's port toward a server."""
     return mix(mix(client, towards), (port << 2) | PORT)
 
 
 def tuple_key(space, port):
-    """Of a translated source port towards somebody."""
+    """Return the hash key of a translated source port."""
     return mix(space, (port << 2) | TUPLE)
 
 
 def client_key(balancer_id, network):
-    """Of a client's network towards a persistent service."""
+    """Return the hash key of a client network's persistence template."""
     return mix(mix(balancer_id, network), CLIENT)
 
 
@@ -56,7 +56,7 @@ def _is(tables, entry_id, kind, a, b, port):
 
 
 def _find(tables, key, kind, a, b, port):
-    """The row of a key, or -1. ``a``, ``b`` and ``port`` are what the key was made of."""
+    """Return the record for a key, or `NO_ROW`. The last arguments are the key's parts."""
     slots, mask, short = view_ints_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
     i = short & mask
     while slots[i]:
@@ -67,22 +67,22 @@ def _find(tables, key, kind, a, b, port):
 
 
 def flow_of_port(tables, client, towards, port):
-    """The flow of a client's port towards somebody, or -1."""
+    """Return the flow that uses a client's port toward a server, or `NO_ROW`."""
     return _find(tables, port_key(client, towards, port), PORT, client, towards, port)
 
 
 def flow_of_tuple(tables, space, port):
-    """The flow of a translated source port towards somebody, or -1."""
+    """Return the flow that uses a translated source port, or `NO_ROW`."""
     return _find(tables, tuple_key(space, port), TUPLE, space, 0, port)
 
 
 def template_of_client(tables, balancer_id, network):
-    """The template of a client's network, or -1."""
+    """Return the persistence template of a client network, or `NO_ROW`."""
     return _find(tables, client_key(balancer_id, network), CLIENT, network, balancer_id, 0)
 
 
 def put(tables, key, entry_id):
-    """A key that is not there yet."""
+    """Insert a key that is not in the hash table yet."""
     slots, mask, short = view_ints_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
     i = short & mask
     while slots[i]:
@@ -91,7 +91,7 @@ def put(tables, key, entry_id):
 
 
 def remove(tables, key, entry_id):
-    """Take a row's key out; what stands behind it moves up, so that no marks are left."""
+    """Delete a key, shifting later entries back so that no tombstone is needed."""
     slots, mask, short = view_ints_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
     i, slot = short & mask, short << ROW_BITS | entry_id
     while slots[i] != slot:

@@ -1,8 +1,8 @@
-"""The tables of connections: what their rows are, and what their fields mean.
+"""The records that hold conntrack, NAT and IPVS connection state.
 
-All stand in one memory: `Tables` first, then the states, then whatever was asked for, in that order: namespaces, nodes, balancers with
-their IPVS services, flows, the hash table. It grows, and nothing moves; what names a row is its place, -1 for nobody where nothing else is
-said. Times are picoseconds on the scenario's clock.
+All records are in one array, which starts with `ConntrackState` and the timer lists. The array
+grows, but records never move. The ID of a record is its offset, and `NO_ROW` means none unless a
+comment says otherwise.
 """
 
 from __future__ import annotations
@@ -12,90 +12,87 @@ from netsim.network.linux.linked_list import Linked
 
 
 class Tables(Row, line=False):
-    """What there is once."""
+    """The global fields and counters at the start of the conntrack array."""
 
-    next: int  # when a flow times out, or something is to be looked at: nothing happens before
-    now: int  # when what is being done happens
-    scan: int  # the next scan of conntrack's garbage collector that somebody waits for; NEVER: none
-    tick: int  # the next look for entries to drop at random; NEVER: none
-    free: int  # row for a flow; the others follow by their `next`
-    left: int  # how many they are
-    slots: int  # where the hash table begins
-    mask: int  # how many slots it has, less one
-    draws: int  # random numbers so far
-    packet: int  # what a scheduler may know (netsim.network.linux.ipvs.layout.Packet)
-    cursors: int  # where the clients' begin, for their ports,
-    cursor_mask: int  # and how many they are, less one
-    full: int  # where it stands for each of them whether all ports are taken towards whom they asked last
-    freed: int  # how often a port became free, or will be
-    nodes: int  # the last node made; 0: none
-    rates: int  # where the nine counters of drop_entry begin
-    client_time_wait: int  # how long a client's TIME_WAIT is
-    scan_interval: int  # between two scans
-    idled: int  # IPVS entries that were idle for too long
-    broken: int  # packets of open connections that no IPVS entry knew
-    drop: int  # SYNs that a full table dropped
-    early_drop: int  # entries dropped early to make room
-    insert_failed: int  # SYNs for which no source port was found
-    no_port: int  # connections for which the client had no port
-    reused: int  # SYNs that met the entry of an earlier connection,
-    delayed: int  # and were dropped for it (conn_reuse_mode 1 of kernels before 5.9)
-    random_drop: int  # IPVS entries that drop_entry took
-    evicted: int  # translated connections in TIME_WAIT that made room for a new one
+    next: int  # The earliest time at which a timeout or scan is due.
+    now: int  # The time of the operation in progress.
+    scan: int  # The next garbage collector scan that a full table waits for, or NEVER.
+    tick: int  # The next pass of IPVS's drop_entry, or NEVER.
+    free: int  # The first free record. The others are linked by `next`.
+    left: int  # The number of free records.
+    slots: int  # The offset of the hash table.
+    mask: int  # The number of hash slots minus one.
+    draws: int  # The number of random numbers drawn.
+    packet: int  # The ID of the record that describes a packet to a scheduler.
+    cursors: int  # The offset of the clients' ephemeral port cursors.
+    cursor_mask: int  # The number of cursors minus one.
+    full: int  # The offset of each client's cached result of a failed port search.
+    freed: int  # Incremented when a port becomes free, which invalidates those results.
+    nodes: int  # The most recently added node, or 0.
+    rates: int  # The offset of the nine counters of drop_entry.
+    client_time_wait: int  # The duration of TIME_WAIT at a client.
+    scan_interval: int  # The time between garbage collector scans.
+    idled: int  # IPVS entries that reached the idle timeout.
+    broken: int  # Packets of open connections that had no IPVS entry.
+    drop: int  # SYNs dropped because the table was full.
+    early_drop: int  # Entries evicted to make room.
+    insert_failed: int  # SYNs for which NAT found no source port.
+    no_port: int  # Connections for which the client had no ephemeral port.
+    reused: int  # SYNs that matched the entry of an earlier connection.
+    delayed: int  # Those of them that were dropped (conn_reuse_mode 1 before Linux 5.9).
+    random_drop: int  # IPVS entries removed by drop_entry.
+    evicted: int  # NAT entries in TIME_WAIT that were evicted for a new connection.
 
 
 class State(Row, line=False):
-    """Flows of one state. They have one time-out, so they stand in the order in which they fall due."""
+    """The flows in one state. They share a timeout, so the list is sorted by expiry."""
 
     timeout: int
     flows: QueueEnds
 
 
 class Timed(Linked, line=False):
-    """A row of the flows' table."""
+    """A record from the pool that has a due time."""
 
-    due: int  # when it times out
+    due: int
 
 
 class Entry(Timed, line=False):
-    """One that the hash table may name. First what a row in a list is asked for, then what names it, so that most steps touch few cache lines."""
+    """A record that the hash table can refer to. The most used fields share a cache line."""
 
-    state: int  # SYN, ...
-    dest_id: int  # IPVS's destination
+    state: int  # One of the states listed below.
+    dest_id: int  # The IPVS destination.
     balancer_id: int
-    client: int  # who asks; of a template, a network of clients
-    port: int  # the client's; 0: none
-    nat_port: int  # after translation; 0: none
+    client: int  # Identifies the client or, in a template, its network.
+    port: int  # The client's source port, or 0.
+    nat_port: int  # The source port after NAT, or 0.
 
 
 class Flow(Entry, line=False):
-    """One TCP connection, or a socket that sends datagrams, with all entries that it has: conntrack's in up to four namespaces, IPVS's,
-    the tuple of a translated source."""
+    """A TCP connection or UDP flow with its conntrack entries, IPVS entry and NAT tuple."""
 
-    towards: int  # whom the client asks: its port is unique for both
-    space: int  # whose tuples its translated source is one of; 0: not translated
-    owned: int  # 1: its connection is not closed yet; 0: the client closed it first; PORT_FREE: the server did
-    active: int  # whether IPVS counts it as an active connection; DELAYED: its first SYN will be dropped
-    held: int  # in which namespaces of its set it has an entry: a bit each
-    namespaces: int  # where the set begins, whose conntrack it passes
-    control: int  # the template of a persistent service that holds it
-    source: int  # the client's address, 32 bits in host order
-    in_pkts: int  # packets from the client that IPVS counted
-    replaced: (
-        int  # destination of the entry that its first SYN met, where that is still counted; 0: none
-    )
+    towards: int  # Identifies the server. A port is unique for each client and server.
+    space: int  # Identifies the tuples among which `nat_port` is unique. 0 without NAT.
+    owned: int  # NOT_CLOSED, CLOSED_BY_CLIENT or CLOSED_BY_SERVER.
+    active: int  # 1 if IPVS counts it as active. DELAYED if its first SYN will be dropped.
+    held: int  # One bit for each namespace of its set in which it has an entry.
+    namespaces: int  # The offset of the IDs of the namespaces that it passes.
+    control: int  # Its persistence template.
+    source: int  # The client's address, 32 bits in host order.
+    in_pkts: int  # The packets from the client that IPVS has counted.
+    replaced: int  # The destination that still counts the entry that this flow replaced, or 0.
 
 
 class Template(Entry, line=False):
-    """The destination of a client of a persistent service."""
+    """The destination that a persistent service remembers for a client network."""
 
-    n_control: int  # connections that it holds
-    idle_since: int  # when the last of them went
-    timeout: int  # how long it lives after its last use
+    n_control: int  # The number of connections that use it.
+    idle_since: int  # When the last of them ended.
+    timeout: int  # Its lifetime after the last new connection.
 
 
 class Change(Timed, line=False):
-    """A change of a balancer's list that is to come."""
+    """A scheduled change to the destinations of a balancer."""
 
     what: int  # ADD, WEIGHT, REMOVE
     dest_id: int
@@ -103,46 +100,44 @@ class Change(Timed, line=False):
 
 
 class Namespace(Row, line=False):
-    """The conntrack of a network namespace. Numbers count entries."""
+    """The conntrack counters of one network namespace."""
 
     count: int
     peak: int
     most: int  # nf_conntrack_max
-    sandbox: int  # whether IPVS is in it
-    fragile: int  # that are not assured: a full table may drop them
+    sandbox: int  # 1 if IPVS runs in this namespace.
+    fragile: int  # The entries that are not assured, which a full table can evict.
     node_id: int
-    evicts: (
-        int  # whether its kernel lets a translated connection in TIME_WAIT make room for a new one
-    )
+    evicts: int  # 1 if NAT can evict a connection in TIME_WAIT to reuse its port.
 
 
 class Node(Row, line=False):
-    """All namespaces of a node."""
+    """The conntrack counters of all namespaces on one node."""
 
-    count: int  # entries
+    count: int
     peak: int
-    before: int  # the node that was made before; 0: none
-    scan: int  # its next scan by the garbage collector; NEVER: nobody waits for one
+    before: int  # The node that was added before this one, or 0.
+    scan: int  # The next garbage collector scan, or NEVER if no table is full.
 
 
 class Balancer(Row, line=False):
-    """One IPVS service on one node, with its settings of net.ipv4.vs."""
+    """One IPVS virtual service on one node, with its net.ipv4.vs settings."""
 
-    key: int  # its name in draws
+    key: int  # The key for its random numbers.
     service_id: int
-    dests: int  # the first destination; the others follow. -1: they get rows by need
-    vip: int  # the virtual address, 32 bits in host order
+    dests: int  # The first of its consecutive destinations, or NO_ROW if they are lazy.
+    vip: int  # 32 bits in host order.
     conn_reuse_mode: int
-    drops_reused: int  # whether the kernel drops the SYN that meets an old entry
+    drops_reused: int  # 1 if the kernel drops a SYN that matches an old entry.
     expire_nodest_conn: int
     expire_quiescent_template: int
-    drop_entry: int  # whether it is 3: entries are dropped at random always
-    lingers: int  # whether the kernel keeps the entries of a destination that is gone until a packet meets them
-    timeout: int  # how long a client stays with its destination; 0: the service is not persistent
-    netmask: int  # which bits of a client's address count for that
+    drop_entry: int  # 1 if the sysctl is 3, so that entries are always dropped at random.
+    lingers: int  # 1 if entries of a removed destination stay until a packet hits them.
+    timeout: int  # How long a client keeps its destination. 0 without persistence.
+    netmask: int  # The bits of the client address that persistence uses.
     node_id: int
-    changes: QueueEnds  # in the order of their times
-    templates: QueueEnds  # in the order in which they fall due
+    changes: QueueEnds  # Sorted by due time.
+    templates: QueueEnds  # Sorted by due time.
 
 
 tables_at = make_root_accessor(Tables)
@@ -156,24 +151,37 @@ namespace_at = make_row_accessor(Namespace)
 node_at = make_row_accessor(Node)
 balancer_at = make_row_accessor(Balancer)
 
-NAMESPACES = 4  # of a set
-PORT_FREE = -1  # Flow.owned
-ADD, WEIGHT, REMOVE = range(3)  # Change.what
+#: The maximum number of namespaces that one flow passes.
+NAMESPACES = 4
+#: Who has closed a flow's connection. If the server has, the client's port is free at once.
+NOT_CLOSED, CLOSED_BY_CLIENT, PORT_FREE = 1, 0, -1
+#: The kinds of `DestinationChange`.
+ADD, WEIGHT, REMOVE = range(3)
 
-# States of a flow that time out: a SYN that IPVS knows (SYN_RECV), a connection that it knows, a closed one, a SYN that
-# only conntrack knows (SYN_SENT), what conntrack keeps of a SYN when IPVS has forgotten it, one that was reset (CLOSE), a stream of
-# datagrams, and what IPVS keeps of one when conntrack has forgotten it.
-# Then those in no list: UNTIMED lives as long as conntrack's five days, LOST has no entries any more, NEW none yet. A
-# TEMPLATE is no flow; a STALE one is not found any more.
-SYN, OPEN, CLOSED, SENT, REST, RESET, STREAM, PAUSED, UNTIMED, LOST, NEW, TEMPLATE, STALE = range(
-    13
-)
-STATES = UNTIMED
-#: States whose entries in conntrack are not assured: a full table may drop them.
+# The states of a flow that have a timer list.
+SYN = 0  # A SYN with an IPVS entry.
+OPEN = 1  # An established connection with an IPVS entry.
+CLOSED = 2
+SENT = 3  # A SYN that only conntrack tracks.
+REST = 4  # A SYN whose IPVS entry has expired while its conntrack entries remain.
+RESET = 5
+STREAM = 6  # A UDP flow.
+PAUSED = 7  # A UDP flow whose conntrack entries have expired while its IPVS entry remains.
+STATES = 8
+# The states without a timer list.
+UNTIMED = 8  # Established without IPVS. Conntrack's timeout of five days is not modeled.
+LOST = 9  # All entries are gone.
+NEW = 10  # No entry exists yet.
+TEMPLATE = 11  # The record is a persistence template.
+STALE = 12  # A template that lookups no longer find.
+#: The states in which conntrack entries are not assured, so that a full table can evict them.
 FRAGILE = (SYN, SENT, REST, STREAM)
 
-# Answers
+#: The results of the steps for a SYN.
 FINE, NOBODY, FULL, NO_TUPLE, NO_PORT, DELAYED = 0, -1, -2, -3, -4, -5
-# Of a datagram: its entry's destination is gone; it has no entry
+#: Further results for a datagram.
 GONE, UNKNOWN = -6, 1
+#: The value of `nat_space` that selects the tuples of the flow's IPVS destination.
+NAT_PER_DESTINATION = 1
+#: A time later than any in a simulation.
 NEVER = 1 << 62

@@ -1,8 +1,8 @@
-"""What a node's DNS answers with: the destinations of a list that new connections may go to, and whether there is any.
+"""Answers queries to a node's embedded DNS server from its list of destinations.
 
-A service's names are rows of the table that its back ends are rows of (``epRec`` in moby's daemon/libnetwork/agent.go), so a
-list of addresses is kept as a balancer's list is, with changes that wait until the node next uses it. A task that
-stops has weight 0 and no address; the service's virtual address has its name as long as any task is in the list
+A service's DNS records come from the same table as its backends (`epRec` in moby's
+daemon/libnetwork/agent.go), so they are stored like a balancer's destinations. A stopping task has
+weight 0 and no record. The VIP has its record as long as any task is in the list
 (deleteEndpointNameResolution in daemon/libnetwork/service_common.go).
 """
 
@@ -16,13 +16,13 @@ W_DEST = Destination.WIDTH
 
 
 def offered(tables, first, place):
-    """Whether an answer has the address of the destination at a place; ``first``: the balancer's first one."""
+    """Return whether the destination at an index is in DNS. `first` is the ID of index 0."""
     dest = dest_at(tables, first + place * W_DEST)
-    return dest.flags & AVAILABLE and dest.weight > 0
+    return dest.flags & AVAILABLE != 0 and dest.weight > 0
 
 
 def count_offered(tables, balancer_id, places, now):
-    """How many addresses an answer has; ``places``: of how many destinations."""
+    """Return the number of addresses in a DNS response, out of `dest_count`."""
     changes(tables, balancer_id, now)
     first, count = balancer_at(tables, balancer_id).dests, 0
     for place in range(places):
@@ -32,7 +32,7 @@ def count_offered(tables, balancer_id, places, now):
 
 
 def offered_place(tables, balancer_id, places, which):
-    """The place of one of those that were just counted, in the order of their places; -1 if there are not so many."""
+    """Return the destination index of the n-th address in a response, or -1."""
     first = balancer_at(tables, balancer_id).dests
     for place in range(places):
         if offered(tables, first, place):
@@ -43,12 +43,12 @@ def offered_place(tables, balancer_id, places, which):
 
 
 def is_offered(tables, balancer_id, place, now):
-    """Whether new connections may go to the destination at a place: 1 or 0."""
+    """Return 1 if the destination at an index can receive new connections, otherwise 0."""
     changes(tables, balancer_id, now)
     return 1 if offered(tables, balancer_at(tables, balancer_id).dests, place) else 0
 
 
 def has_name(tables, balancer_id, now):
-    """Whether a virtual address has its name: 1 or 0."""
+    """Return 1 if the service's VIP has a DNS record, otherwise 0."""
     changes(tables, balancer_id, now)
     return 1 if service_at(tables, balancer_at(tables, balancer_id).service_id).num_dests > 0 else 0

@@ -1,9 +1,10 @@
-"""Connection tracking: entries of each network namespace against the host's maximum.
+"""Counts the conntrack entries of each network namespace against nf_conntrack_max.
 
-Source: net/netfilter/nf_conntrack_core.c. The maximum is the host's, the count each namespace's own
-(``__nf_conntrack_alloc``). A full table first looks for an entry that is not assured in 8 buckets (``early_drop``),
-else the packet is dropped ("table full, dropping packet"), and the next scan of the garbage collector takes what is
-not assured and what is closing from tables that are 95 % full (``gc_worker``).
+Source: net/netfilter/nf_conntrack_core.c. The maximum is set for the host, but each namespace has
+its own count (`__nf_conntrack_alloc`). A full table looks for an unassured entry in 8 buckets
+(`early_drop`). If it finds none, the packet is dropped ("table full, dropping packet"), and the
+next garbage collector scan evicts unassured and closing entries from tables that are 95% full
+(`gc_worker`).
 """
 
 from __future__ import annotations
@@ -23,24 +24,24 @@ from netsim.network.linux.conntrack.layout import (
     state_at,
 )
 
-#: Buckets that early_drop looks into (NF_CT_EVICTION_RANGE).
+#: The number of buckets that early_drop searches (NF_CT_EVICTION_RANGE).
 EVICTION_RANGE = 8
-#: How full a table is when the garbage collector drops early, in per cent (nf_conntrack_max95).
+#: The fill level at which the garbage collector evicts entries (nf_conntrack_max95).
 ALMOST_FULL = 95
 
 
 def namespace_of(tables, flow, i):
-    """One of a flow's set."""
+    """Return one of the namespaces that a flow passes."""
     return namespace_at(tables, view_ints_at(tables, flow.namespaces)[i])
 
 
 def almost_full(namespace):
-    """Whether the garbage collector drops early there."""
+    """Return whether the garbage collector evicts entries from a namespace."""
     return namespace.count >= namespace.most // 100 * ALMOST_FULL
 
 
 def holds(tables, flow, namespace_id):
-    """Whether a flow has an entry in a namespace."""
+    """Return whether a flow has an entry in a namespace."""
     held, ids = False, view_ints_at(tables, flow.namespaces)
     for i in range(NAMESPACES):
         held |= flow.held >> i & 1 == 1 and ids[i] == namespace_id
@@ -48,10 +49,10 @@ def holds(tables, flow, namespace_id):
 
 
 def early_victim(tables, namespace_id):
-    """A flow whose entry is not assured and can go, or -1.
+    """Return the oldest flow with an unassured entry, or `NO_ROW` if the search fails.
 
-    With about one entry in a bucket, 8 buckets hold none with chance (1 - share of such entries) ** 8; of those that
-    are there, the oldest goes.
+    With about one entry per bucket, 8 buckets contain no unassured entry with probability (1 -
+    their fraction) ** 8.
     """
     namespace = namespace_at(tables, namespace_id)
     if namespace.fragile <= 0:
@@ -72,7 +73,7 @@ def early_victim(tables, namespace_id):
 
 
 def want_scan(tables, namespace, now):
-    """A packet was dropped: the next scan drops early. Scans come at multiples of their distance."""
+    """Schedule a garbage collector scan after a drop, at the next multiple of its interval."""
     node = node_at(tables, namespace.node_id)
     if node.scan == NEVER:
         node.scan = (now // tables.scan_interval + 1) * tables.scan_interval
@@ -81,7 +82,7 @@ def want_scan(tables, namespace, now):
 
 
 def enter(tables, flow):
-    """Entries in all namespaces of a flow, not assured yet."""
+    """Add an unassured entry in each namespace that a flow passes."""
     flow.held = 0
     ids = view_ints_at(tables, flow.namespaces)
     for i in range(NAMESPACES):
@@ -97,14 +98,14 @@ def enter(tables, flow):
 
 
 def assure(tables, flow):
-    """There was an answer: a full table does not drop these any more."""
+    """Mark a flow's entries as assured after a reply, so that they cannot be evicted."""
     for i in range(NAMESPACES):
         if flow.held >> i & 1:
             namespace_of(tables, flow, i).fragile -= 1
 
 
 def leave_one(tables, flow, i, fragile):
-    """One of the entries goes."""
+    """Remove a flow's entry in one namespace. `unassured` is 1 or 0."""
     namespace = namespace_of(tables, flow, i)
     namespace.count -= 1
     namespace.fragile -= fragile
@@ -112,8 +113,8 @@ def leave_one(tables, flow, i, fragile):
     flow.held &= ~(1 << i)
 
 
-def leave(tables, flow, fragile, sandboxes):
-    """The entries go; ``sandboxes``: only those beside an IPVS entry, which takes them with it."""
+def leave(tables, flow, *, fragile, sandboxes: bool = False):
+    """Remove a flow's entries, or only those in IPVS namespaces. `unassured` is 1 or 0."""
     for i in range(NAMESPACES):
         if flow.held >> i & 1 and (namespace_of(tables, flow, i).sandbox or not sandboxes):
             leave_one(tables, flow, i, fragile)

@@ -1,4 +1,4 @@
-"""What is taken out of tables before its time: by conntrack's garbage collector and by IPVS's drop_entry."""
+"""Early removal of entries by conntrack's garbage collector and by IPVS's drop_entry."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ from netsim.network.linux.conntrack.layout import (
 from netsim.network.linux.conntrack.namespaces import almost_full, leave_one, namespace_of
 from netsim.network.linux.conntrack.timers import drop_early, forget, lose, no_tuple
 
-#: Part of its buckets that IPVS looks into each second, drawn with repetition (ip_vs_random_dropentry): an entry is seen
-#: with chance 1 - exp(-1/32).
+#: IPVS scans 1/32 of its buckets each second, drawn with replacement (ip_vs_random_dropentry), so
+#: it sees an entry with probability 1 - exp(-1/32). Scaled to 62 bits.
 SEEN = int(0.030766766 * (1 << 62))
-#: An open connection that lasted for so long without a packet may go (todrop_entry), with at most so many packets.
+#: An open connection can be dropped after this idle time, if it has few packets (todrop_entry).
 RESTED_PS, MAX_PACKETS = 60 * PS_PER_S, 8
 
 
 def scan(tables):
-    """The scan that is due, of each node that waits for one; the next one is noted."""
+    """Run the garbage collector on each node on which it is due."""
     due, tables.scan = tables.scan, NEVER
     node_id = tables.nodes
     while node_id:
@@ -45,7 +45,7 @@ def scan(tables):
 
 
 def _drop_early(tables, node_id, state):
-    """Entries of one state in the node's tables that are almost full (gc_worker, gc_worker_can_early_drop)."""
+    """Evict the entries in one state from a node's nearly full tables (gc_worker)."""
     flow_id = state_at(tables, state).flows.head
     while flow_id >= 0:
         flow = flow_at(tables, flow_id)
@@ -67,8 +67,7 @@ def _drop_early(tables, node_id, state):
 
 
 def tick(tables):
-    """One second's look of IPVS for entries that it drops at random, where drop_entry is 3
-    (ip_vs_random_dropentry in net/netfilter/ipvs/ip_vs_conn.c)."""
+    """Run one second's pass of drop_entry (ip_vs_random_dropentry in ip_vs_conn.c)."""
     now = tables.tick
     tables.tick += PS_PER_S
     for state in (SYN, OPEN, PAUSED):
@@ -91,13 +90,13 @@ def tick(tables):
 
 
 def _seen(tables, flow):
-    """Whether the look meets an entry."""
+    """Return whether the random scan visits a flow's entry."""
     balancer = balancer_at(tables, flow.balancer_id)
     return balancer.drop_entry and draw(tables, balancer.key) < SEEN
 
 
 def _spared_enough(tables, packets):
-    """One of n entries with n packets goes, n from 1 to 8 (todrop_entry)."""
+    """Select one of every n entries that have n packets, for n up to 8 (todrop_entry)."""
     if packets < 1 or packets > MAX_PACKETS:
         return False
     rates = view_ints_at(tables, tables.rates)

@@ -1,4 +1,4 @@
-"""What a connection does to the tables on its way: it begins, is balanced and translated, is used, ends."""
+"""The life of a TCP connection in conntrack and IPVS: open, schedule, track, use and close."""
 
 from __future__ import annotations
 
@@ -13,10 +13,12 @@ from netsim.network.linux.conntrack.layout import (
     FULL,
     LOST,
     NAMESPACES,
+    NAT_PER_DESTINATION,
     NEW,
     NO_PORT,
     NO_TUPLE,
     NOBODY,
+    NOT_CLOSED,
     OPEN,
     PORT_FREE,
     REST,
@@ -41,7 +43,6 @@ from netsim.network.linux.conntrack.templates import (
     template_of,
 )
 from netsim.network.linux.conntrack.timers import (
-    answered,
     closes,
     drop_early,
     due_flows,
@@ -49,8 +50,6 @@ from netsim.network.linux.conntrack.timers import (
     link,
     lose,
     no_destination,
-    refused,
-    reset,
     unlink,
     when_next,
 )
@@ -61,16 +60,14 @@ from netsim.network.linux.ipvs.service import add, bind, change, remove, unbind
 from netsim.network.linux.linked_list import take_out
 from netsim.network.linux.nat import choose_port
 
-__all__ = ["answered", "begin", "choose", "end", "later", "pass_tables", "refused", "reset", "use"]
-
-#: Packets of a client that IPVS counts by the end of a handshake, and for a request on an open connection.
+#: The client packets that IPVS counts for a handshake, and for a request.
 SHAKEN, ASKED = 2, 2
-#: Rows that a change may take of a list whose destinations get theirs by need: its own, and that of its neighbour.
+#: A change to a lazy list can allocate the records of its destination and of the next one.
 MADE_BY_CHANGE = 2
 
 
 def expire(tables, now):
-    """All that was due until now happens, in order."""
+    """Process all timeouts and scans that are due, in order."""
     tables.now = now
     while tables.next <= now:
         look = min(tables.scan, tables.tick)
@@ -87,7 +84,7 @@ def expire(tables, now):
 
 
 def _usable(tables, flow, now):
-    """Whether a client may take the port of a flow: it has left the client's TIME_WAIT, or never was in it."""
+    """Return whether a client can reuse a flow's port, because it is not in TIME_WAIT."""
     if flow.owned == PORT_FREE:
         return True
     time_wait = state_at(tables, CLOSED).timeout
@@ -95,15 +92,18 @@ def _usable(tables, flow, now):
 
 
 def _port(tables, client, towards, now, first, ports):
-    """A client's next port towards somebody, and the earlier flow that has it, or -1: ports of one parity in turn, then of the other; 0 if
-    all are taken (__inet_hash_connect in net/ipv4/inet_hashtables.c). What was found to be taken is not looked through again until a port is freed."""
+    """Return a client's next ephemeral port (0 if none) and the old flow on it, or `NO_ROW`.
+
+    Even ports are tried first, then odd ones (__inet_hash_connect in net/ipv4/inet_hashtables.c). A
+    failed search is not repeated until a port is freed.
+    """
     cursors, cursor = view_ints_at(tables, tables.cursors), client & tables.cursor_mask
     full, pair = view_ints_at(tables, tables.full), mix(mix(client, towards), tables.freed)
-    if full[cursor] == ~pair:  # of both parities
+    if full[cursor] == ~pair:  # Ports of both parities are exhausted.
         return 0, -1
     start = mix(client, 0) % ports + cursors[cursor]
     for parity in range(1 if full[cursor] == pair else 0, 2):
-        ends = 0  # ports that are free in a while without anything else happening
+        ends = 0  # Ports that will become free by themselves.
         for i in range(0, ports - parity, 2):
             port = first + ((start + i) % ports & ~1) + parity
             if port >= first + ports:
@@ -120,10 +120,20 @@ def _port(tables, client, towards, now, first, ports):
 
 
 def begin(tables, client, towards, source, balancer_id, first, ports, now):
-    """A client opens a connection: its flow, or NO_PORT.
+    """Open a connection from a client's next ephemeral port.
 
-    ``client`` and ``towards``: numbers of who asks and whom, between whom ports are unique. ``balancer_id``: the IPVS
-    service that will choose, or -1. ``first`` and ``ports``: the client's ephemeral ports.
+    Args:
+        tables: The conntrack state.
+        client: Identifies the client.
+        server: Identifies the server. Ports are unique for each client and server.
+        source: The client's address, 32 bits in host order.
+        balancer_id: The balancer that will schedule the connection, or `NO_ROW`.
+        first: The client's lowest ephemeral port.
+        ports: The number of its ephemeral ports.
+        now_ps: The current time.
+
+    Returns:
+        The ID of the new flow, or `NO_PORT`.
     """
     expire(tables, now)
     port, old_id = _port(tables, client, towards, now, first, ports)
@@ -133,7 +143,7 @@ def begin(tables, client, towards, source, balancer_id, first, ports, now):
     flow_id = take_row(tables)
     flow = flow_at(tables, flow_id)
     flow.state = NEW
-    flow.owned = 1
+    flow.owned = NOT_CLOSED
     flow.client = client
     flow.towards = towards
     flow.source = source
@@ -154,7 +164,7 @@ def begin(tables, client, towards, source, balancer_id, first, ports, now):
 
 
 def changes(tables, balancer_id, now):
-    """Changes of a balancer's list whose time has come."""
+    """Apply the scheduled changes to a balancer's destinations that are due."""
     balancer = balancer_at(tables, balancer_id)
     while balancer.changes.head >= 0 and change_at(tables, balancer.changes.head).due <= now:
         change_id = balancer.changes.head
@@ -179,10 +189,11 @@ def changes(tables, balancer_id, now):
 
 
 def _reuse(tables, flow, old_id):
-    """A SYN meets the entry of an earlier connection with the same port, which is in TIME_WAIT.
+    """Handle a SYN that matches the TIME_WAIT entry of an earlier connection.
 
-    conn_reuse_mode 0: the same back end, unless its weight is 0 and expire_nodest_conn is set; 1: scheduled afresh
-    (ip_vs_in, is_new_conn_expected in net/netfilter/ipvs/ip_vs_core.c). Conntrack's entry is replaced.
+    With conn_reuse_mode 0, the connection goes to the same backend, unless its weight is 0 and
+    expire_nodest_conn is set. With mode 1, it is scheduled again (is_new_conn_expected in
+    net/netfilter/ipvs/ip_vs_core.c). The conntrack entry is replaced.
     """
     old = flow_at(tables, old_id)
     tables.reused += 1
@@ -197,28 +208,28 @@ def _reuse(tables, flow, old_id):
             if old.control >= 0:
                 template_at(tables, old.control).n_control += 1
         if flow.dest_id < 0:
-            # The old entry goes at the next tick of the kernel's clock and is counted until then (ip_vs_conn_expire_now).
+            # The old entry is counted until the next jiffy (ip_vs_conn_expire_now).
             dest.inactconns += 1
             flow.replaced = old.dest_id
     forget(tables, old_id)
 
 
 def _bind(tables, flow, dest_id):
-    """IPVS has an entry for a connection."""
+    """Create a flow's IPVS entry."""
     flow.dest_id = dest_id
     flow.active = 1
     bind(dest_at(tables, dest_id), 1)
 
 
 def _gone(tables, flow):
-    """The entry that was met is not counted any more."""
+    """Stop counting the entry that a flow has replaced."""
     if flow.replaced:
         unbind(dest_at(tables, flow.replaced), 0)
         flow.replaced = 0
 
 
 def later(tables, balancer_id, dest_id, what, weight, due):
-    """A change of a balancer's list at a time to come. ``dest_id``: the destination's number, where it gets its row by need."""
+    """Schedule a change to a balancer. In a lazy list, `dest_id` is the destination number."""
     change_id = take_row(tables)
     if balancer_at(tables, balancer_id).dests < 0:
         tables.left -= MADE_BY_CHANGE
@@ -230,8 +241,11 @@ def later(tables, balancer_id, dest_id, what, weight, due):
 
 
 def choose(tables, flow_id, now):
-    """IPVS's choice for a SYN: the number of the destination, NOBODY or DELAYED. One that comes again meets
-    its entry; if that one's destination was removed, it is scheduled afresh."""
+    """Schedule a SYN. A retransmitted SYN keeps its destination unless that was removed.
+
+    Returns:
+        The number of the destination, `NO_DESTINATION`, or `DELAYED` if the SYN is dropped.
+    """
     expire(tables, now)
     flow = flow_at(tables, flow_id)
     changes(tables, flow.balancer_id, now)
@@ -267,7 +281,7 @@ def choose(tables, flow_id, now):
 
 
 def _persistent(tables, flow_id, now):
-    """The destination that the client's template remembers; without one it is scheduled, and remembered."""
+    """Return the destination in the client's template, creating the template if needed."""
     flow = flow_at(tables, flow_id)
     due_templates(tables, flow.balancer_id, now)
     template_id = template_of(tables, flow.balancer_id, flow.source)
@@ -283,17 +297,27 @@ def _persistent(tables, flow_id, now):
 
 
 def pass_tables(tables, flow_id, namespaces, space, now):
-    """A SYN passes conntrack in the namespaces of a set and gets its source translated: FINE, FULL or NO_TUPLE.
-    ``space``: 0 without translation, 1 for the tuples of its IPVS destination, else a number of the tuples' own."""
+    """Create the conntrack entries of a SYN and translate its source port.
+
+    Args:
+        tables: The conntrack state.
+        flow_id: The flow.
+        namespaces: The offset of the IDs of the namespaces that the SYN passes.
+        space: 0 without NAT, `NAT_PER_DESTINATION`, or another identifier of the tuple space.
+        now_ps: The current time.
+
+    Returns:
+        `ACCEPTED`, `TABLE_FULL` or `NO_NAT_PORT`.
+    """
     expire(tables, now)
     flow = flow_at(tables, flow_id)
-    if flow.state in (SYN, SENT):  # it comes again and meets its entries
+    if flow.state in (SYN, SENT):  # A retransmitted SYN refreshes its entries.
         unlink(tables, flow_id)
         link(tables, flow_id, flow.state, now)
         return FINE
     if flow.state == REST:
         unlink(tables, flow_id)
-        leave(tables, flow, 1, False)
+        leave(tables, flow, fragile=1)
         flow.state = LOST
     evicts, ids = 0, view_ints_at(tables, namespaces)
     for i in range(NAMESPACES):
@@ -310,7 +334,7 @@ def pass_tables(tables, flow_id, namespaces, space, now):
             tables.early_drop += 1
             drop_early(tables, victim_id)
     if space:
-        flow.space = flow.dest_id if space == 1 else space
+        flow.space = flow.dest_id if space == NAT_PER_DESTINATION else space
         port = choose_port(tables, flow.space, flow.port, evicts)
         if port == 0:
             tables.insert_failed += 1
@@ -325,7 +349,7 @@ def pass_tables(tables, flow_id, namespaces, space, now):
 
 
 def use(tables, flow_id, now):
-    """An open connection is used. False: no IPVS entry knows it any more, and it is answered with RST."""
+    """Send a request on an open connection. Return False if IPVS has lost it and sends an RST."""
     expire(tables, now)
     flow = flow_at(tables, flow_id)
     if flow.state == OPEN:
@@ -343,8 +367,10 @@ def use(tables, flow_id, now):
 
 
 def end(tables, flow_id, now, owned):
-    """A connection is closed: its entries stay for TIME_WAIT; those of an unanswered SYN, or of one that was reset, for
-    their own time. ``owned``: 0, or PORT_FREE if the client's port is free at once, since the server closed first."""
+    """Close a connection. Its entries remain until they time out.
+
+    `close_state` is `CLOSED_BY_CLIENT` or `CLOSED_BY_SERVER`.
+    """
     expire(tables, now)
     flow = flow_at(tables, flow_id)
     flow.owned = owned

@@ -1,4 +1,4 @@
-"""The tables of flows for callers in Python: laid out, grown, and asked one by one."""
+"""Allocates and grows the conntrack array of a run, and exposes its setup to Python."""
 
 # mypy: disable-error-code="no-untyped-call,untyped-decorator"
 from __future__ import annotations
@@ -11,11 +11,11 @@ import numpy as np
 from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry_point
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.conntrack import boot, datagrams, steps
+from netsim.network.linux.conntrack import boot, steps
 from netsim.network.linux.conntrack import layout as y
 from netsim.network.linux.conntrack.keys import client_key, port_key, put, tuple_key
 from netsim.network.linux.conntrack.scan import MAX_PACKETS
-from netsim.network.linux.conntrack.templates import drop_all, due_templates
+from netsim.network.linux.conntrack.templates import drop_all
 from netsim.network.linux.ipvs import service
 from netsim.network.linux.ipvs.dispatch import changed
 from netsim.network.linux.ipvs.layout import (
@@ -31,15 +31,14 @@ from netsim.network.linux.sysctl import timeouts_ps
 
 MAX_CURSORS = 1 << 16
 FIRST_ROWS = 4096
-FIRST_CELLS = (
-    1 << 23
-)  # what nobody writes takes no memory, and more of them later are a copy of all
+#: Untouched pages use no memory, whereas growing the array copies all of it.
+FIRST_CELLS = 1 << 23
 W_FLOW, W_DEST = y.Flow.WIDTH, Destination.WIDTH
 
 
 @entry_point
 def _start(table: Any, service_id: Any, first: Any, weights: Any) -> None:
-    """A service begins, and those of its destinations that have a weight are in its list."""
+    """Start a service and add the destinations that have a weight."""
     tables = y.tables_at(table)
     changed(tables, service_id, -1, STARTED)
     for place in range(len(weights) - 1, -1, -1):
@@ -48,55 +47,8 @@ def _start(table: Any, service_id: Any, first: Any, weights: Any) -> None:
 
 
 @entry_point
-def _begin(
-    table: Any,
-    client: Any,
-    towards: Any,
-    source: Any,
-    balancer: Any,
-    first: Any,
-    ports: Any,
-    now: Any,
-) -> Any:
-    return steps.begin(y.tables_at(table), client, towards, source, balancer, first, ports, now)
-
-
-_CHOOSE, _PASS, _MEET, _PASS_DATAGRAM, _ANSWERED, _USE, _REFUSED, _RESET, _END, _EXPIRE = range(10)
-
-
-@entry_point
-def _do(table: Any, what: Any, row: Any, now: Any, a: Any, b: Any) -> Any:
-    """A step of the flow in a row, or of the balancer there."""
-    tables = y.tables_at(table)
-    if what == _CHOOSE:
-        return steps.choose(tables, row, now)
-    if what == _PASS:
-        return steps.pass_tables(tables, row, a, b, now)
-    if what == _MEET:
-        return datagrams.meet(tables, row, now)
-    if what == _PASS_DATAGRAM:
-        return datagrams.pass_datagram(tables, row, a, b, now)
-    if what == _USE:
-        return 1 if steps.use(tables, row, now) else 0
-    if what == _ANSWERED:
-        steps.answered(tables, row, now)
-    elif what == _REFUSED:
-        steps.refused(tables, row, now)
-    elif what == _RESET:
-        steps.reset(tables, row, now)
-    elif what == _END:
-        steps.end(tables, row, now, a)
-    else:
-        steps.expire(tables, now)
-        if row >= 0:
-            steps.changes(tables, row, now)
-            due_templates(tables, row, now)
-    return 0
-
-
-@entry_point
 def _boot(table: Any, chunks: Any, balancers: Any, node: Any, now: Any) -> None:
-    """``chunks``: where rows of flows begin, and how many there are; ``balancers``: those in the node."""
+    """Clear a node's state. `chunks` holds the offset and record count of each pool chunk."""
     tables = y.tables_at(table)
     steps.expire(tables, now)
     boot.forget_flows(tables, node, now)
@@ -132,15 +84,20 @@ def _rehash(table: Any, first: Any, rows: Any) -> None:
 
 
 class Persistence(NamedTuple):
-    """How long clients of one network of ``prefix`` bits stay with a destination (ipvsadm -p, -M); ``quiescent``: not
-    with one of weight 0 (expire_quiescent_template)."""
+    """The persistence settings of a virtual service (`ipvsadm -p` and `-M`).
+
+    Attributes:
+        time_ps: How long a client keeps its destination.
+        prefix: The prefix length of the networks that count as one client.
+        quiescent: Whether a client leaves a destination with weight 0 (expire_quiescent_template).
+    """
 
     time_ps: int
     prefix: int = 32
     quiescent: bool = True
 
 
-#: State -> its time-out in ``data/conntrack.yaml``.
+#: The name of each state's timeout in `data/conntrack.yaml`.
 _TIMES = {
     y.SYN: "syn",
     y.OPEN: "idle",
@@ -152,10 +109,10 @@ _TIMES = {
 
 
 class FlowTable:
-    """One run's tables. Times in ps, ports as numbers, addresses as 32-bit integers in host order.
+    """The conntrack, NAT and IPVS state of one run.
 
-    ``memory`` only ever grows at its end, so places that the methods give stay valid; it may itself be another
-    array after every call.
+    `memory` grows only at its end, so the IDs that the methods return stay valid. Any call can
+    replace it with a larger array.
     """
 
     def __init__(self, clients: int) -> None:
@@ -193,20 +150,21 @@ class FlowTable:
 
     @property
     def tables(self) -> Any:
-        """What there is once (`layout.Tables`), with counts of what happened."""
+        """The global fields and counters."""
         return y.tables_at(self.memory)
 
     def _take(self, cells: int) -> int:
-        """The first of so many new cells, all 0."""
+        """Reserve zeroed integers at the end of the array and return their offset."""
         first, self._used = self._used, self._used + cells
         if self._used > len(self.memory):
             grown = np.zeros(len(self.memory) + max(len(self.memory), cells), np.int64)
-            grown[:first] = self.memory[:first]  # what is not used yet takes no memory yet
+            # The unused part is not copied, so it stays unmapped.
+            grown[:first] = self.memory[:first]
             self.memory = grown
         return first
 
     def _more(self, rows: int, first: int | None = None) -> None:
-        """So many more rows of flows, in new cells or in those from ``first``."""
+        """Add records to the pool, in new memory or reusing the integers at `first`."""
         if first is None:
             first = self._take(rows * W_FLOW)
         else:
@@ -226,14 +184,14 @@ class FlowTable:
             _rehash(self.memory, first, rows)
 
     def node(self) -> int:
-        """Counts of all namespaces of a node."""
+        """Add a node and return its ID."""
         node_id = self._take(y.Node.WIDTH)
         node, tables = y.node_at(self.memory, node_id), self.tables
         node.before, node.scan, tables.nodes = tables.nodes, y.NEVER, node_id
         return node_id
 
-    def namespace(self, node: int, most: int, sandbox: bool, evicts: bool = False) -> int:
-        """A namespace's conntrack: at most ``most`` entries; see `layout.Namespace`."""
+    def namespace(self, node: int, most: int, *, sandbox: bool, evicts: bool = False) -> int:
+        """Add a network namespace and return its ID. See `ConntrackNamespace` for the arguments."""
         namespace_id = self._take(y.Namespace.WIDTH)
         namespace = y.namespace_at(self.memory, namespace_id)
         namespace.most, namespace.node_id, namespace.sandbox, namespace.evicts = (
@@ -245,7 +203,7 @@ class FlowTable:
         return namespace_id
 
     def namespaces(self, namespaces: Sequence[int]) -> int:
-        """The set of namespaces, at most four, that a path's SYNs pass; the same one for the same namespaces."""
+        """Return the offset of a shared list of up to four namespace IDs."""
         set_id = self._sets.get(key := tuple(namespaces))
         if set_id is None:
             assert len(key) <= y.NAMESPACES
@@ -269,10 +227,25 @@ class FlowTable:
         node: int = 0,
         lingers: bool = False,
     ) -> int:
-        """A virtual service with its destinations, the newest first: address and weight (-1: not in the list yet).
-        They are known by their places. A number: so many of weight 1, which get rows by need; for round robin alone.
-        ``key``: names it in draws. ``random_drop``: drop_entry is 3.
-        ``node``: where it is, as `node` gave it. ``lingers``: `netsim.network.linux.sysctl.keeps_without_destination`."""
+        """Add a virtual service on a node and return its balancer ID.
+
+        Args:
+            key: The key for its random numbers.
+            scheduler: The name of the IPVS scheduler.
+            flags: The scheduler flags.
+            target: The VIP, 32 bits in host order.
+            dests: The address and weight of each destination, the newest first. A weight of -1
+                means that it is not added yet. With round robin, this can instead be a count of
+                lazily allocated destinations of weight 1.
+            reuse_mode: The conn_reuse_mode sysctl.
+            drops_reused_syn: Whether the kernel drops a SYN that matches an old entry.
+            expire_nodest: The expire_nodest_conn sysctl.
+            persistence: The persistence settings, if the service is persistent.
+            random_drop: Whether the drop_entry sysctl is 3.
+            node: The ID of the node.
+            keeps_orphaned_entries: Whether entries outlive their destination until a packet hits
+                them.
+        """
         listed = (
             np.zeros((0, 2), np.int64)
             if isinstance(dests, int)
@@ -304,7 +277,7 @@ class FlowTable:
             balancer.netmask = (1 << 32) - (1 << (32 - persistence.prefix))
         if random_drop:
             balancer.drop_entry, tables = 1, self.tables
-            if tables.tick == y.NEVER:  # what was looked for already is not looked for again
+            if tables.tick == y.NEVER:  # A pass that is already scheduled keeps its time.
                 tables.tick = PS_PER_S
             tables.next = min(tables.next, tables.tick)
         begin(self.memory, service_id, scheduler, flags, sched_data, own)
@@ -321,7 +294,7 @@ class FlowTable:
         return balancer_id
 
     def _link(self, service_id: int, first: int, rows: Any, weights: Ints) -> None:
-        """All destinations are in a list whose scheduler keeps nothing of its own."""
+        """Link all destinations at once, for a scheduler that has no state."""
         places = first + np.arange(len(rows)) * W_DEST
         rows["next"][:-1], rows["prev"][1:], rows["prev"][0] = places[1:], places[:-1], -1
         rows["flags"], rows["weight"], rows["last_weight"] = AVAILABLE, weights, weights
@@ -333,7 +306,7 @@ class FlowTable:
         )
 
     def grow(self) -> None:
-        """Twice as many rows."""
+        """Double the number of records in the pool."""
         self._more(self.rows)
         size, old = self.tables.mask + 1, self.tables.slots
         if 4 * self.rows > size:
@@ -341,14 +314,14 @@ class FlowTable:
             self._more(size // W_FLOW, old)
 
     def room(self, rows: int) -> None:
-        """See that so many rows are free."""
+        """Grow the pool until it has the given number of free records."""
         while self.tables.left < rows:
             self.grow()
 
     def later(
         self, balancers: int | Ints, place: int, what: int, weight: int, due: int | Ints
     ) -> None:
-        """A change of a balancer's list at ``due``, done when it is next used after that; or of several, each at its own time."""
+        """Schedule a change to a destination in one or more balancers, each at its time."""
         lists, dues = (
             np.atleast_1d(np.asarray(balancers, np.int64)),
             np.atleast_1d(np.asarray(due, np.int64)),
@@ -357,62 +330,5 @@ class FlowTable:
         _later(self.memory, lists, dues, place, what, weight)
 
     def boot(self, node: int, balancers: Sequence[int], now: int) -> None:
-        """A node has forgotten all that it knew of connections; ``balancers``: those in it."""
+        """Clear all connection state of a node and the templates of its balancers."""
         _boot(self.memory, np.array(self._chunks), np.array(balancers, np.int64), node, now)
-
-    def begin(
-        self,
-        client: int,
-        towards: int,
-        source: int,
-        balancer: int,
-        ports: tuple[int, int],
-        now: int,
-    ) -> int:
-        """See `steps.begin`; ``ports``: the first ephemeral port, and how many."""
-        self.room(8)
-        return int(_begin(self.memory, client, towards, source, balancer, *ports, now))
-
-    def _do(self, what: int, row: int, now: int, a: int = 0, b: int = 0) -> int:
-        return int(_do(self.memory, what, row, now, a, b))
-
-    def choose(self, row: int, now: int) -> int:
-        """See `steps.choose`."""
-        self.room(1)
-        return self._do(_CHOOSE, row, now)
-
-    def pass_tables(self, row: int, namespaces: int, space: int, now: int) -> int:
-        """See `steps.pass_tables`."""
-        return self._do(_PASS, row, now, namespaces, space)
-
-    def meet(self, row: int, now: int) -> int:
-        """See `datagrams.meet`."""
-        return self._do(_MEET, row, now)
-
-    def pass_datagram(self, row: int, namespaces: int, space: int, now: int) -> int:
-        """See `datagrams.pass_datagram`."""
-        return self._do(_PASS_DATAGRAM, row, now, namespaces, space)
-
-    def answered(self, row: int, now: int) -> None:
-        """The connection is open."""
-        self._do(_ANSWERED, row, now)
-
-    def use(self, row: int, now: int) -> bool:
-        """See `steps.use`."""
-        return bool(self._do(_USE, row, now))
-
-    def refused(self, row: int, now: int) -> None:
-        """The SYN was answered with RST."""
-        self._do(_REFUSED, row, now)
-
-    def reset(self, row: int, now: int) -> None:
-        """A packet of the open connection was answered with RST."""
-        self._do(_RESET, row, now)
-
-    def end(self, row: int, now: int, by_server: bool = False) -> None:
-        """The connection is closed; ``by_server``: by the server first, so TIME_WAIT does not keep the client's port."""
-        self._do(_END, row, now, y.PORT_FREE if by_server else 0)
-
-    def expire(self, now: int, balancer: int = -1) -> None:
-        """What is due by ``now`` goes, of one balancer's templates, too, and its list changes."""
-        self._do(_EXPIRE, balancer, now)

@@ -1,8 +1,8 @@
-"""Persistent services: a client's network stays with its destination (ip_vs_sched_persist in net/netfilter/ipvs/ip_vs_core.c).
+"""Persistence templates, which keep a client network on one destination (ip_vs_sched_persist).
 
-A template remembers the destination. It lives for the service's time after its last new connection; if connections that
-it holds are open then, for another minute, and so on (ip_vs_conn_expire), and from then on a new connection gives
-it a minute only, since that is its time-out now.
+A template lives for the service's persistence timeout after its last new connection. While
+connections still use it, it is extended by one minute at a time (ip_vs_conn_expire). After such an
+extension, a new connection also extends it by only one minute.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ AGAIN_PS = 60_000_000_000_000
 
 
 def link_by_due(tables, queue, row_id, due):
-    """Into a list of rows with times, behind what falls due before."""
+    """Insert a record into a list that is sorted by due time."""
     timed_at(tables, row_id).due = due
     before_id = queue.tail
     while before_id >= 0 and timed_at(tables, before_id).due > due:
@@ -33,7 +33,7 @@ def link_by_due(tables, queue, row_id, due):
 
 
 def due_templates(tables, balancer_id, now):
-    """Those whose time is over go, if they hold nobody; the others are looked at a minute later."""
+    """Remove a balancer's expired templates, and extend those that are still in use."""
     templates = balancer_at(tables, balancer_id).templates
     while templates.head >= 0 and template_at(tables, templates.head).due <= now:
         template_id = templates.head
@@ -51,7 +51,7 @@ def due_templates(tables, balancer_id, now):
 
 
 def drop_all(tables, templates):
-    """Those of a list go, with what connections know of them."""
+    """Remove all templates in a list."""
     while templates.head >= 0:
         template_id = templates.head
         take_out(tables, templates, template_id)
@@ -65,7 +65,7 @@ def _drop(tables, template_id):
 
 
 def _stale(tables, template_id):
-    """It is not found any more."""
+    """Remove a template from the hash table, so that lookups no longer find it."""
     template = template_at(tables, template_id)
     if template.state == TEMPLATE:
         remove(tables, client_key(template.balancer_id, template.client), template_id)
@@ -73,8 +73,11 @@ def _stale(tables, template_id):
 
 
 def template_of(tables, balancer_id, source):
-    """The template of a client, or -1. One whose destination was removed, or has weight 0 where
-    expire_quiescent_template is set, is found no more (ip_vs_check_template)."""
+    """Return a client's valid template, or `NO_ROW` (ip_vs_check_template).
+
+    A template is invalid if its destination was removed or, with expire_quiescent_template, has
+    weight 0.
+    """
     balancer = balancer_at(tables, balancer_id)
     template_id = template_of_client(tables, balancer_id, source & balancer.netmask)
     if template_id >= 0:
@@ -86,7 +89,7 @@ def template_of(tables, balancer_id, source):
 
 
 def remember(tables, template_id, balancer_id, source, dest_id, now):
-    """A client's network stays with a destination from now on, in an unused row."""
+    """Initialize a free record as the template that maps a client network to a destination."""
     balancer, template = balancer_at(tables, balancer_id), template_at(tables, template_id)
     template.state = TEMPLATE
     template.client = source & balancer.netmask
@@ -103,7 +106,7 @@ def remember(tables, template_id, balancer_id, source, dest_id, now):
 
 
 def hold(tables, template_id, flow_id, now):
-    """A template takes a connection, and its time begins anew."""
+    """Attach a connection to a template and restart the template's timeout."""
     template = template_at(tables, template_id)
     templates = balancer_at(tables, template.balancer_id).templates
     template.n_control += 1

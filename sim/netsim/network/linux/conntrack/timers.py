@@ -1,4 +1,7 @@
-"""Flows in the order in which they fall due: each state has one time-out, so its list is in order by itself."""
+"""State transitions and timeouts of flows.
+
+Each state has one timeout, so appending to its list keeps the list sorted by expiry.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +11,7 @@ from netsim.network.linux.conntrack.layout import (
     CLOSED,
     FRAGILE,
     LOST,
+    NOT_CLOSED,
     OPEN,
     PAUSED,
     RESET,
@@ -28,7 +32,7 @@ from netsim.network.linux.linked_list import put_behind, take_out
 
 
 def link(tables, flow_id, state, now):
-    """A flow enters a state, or its time-out begins anew."""
+    """Put a flow in a state and start that state's timeout."""
     flow, its = flow_at(tables, flow_id), state_at(tables, state)
     flow.state = state
     flow.due = now + its.timeout
@@ -40,14 +44,14 @@ def link(tables, flow_id, state, now):
 
 
 def unlink(tables, flow_id):
-    """Out of the list of its state."""
+    """Remove a flow from the timer list of its state."""
     state = flow_at(tables, flow_id).state
     if state < STATES:
         take_out(tables, state_at(tables, state).flows, flow_id)
 
 
 def due_flows(tables, now):
-    """What has timed out goes."""
+    """Handle all flows whose timeout has passed."""
     for state in range(STATES):
         flows = state_at(tables, state).flows
         while flows.head >= 0 and flow_at(tables, flows.head).due <= now:
@@ -66,7 +70,7 @@ def due_flows(tables, now):
 
 
 def when_next(tables):
-    """Note when there is something to do again."""
+    """Recompute the time of the next timeout or scan."""
     tables.next = min(tables.scan, tables.tick)
     for state in range(STATES):
         flow_id = state_at(tables, state).flows.head
@@ -75,7 +79,7 @@ def when_next(tables):
 
 
 def no_destination(tables, flow):
-    """Its IPVS entry goes."""
+    """Remove a flow's IPVS entry."""
     if flow.dest_id >= 0:
         unbind(dest_at(tables, flow.dest_id), flow.active)
         flow.dest_id = -1
@@ -87,7 +91,7 @@ def no_destination(tables, flow):
 
 
 def no_tuple(tables, flow_id):
-    """Its translated source is free again."""
+    """Free a flow's translated source port."""
     flow = flow_at(tables, flow_id)
     if flow.nat_port:
         remove(tables, tuple_key(flow.space, flow.nat_port), flow_id)
@@ -95,26 +99,24 @@ def no_tuple(tables, flow_id):
 
 
 def unanswered(tables, flow_id):
-    """IPVS forgets a SYN (SYN_RECV), and takes the sandbox's entry with it; conntrack elsewhere keeps its own for
-    longer (SYN_SENT)."""
+    """Expire the IPVS entry of an unanswered SYN. Other namespaces keep theirs longer."""
     flow = flow_at(tables, flow_id)
     no_destination(tables, flow)
     no_tuple(tables, flow_id)
-    leave(tables, flow, 1, True)
-    _rest(tables, flow_id, REST, flow.held)
+    leave(tables, flow, fragile=1, sandboxes=True)
+    _rest(tables, flow_id, REST, known=flow.held != 0)
 
 
 def pause(tables, flow_id):
-    """Conntrack forgets a stream of datagrams that nobody answered; IPVS keeps its entry for longer (udp_timeouts in
-    net/netfilter/ipvs/ip_vs_proto_udp.c)."""
+    """Expire the conntrack entries of a UDP flow. IPVS keeps its entry longer."""
     flow = flow_at(tables, flow_id)
     no_tuple(tables, flow_id)
-    leave(tables, flow, 1, False)
-    _rest(tables, flow_id, PAUSED, flow.dest_id >= 0)
+    leave(tables, flow, fragile=1)
+    _rest(tables, flow_id, PAUSED, known=flow.dest_id >= 0)
 
 
-def _rest(tables, flow_id, state, known):
-    """A flow of which something is still known waits in another state; else it is forgotten."""
+def _rest(tables, flow_id, state, *, known: bool):
+    """Move a flow to another state if it still has entries, and otherwise forget it."""
     unlink(tables, flow_id)
     if known:
         link(tables, flow_id, state, tables.now)
@@ -124,7 +126,7 @@ def _rest(tables, flow_id, state, known):
 
 
 def drop_early(tables, flow_id):
-    """A full table drops what is not assured: IPVS's entry of a stream of datagrams stays."""
+    """Evict a flow's unassured entries. A UDP flow keeps its IPVS entry."""
     if flow_at(tables, flow_id).state == STREAM:
         pause(tables, flow_id)
     else:
@@ -132,27 +134,29 @@ def drop_early(tables, flow_id):
 
 
 def lose(tables, flow_id):
-    """The IPVS entry of an open connection goes, and with it the sandbox's conntrack entry and tuple
-    (ip_vs_conn_expire, ip_vs_conn_drop_conntrack); both ends do not know."""
+    """Remove the IPVS entry of an open connection without notifying either end.
+
+    The conntrack entry and NAT tuple in the IPVS namespace go with it (ip_vs_conn_drop_conntrack).
+    """
     flow = flow_at(tables, flow_id)
     unlink(tables, flow_id)
     no_destination(tables, flow)
     no_tuple(tables, flow_id)
-    leave(tables, flow, 0, True)
+    leave(tables, flow, fragile=0, sandboxes=True)
     flow.state = LOST
 
 
 def forget(tables, flow_id):
-    """All entries of a flow go; its row, too, when its connection is closed."""
+    """Remove all entries of a flow, and free its record if the connection is closed."""
     flow = flow_at(tables, flow_id)
     unlink(tables, flow_id)
     no_destination(tables, flow)
     no_tuple(tables, flow_id)
-    leave(tables, flow, 1 if flow.state in FRAGILE else 0, False)
+    leave(tables, flow, fragile=1 if flow.state in FRAGILE else 0)
     flow.state = LOST
     flow.in_pkts = 0
     flow.replaced = 0
-    if flow.owned != 1:
+    if flow.owned != NOT_CLOSED:
         tables.freed += 1
         if flow.port:
             remove(tables, port_key(flow.client, flow.towards, flow.port), flow_id)
@@ -161,7 +165,7 @@ def forget(tables, flow_id):
 
 
 def answered(tables, flow_id, now):
-    """A connection is open: its entries are assured, IPVS's lives as long as it is used."""
+    """Mark a connection as established. Its entries become assured."""
     flow = flow_at(tables, flow_id)
     if flow.state != SYN and flow.state != SENT and flow.state != REST:
         return
@@ -175,14 +179,13 @@ def answered(tables, flow_id, now):
 
 
 def refused(tables, flow_id, now):
-    """A SYN was answered with RST: conntrack forgets what never had another answer (nf_conntrack_tcp_packet), IPVS
-    waits in CLOSE."""
+    """Handle an RST in reply to a SYN. Conntrack drops its entries, and IPVS enters CLOSE."""
     flow = flow_at(tables, flow_id)
     if flow.state != SYN and flow.state != SENT and flow.state != REST:
         return
     tables.now = now
     no_tuple(tables, flow_id)
-    leave(tables, flow, 1, False)
+    leave(tables, flow, fragile=1)
     if flow.dest_id >= 0:
         closes(tables, flow_id, RESET, now)
     else:
@@ -191,7 +194,7 @@ def refused(tables, flow_id, now):
 
 
 def reset(tables, flow_id, now):
-    """An open connection was answered with RST: all entries wait in CLOSE."""
+    """Handle an RST on an open connection. All entries enter CLOSE."""
     state = flow_at(tables, flow_id).state
     if state in (OPEN, UNTIMED):
         tables.now = now
@@ -199,7 +202,7 @@ def reset(tables, flow_id, now):
 
 
 def closes(tables, flow_id, state, now):
-    """What is known waits in another state, in which IPVS does not count a connection as active: RESET, CLOSED, or STREAM."""
+    """Move a flow to a state in which IPVS counts it as inactive."""
     flow = flow_at(tables, flow_id)
     unlink(tables, flow_id)
     if flow.dest_id >= 0 and flow.active == 1:

@@ -1,4 +1,4 @@
-"""What schedulers by hashes share: a table of buckets, filled from the list in turn, and who is chosen by it."""
+"""The bucket table that the hash-based schedulers (dh, sh and mh) share."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ from netsim.network.linux.ipvs.hashing import KEY_1, MASK_32, hash_32, hsiphash
 from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK, dest_at, sched_data
 from netsim.network.linux.ipvs.lists import eligible
 
-#: Of dh and sh.
+#: The table size of dh and sh.
 BITS = 8
 BUCKETS = 1 << BITS
 
 
-def fill(tables, service, weighted):
-    """Each destination has one bucket in turn, or as many in a row as it has weight."""
+def fill(tables, service, *, weighted: bool):
+    """Assign the buckets to the destinations in turn, one each or as many as their weight."""
     buckets, dest_id, filled = sched_data(tables, service), service.destinations.head, 0
     for bucket in range(BUCKETS):
         buckets[bucket] = dest_id
@@ -25,15 +25,17 @@ def fill(tables, service, weighted):
 
 
 def bucket_of(address, port, offset, count):
-    """The bucket of an address and a port, or another one for them: as sh has it, and as mh, whose table is larger."""
+    """Return the bucket of an address and port, as in sh or, for a larger table, in mh."""
     if count == BUCKETS:
         return (hash_32(address + port, BITS) + offset) % count
     return hsiphash((offset + port + address) & MASK_32, KEY_1) % count
 
 
 def by_source(tables, service, packet):
-    """The destination in the bucket of a source; if that one is not available, with fallback the first one that is in others, else
-    nobody."""
+    """Return the destination in the source's bucket, or `NO_ROW` if it is unavailable.
+
+    With the fallback flag, the other buckets are searched for an available destination.
+    """
     buckets, count, address = sched_data(tables, service), service.cells, packet.source
     port = packet.source_port if service.flags & BY_PORT else 0
     first = bucket_of(address, port, 0, count)
@@ -42,7 +44,7 @@ def by_source(tables, service, packet):
         return dest_id
     if service.flags & FALLBACK:
         for offset in range(count):
-            # The first bucket is an offset of its own, as in the kernel.
+            # As in the kernel, the first bucket is added to the offset.
             dest_id = buckets[bucket_of(address, port, (offset + first) % count, count)]
             if dest_id < 0:
                 return -1

@@ -1,7 +1,7 @@
-"""What schedulers by locality remember: the servers of each target address (ip_vs_lblc.c and ip_vs_lblcr.c in net/netfilter/ipvs).
+"""The per-address server cache of the locality-based schedulers (ip_vs_lblc.c, ip_vs_lblcr.c).
 
-What was not used for a day counts as collected, as by the kernel's timer (which looks every half hour). When rows are short, the one
-that was not used for the longest time is given to another address: targets are virtual addresses, which are few.
+An entry that was unused for a day counts as expired. If no entry is free, the least recently used
+one is reused. This is rare, because the addresses are VIPs, of which there are few.
 """
 
 from __future__ import annotations
@@ -16,25 +16,25 @@ EXPIRATION_PS = 86_400 * 10**12  # net.ipv4.vs.lblc_expiration and lblcr_expirat
 
 
 class Entry(Row, line=False):
-    """A target address (struct ip_vs_lblcr_entry). Its servers stand behind it, the newest last."""
+    """The cache entry of one address (struct ip_vs_lblcr_entry), followed by its servers."""
 
-    next: int  # of the same bucket; -1: none
-    addr: int  # 32 bits in host order
-    lastuse: int  # ps
-    lastmod: int  # when its servers changed, ps
-    size: int  # how many they are
+    next: int  # The next entry in the same bucket, or NO_ROW.
+    addr: int  # 32 bits in host order.
+    lastuse: int
+    lastmod: int  # When the set of servers last changed.
+    size: int
 
 
 entry_at = make_row_accessor(Entry)
 
 
 def cells(rows: int, servers: int) -> int:
-    """Numbers for so many addresses with at most so many servers each: buckets, then rows."""
+    """Return the number of integers needed for the buckets and for the given entries."""
     return BUCKETS + rows * (Entry.WIDTH + servers)
 
 
 def start(tables, service, rows):
-    """Nothing is known. Rows that nobody uses yet stand in buckets, too."""
+    """Initialize an empty cache. All unused entries start in bucket 0."""
     buckets = sched_data(tables, service)
     for bucket in range(BUCKETS):
         buckets[bucket] = -1
@@ -47,7 +47,7 @@ def start(tables, service, rows):
 
 
 def entry_of(tables, service, packet):
-    """What is known of a packet's target; used now."""
+    """Return the entry for a packet's target address, and mark it as used."""
     buckets = sched_data(tables, service)
     bucket = hash_32(packet.target, BITS)
     entry_id = buckets[bucket]
@@ -67,7 +67,7 @@ def entry_of(tables, service, packet):
 
 
 def _oldest(tables, buckets):
-    """The row that was not used for the longest time, taken out of its bucket."""
+    """Remove the least recently used entry from its bucket and return its ID."""
     oldest_id, before_id, where = -1, -1, 0
     for bucket in range(BUCKETS):
         last_id, entry_id = -1, buckets[bucket]

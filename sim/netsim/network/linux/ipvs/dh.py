@@ -1,4 +1,4 @@
-"""Destination hashing (net/netfilter/ipvs/ip_vs_dh.c): 256 buckets, filled from the list in turn."""
+"""Destination hashing (net/netfilter/ipvs/ip_vs_dh.c), with 256 buckets."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ CELLS = BUCKETS
 
 
 def changed(tables, service, dest_id, what):
-    """Fill the buckets anew."""
-    fill(tables, service, False)
+    """Refill the buckets after the list of destinations has changed."""
+    fill(tables, service, weighted=False)
 
 
 def schedule(tables, service, packet):
-    """The bucket of the target's address; nobody else, if that one is not available."""
+    """Return the destination in the target address's bucket, or `NO_ROW` if unavailable."""
     dest_id = sched_data(tables, service)[hash_32(packet.target, BITS)]
     if dest_id < 0:
         return -1

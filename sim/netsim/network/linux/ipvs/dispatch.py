@@ -1,4 +1,4 @@
-"""Which functions a service's scheduler has: the built-in ones by name, and how compiled code calls them."""
+"""Calls the functions of a service's scheduler from compiled code."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ NAMES = tuple(MODULES)
 
 
 def schedule(tables, service_id, packet_id):
-    """The destination of a new connection; -1 if there is none for it."""
+    """Return the destination for a new connection, or `NO_ROW` if none is available."""
     service = service_at(tables, service_id)
     if service.schedule:
         return call_at(service.schedule, view_ints(tables), service_id, packet_id, 0)
@@ -43,7 +43,7 @@ def schedule(tables, service_id, packet_id):
 
 
 def changed(tables, service_id, dest_id, what):
-    """A service began, or its list changed."""
+    """Notify the scheduler that a service has started or that its destinations changed."""
     service = service_at(tables, service_id)
     if service.changed:
         call_at(service.changed, view_ints(tables), service_id, dest_id, what)
@@ -51,11 +51,11 @@ def changed(tables, service_id, dest_id, what):
         rr.changed(tables, service, dest_id, what)
 
 
-#: In the two below: the scheduler's own.
+#: Stands for the scheduler's function in the two adapters below. See `make_adapter`.
 function: Any = None
 
 
-def _schedule(memory, service_id, packet_id, c):
+def _schedule(memory, service_id, packet_id, _unused):
     return function(memory, service_at(memory, service_id), packet_at(memory, packet_id))
 
 
@@ -64,24 +64,24 @@ def _changed(memory, service_id, dest_id, what):
     return 0
 
 
-#: What a scheduler may have, as a function of memory and three numbers.
+#: Adapters from the calling convention of `call_at` to each function that a scheduler can have.
 PARTS = {"schedule": _schedule, "changed": _changed}
 
 
 def taking(part: str, own: Any) -> Callable[..., Any]:
-    """One of `PARTS` with a scheduler's own function in it: as a global name, since closures are not compiled."""
+    """Bind an adapter to a scheduler's function through a global, as closures cannot be compiled."""
     made = FunctionType(PARTS[part].__code__, {**globals(), "function": own}, part)
-    made.__module__, made.__qualname__ = (
-        own.__module__,
-        f"taking.{part}",
-    )  # what it is compiled from stands there
+    # The code cache finds the sources that the code depends on through `__module__`.
+    made.__module__, made.__qualname__ = own.__module__, f"adapter.{part}"
     return made
 
 
 @cache
 def units(name: str) -> dict[str, LazyUnit]:
-    """The functions of a built-in scheduler, each compiled where a service names it. None of rr, which is all that Docker uses and
-    part of the code that asks."""
+    """Return the lazily compiled functions of a built-in scheduler.
+
+    rr has none, because it is the only scheduler that Docker uses and is compiled into the caller.
+    """
     module = MODULES[name]
     return {
         part: LazyUnit(taking(part, getattr(module, part)))

@@ -1,4 +1,4 @@
-"""Weighted fail-over (net/netfilter/ipvs/ip_vs_fo.c)."""
+"""Weighted failover (net/netfilter/ipvs/ip_vs_fo.c)."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from netsim.network.linux.ipvs.layout import OVERLOADED, dest_at
 
 
 def schedule(tables, service, packet):
-    """The greatest weight, the first of equals."""
+    """Return the first destination with the highest weight that is not overloaded."""
     best_id, weight = -1, 0
     dest_id = service.destinations.head
     while dest_id >= 0:

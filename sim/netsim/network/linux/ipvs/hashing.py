@@ -8,11 +8,11 @@ from netsim.core.jit.compiled import wraps_at_64_bits
 
 GOLDEN_RATIO_32 = 0x61C88647  # include/linux/hash.h
 MASK_32 = 0xFFFFFFFF
-KEY_1, KEY_2 = 2654435761, 2654446892  # of mh
+KEY_1, KEY_2 = 2654435761, 2654446892  # The hash keys of mh.
 
 
 def hash_32(value, bits):
-    """Multiplicative hash of the lowest 32 bits (include/linux/hash.h)."""
+    """Return the multiplicative hash of the low 32 bits of a value (include/linux/hash.h)."""
     return (((value & MASK_32) * GOLDEN_RATIO_32) & MASK_32) >> (32 - bits)
 
 
@@ -36,8 +36,10 @@ def _round(v0, v1, v2, v3):
 
 @wraps_at_64_bits
 def hsiphash(value, key):
-    """SipHash-1-3 of one 32-bit number, its lowest 32 bits, as 64-bit kernels take hsiphash; both halves of the
-    key are ``key`` (lib/siphash.c, Documentation/security/siphash.rst)."""
+    """Return the low 32 bits of SipHash-1-3 of a 32-bit value, as 64-bit kernels do.
+
+    Both halves of the key are `key` (lib/siphash.c, Documentation/security/siphash.rst).
+    """
     k = np.uint64(key)
     v0, v1 = np.uint64(0x736F6D6570736575) ^ k, np.uint64(0x646F72616E646F6D) ^ k
     v2, v3 = np.uint64(0x6C7967656E657261) ^ k, np.uint64(0x7465646279746573) ^ k

@@ -1,7 +1,8 @@
-"""The tables of IPVS: its services, their destinations, and what is known of a packet.
+"""The records of IPVS: virtual services, their destinations, and the packet being scheduled.
 
-Rows stand in one memory, which grows; what names one is its place there, -1 for nobody. ``dest_at(tables, dest_id).weight`` is a field
-of one, in compiled code and in Python. Names are those of include/net/ip_vs.h where there are such.
+All records are in one growing array, and the ID of a record is its offset there. For example,
+`dest_at(tables, dest_id).weight` works in compiled code and in Python. Field names follow
+include/net/ip_vs.h where possible.
 """
 
 from __future__ import annotations
@@ -11,52 +12,56 @@ from netsim.network.linux.linked_list import Linked
 
 
 class Service(Row, line=False):
-    """A virtual service."""
+    """An IPVS virtual service (struct ip_vs_service)."""
 
     flags: int  # FALLBACK | BY_PORT
-    destinations: QueueEnds  # the newest first (``list_add_rcu`` in net/netfilter/ipvs/ip_vs_ctl.c)
-    num_dests: int  # in that list
-    last: int  # destination that was chosen last, of schedulers that go round; -1: the head of the list
-    sched_data: int  # where the scheduler's own numbers begin
-    cells: int  # how many they are
-    schedule: int  # addresses of the scheduler's functions; 0: it is rr, or has none
-    changed: int
-    by_need: int  # whether destinations get rows when somebody gets to them (netsim.network.linux.ipvs.lazy_destinations):
-    unmade: int  # how many have none at the head of the list,
-    removed: int  # and the last that was taken out of it; the others follow by their `offset`
+    destinations: QueueEnds  # The newest first (list_add_rcu in net/netfilter/ipvs/ip_vs_ctl.c).
+    num_dests: int
+    last: int  # The destination that rr or wrr chose last, or NO_ROW for the list head.
+    sched_data: int  # The offset of the scheduler's private integers.
+    cells: int  # The number of those integers.
+    schedule: int  # The address of the scheduler's `schedule` function, or 0 for rr.
+    changed: int  # The address of its `changed` function, or 0 if it has none.
+    by_need: int  # 1 if destination records are allocated on first use (`lazy_destinations`).
+    unmade: int  # The number of destinations without a record at the head of the list.
+    removed: int  # The most recently removed destination. `next_removed` links the others.
 
 
 class Destination(Linked, line=False):
-    """A server of a service. When it is taken out of the list it keeps its counters, and its `prev`: round robin steps back to that.
+    """A real server of a virtual service (struct ip_vs_dest).
 
-    Among flows, thresholds stand where these have their ports, and are 0 there: so nobody takes such a row for a flow.
+    A removed destination keeps its counters and its `prev`, to which round robin steps back.
+
+    Lazily allocated destinations share a pool with `Flow` records. The two thresholds, which are 0
+    then, are at the offsets of a flow's ports, so that such a record is never taken for a flow.
     """
 
-    number: int  # what the owner of the tables calls it
+    number: int  # The caller's identifier of this destination.
     flags: int  # AVAILABLE | OVERLOADED | KEPT
-    weight: int  # 0: nothing new goes there
-    last_weight: int  # the last one above 0
-    addr: int  # 32 bits in host order
-    u_threshold: int  # connections at which it is overloaded; 0: never
-    l_threshold: int  # below which it is not any more; 0: three quarters of the upper one
-    activeconns: int  # connections that are open
-    inactconns: int  # that are closing, or carry datagrams
-    persistconns: int  # clients that stay with it
+    weight: int  # With 0, the destination gets no new connections.
+    last_weight: int  # The most recent weight above 0.
+    addr: int  # 32 bits in host order.
+    u_threshold: int  # The connection count at which it is overloaded. 0 means never.
+    l_threshold: int  # The count below which it recovers. 0 means 3/4 of u_threshold.
+    activeconns: int  # Established connections.
+    inactconns: int  # Closing connections and UDP flows.
+    persistconns: int  # Persistence templates that point to it.
     port: int
-    offset: int  # in mh's permutation of cells: where its next one is looked for,
-    skip: int  # how far it steps on from there,
-    turns: int  # and how many it takes in a round
-    unmade: int  # how many that follow have no row yet
+    offset: int  # mh: the next cell in its preference list.
+    skip: int  # mh: the step between the cells in that list.
+    turns: int  # mh: the number of cells that it takes in each round.
+    unmade: int  # The number of destinations without a record that follow it in the list.
+    next_removed: int  # The next entry in the service's list of removed destinations.
 
 
 class Packet(Row, line=False):
-    """What a scheduler may know of the first packet of a connection."""
+    """The properties of a connection's first packet that a scheduler can use."""
 
-    source: int  # address, 32 bits in host order
+    source: int  # The source address, 32 bits in host order.
     source_port: int
-    target: int  # the virtual address
-    now: int  # ps
-    random: int  # two numbers of 32 bits
+    target: int  # The VIP.
+    now: int  # In picoseconds.
+    random: int  # Two independent random numbers of 32 bits.
     random_2: int
 
 
@@ -66,13 +71,14 @@ packet_at = make_row_accessor(Packet)
 
 
 def sched_data(tables, service):
-    """The scheduler's own numbers."""
+    """Return the private integers of a service's scheduler."""
     return view_ints_at(tables, service.sched_data)
 
 
-# Service.flags (the kernel calls them SCHED1 and SCHED2), Destination.flags
+# Flags of a service. The kernel calls them SCHED1 and SCHED2.
 FALLBACK, BY_PORT = 1, 2
+# Flags of a destination.
 AVAILABLE, OVERLOADED, KEPT = 1, 2, 4
 
-# What a scheduler is told: a service begins, without destinations; one is in the list now, or out of it, or has another weight.
+# The events that a scheduler's `changed` function receives.
 STARTED, ADDED, REMOVED, CHANGED = range(4)

@@ -1,7 +1,8 @@
-"""Lists of thousands of equal destinations, one on each node: a destination gets a row when somebody first gets to it.
+"""Allocates the records of identical destinations on first use.
 
-Destinations without a row stand together behind one that has one, or at the head, in the order of their numbers. So a list costs what was
-chosen from it and what changed in it. Round robin alone works with that; the other schedulers look at all destinations.
+Every node has its own list of destinations, which can be thousands long. A run of destinations
+without records is stored as a count in the preceding record or in the list head. Only round robin
+supports this, because the other schedulers look at every destination.
 """
 
 from __future__ import annotations
@@ -14,7 +15,14 @@ from netsim.network.linux.linked_list import put_behind
 
 
 def made(tables, service, before_id, skipped):
-    """One of the destinations without a row behind another one, or at the head (-1), gets its row; so many before it do not."""
+    """Allocate the record of a destination and return its ID.
+
+    Args:
+        tables: The conntrack state, whose record pool is used.
+        service: The virtual service.
+        before_id: The record that precedes the unallocated run, or `NO_ROW` for the list head.
+        skipped: The position of the destination in that run.
+    """
     dest_id = take_row(tables_at(tables))
     dest = dest_at(tables, dest_id)
     clear_row(dest)
@@ -35,10 +43,10 @@ def made(tables, service, before_id, skipped):
 
 
 def row_of_number(tables, service, number):
-    """The row of a destination, whether it had one or not."""
+    """Return the ID of a destination's record, allocating it if necessary."""
     dest_id = service.removed
     while dest_id >= 0 and dest_at(tables, dest_id).number != number:
-        dest_id = dest_at(tables, dest_id).offset
+        dest_id = dest_at(tables, dest_id).next_removed
     if dest_id >= 0:
         return dest_id
     if number < service.unmade:
@@ -55,15 +63,15 @@ def row_of_number(tables, service, number):
 
 
 def make_room(tables, service, dest_id):
-    """What is without a row directly behind a destination, or at the head (-1), no longer is: that place changes."""
+    """Allocate the destination after `dest_id`, so that the list can change there."""
     if (service.unmade if dest_id < 0 else dest_at(tables, dest_id).unmade) > 0:
         made(tables, service, dest_id, 0)
 
 
 def keep_removed(tables, service, dest_id):
-    """A destination that is taken out of the list is found all the same."""
+    """Remember a removed destination, so that it can still be found by its number."""
     dest = dest_at(tables, dest_id)
     if service.by_need and not dest.flags & KEPT:
         dest.flags |= KEPT
-        dest.offset = service.removed
+        dest.next_removed = service.removed
         service.removed = dest_id

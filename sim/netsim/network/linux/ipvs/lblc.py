@@ -1,4 +1,4 @@
-"""Locality-based least connections (net/netfilter/ipvs/ip_vs_lblc.c): a server for each target address."""
+"""Locality-based least connections (net/netfilter/ipvs/ip_vs_lblc.c): one server per address."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ CELLS = cache.cells(ROWS, 1)
 
 
 def changed(tables, service, dest_id, what):
-    """Nothing is known when a service begins."""
+    """Initialize the cache when the service starts."""
     if what == STARTED:
         cache.start(tables, service, ROWS)
 
 
 def schedule(tables, service, packet):
-    """The target's server, unless it is gone or loaded while another is idle; then the least loaded one (wlc)."""
+    """Return the cached server, or the least loaded one if that is gone or overloaded."""
     entry = cache.entry_of(tables, service, packet)
     server = view_ints_after(entry)
     if entry.size:

@@ -1,5 +1,7 @@
-"""Locality-based least connections with replication (net/netfilter/ipvs/ip_vs_lblcr.c): for each target address a
-set of servers, which grows when its best one is loaded and shrinks when it has not changed for a day.
+"""Locality-based least connections with replication (net/netfilter/ipvs/ip_vs_lblcr.c).
+
+Each target address has a set of servers. The set grows when its best server is overloaded and
+shrinks when it has not changed for a day.
 """
 
 from __future__ import annotations
@@ -12,17 +14,17 @@ from netsim.network.linux.ipvs.layout import AVAILABLE, STARTED, dest_at
 from netsim.network.linux.ipvs.lists import eligible, has_idler, least_loaded, lighter, overhead
 
 ROWS = 16
-CELLS = partial(cache.cells, ROWS)  # each set may hold all destinations
+CELLS = partial(cache.cells, ROWS)  # Each set can hold all destinations.
 
 
 def changed(tables, service, dest_id, what):
-    """No sets when a service begins."""
+    """Initialize the cache when the service starts."""
     if what == STARTED:
         cache.start(tables, service, ROWS)
 
 
 def _least(tables, entry):
-    """The least loaded available server of a set; -1 without any."""
+    """Return the least loaded available server of a set, or `NO_ROW`."""
     servers, best_id, least = view_ints_after(entry), -1, 0
     for place in range(entry.size - 1, -1, -1):
         dest = dest_at(tables, servers[place])
@@ -33,7 +35,7 @@ def _least(tables, entry):
 
 
 def _remove_most(tables, entry):
-    """The most loaded server of a set leaves it, if any has a weight above 0."""
+    """Remove the most loaded server with a positive weight from a set."""
     servers, worst, most, weight = view_ints_after(entry), -1, 0, 0
     for place in range(entry.size - 1, -1, -1):
         dest = dest_at(tables, servers[place])
@@ -57,7 +59,7 @@ def _insert(entry, dest_id):
 
 
 def schedule(tables, service, packet):
-    """The least loaded server of the target's set; the least loaded of all joins it when that one is loaded."""
+    """Return the least loaded server of the set, adding a server if that one is overloaded."""
     entry = cache.entry_of(tables, service, packet)
     dest_id = _least(tables, entry)
     if entry.size > 1 and packet.now - entry.lastmod > cache.EXPIRATION_PS:

@@ -7,7 +7,7 @@ from netsim.network.linux.ipvs.lists import eligible, overhead
 
 
 def schedule(tables, service, packet):
-    """The eligible destination with the smallest overhead, the first of equals."""
+    """Return the first eligible destination with the lowest connection overhead."""
     best_id, least = -1, 0
     dest_id = service.destinations.head
     while dest_id >= 0:

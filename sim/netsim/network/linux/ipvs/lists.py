@@ -1,4 +1,4 @@
-"""What schedulers share: who may be chosen, how loaded somebody is, and the least loaded of all.
+"""Helpers that schedulers share for walking and comparing the destinations of a service.
 
 Source: net/netfilter/ipvs/ip_vs_ctl.c, include/net/ip_vs.h.
 """
@@ -10,30 +10,30 @@ from netsim.network.linux.ipvs.lazy_destinations import made
 
 
 def eligible(dest):
-    """Whether new connections may go there."""
+    """Return whether a destination can receive new connections."""
     return dest.weight > 0 and not dest.flags & OVERLOADED
 
 
 def overhead(dest):
-    """ip_vs_dest_conn_overhead: an active connection weighs as much as 256 inactive ones."""
+    """Return ip_vs_dest_conn_overhead, in which an active connection counts 256 times."""
     return (dest.activeconns << 8) + dest.inactconns
 
 
 def following(tables, service, dest_id):
-    """The destination after another one; the first one after the head (-1); -1 at the end."""
+    """Return the next destination. `NO_ROW` stands for both the head and the end."""
     if dest_id < 0:
         return made(tables, service, -1, 0) if service.unmade else service.destinations.head
     dest = dest_at(tables, dest_id)
     return made(tables, service, dest_id, 0) if dest.unmade else dest.next
 
 
-def measured(tables, service, last):
-    """The greatest common divisor of all weights above 0 and the greatest of them; 0 without any. ``last``: of the last weights above 0."""
+def measured(tables, service, *, use_last_weight: bool):
+    """Return the greatest common divisor and the maximum of the positive weights, or 0 and 0."""
     divisor, greatest = 0, 0
     dest_id = service.destinations.head
     while dest_id >= 0:
         dest = dest_at(tables, dest_id)
-        weight = dest.last_weight if last else dest.weight
+        weight = dest.last_weight if use_last_weight else dest.weight
         greatest = max(greatest, weight)
         if weight > 0:
             while divisor:
@@ -44,12 +44,12 @@ def measured(tables, service, last):
 
 
 def lighter(tables, dest, load, best_id, least):
-    """Whether a destination's load per weight is below the least one so far, that of ``best_id`` (-1: there is none)."""
+    """Return whether a destination's load per weight is below that of the best one so far."""
     return best_id < 0 or least * dest.weight > load * dest_at(tables, best_id).weight
 
 
 def least_loaded(tables, service):
-    """The eligible destination with the smallest overhead per weight, the first of equals (wlc); -1 without any."""
+    """Return the first eligible destination with the lowest overhead per weight (wlc)."""
     best_id, least = -1, 0
     dest_id = service.destinations.head
     while dest_id >= 0:
@@ -61,7 +61,7 @@ def least_loaded(tables, service):
 
 
 def has_idler(tables, service, dest):
-    """Whether a destination has more active connections than weight while another has less than half of its own."""
+    """Return whether a destination is above its weight while another is below half of its."""
     if dest.activeconns <= dest.weight:
         return False
     other_id = service.destinations.head

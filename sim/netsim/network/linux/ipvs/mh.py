@@ -1,7 +1,8 @@
 """Maglev hashing (net/netfilter/ipvs/ip_vs_mh.c; Eisenbud et al., Maglev, NSDI 2016).
 
-A table of a prime size; in turns, as many as its weight, each destination takes its next preferred free cell.
-Weights are the last ones above 0, so that a drained destination keeps its cells.
+The destinations take turns claiming their next preferred free cell in a table of prime size, with
+as many turns as their weight. The last positive weight is used, so a drained destination keeps its
+cells.
 """
 
 from __future__ import annotations
@@ -12,15 +13,15 @@ from netsim.network.linux.ipvs.layout import dest_at, sched_data
 from netsim.network.linux.ipvs.lists import measured
 
 CELLS = 4093  # CONFIG_IP_VS_MH_TAB_INDEX=12, the default
-BITS = 6  # half of that index: weights are shifted to this many bits
+BITS = 6  # Half of that index. Weights are scaled down to this many bits.
 
 
 def changed(tables, service, dest_id, what):
-    """Fill the table anew."""
+    """Refill the lookup table after the list of destinations has changed."""
     cells = sched_data(tables, service)
     for cell in range(CELLS):
         cells[cell] = -1
-    divisor, greatest = measured(tables, service, True)
+    divisor, greatest = measured(tables, service, use_last_weight=True)
     if divisor < 1:
         return
     _prepare(tables, service, divisor, greatest)
@@ -40,7 +41,7 @@ def changed(tables, service, dest_id, what):
 
 
 def _prepare(tables, service, divisor, greatest):
-    """Where each destination begins, how far it steps, and how often it takes a cell in a round."""
+    """Compute each destination's first cell, step and number of turns per round."""
     bits = 0
     while greatest // divisor >> bits:
         bits += 1
@@ -55,5 +56,5 @@ def _prepare(tables, service, divisor, greatest):
 
 
 def schedule(tables, service, packet):
-    """The cell of the source; with fallback other cells until somebody is available, else nobody."""
+    """Return the destination in the source's cell, trying other cells if fallback is on."""
     return by_source(tables, service, packet)

@@ -8,7 +8,7 @@ from netsim.network.linux.ipvs.lists import eligible
 
 
 def schedule(tables, service, packet):
-    """The first one without active connections; else the smallest (active + 1) per weight."""
+    """Return the first idle destination, or else the one with the shortest expected delay."""
     dest_id = service.destinations.head
     while dest_id >= 0:
         dest = dest_at(tables, dest_id)

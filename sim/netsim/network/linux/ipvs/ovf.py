@@ -7,7 +7,7 @@ from netsim.network.linux.ipvs.lists import eligible
 
 
 def schedule(tables, service, packet):
-    """The greatest weight among those with no more active connections than weight, the first of equals."""
+    """Return the highest-weight destination whose active connections are within its weight."""
     best_id, weight = -1, 0
     dest_id = service.destinations.head
     while dest_id >= 0:

@@ -1,7 +1,7 @@
-"""A service's scheduler, built in or of an installed package: its functions as addresses that compiled code calls.
+"""Exposes the functions of a scheduler as addresses that compiled code can call.
 
-What can be compiled (`netsim.core.jit.statements`) is called as machine code. Anything else is called as the Python code that it is, from the same
-place, with the same rows: slower, and nothing else.
+A plug-in's functions are compiled if they stay within the compiler's subset of Python. Otherwise
+they are called through a ctypes callback, which is slower but gives the same results.
 """
 
 from __future__ import annotations
@@ -23,20 +23,26 @@ _CALL = ctypes.CFUNCTYPE(*[ctypes.c_int64] * 5)
 
 
 class Plugged(NamedTuple):
-    """Addresses of a package's functions by their names, and why they are not compiled (empty: they are). ``kept`` keeps the code alive."""
+    """The callable form of a plug-in scheduler.
+
+    Attributes:
+        addresses: The address of each of its functions, by name.
+        compile_error: Why a function was not compiled. Empty if all were.
+        references: The objects that own the code, which must stay alive.
+    """
 
     addresses: dict[str, int]
     why: str
     kept: tuple[Any, ...]
 
 
-#: What their Python code raised, by scheduler: a callback has nobody to raise it to.
+#: The first exception of each scheduler. A ctypes callback cannot propagate it.
 RAISED: dict[str, BaseException] = {}
 
 
 @cache
 def plugged(name: str) -> Plugged:
-    """An installed package's scheduler, ready to be called. Raises ``KeyError`` for one that is not installed."""
+    """Compile or wrap a plug-in scheduler. Raises `KeyError` if it is not installed."""
     module, why, made = installed()[name], "", {}
     for part in dispatch.PARTS:
         if hasattr(module, part):
@@ -47,7 +53,7 @@ def plugged(name: str) -> Plugged:
 
 
 def cells(scheduler: str, most: int) -> int:
-    """Numbers that a scheduler keeps of a service with at most so many destinations."""
+    """Return how many private integers a scheduler needs for a number of destinations."""
     module = (
         dispatch.MODULES[scheduler] if scheduler in dispatch.MODULES else installed()[scheduler]
     )
@@ -58,7 +64,7 @@ def cells(scheduler: str, most: int) -> int:
 def begin(
     memory: Any, service_id: int, scheduler: str, flags: int, sched_data: int, cells: int
 ) -> None:
-    """Fill a service's row; then its scheduler is to be told (`layout.STARTED`)."""
+    """Initialize a virtual service. The caller must then send its scheduler `STARTED`."""
     service = service_at(memory, service_id)
     service.flags = flags
     service.destinations.head = service.destinations.tail = service.last = service.removed = -1
@@ -76,7 +82,7 @@ def _address(call: Any) -> int:
 
 
 def _callable(name: str, part: str, function: FunctionType) -> tuple[Any, str]:
-    """A function as something that has an address; why it is not compiled."""
+    """Return a compiled function or a callback, with the compiler's error if any."""
     unit = LazyUnit(dispatch.taking(part, function))
     try:
         _ = unit.address
@@ -90,7 +96,7 @@ def _guarded(name: str, function: Callable[..., Any]) -> Callable[..., int]:
     def call(*numbers: int) -> int:
         try:
             return int(function(*numbers))
-        except Exception as error:  # told after the run
+        except Exception as error:  # Reported after the run.
             RAISED.setdefault(name, error)
             return -1
 
@@ -98,7 +104,7 @@ def _guarded(name: str, function: Callable[..., Any]) -> Callable[..., int]:
 
 
 def plugged_warnings(names: set[str]) -> list[Message]:
-    """What is to be told of the schedulers that a run used: those that are not compiled, and what their code raised."""
+    """Return warnings for the plug-in schedulers that were not compiled or failed."""
     warnings = []
     for name in sorted(names - set(dispatch.NAMES)):
         why = plugged(name).why

@@ -1,13 +1,16 @@
-"""Every scheduler by name: the built-in ones, and those of installed packages.
+"""Finds IPVS schedulers by name: the built-in ones and those of installed packages.
 
-A package adds one with an entry point of the group ``netsim.schedulers`` that names a module or an object with
-``schedule(tables, service, packet)``, which answers with the ``dest_id`` of a destination or -1:
+A package adds a scheduler with an entry point in the group `netsim.schedulers`:
 
     [project.entry-points."netsim.schedulers"]
     nearest = "my_package.nearest"
 
-``service`` and ``packet`` are rows of `netsim.network.linux.ipvs.layout`, whose ``dest_at(tables, dest_id)`` gives a destination. If it keeps a state,
-it has ``CELLS`` numbers of its own, which `netsim.core.jit.records.view_ints_at` gives (``list_at(tables, service.sched_data)``), and is told what happens by ``changed(tables, service, dest_id, what)``.
+The named module or object has a function `schedule(tables, service, packet)` that returns the ID of
+a destination, or -1. `service` and `packet` are records of `netsim.network.linux.ipvs.layout`, and
+`dest_at(tables, dest_id)` returns a destination.
+
+A scheduler with state sets `CELLS` to the number of integers it needs, reads them with
+`sched_data(tables, service)`, and can define `changed(tables, service, dest_id, event)`.
 """
 
 from __future__ import annotations
@@ -17,38 +20,45 @@ from functools import cache
 from importlib.metadata import entry_points
 from typing import Any
 
+from netsim.core.errors import NetsimError
 from netsim.network.linux.ipvs import dispatch
 
 GROUP = "netsim.schedulers"
 
 
-class SchedulerError(RuntimeError):
-    """An installed package's scheduler cannot be used; the text says which and why."""
+class SchedulerError(NetsimError, RuntimeError):
+    """A plug-in scheduler cannot be used."""
 
 
 @cache
 def installed() -> dict[str, Any]:
-    """Schedulers of installed packages by name. Raises `SchedulerError`."""
+    """Load the schedulers of installed packages and return them by name.
+
+    Raises:
+        SchedulerError: A plug-in cannot be imported, has a built-in name or lacks `schedule`.
+    """
     loaded: dict[str, Any] = {}
     for point in entry_points(group=GROUP):
         if point.name in dispatch.NAMES:
             raise SchedulerError(
-                f"the scheduler {point.name} of {point.value} has the name of a built-in one"
+                f"the scheduler {point.name} ({point.value}) has the name of a built-in one: "
+                "rename its entry point"
             )
         try:
             loaded[point.name] = point.load()
-        except Exception as error:  # what somebody else's module raises is not for us to know
+        except Exception as error:  # A plug-in can raise anything on import.
             raise SchedulerError(
                 f"the scheduler {point.name} of {point.value} cannot be loaded: {error}"
             ) from error
         if not callable(getattr(loaded[point.name], "schedule", None)):
             raise SchedulerError(
-                f"the scheduler {point.name} of {point.value} has no schedule(tables, service, packet)"
+                f"the scheduler {point.name} ({point.value}) must define "
+                "schedule(tables, service, packet)"
             )
     return loaded
 
 
 def names() -> Iterator[str]:
-    """What a scenario may name."""
+    """Yield the names of all schedulers that a scenario can use."""
     yield from dispatch.NAMES
     yield from installed()

@@ -7,13 +7,13 @@ from netsim.network.linux.ipvs.lists import eligible, following
 
 
 def changed(tables, service, dest_id, what):
-    """When the one chosen last goes, the one before it takes its place."""
+    """Step back to the previous destination when the one chosen last is removed."""
     if what == REMOVED and service.last == dest_id:
         service.last = dest_at(tables, dest_id).prev
 
 
 def schedule(tables, service, packet):
-    """The next eligible destination after the last one, wrapping once."""
+    """Return the next eligible destination after the last one, wrapping around once."""
     last = service.last
     dest_id = last
     for _ in range(2):
@@ -26,6 +26,6 @@ def schedule(tables, service, packet):
             if dest_id == last:
                 return -1
             dest_id = following(tables, service, dest_id)
-        if last < 0:  # all of the list has been seen
+        if last < 0:  # The whole list has been searched.
             return -1
     return -1

@@ -7,7 +7,7 @@ from netsim.network.linux.ipvs.lists import eligible, lighter
 
 
 def schedule(tables, service, packet):
-    """The smallest (active + 1) per weight, the first of equals."""
+    """Return the first destination with the lowest (active connections + 1) / weight."""
     best_id, least = -1, 0
     dest_id = service.destinations.head
     while dest_id >= 0:

@@ -1,4 +1,7 @@
-"""Destinations come, go and change; connections are counted with them (net/netfilter/ipvs/ip_vs_ctl.c, ip_vs_conn.c)."""
+"""Adds, updates and removes destinations, and counts their connections.
+
+Source: net/netfilter/ipvs/ip_vs_ctl.c and ip_vs_conn.c.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ from netsim.network.linux.linked_list import put_behind, take_out
 
 
 def add(tables, service_id, dest_id, weight, upper, lower):
-    """Into the list as the newest. A destination that was removed before keeps its counters (the kernel's trash)."""
+    """Insert a destination at the head. One that was removed earlier keeps its counters."""
     dest = dest_at(tables, dest_id)
     _write(dest, weight, upper, lower)
     dest.last_weight = weight
@@ -30,7 +33,7 @@ def add(tables, service_id, dest_id, weight, upper, lower):
 
 
 def change(tables, service_id, dest_id, weight, upper, lower):
-    """Another weight, other thresholds."""
+    """Set the weight and connection thresholds of a destination."""
     dest = dest_at(tables, dest_id)
     _write(dest, weight, upper, lower)
     if weight:
@@ -39,7 +42,7 @@ def change(tables, service_id, dest_id, weight, upper, lower):
 
 
 def remove(tables, service_id, dest_id):
-    """Out of the list; what is open goes on counting."""
+    """Remove a destination from the list. Its open connections are still counted."""
     dest_at(tables, dest_id).flags &= ~AVAILABLE
     service = service_at(tables, service_id)
     make_room(tables, service, dest_id)
@@ -69,20 +72,20 @@ def _count(dest, active, more):
 
 
 def bind(dest, active):
-    """A connection begins."""
+    """Count a new connection, and mark the destination as overloaded at its upper threshold."""
     _count(dest, active, 1)
     if dest.u_threshold and _connections(dest) >= dest.u_threshold:
         dest.flags |= OVERLOADED
 
 
 def turn(dest, active):
-    """A connection becomes active, or inactive."""
+    """Move a connection between the active and inactive counters."""
     dest.activeconns += 1 if active else -1
     dest.inactconns -= 1 if active else -1
 
 
 def unbind(dest, active):
-    """A connection's entry is over."""
+    """Stop counting an expired connection, and clear the overload flag if possible."""
     _count(dest, active, -1)
     if dest.l_threshold:
         relieved = _connections(dest) < dest.l_threshold

@@ -1,6 +1,7 @@
-"""Source hashing (net/netfilter/ipvs/ip_vs_sh.c): 256 buckets, as many in a row as a destination has weight.
+"""Source hashing (net/netfilter/ipvs/ip_vs_sh.c), with 256 buckets assigned by weight.
 
-Flags: by port, hash the source port too; fallback, go on with the next bucket when a destination is unavailable.
+With the flag `BY_PORT`, the source port is hashed too. With `FALLBACK`, other buckets are tried if
+a destination is unavailable.
 """
 
 from __future__ import annotations
@@ -11,10 +12,10 @@ CELLS = BUCKETS
 
 
 def changed(tables, service, dest_id, what):
-    """Fill the buckets anew."""
-    fill(tables, service, True)
+    """Refill the buckets after the list of destinations has changed."""
+    fill(tables, service, weighted=True)
 
 
 def schedule(tables, service, packet):
-    """The bucket of the source; with fallback the next one with somebody available, else nobody."""
+    """Return the destination in the source's bucket, trying others if fallback is on."""
     return by_source(tables, service, packet)

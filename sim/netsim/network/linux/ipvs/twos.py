@@ -1,6 +1,7 @@
-"""The better of two at random (net/netfilter/ipvs/ip_vs_twos.c; Mitzenmacher, IEEE TPDS 12(10), 2001).
+"""Power of two random choices (ip_vs_twos.c; Mitzenmacher, IEEE TPDS 12(10), 2001).
 
-The random weights run from 0 to the sum of all, both included, so that the first of the list is favoured a little.
+The kernel draws from 0 to the sum of the weights inclusive, which slightly favors the first
+destination.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from netsim.network.linux.ipvs.lists import eligible, overhead
 
 
 def _pick(tables, service, weight):
-    """The destination in whose part of the sum of weights this weight lies."""
+    """Return the destination at which the cumulative weight reaches `weight`."""
     dest_id = service.destinations.head
     while dest_id >= 0:
         dest = dest_at(tables, dest_id)
@@ -23,7 +24,7 @@ def _pick(tables, service, weight):
 
 
 def schedule(tables, service, packet):
-    """Of two draws the one with the smaller overhead per weight, the first of equals."""
+    """Draw two destinations by weight and return the one with less overhead per weight."""
     total = 0
     dest_id = service.destinations.head
     while dest_id >= 0:

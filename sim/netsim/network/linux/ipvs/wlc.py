@@ -6,5 +6,5 @@ from netsim.network.linux.ipvs.lists import least_loaded
 
 
 def schedule(tables, service, packet):
-    """The smallest overhead per weight, the first of equals."""
+    """Return the first eligible destination with the lowest overhead per weight."""
     return least_loaded(tables, service)

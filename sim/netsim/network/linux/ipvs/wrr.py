@@ -1,6 +1,7 @@
 """Weighted round robin (net/netfilter/ipvs/ip_vs_wrr.c).
 
-The weight asked for falls by a step with every pass through the list, down to 1.
+Each pass through the list selects the destinations with at least the current weight, which then
+decreases by one step.
 """
 
 from __future__ import annotations
@@ -11,21 +12,23 @@ from netsim.network.linux.ipvs.lists import following, measured
 
 
 class Mark(Row, line=False):
-    """Where the ladder of weights stands (struct ip_vs_wrr_mark)."""
+    """The position of weighted round robin in its cycle (struct ip_vs_wrr_mark)."""
 
-    cw: int  # the weight that is asked for now
-    mw: int  # the greatest one, less (di - 1)
-    di: int  # the step: the greatest common divisor of all weights
+    cw: int  # The weight that a destination needs in this pass.
+    mw: int  # The highest weight, minus (weight_step - 1).
+    di: int  # The greatest common divisor of all weights.
 
 
 CELLS = Mark.WIDTH
 mark_at = make_row_accessor(Mark)
+#: Matches neither a destination nor the list head.
+_NO_STOP = -2
 
 
 def changed(tables, service, dest_id, what):
-    """Back to the head; the weight asked for stays on the ladder of the new weights."""
+    """Restart at the head of the list and align the current weight with the new weights."""
     mark = mark_at(tables, service.sched_data)
-    divisor, greatest = measured(tables, service, False)
+    divisor, greatest = measured(tables, service, use_last_weight=False)
     service.last = -1
     mark.di = max(1, divisor)
     mark.mw = greatest - (mark.di - 1)
@@ -36,11 +39,11 @@ def changed(tables, service, dest_id, what):
 
 
 def schedule(tables, service, packet):
-    """The next destination that has at least the weight asked for."""
+    """Return the next destination that has at least the current weight."""
     mark, last = mark_at(tables, service.sched_data), service.last
     if mark.mw == 0:
         return -1
-    dest_id, stop, last_pass, again = last, -2, False, False
+    dest_id, stop, last_pass, again = last, _NO_STOP, False, False
     while True:
         dest_id = following(tables, service, dest_id)
         while dest_id >= 0:

@@ -1,6 +1,6 @@
 """Who answers a new connection, and the handshake: IPVS, the tables on the way, SYN and its answer."""
 
-from netsim.network.linux.conntrack import steps
+from netsim.network.linux.conntrack import steps, timers
 from netsim.network.linux.conntrack.layout import FINE, FULL, GONE, NO_TUPLE, NOBODY, tables_at
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -179,7 +179,7 @@ def syn_arrived(run, attempt_id, number, skb_id):
     if server_id >= 0:
         server = run.servers[server_id]
         if port_closed(run, attempt_id, conn, server) or full_of_connections(run, server):
-            steps.refused(tables_at(run.flow_table), conn.flow, run.now)
+            timers.refused(tables_at(run.flow_table), conn.flow, run.now)
             rst = new_skb(
                 run, ways.syn_ack, 0, key, conn.hash, Carried.REFUSED, attempt_id, number, 0, 0
             )
@@ -197,7 +197,7 @@ def syn_arrived(run, attempt_id, number, skb_id):
         conn.life = server.life
     conn.server = server_id
     conn.peer = Peer.ALIVE
-    steps.answered(tables_at(run.flow_table), conn.flow, run.now)
+    timers.answered(tables_at(run.flow_table), conn.flow, run.now)
     syn_ack = new_skb(
         run, ways.syn_ack, 0, key, conn.hash, Carried.SYN_ACK, attempt_id, number, 0, 1
     )

@@ -1,0 +1,125 @@
+"""Runs the compiled conntrack and IPVS steps one at a time from Python."""
+
+from __future__ import annotations
+
+from netsim.core.arrays import Ints
+from netsim.core.jit.compiled import entry_point
+from netsim.network.linux.conntrack import datagrams, steps, timers
+from netsim.network.linux.conntrack.layout import CLOSED_BY_CLIENT, PORT_FREE, tables_at
+from netsim.network.linux.conntrack.table import FlowTable
+from netsim.network.linux.conntrack.templates import due_templates
+
+_CHOOSE, _TRACK, _MATCH_UDP, _TRACK_UDP, _ESTABLISH, _USE, _REFUSE, _RESET, _END, _EXPIRE = range(
+    10
+)
+
+
+@entry_point
+def _begin(
+    memory: Ints,
+    client: int,
+    server: int,
+    source: int,
+    balancer_id: int,
+    first_port: int,
+    port_count: int,
+    now_ps: int,
+) -> int:
+    return steps.begin(
+        tables_at(memory), client, server, source, balancer_id, first_port, port_count, now_ps
+    )
+
+
+@entry_point
+def _run_step(
+    memory: Ints, step: int, record_id: int, now_ps: int, option: int, nat_space: int
+) -> int:
+    """Run one step of a flow or balancer. All steps share an entry point, which is compiled once."""
+    tables = tables_at(memory)
+    if step == _CHOOSE:
+        return steps.choose(tables, record_id, now_ps)
+    if step == _TRACK:
+        return steps.pass_tables(tables, record_id, option, nat_space, now_ps)
+    if step == _MATCH_UDP:
+        return datagrams.meet(tables, record_id, now_ps)
+    if step == _TRACK_UDP:
+        return datagrams.pass_datagram(tables, record_id, option, nat_space, now_ps)
+    if step == _USE:
+        return 1 if steps.use(tables, record_id, now_ps) else 0
+    if step == _ESTABLISH:
+        timers.answered(tables, record_id, now_ps)
+    elif step == _REFUSE:
+        timers.refused(tables, record_id, now_ps)
+    elif step == _RESET:
+        timers.reset(tables, record_id, now_ps)
+    elif step == _END:
+        steps.end(tables, record_id, now_ps, option)
+    else:
+        steps.expire(tables, now_ps)
+        if record_id >= 0:
+            steps.changes(tables, record_id, now_ps)
+            due_templates(tables, record_id, now_ps)
+    return 0
+
+
+class FlowStepper(FlowTable):
+    """A `FlowTable` with a method for each step that the data plane takes in compiled code."""
+
+    def _step(
+        self, step: int, record_id: int, now_ps: int, option: int = 0, nat_space: int = 0
+    ) -> int:
+        return int(_run_step(self.memory, step, record_id, now_ps, option, nat_space))
+
+    def begin_connection(
+        self,
+        client: int,
+        server: int,
+        source: int,
+        balancer_id: int,
+        ports: tuple[int, int],
+        now_ps: int,
+    ) -> int:
+        """Open a connection. `ports` is the client's first ephemeral port and the port count."""
+        self.room(8)
+        return int(_begin(self.memory, client, server, source, balancer_id, *ports, now_ps))
+
+    def choose_destination(self, flow_id: int, now_ps: int) -> int:
+        """Schedule a SYN and return the number of its destination, or an error code."""
+        self.room(1)
+        return self._step(_CHOOSE, flow_id, now_ps)
+
+    def track_connection(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
+        """Create the conntrack entries of a SYN and return the result code."""
+        return self._step(_TRACK, flow_id, now_ps, namespaces, nat_space)
+
+    def match_datagram(self, flow_id: int, now_ps: int) -> int:
+        """Look up the entries of a datagram and return the result code."""
+        return self._step(_MATCH_UDP, flow_id, now_ps)
+
+    def track_datagram(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
+        """Create the entries of a datagram and return the result code."""
+        return self._step(_TRACK_UDP, flow_id, now_ps, namespaces, nat_space)
+
+    def establish_connection(self, flow_id: int, now_ps: int) -> None:
+        """Complete the handshake of a connection."""
+        self._step(_ESTABLISH, flow_id, now_ps)
+
+    def use_connection(self, flow_id: int, now_ps: int) -> bool:
+        """Send a request. Return False if IPVS has lost the connection."""
+        return bool(self._step(_USE, flow_id, now_ps))
+
+    def refuse_connection(self, flow_id: int, now_ps: int) -> None:
+        """Reply to a SYN with an RST."""
+        self._step(_REFUSE, flow_id, now_ps)
+
+    def reset_connection(self, flow_id: int, now_ps: int) -> None:
+        """Reply to a packet of an open connection with an RST."""
+        self._step(_RESET, flow_id, now_ps)
+
+    def end_connection(self, flow_id: int, now_ps: int, *, by_server: bool = False) -> None:
+        """Close a connection. If the server closes first, the client's port is free at once."""
+        self._step(_END, flow_id, now_ps, PORT_FREE if by_server else CLOSED_BY_CLIENT)
+
+    def expire_entries(self, now_ps: int, balancer_id: int = -1) -> None:
+        """Process the timeouts that are due, and optionally a balancer's changes and templates."""
+        self._step(_EXPIRE, balancer_id, now_ps)
