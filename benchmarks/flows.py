@@ -40,22 +40,22 @@ def set_up(
         now = i * gap
         place = i % len(ring)
         if ring[place] >= 0:
-            steps.end(tables, ring[place], now, 0)
-        row = steps.begin(
+            steps.end_connection(tables, ring[place], now, 0)
+        row = steps.begin_connection(
             tables, i % clients, balancer, i % clients, balancer, PORTS[0], PORTS[1], now
         )
         ring[place] = row
         if row < 0:
             failed += 1
         elif (
-            steps.choose(tables, row, now) < 0
-            or steps.pass_tables(tables, row, namespaces, 1, now) < 0
+            steps.choose_destination(tables, row, now) < 0
+            or steps.track_connection(tables, row, namespaces, 1, now) < 0
         ):
             failed += 1
-            steps.end(tables, row, now, 0)
+            steps.end_connection(tables, row, now, 0)
             ring[place] = -1
         else:
-            timers.answered(tables, row, now)
+            timers.establish_connection(tables, row, now)
     return failed
 
 
@@ -64,22 +64,22 @@ def measure(open_: int, count: int, clients: int, gap_ps: int) -> tuple[float, i
     import numpy as np
 
     table = FlowTable(clients)
-    node = table.node()
-    namespaces = table.namespaces(
-        [table.namespace(node, ENOUGH, sandbox) for sandbox in (False, True, False)]
+    node = table.add_node()
+    namespaces = table.intern_namespace_set(
+        [table.add_namespace(node, ENOUGH, has_ipvs=sandbox) for sandbox in (False, has_ipvs=True)]
     )
-    balancer = table.balancer(
+    balancer = table.add_balancer(
         1,
         "rr",
         0,
         1,
         [(task, 1) for task in range(TASKS)],
         reuse_mode=0,
-        drops=False,
+        drops_reused_syn=False,
         expire_nodest=True,
     )
     in_time_wait = min(count, int(120e12 / gap_ps))
-    table.room(open_ + in_time_wait + 1024)
+    table.reserve_records(open_ + in_time_wait + 1024)
     ring = np.full(open_, -1, np.int64)
     failed = int(set_up(table.memory, ring, 0, open_, balancer, namespaces, gap_ps, clients))
     start = time.perf_counter()

@@ -18,7 +18,7 @@ from functools import partial
 from itertools import count
 from typing import Any
 
-from netsim.network.linux.tcp import tcp_table
+from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE, Model, SwarmNode, Task
 from netsim.network.path.dns import lookup_cost, plan_lookup
 from netsim.network.path.routes import (
@@ -359,7 +359,7 @@ class Simulation:
     def lose(self, _: Callable[[], None]) -> None:
         """TCP would send it again after 200 ms or more; who waits for it has to have given up by then."""
         patience = [load.timeout or S for load in self.scenario.load.values()]
-        if max(patience) >= tcp_table().rto_min_ps:
+        if max(patience) >= load_tcp_constants().rto_min_ps:
             raise ValueError("a message is lost, and somebody would wait until TCP sends it again")
 
     def core_of(self, connection: Connection, node: SwarmNode) -> Core:
@@ -390,7 +390,7 @@ class Simulation:
 
     def walk(self, path: PacketPath, size: int) -> Way:
         packets = max(1, -(-size // path.mss_bytes))
-        if packets > tcp_table().initial_window_packets:
+        if packets > load_tcp_constants().initial_window_packets:
             raise ValueError(f"{size} bytes are more than TCP's initial window")
         last = size - (packets - 1) * path.mss_bytes
         headers = sends = alone = wakes = reads = 0

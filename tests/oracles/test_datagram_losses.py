@@ -12,7 +12,7 @@ from statistics import fmean, stdev
 import numpy as np
 import pytest
 
-from netsim.network.linux.udp import holds, truesize_bytes
+from netsim.network.linux.udp import compute_truesize_bytes, count_buffer_capacity
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from tests.helpers import run, scenario_from
 
@@ -67,7 +67,7 @@ def test_a_receive_buffer_loses_what_a_finite_queue_does(
     work: str, theory: object, load: float, tmp_path: Path
 ) -> None:
     buffer = 4000
-    waiting = holds(buffer, truesize_bytes(100, False), 0)
+    waiting = count_buffer_capacity(buffer, compute_truesize_bytes(100, via_nic=False), 0)
     text = ONE_QUEUE.format(work=work, workers=1, buffer=buffer, rate=round(load / MEAN_S))
     scenario = scenario_from(text, tmp_path)
     found = []

@@ -12,7 +12,7 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.network.linux.gro import merged_packets, poll_packets
+from netsim.network.linux.gro import count_merged_packets, load_poll_budget
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
 from tests.helpers import ROOT, scenario_from
@@ -74,7 +74,7 @@ def test_flows_that_alternate_share_a_poll() -> None:
         r["flows"]: r["packets"] / r["skbs"] for r in recorded()["by_hand"] if r["in_a_row"] == 1
     }
     for flows in (2, 4, 8):
-        assert merged_packets(poll_packets(), 1, LONG_PS, flows) == pytest.approx(
+        assert count_merged_packets(load_poll_budget(), 1, LONG_PS, flows) == pytest.approx(
             rows[flows], rel=0.01
         )
 
@@ -115,4 +115,4 @@ def test_a_full_core_merges_what_waits_for_it(folder: Path) -> None:
 def test_a_slow_card_brings_packets_one_by_one(rate_gbits: int, packets: int) -> None:
     """A jumbo frame takes 0.7, 7.2 and 72 us, and interrupts are 8 us apart: a unit of 8 packets is merged, by twos, or not at all."""
     gap = 9038 * 8 * 1000 // rate_gbits
-    assert min(8, merged_packets(poll_packets(), gap, 8_000_000, 1)) == packets
+    assert min(8, count_merged_packets(load_poll_budget(), gap, 8_000_000, 1)) == packets

@@ -10,7 +10,13 @@ from hypothesis import strategies as st
 
 from netsim import load
 from netsim.network.build import build_model
-from netsim.network.linux.cpu_speed import MILLION, on_sockets, remote_copy, smt_loss, threads_give
+from netsim.network.linux.cpu_speed import (
+    MILLION,
+    compute_smt_slowdown_ppm,
+    compute_smt_throughput,
+    load_remote_copy_factor,
+    scale_to_sockets,
+)
 from netsim.network.linux.host_profile import load_profile
 from netsim.results.metrics.resources import ResourceStatistics, find_bottleneck
 from netsim.results.records.run_record import RunRecord
@@ -40,7 +46,7 @@ def test_speeds_add_up_to_what_the_cores_give(cores: int, speed: int) -> None:
     for busy in range(1, 2 * cores + 1):
         pairs = max(0, busy - cores)
         expected = (min(busy, 2 * cores - busy) if pairs else busy) * MILLION + 2 * pairs * speed
-        assert busy * (MILLION - smt_loss(busy, 2 * cores, speed)) == pytest.approx(
+        assert busy * (MILLION - compute_smt_slowdown_ppm(busy, 2 * cores, speed)) == pytest.approx(
             expected, abs=busy
         )
 
@@ -63,10 +69,10 @@ def test_half_of_the_threads_are_as_fast_as_cores(tmp_path: Path) -> None:
 @pytest.mark.parametrize("threads", [2, 8, 64])
 def test_what_busy_threads_give_follows_the_cores(threads: int) -> None:
     """All of them: that of all pairs. A few: as many cores. And the same as cores where two are as fast as one."""
-    assert threads_give(1, threads, 0.6) == pytest.approx(0.6 * threads)
-    assert threads_give(1e-3, threads, 0.6) == pytest.approx(1e-3 * threads, rel=0.01)
-    assert threads_give(0.7, threads, 1) == 0.7 * threads
-    given = [threads_give(share / 20, threads, 0.6) for share in range(21)]
+    assert compute_smt_throughput(1, threads, 0.6) == pytest.approx(0.6 * threads)
+    assert compute_smt_throughput(1e-3, threads, 0.6) == pytest.approx(1e-3 * threads, rel=0.01)
+    assert compute_smt_throughput(0.7, threads, 1) == 0.7 * threads
+    given = [compute_smt_throughput(share / 20, threads, 0.6) for share in range(21)]
     assert given == sorted(given)
 
 
@@ -90,8 +96,8 @@ def test_the_room_that_is_left_knows_that_idle_threads_do_less_than_busy_ones(
 def test_copies_cost_more_on_other_sockets_than_the_cards() -> None:
     stock = load_profile("stock")
     for sockets in (1, 2, 4):
-        found = on_sockets(stock, sockets)
-        factor = 1 + (remote_copy() - 1) * (sockets - 1) / sockets
+        found = scale_to_sockets(stock, sockets)
+        factor = 1 + (load_remote_copy_factor() - 1) * (sockets - 1) / sockets
         for stage in ("tcp.send", "tcp.recv"):
             assert found.cost(stage).per_byte_fs == round(stock.cost(stage).per_byte_fs * factor)
             assert found.cost(stage).fixed_ps == stock.cost(stage).fixed_ps

@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from netsim.network.build import build_model
-from netsim.network.linux.shaping import fitting
+from netsim.network.linux.shaping import count_fitting_packets
 from netsim.network.path.stage import PacketStage, StageContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_out
@@ -137,7 +137,7 @@ def test_a_port_takes_of_a_train_what_it_would_take_packet_by_packet(speed: int,
     """A train that comes ``speed`` times as fast as the port sends: as many packets as find room, and those that leave meanwhile."""
     rate, frame, packets = 10**9, 1500, 45
     gap = frame * 8 * 1000 // speed
-    taken = fitting(room * frame, frame, packets, (packets - 1) * gap, rate)
+    taken = count_fitting_packets(room * frame, frame, packets, (packets - 1) * gap, rate)
     text = TEXT.format(count=1, nic="rate: 1Gbit", fabric=f"buffer: {60 * frame}B")
     single = Packets(text, [PacketStage("switch", "m-1", StageContext.LINK, "switch/m-1")])
     for _ in range(60 - room):

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.network.linux.congestion.bbr_model import RATE_SHIFT, TICK_NS
+from netsim.network.linux.congestion.bbr_model import RATE_SHIFT, SKB_PACING_TIME_NS
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
@@ -109,6 +109,6 @@ def test_the_bound_is_the_kernel_s() -> None:
 def test_what_bbr_paces_has_no_other_bound() -> None:
     """sk_pacing_status: the setting holds where nothing paces."""
     flow = Window(number("bbr"), 10)
-    flow.row.bbr.rate = (1000 << RATE_SHIFT) // TICK_NS + 1
+    flow.row.bbr.pacing_rate = (1000 << RATE_SHIFT) // SKB_PACING_TIME_NS + 1
     assert flow.queue_limit(1, MSS, 10_000) == 1000 * MSS
     assert flow.queue_limit(1 << 20, MSS, 10_000) == 2 << 20

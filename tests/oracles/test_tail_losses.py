@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.network.linux.congestion.window import NEVER, OPEN, RECOVERY
+from netsim.network.linux.congestion.window import NEVER_PS, OPEN, RECOVERY
 from tests.helpers import run, scenario_from
 from tests.network.linux.congestion_window import Window, number
 
@@ -69,15 +69,17 @@ def window(rtt: int = 20 * MS) -> Window:
 def test_a_probe_is_due_by_the_last_that_was_sent_or_heard() -> None:
     flow = window()
     stamp = flow.sent(100 * MS)
-    assert flow.probe_due(-NEVER, 2, -NEVER, 8 * MS, 200 * MS) == stamp + 48 * MS
-    assert flow.probe_due(-NEVER, 1, -NEVER, 8 * MS, 200 * MS) == stamp + 240 * MS
-    assert flow.probe_due(150 * MS, 2, -NEVER, 8 * MS, 200 * MS) == 198 * MS
-    assert flow.probe_due(150 * MS, 2, stamp, 8 * MS, 200 * MS) == NEVER  # one is not answered yet
+    assert flow.probe_due(-NEVER_PS, 2, -NEVER_PS, 8 * MS, 200 * MS) == stamp + 48 * MS
+    assert flow.probe_due(-NEVER_PS, 1, -NEVER_PS, 8 * MS, 200 * MS) == stamp + 240 * MS
+    assert flow.probe_due(150 * MS, 2, -NEVER_PS, 8 * MS, 200 * MS) == 198 * MS
+    assert (
+        flow.probe_due(150 * MS, 2, stamp, 8 * MS, 200 * MS) == NEVER_PS
+    )  # one is not answered yet
     flow.acked(160 * MS, 1, 2, stamp, 20 * MS)
-    assert flow.probe_due(160 * MS, 2, stamp, 8 * MS, 200 * MS) < NEVER
+    assert flow.probe_due(160 * MS, 2, stamp, 8 * MS, 200 * MS) < NEVER_PS
     flow.lost(1, 1, stamp)
-    assert flow.row.recovery == RECOVERY
-    assert flow.probe_due(160 * MS, 2, stamp, 8 * MS, 200 * MS) == NEVER
+    assert flow.row.ca_state == RECOVERY
+    assert flow.probe_due(160 * MS, 2, stamp, 8 * MS, 200 * MS) == NEVER_PS
 
 
 def test_the_last_packets_of_a_unit_belong_to_its_event_and_are_known_by_what_follows() -> None:
@@ -89,7 +91,7 @@ def test_the_last_packets_of_a_unit_belong_to_its_event_and_are_known_by_what_fo
     before = flow.packets
     flow.lost(2, 15, last + 1)  # sent before the cut: no second one
     assert flow.packets == before == 5
-    assert flow.row.recovery == RECOVERY
+    assert flow.row.ca_state == RECOVERY
 
 
 def test_a_probe_that_repairs_the_only_loss_cuts_the_window() -> None:
@@ -97,6 +99,6 @@ def test_a_probe_that_repairs_the_only_loss_cuts_the_window() -> None:
     flow.sent(0)
     flow.probe_told(0)
     assert flow.packets == 5
-    assert flow.row.recovery == RECOVERY
+    assert flow.row.ca_state == RECOVERY
     flow.acked(50 * MS, 1, 1, flow.sent(30 * MS), 20 * MS)
-    assert flow.row.recovery == OPEN
+    assert flow.row.ca_state == OPEN

@@ -5,9 +5,9 @@ from __future__ import annotations
 from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.conntrack import datagrams, steps, timers
-from netsim.network.linux.conntrack.layout import CLOSED_BY_CLIENT, PORT_FREE, tables_at
+from netsim.network.linux.conntrack.layout import CLOSED_BY_CLIENT, CLOSED_BY_SERVER, tables_at
 from netsim.network.linux.conntrack.table import FlowTable
-from netsim.network.linux.conntrack.templates import due_templates
+from netsim.network.linux.conntrack.templates import expire_templates
 
 _CHOOSE, _TRACK, _MATCH_UDP, _TRACK_UDP, _ESTABLISH, _USE, _REFUSE, _RESET, _END, _EXPIRE = range(
     10
@@ -25,7 +25,7 @@ def _begin(
     port_count: int,
     now_ps: int,
 ) -> int:
-    return steps.begin(
+    return steps.begin_connection(
         tables_at(memory), client, server, source, balancer_id, first_port, port_count, now_ps
     )
 
@@ -37,28 +37,28 @@ def _run_step(
     """Run one step of a flow or balancer. All steps share an entry point, which is compiled once."""
     tables = tables_at(memory)
     if step == _CHOOSE:
-        return steps.choose(tables, record_id, now_ps)
+        return steps.choose_destination(tables, record_id, now_ps)
     if step == _TRACK:
-        return steps.pass_tables(tables, record_id, option, nat_space, now_ps)
+        return steps.track_connection(tables, record_id, option, nat_space, now_ps)
     if step == _MATCH_UDP:
-        return datagrams.meet(tables, record_id, now_ps)
+        return datagrams.match_datagram(tables, record_id, now_ps)
     if step == _TRACK_UDP:
-        return datagrams.pass_datagram(tables, record_id, option, nat_space, now_ps)
+        return datagrams.track_datagram(tables, record_id, option, nat_space, now_ps)
     if step == _USE:
-        return 1 if steps.use(tables, record_id, now_ps) else 0
+        return 1 if steps.use_connection(tables, record_id, now_ps) else 0
     if step == _ESTABLISH:
-        timers.answered(tables, record_id, now_ps)
+        timers.establish_connection(tables, record_id, now_ps)
     elif step == _REFUSE:
-        timers.refused(tables, record_id, now_ps)
+        timers.refuse_connection(tables, record_id, now_ps)
     elif step == _RESET:
-        timers.reset(tables, record_id, now_ps)
+        timers.reset_connection(tables, record_id, now_ps)
     elif step == _END:
-        steps.end(tables, record_id, now_ps, option)
+        steps.end_connection(tables, record_id, now_ps, option)
     else:
-        steps.expire(tables, now_ps)
+        steps.expire_entries(tables, now_ps)
         if record_id >= 0:
-            steps.changes(tables, record_id, now_ps)
-            due_templates(tables, record_id, now_ps)
+            steps.apply_due_changes(tables, record_id, now_ps)
+            expire_templates(tables, record_id, now_ps)
     return 0
 
 
@@ -80,12 +80,12 @@ class FlowStepper(FlowTable):
         now_ps: int,
     ) -> int:
         """Open a connection. `ports` is the client's first ephemeral port and the port count."""
-        self.room(8)
+        self.reserve_records(8)
         return int(_begin(self.memory, client, server, source, balancer_id, *ports, now_ps))
 
     def choose_destination(self, flow_id: int, now_ps: int) -> int:
         """Schedule a SYN and return the number of its destination, or an error code."""
-        self.room(1)
+        self.reserve_records(1)
         return self._step(_CHOOSE, flow_id, now_ps)
 
     def track_connection(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
@@ -118,7 +118,7 @@ class FlowStepper(FlowTable):
 
     def end_connection(self, flow_id: int, now_ps: int, *, by_server: bool = False) -> None:
         """Close a connection. If the server closes first, the client's port is free at once."""
-        self._step(_END, flow_id, now_ps, PORT_FREE if by_server else CLOSED_BY_CLIENT)
+        self._step(_END, flow_id, now_ps, CLOSED_BY_SERVER if by_server else CLOSED_BY_CLIENT)
 
     def expire_entries(self, now_ps: int, balancer_id: int = -1) -> None:
         """Process the timeouts that are due, and optionally a balancer's changes and templates."""

@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from netsim.network.linux.ipvs.dispatch import NAMES
+from netsim.network.linux.ipvs.dispatch import SCHEDULER_NAMES
 from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
 from netsim.testing.ipvs_service import Service
 from netsim.testing.ipvs_tables import Node, address_of, agree, is_timed
@@ -203,9 +203,9 @@ def read(path: Path) -> list[Trace]:
         ]
         if missing:
             raise TraceError(f"{path}: trace {i} lacks {', '.join(missing)}")
-        if trace["scheduler"] not in NAMES:
+        if trace["scheduler"] not in SCHEDULER_NAMES:
             raise TraceError(
-                f"{path}: trace {i}: expected one of {', '.join(NAMES)}, got {trace['scheduler']}"
+                f"{path}: trace {i}: expected one of {', '.join(SCHEDULER_NAMES)}, got {trace['scheduler']}"
             )
     return data
 

@@ -13,17 +13,17 @@ from netsim.network.linux.ipvs import dispatch, service
 from netsim.network.linux.ipvs.layout import (
     STARTED,
     Destination,
-    Packet,
+    FirstPacket,
     dest_at,
     packet_at,
     service_at,
 )
-from netsim.network.linux.ipvs.layout import Service as Row
-from netsim.network.linux.ipvs.plugin_abi import begin, cells
+from netsim.network.linux.ipvs.layout import VirtualService as Row
+from netsim.network.linux.ipvs.plugin_abi import count_scheduler_cells, init_virtual_service
 
 _START, _ADD, _CHANGE, _REMOVE, _BIND, _TURN, _UNBIND, _SCHEDULE = range(8)
 #: Where rows stand: what is known of a packet, the service, its scheduler's numbers and its destinations.
-PACKET, SERVICE, DATA = 0, Packet.WIDTH, Packet.WIDTH + Row.WIDTH
+PACKET, SERVICE, DATA = 0, FirstPacket.WIDTH, FirstPacket.WIDTH + Row.WIDTH
 
 
 @entry_point
@@ -32,19 +32,19 @@ def _call(memory: Any, what: Any, dest_id: Any, a: Any, b: Any, c: Any) -> Any:
     if what == _SCHEDULE:
         return dispatch.schedule(tables, SERVICE, PACKET)
     if what == _START:
-        dispatch.changed(tables, SERVICE, -1, STARTED)
+        dispatch.notify_scheduler(tables, SERVICE, -1, STARTED)
     elif what == _ADD:
-        service.add(tables, SERVICE, dest_id, a, b, c)
+        service.add_destination(tables, SERVICE, dest_id, a, b, c)
     elif what == _CHANGE:
-        service.change(tables, SERVICE, dest_id, a, b, c)
+        service.update_destination(tables, SERVICE, dest_id, a, b, c)
     elif what == _REMOVE:
-        service.remove(tables, SERVICE, dest_id)
+        service.remove_destination(tables, SERVICE, dest_id)
     elif what == _BIND:
-        service.bind(dest_at(tables, dest_id), a)
+        service.bind_connection(dest_at(tables, dest_id), a)
     elif what == _TURN:
-        service.turn(dest_at(tables, dest_id), a)
+        service.set_connection_active(dest_at(tables, dest_id), a)
     elif what == _UNBIND:
-        service.unbind(dest_at(tables, dest_id), a)
+        service.unbind_connection(dest_at(tables, dest_id), a)
     return -1
 
 
@@ -56,13 +56,13 @@ class Service:
     """
 
     def __init__(self, scheduler: str, most: int, flags: int = 0) -> None:
-        own = cells(scheduler, most)
+        own = count_scheduler_cells(scheduler, most)
         self.memory: npt.NDArray[np.int64] = np.zeros(
             DATA + own + most * Destination.WIDTH, np.int64
         )
         self._free = DATA + own
         self._ids: dict[int, int] = {}
-        begin(self.memory, SERVICE, scheduler, flags, DATA, own)
+        init_virtual_service(self.memory, SERVICE, scheduler, flags, DATA, own)
         self._do(_START)
 
     def copy(self) -> Service:
@@ -107,7 +107,7 @@ class Service:
     ) -> int | None:
         """Who gets a new connection; None if nobody. ``random``: two numbers of 32 bits, for ``twos``."""
         packet = packet_at(self.memory, PACKET)
-        packet.source, packet.source_port, packet.target, packet.now = (
+        packet.source, packet.source_port, packet.target, packet.now_ps = (
             source,
             source_port,
             target,

@@ -15,9 +15,10 @@ from typing import Any
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack import layout as y
-from netsim.network.linux.conntrack.table import FlowTable, Persistence
+from netsim.network.linux.conntrack.table import PersistenceSettings
 from netsim.network.linux.ipvs.layout import Destination, dest_at
 from netsim.network.linux.sysctl import DROP_ALWAYS
+from netsim.testing.flow_stepper import FlowStepper
 
 STEP_PS = PS_PER_S // 100
 TIMED = ("hang_up", "wait", "templates", "entries")
@@ -59,12 +60,14 @@ class Node:
         self.places = {number: place for place, number in enumerate(self.numbers)}
         self.trace = trace
         self.now = 0
-        self.table = table = FlowTable(256)
-        table.tables.draws = seed << 32
-        self.namespaces = table.namespaces([table.namespace(table.node(), ENOUGH, True)])
+        self.table = table = FlowStepper(256)
+        table.tables.draw_count = seed << 32
+        self.namespaces = table.intern_namespace_set(
+            [table.add_namespace(table.add_node(), ENOUGH, has_ipvs=True)]
+        )
         persistence = None
         if trace.get("persistent"):
-            persistence = Persistence(
+            persistence = PersistenceSettings(
                 trace["persistent"] * PS_PER_S,
                 trace.get("mask", 32),
                 bool(sysctls["expire_quiescent_template"]),
@@ -73,14 +76,14 @@ class Node:
             (address_of(trace["dest_ip"], dest=number), weights.get(number, -1))
             for number in self.numbers
         ]
-        self.balancer = table.balancer(
+        self.balancer = table.add_balancer(
             1,
             trace["scheduler"],
             flags,
             address_of(trace["vip"].rpartition(":")[0]),
             dests,
             reuse_mode=sysctls["conn_reuse_mode"],
-            drops=False,
+            drops_reused_syn=False,
             expire_nodest=bool(sysctls["expire_nodest_conn"]),
             persistence=persistence,
             random_drop=sysctls["drop_entry"] == DROP_ALWAYS,
@@ -103,21 +106,21 @@ class Node:
             return self._open(*op[1:])
         if verb in ("close", "hang_up"):
             if op[1] in self.open:
-                table.end(self.open.pop(op[1]), self.now, verb == "hang_up")
+                table.end_connection(self.open.pop(op[1]), self.now, verb == "hang_up")
         elif verb == "templates":
             return self.templates()
         elif verb == "entries":
             return self.entries()
         elif verb != "wait":
-            what = {"add": y.ADD, "weight": y.WEIGHT, "del": y.REMOVE}[verb]
-            table.later(
+            what = {"add": y.ADD, "weight": y.SET_WEIGHT, "del": y.REMOVE}[verb]
+            table.schedule_change(
                 self.balancer, self.places[op[1]], what, op[2] if len(op) > 2 else 0, self.now
             )
         return None
 
     def _open(self, conn: Any, source: int, port: int) -> int | None:
         table = self.table
-        row = table.begin(
+        row = table.begin_connection(
             source,
             1,
             address_of(self.trace["src_ip"], src=source),
@@ -125,38 +128,38 @@ class Node:
             (port, 1),
             self.now,
         )
-        place = table.choose(row, self.now) if row >= 0 else y.NOBODY
+        place = table.choose_destination(row, self.now) if row >= 0 else y.NO_DESTINATION
         if place < 0:
             if row >= 0:
-                table.end(row, self.now)
+                table.end_connection(row, self.now)
             return None
-        table.pass_tables(row, self.namespaces, 0, self.now)
-        table.answered(row, self.now)
+        table.track_connection(row, self.namespaces, 0, self.now)
+        table.establish_connection(row, self.now)
         self.open[conn] = row
         return int(self.numbers[place])
 
     def templates(self) -> list[list[int]]:
         """Who stays with whom, and for how many seconds still."""
-        self.table.expire(self.now, self.balancer)
+        self.table.expire_entries(self.now, self.balancer)
         memory, rows = self.table.memory, []
         template_id = y.balancer_at(memory, self.balancer).templates.head
         while template_id >= 0:
             template = y.template_at(memory, template_id)
             number = dest_at(memory, template.dest_id).addr & 255
-            rows.append([template.client & 255, number, (template.due - self.now) // PS_PER_S])
+            rows.append([template.client & 255, number, (template.due_ps - self.now) // PS_PER_S])
             template_id = template.next
         return sorted(rows)
 
     def entries(self) -> int:
         """How many connections IPVS knows."""
-        self.table.expire(self.now)
+        self.table.expire_entries(self.now)
         return sum(active + inactive for _, active, inactive in self.counters().values())
 
     def counters(self) -> dict[int, tuple[int, int, int]]:
         """Weight, active and inactive connections of each destination."""
-        self.table.expire(self.now, self.balancer)
+        self.table.expire_entries(self.now, self.balancer)
         memory = self.table.memory
-        first = y.balancer_at(memory, self.balancer).dests
+        first = y.balancer_at(memory, self.balancer).first_dest_id
         dests = {
             n: dest_at(memory, first + place * Destination.WIDTH)
             for n, place in self.places.items()

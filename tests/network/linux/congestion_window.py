@@ -9,81 +9,81 @@ import numpy as np
 
 from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.congestion import steps
-from netsim.network.linux.congestion.dispatch import BBR, NAMES
-from netsim.network.linux.congestion.window import Window as Row
+from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES, BBR
+from netsim.network.linux.congestion.window import CongestionState as Row
 from netsim.network.linux.congestion.window import window_at
 
 
 def number(name: str) -> int:
     """A congestion control's number. Raises ``ValueError`` for a name that is not one."""
-    return NAMES.index(name)
+    return ALGORITHM_NAMES.index(name)
 
 
 @entry_point
 def _begin(cells: Any, control: Any, packets: Any, chance: Any) -> None:
-    steps.begin(window_at(cells), control, packets, chance)
+    steps.init_connection(window_at(cells), control, packets, chance)
 
 
 @entry_point
 def _measured(cells: Any, rtt: Any) -> None:
-    steps.measured(window_at(cells), rtt)
+    steps.set_handshake_rtt(window_at(cells), rtt)
 
 
 @entry_point
 def _unit(cells: Any) -> Any:
-    return steps.unit(window_at(cells))
+    return steps.compute_skb_packets(window_at(cells))
 
 
 @entry_point
 def _sent(cells: Any, now: Any, alone: Any) -> Any:
-    return steps.sent(window_at(cells), now, alone)
+    return steps.on_send(window_at(cells), now, alone)
 
 
 @entry_point
 def _pace(cells: Any, now: Any, packets: Any) -> None:
-    steps.pace(window_at(cells), now, packets)
+    steps.advance_pacing(window_at(cells), now, packets)
 
 
 @entry_point
 def _idle(cells: Any, flying: Any) -> None:
-    steps.idle(window_at(cells), flying)
+    steps.on_app_limited(window_at(cells), flying)
 
 
 @entry_point
 def _queue_limit(cells: Any, size: Any, mss: Any, most: Any) -> Any:
-    return steps.queue_limit(window_at(cells), size, mss, most)
+    return steps.compute_tsq_limit_bytes(window_at(cells), size, mss, most)
 
 
 @entry_point
 def _acked(
     cells: Any, now: Any, packets: Any, flying: Any, sent: Any, rtt: Any, again: Any
 ) -> None:
-    steps.acked(window_at(cells), now, packets, flying, sent, rtt, again)
+    steps.on_ack(window_at(cells), now, packets, flying, sent, rtt, again)
 
 
 @entry_point
 def _lost(cells: Any, packets: Any, flying: Any, sent: Any, again: Any) -> None:
-    steps.lost(window_at(cells), packets, flying, sent, again)
+    steps.on_loss(window_at(cells), packets, flying, sent, again)
 
 
 @entry_point
 def _probe_due(cells: Any, heard: Any, packets: Any, probed: Any, least: Any, alone: Any) -> Any:
-    return steps.probe_due(window_at(cells), heard, packets, probed, least, alone)
+    return steps.compute_loss_probe_time(window_at(cells), heard, packets, probed, least, alone)
 
 
 @entry_point
 def _probe_told(cells: Any, flying: Any) -> None:
-    steps.probe_told(window_at(cells), flying)
+    steps.on_loss_probe_ack(window_at(cells), flying)
 
 
 @entry_point
 def _timed_out(cells: Any) -> None:
-    steps.timed_out(window_at(cells))
+    steps.on_timeout(window_at(cells))
 
 
 @entry_point
 def _rested(cells: Any, now: Any, idle: Any, rto: Any, initial: Any) -> None:
-    steps.rested(window_at(cells), now, idle, rto, initial)
+    steps.on_idle_restart(window_at(cells), now, idle, rto, initial)
 
 
 class Window:
@@ -106,27 +106,27 @@ class Window:
     @property
     def packets(self) -> int:
         """The window."""
-        return int(self.row.packets)
+        return int(self.row.cwnd)
 
     @property
     def srtt_ps(self) -> int:
         """The smoothed round trip."""
-        return int(self.row.srtt)
+        return int(self.row.srtt_ps)
 
     @property
     def newest_ps(self) -> int:
         """When the newest unit that has been acknowledged was sent."""
-        return int(self.row.newest)
+        return int(self.row.newest_acked_sent_ps)
 
     @property
     def stamp_ps(self) -> int:
         """What the unit that was sent last is known by."""
-        return int(self.row.stamp)
+        return int(self.row.last_sent_ps)
 
     @property
     def ready_ps(self) -> int:
         """Pacing: the next unit is sent no earlier."""
-        return int(self.row.ready)
+        return int(self.row.next_send_ps)
 
     @property
     def unit(self) -> int:
@@ -143,7 +143,7 @@ class Window:
 
     def full(self, now_ps: int) -> None:
         """The window holds the sender back."""
-        self.row.full_at = now_ps
+        self.row.cwnd_limited_at_ps = now_ps
 
     def idle(self, flying: int) -> None:
         """There is nothing to send; so many packets are on their way."""
@@ -153,7 +153,14 @@ class Window:
         """A unit is sent, ``alone`` if nothing else is on its way: what it is known by (ps)."""
         stamp = int(_sent(self.cells, now_ps, alone))
         if self.keeps:
-            self.kept.append((stamp, self.row.prior, self.row.prior_at, self.row.prior_first))
+            self.kept.append(
+                (
+                    stamp,
+                    self.row.prior_delivered,
+                    self.row.prior_delivered_at_ps,
+                    self.row.prior_first_sent_ps,
+                )
+            )
         return stamp
 
     def pace(self, now_ps: int, packets: int) -> None:
@@ -166,11 +173,15 @@ class Window:
         """Packets that were sent then are acknowledged, ``again`` after a loss, with ``flying`` on their way before;
         ``rtt_ps``: -1 if not known."""
         if self.keeps:
-            self.row.prior = -1
+            self.row.prior_delivered = -1
             while self.kept and self.kept[0][0] <= sent_ps:
                 stamp, *kept = self.kept.popleft()
                 if stamp == sent_ps and rtt_ps >= 0:
-                    self.row.prior, self.row.prior_at, self.row.prior_first = kept
+                    (
+                        self.row.prior_delivered,
+                        self.row.prior_delivered_at_ps,
+                        self.row.prior_first_sent_ps,
+                    ) = kept
         _acked(self.cells, now_ps, packets, flying, sent_ps, rtt_ps, again)
 
     def lost(self, packets: int, flying: int, sent_ps: int, again: bool = False) -> None:

@@ -7,7 +7,7 @@ import math
 import pytest
 
 from netsim.network.linux.congestion import dispatch
-from netsim.network.linux.congestion.window import INFINITE
+from netsim.network.linux.congestion.window import INFINITE_SSTHRESH
 from netsim.scenario.schema.work import CONGESTION_CONTROLS
 from tests.network.linux.congestion_window import Window, number
 
@@ -16,10 +16,10 @@ S = 10**12
 
 
 def test_the_language_names_all_controls_and_no_others() -> None:
-    assert sorted(CONGESTION_CONTROLS) == sorted(dispatch.NAMES)
-    assert CONGESTION_CONTROLS[0] == dispatch.NAMES[0] == "cubic"
-    assert [module.__name__.rpartition(".")[2] for module in dispatch.MODULES] == list(
-        dispatch.NAMES
+    assert sorted(CONGESTION_CONTROLS) == sorted(dispatch.ALGORITHM_NAMES)
+    assert CONGESTION_CONTROLS[0] == dispatch.ALGORITHM_NAMES[0] == "cubic"
+    assert [module.__name__.rpartition(".")[2] for module in dispatch.ALGORITHMS] == list(
+        dispatch.ALGORITHM_NAMES
     )
     with pytest.raises(ValueError):
         number("vegas")
@@ -58,7 +58,7 @@ def test_reno_doubles_then_halves_then_adds_one() -> None:
     window = Window(number("reno"), 10)
     assert rounds(window, 4, 20 * MS) == [20, 40, 80, 160]
     lose(window, S, 20 * MS)
-    assert window.packets == 80 == window.row.threshold
+    assert window.packets == 80 == window.row.ssthresh
     assert rounds(window, 5, 20 * MS, 2 * S) == [81, 82, 83, 84, 85]
 
 
@@ -94,7 +94,7 @@ def test_a_time_out_begins_again_with_one_packet() -> None:
         window.sent(0)
         window.timed_out()
         assert window.packets == 1
-        assert window.row.threshold == (70 if control == "cubic" else 50)
+        assert window.row.ssthresh == (70 if control == "cubic" else 50)
 
 
 @pytest.mark.parametrize(("idle", "left"), [(0.2, 64), (0.3, 32), (0.6, 16), (0.95, 10), (9.0, 10)])
@@ -135,7 +135,7 @@ def test_cubic_converges_fast() -> None:
     window = after_a_loss("cubic", 1000, 100 * MS)
     lose(window, S, 100 * MS)
     assert window.packets == 1000 * 717 // 1024 * 717 // 1024
-    assert window.row.cubic.most == 700 * (1024 + 717) // 2048
+    assert window.row.cubic.last_max_cwnd == 700 * (1024 + 717) // 2048
 
 
 def test_hystart_leaves_slow_start_when_the_round_trip_grows() -> None:
@@ -148,8 +148,8 @@ def test_hystart_leaves_slow_start_when_the_round_trip_grows() -> None:
             for at in sent:
                 window.acked(at + rtt, 1, window.packets, at, rtt)
             now = sent[-1] + rtt + MS
-        assert (window.row.threshold < INFINITE) == leaves
-        assert window.row.packets > 40
+        assert (window.row.ssthresh < INFINITE_SSTHRESH) == leaves
+        assert window.row.cwnd > 40
 
 
 def test_hystart_leaves_slow_start_when_a_train_lasts_half_a_round_trip() -> None:
@@ -159,7 +159,7 @@ def test_hystart_leaves_slow_start_when_a_train_lasts_half_a_round_trip() -> Non
     for k, at in enumerate(sent):
         now = 40 * MS + k * MS // 4
         window.acked(now, 1, window.packets, at, 40 * MS)
-        if left_at is None and window.row.threshold < INFINITE:
+        if left_at is None and window.row.ssthresh < INFINITE_SSTHRESH:
             left_at = now - 40 * MS
     assert left_at is not None
     assert 20 * MS < left_at < 21 * MS
@@ -175,5 +175,5 @@ def test_hystart_counts_what_answers_an_acknowledgement_to_the_next_round() -> N
         now = sent + rtt
         window.acked(now, packets, packets, sent, rtt)
         rtt += 15_000_000
-        assert window.row.threshold == INFINITE
+        assert window.row.ssthresh == INFINITE_SSTHRESH
         assert window.packets == 2 * packets

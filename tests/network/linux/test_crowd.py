@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from netsim.network.build import build_model
-from netsim.network.linux.contention import crowded_ps
+from netsim.network.linux.contention import add_contention_ps
 from netsim.network.linux.host_profile import load_profile
 from netsim.simulation.dataplane.engine import simulate
 from tests.helpers import scenario_from
@@ -30,7 +30,7 @@ def test_six_cores_lose_as_much_to_each_other_as_was_measured() -> None:
     cost = load_profile("stock").cost("conntrack.hit")
     alone, beside = 1000 / 1.82 - 1000 / 3.32, 6000 / 8.73 - 6000 / 19.5
     found = (
-        crowded_ps(cost.fixed_ps, cost.per_core_ppt, 5, cost.conntrack_chain_ps, 0, 1)
+        add_contention_ps(cost.fixed_ps, cost.per_core_ppt, 5, cost.conntrack_chain_ps, 0, 1)
         / cost.fixed_ps
     )
     assert found == pytest.approx(beside / alone, rel=0.02)

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.linux.cpu_speed import WAITS, of_generation, speeds
+from netsim.network.linux.cpu_speed import WAIT_STAGES, load_generation_speeds, scale_to_generation
 from netsim.network.linux.host_profile import load_profile
 from netsim.scenario import ScenarioError
 
@@ -25,15 +25,17 @@ load: {users: {from: outside, to: "web:80", rate: {poisson: 500/s}}}
 """
 
 
-@given(st.sampled_from(sorted(speeds())), st.integers(0, 64), st.integers(0, 64_000))
+@given(
+    st.sampled_from(sorted(load_generation_speeds())), st.integers(0, 64), st.integers(0, 64_000)
+)
 def test_work_takes_longer_and_waiting_does_not(generation: str, packets: int, size: int) -> None:
     stock = load_profile("stock")
-    slower = of_generation(stock, generation)
+    slower = scale_to_generation(stock, generation)
     for name, cost in stock.stages.items():
         theirs = slower.stages[name]
         ps = cost.fixed_ps + cost.per_packet_ps * packets + cost.per_byte_fs * size / 1000
         other = theirs.fixed_ps + theirs.per_packet_ps * packets + theirs.per_byte_fs * size / 1000
-        factor = 1 if name in WAITS else 1 / speeds()[generation]
+        factor = 1 if name in WAIT_STAGES else 1 / load_generation_speeds()[generation]
         assert other == pytest.approx(ps * factor, rel=1e-3, abs=2)
 
 
@@ -48,7 +50,7 @@ def busy(words: str) -> float:
 def test_a_board_is_busier_with_the_same_packets() -> None:
     """By the ratio of its cores' speed; both runs have the same arrivals, and neither is full."""
     assert busy("machine: board/raspberry-pi") / busy("cores: 4") == pytest.approx(
-        1 / speeds()["cortex-a72"], rel=0.1
+        1 / load_generation_speeds()["cortex-a72"], rel=0.1
     )
 
 

@@ -6,13 +6,15 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from netsim.network.linux.conntrack import layout as y
-from netsim.network.linux.conntrack.table import FlowTable
+from netsim.testing.flow_stepper import FlowStepper
 
 STEPS = st.lists(
     st.one_of(
         st.tuples(st.just("choose"), st.integers(1, 6), st.just(0)),
         st.tuples(
-            st.sampled_from([y.ADD, y.REMOVE, y.WEIGHT]), st.integers(0, 1000), st.integers(0, 1)
+            st.sampled_from([y.ADD, y.REMOVE, y.SET_WEIGHT]),
+            st.integers(0, 1000),
+            st.integers(0, 1),
         ),
     ),
     max_size=30,
@@ -21,30 +23,34 @@ STEPS = st.lists(
 
 def chosen(count: int, by_need: bool, steps: list[tuple[str | int, int, int]]) -> list[int]:
     """Who gets each new connection, by its number."""
-    table, found = FlowTable(1), []
+    table, found = FlowStepper(1), []
     dests = count if by_need else [(k, 1) for k in range(count)]
-    balancer = table.balancer(1, "rr", 0, 1, dests, reuse_mode=0, drops=False, expire_nodest=True)
-    before = table.tables.left
+    balancer = table.add_balancer(
+        1, "rr", 0, 1, dests, reuse_mode=0, drops_reused_syn=False, expire_nodest=True
+    )
+    before = table.tables.free_count
     for now, (what, number, weight) in enumerate(steps, 1):
         if what == "choose":
             for _ in range(number):
                 found.append(
-                    table.ipvs_stages(table.begin(1, 1, 1, balancer, (1024, 60000), now), now)
+                    table.ipvs_stages(
+                        table.begin_connection(1, 1, 1, balancer, (1024, 60000), now), now
+                    )
                 )
         else:
             assert isinstance(what, int)
-            table.later(balancer, number % count, what, weight, now)
+            table.schedule_change(balancer, number % count, what, weight, now)
     if by_need:  # rows that changes might have taken are given back
-        table.expire(len(steps) + 1, balancer)
+        table.expire_entries(len(steps) + 1, balancer)
         taken, row, numbers, after = (
             0,
-            table.tables.free,
+            table.tables.first_free_id,
             memoryview(table.memory),
-            y.Timed.PLACES["next"],
+            y.TimedRecord.PLACES["next"],
         )
         while row >= 0:
             taken, row = taken + 1, numbers[row + after]
-        assert table.tables.left == taken <= before + table.rows
+        assert table.tables.free_count == taken <= before + table.record_count
     return found
 
 

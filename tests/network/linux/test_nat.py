@@ -36,7 +36,7 @@ def search(monkeypatch: pytest.MonkeyPatch) -> PortSearch:
 
         monkeypatch.setattr(nat, "flow_of_tuple", look_up)
         monkeypatch.setattr(nat, "draw", lambda tables, key: next(starts))
-        return nat.choose_port(None, 0, ORIGINAL_PORT, 0), tried[1:]
+        return nat.choose_nat_port(None, 0, ORIGINAL_PORT, 0), tried[1:]
 
     return run_search
 

@@ -11,9 +11,9 @@ import random
 import pytest
 
 from netsim.network.linux.conntrack import layout as y
-from netsim.network.linux.conntrack.table import FlowTable
 from netsim.network.linux.ipvs.layout import dest_at
-from netsim.network.linux.sysctl import keeps_without_destination
+from netsim.network.linux.sysctl import keeps_orphaned_ipvs_entries
+from netsim.testing.flow_stepper import FlowStepper
 
 S = 10**12
 PORTS = (32_768, 28_232)
@@ -25,35 +25,40 @@ class Lab:
     def __init__(
         self, expire_nodest: bool = True, version: float = 6.1, most: int = 1 << 18
     ) -> None:
-        self.table = FlowTable(4)
-        self.node = self.table.node()
-        space = self.table.namespace(self.node, most, True, False)
-        self.set = self.table.namespaces([space])
-        self.balancer = self.table.balancer(
+        self.table = FlowStepper(4)
+        self.node = self.table.add_node()
+        space = self.table.add_namespace(self.node, most, has_ipvs=True)
+        self.set = self.table.intern_namespace_set([space])
+        self.balancer = self.table.add_balancer(
             7,
             "rr",
             0,
             0,
             [(1, 1), (2, 1), (3, 1)],
             reuse_mode=0,
-            drops=False,
+            drops_reused_syn=False,
             expire_nodest=expire_nodest,
             node=self.node,
-            lingers=keeps_without_destination(version),
+            keeps_orphaned_entries=keeps_orphaned_ipvs_entries(version),
         )
 
     def socket(self, client: int, now: int = 0, balanced: bool = True) -> int:
-        return self.table.begin(client, 1, client, self.balancer if balanced else -1, PORTS, now)
+        return self.table.begin_connection(
+            client, 1, client, self.balancer if balanced else -1, PORTS, now
+        )
 
     def put(self, row: int, now: int, balanced: bool = True) -> int | None:
         """Send a datagram: the place of the destination that it goes to, None if it is dropped."""
-        met = self.table.meet(row, now)
-        if met == y.UNKNOWN:
+        met = self.table.match_datagram(row, now)
+        if met == y.NO_ENTRY:
             place = self.table.ipvs_stages(row, now) if balanced else 0
-            if place < 0 or self.table.pass_datagram(row, self.set, int(balanced), now) != y.FINE:
+            if (
+                place < 0
+                or self.table.track_datagram(row, self.set, int(balanced), now) != y.ACCEPTED
+            ):
                 return None
             return place
-        if met != y.FINE:
+        if met != y.ACCEPTED:
             return None
         return self._place(row) if balanced else 0
 
@@ -61,7 +66,7 @@ class Lab:
         return int(dest_at(self.table.memory, y.flow_at(self.table.memory, row).dest_id).number)
 
     def change(self, what: int, place: int, weight: int, now: int) -> None:
-        self.table.later(self.balancer, place, what, weight, now)
+        self.table.schedule_change(self.balancer, place, what, weight, now)
 
     @property
     def tracked(self) -> int:
@@ -73,7 +78,7 @@ def test_a_flow_stays_with_a_destination_of_weight_0() -> None:
     row = lab.socket(0)
     first = lab.put(row, 0)
     assert first is not None
-    lab.change(y.WEIGHT, first, 0, S)
+    lab.change(y.SET_WEIGHT, first, 0, S)
     assert [lab.put(row, at * S) for at in range(2, 100)] == [first] * 98
     others = [lab.put(lab.socket(1 + k % 3, 100 * S), 100 * S) for k in range(30)]
     assert first not in others
@@ -123,7 +128,7 @@ def test_conntrack_forgets_after_30_s_and_ipvs_after_300(rest: int) -> None:
     first = lab.put(row, 0)
     lab.put(lab.socket(1), 0)  # the next one in turn would be another
     assert lab.tracked == 2
-    lab.table.expire(rest * S)
+    lab.table.expire_entries(rest * S)
     assert lab.tracked == (2 if rest < 30 else 0)
     again = lab.put(row, rest * S)
     assert (again == first) is (rest < 300)
@@ -136,7 +141,7 @@ def test_a_node_that_boots_balances_anew() -> None:
     before = [lab.put(row, 0) for row in rows]
     assert before[:3] == [0, 1, 2] or len(set(before[:3])) == 3
     assert lab.tracked == 4
-    lab.table.boot(lab.node, [lab.balancer], S)
+    lab.table.clear_node(lab.node, [lab.balancer], S)
     assert lab.tracked == 0
     after = [lab.put(row, 2 * S) for row in rows]
     assert None not in after
@@ -149,11 +154,11 @@ def test_a_flow_without_balancer_has_entries_again_after_a_boot() -> None:
     row = lab.socket(0, balanced=False)
     assert lab.put(row, 0, balanced=False) == 0
     assert lab.tracked == 1
-    lab.table.boot(lab.node, [], S)
+    lab.table.clear_node(lab.node, [], S)
     assert lab.tracked == 0
     assert lab.put(row, 2 * S, balanced=False) == 0
     assert lab.tracked == 1
-    lab.table.expire(33 * S)
+    lab.table.expire_entries(33 * S)
     assert lab.tracked == 0
 
 
@@ -187,7 +192,7 @@ def test_random_histories_go_as_the_rules_say(version: float, expire_nodest: boo
                 place = chance.randrange(3)
                 if place in weights and chance.random() < 0.5:
                     weights[place] = 1 - weights[place]
-                    lab.change(y.WEIGHT, place, weights[place], now)
+                    lab.change(y.SET_WEIGHT, place, weights[place], now)
                 elif place in weights:
                     del weights[place]
                     lab.change(y.REMOVE, place, 0, now)

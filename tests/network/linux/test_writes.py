@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from netsim.network.linux.segmentation import cut_in_two, unit_of_write
+from netsim.network.linux.segmentation import compute_skb_bytes, is_split_write_tail
 from tests.helpers import ROOT
 
 #: Of `iperf3 -l` between two namespaces (Linux 6.18): the segment, the length of the writes, and the units of one write by their
@@ -31,7 +31,7 @@ def cut(write: int, mss: int, at: int = 0) -> list[int]:
     found: list[int] = []
     end = at // write * write + write
     while at < end:
-        found.append(min(unit_of_write(at, write, most, mss), end - at))
+        found.append(min(compute_skb_bytes(at, write, most, mss), end - at))
         at += found[-1]
     return found
 
@@ -68,8 +68,10 @@ def test_slow_are_the_writes_whose_end_is_cut_in_two(row: dict[str, Any]) -> Non
     write, mss = row["write_bytes"], row["segment_bytes"]
     most = 65160 // mss * mss
     faster = statistics.median(row["nodelay_bps"]) / statistics.median(row["plain_bps"])
-    assert any(cut_in_two(at, write, most, mss) for at in range(0, write, most)) == (faster > 1.12)
+    assert any(is_split_write_tail(at, write, most, mss) for at in range(0, write, most)) == (
+        faster > 1.12
+    )
 
 
 def test_who_writes_without_end_fills_every_unit() -> None:
-    assert unit_of_write(123, 0, 65160, 1448) == 65160
+    assert compute_skb_bytes(123, 0, 65160, 1448) == 65160

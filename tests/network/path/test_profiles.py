@@ -12,7 +12,7 @@ import pytest
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.network.linux.host_profile import load_profile
-from netsim.network.linux.sysctl import numbers
+from netsim.network.linux.sysctl import parse_kernel_version
 from netsim.network.path.routes import request_path, resolve_target
 from netsim.scenario import ScenarioError
 from tests.helpers import ROOT, scenario_from
@@ -57,9 +57,9 @@ def test_a_version_is_read_as_it_is_written(
         return
     version = load_profile("k.yaml", tmp_path).kernel["version"]
     assert (
-        numbers(version)
-        == numbers(pickle.loads(pickle.dumps(version)))
-        == numbers(copy.copy(version))
+        parse_kernel_version(version)
+        == parse_kernel_version(pickle.loads(pickle.dumps(version)))
+        == parse_kernel_version(copy.copy(version))
         == read
     )
 

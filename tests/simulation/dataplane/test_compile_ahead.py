@@ -45,11 +45,14 @@ def is_part(function: Any, job: compiled.CompileJob) -> bool:
 
 
 def test_what_an_entry_calls_is_compiled_with_it() -> None:
-    ends, lblc = _create_job(cores.kill_threads), dispatch.units("lblc")["schedule"].job
+    ends, lblc = (
+        _create_job(cores.kill_threads),
+        dispatch.get_scheduler_units("lblc")["schedule"].job,
+    )
     assert is_part(cores.lose, ends)
     assert is_part(memory.dropped, ends)
     assert not is_part(loop.do, ends)
-    assert is_part(cache.entry_of, lblc)  # by way of a module
+    assert is_part(cache.get_or_create_entry, lblc)  # by way of a module
 
 
 OUT = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
@@ -61,14 +64,21 @@ OUT = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
         (units.bulk, bulk.flow_arrived, "users: 1, think_time: 1ms", "bulk: 1MB"),
         (units.datagrams, udp.received, OUT, "from: s, to: outside, rate: 1/s, datagram: 9B"),
         (units.trouble, faults.troubled_link, "load:", "faults: [{at: 1ms, crash: m-1}]\nload:"),
-        (dispatch.units("wrr")["schedule"], wrr.schedule, "work:", "ipvs: {scheduler: wrr}, work:"),
+        (
+            dispatch.get_scheduler_units("wrr")["schedule"],
+            wrr.schedule,
+            "work:",
+            "ipvs: {scheduler: wrr}, work:",
+        ),
     ],
 )
 def test_what_few_scenarios_need_is_compiled_for_them_alone(
     unit: compiled.LazyUnit, function: Any, before: str, after: str
 ) -> None:
     assert is_part(function, unit.job)
-    assert not any(is_part(function, _create_job(one)) for one in (loop.advance, table._start))
+    assert not any(
+        is_part(function, _create_job(one)) for one in (loop.advance, table._start_service)
+    )
     assert units.needed(loads(MINIMAL_SCENARIO)) == []
     assert unit in units.needed(loads(MINIMAL_SCENARIO.replace(before, after)))
     assert unit in units.ALL

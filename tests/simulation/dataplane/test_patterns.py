@@ -8,7 +8,7 @@ import pytest
 
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
-from netsim.network.linux.conntrack.layout import NAMESPACES, namespace_at
+from netsim.network.linux.conntrack.layout import MAX_NAMESPACES, namespace_at
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.memory import Memory
 from netsim.simulation.dataplane.setup.connection_routes import Ways
@@ -75,7 +75,7 @@ def passed(memory: Memory, way: int) -> list[tuple[int, int]]:
     """At which nodes a SYN gets an entry, and whether a balancer is there."""
     table = memory.world.state.table.memory
     first = memory.run.ways[way].namespaces
-    ids = [one for one in table[first : first + NAMESPACES].tolist() if one]
+    ids = [one for one in table[first : first + MAX_NAMESPACES].tolist() if one]
     return [(namespace_at(table, one).node_id, namespace_at(table, one).sandbox) for one in ids]
 
 

@@ -13,7 +13,7 @@ import sys
 from collections.abc import Callable
 from functools import cache
 from operator import itemgetter
-from typing import Any, ClassVar, Self, cast
+from typing import Any, ClassVar, Self, TypeVar, cast
 
 import numpy as np
 
@@ -25,6 +25,14 @@ from netsim.core.jit.types import INT, CompileError, IrValue
 CELLS_PER_CACHE_LINE = 8
 MAX_CACHED_VIEWS = 1 << 17  # that are kept of each kind
 _INT64_POINTER = kinds.get_pointer_type("i64")
+#: The ID of no record, as in an empty list or a failed lookup.
+NO_ROW = -1
+#: Anything that starts at the beginning of a memory: its array, its root record or its address.
+RowMemory = Any
+#: A view of consecutive integers in a memory, indexed from 0 and without a known end.
+IntView = Any
+
+_RowT = TypeVar("_RowT", bound="Row")
 
 
 class Row:
@@ -236,7 +244,7 @@ def get_address(memory: Any) -> int:
     )  # takes a sixth of what `ndarray.ctypes` does
 
 
-def make_root_accessor(kind: type[Row]) -> Any:
+def make_root_accessor(kind: type[_RowT]) -> Callable[[RowMemory], _RowT]:
     """What gives the record with which a memory begins: an array, a row, or what is at an address. In plain Python its tables forget the rows that
     they have given where the memory was laid out anew."""
     row_kind: Any = kind
@@ -260,7 +268,9 @@ def make_root_accessor(kind: type[Row]) -> Any:
     return beginning
 
 
-def make_row_accessor(kind: type[Row], first: int = 0, width: int = 1) -> Any:
+def make_row_accessor(
+    kind: type[_RowT], first: int = 0, width: int = 1
+) -> Callable[[RowMemory, int], _RowT]:
     """What gives a row by its place in a memory: ``function(memory, place)``. Places are counted from ``first`` on in steps of ``width`` numbers."""
     row_kind: Any = kind
     at, as_record = _make_view_cache(kind.VIEW), kinds.get_record_type(row_kind)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.network.linux.ipvs.registry import SchedulerError, names
+from netsim.network.linux.ipvs.registry import SchedulerError, iter_scheduler_names
 from netsim.scenario.problems import PathTuple, suggest
 from netsim.scenario.schema.services import SCHEDULERS
 from netsim.scenario.validation.collector import ProblemCollector
@@ -23,7 +23,7 @@ def check_schedulers(collector: ProblemCollector) -> None:
             continue
         path = (*service_path, "ipvs", "scheduler")
         try:
-            known = list(names())
+            known = list(iter_scheduler_names())
         except SchedulerError as error:
             collector.report(path, "BAD_SCHEDULER", f"cannot load a scheduler plug-in: {error}")
             continue

@@ -15,7 +15,11 @@ from typing import NamedTuple
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.base import Limit, endpoint_key_path, limit_rule, make_limit
-from netsim.network.linux.sysctl import entry_bytes, settings, timeouts_ps
+from netsim.network.linux.sysctl import (
+    load_conntrack_entry_bytes,
+    load_conntrack_timeouts_ps,
+    load_default_settings,
+)
 from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
@@ -135,7 +139,7 @@ def find_exhausted_table(model: Model) -> Limit | None:
         The first conntrack or port limit that the load is certain to exceed, or else an IPVS idle
         timeout that expires during the run. None if there is neither.
     """
-    timeouts = timeouts_ps()
+    timeouts = load_conntrack_timeouts_ps()
     simulated_ps = model.scenario.duration + model.scenario.warmup_ps
     for rule, timeout_name in (
         (check_conntrack, "time_wait"),
@@ -155,7 +159,7 @@ def find_exhausted_table(model: Model) -> Limit | None:
 def check_conntrack(model: Model) -> Iterator[Limit]:
     """Compare the connections tracked in an entry node's ingress sandbox with nf_conntrack_max."""
     nodes = active_entry_nodes(model)
-    hold_s = timeouts_ps()["time_wait"] / PS_PER_S
+    hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     entries = {
         demand.key_path: demand.new_per_s * hold_s + demand.keep_alive_count
         for demand in connection_demands(model)
@@ -178,7 +182,7 @@ def check_conntrack(model: Model) -> Iterator[Limit]:
             used=round(used),
             max=maximum,
             hold_s=hold_s,
-            memory_bytes=used * entry_bytes(),
+            memory_bytes=used * load_conntrack_entry_bytes(),
         ),
         message("limit.fix_conntrack"),
     )
@@ -188,7 +192,7 @@ def check_conntrack(model: Model) -> Iterator[Limit]:
 def check_snat_ports(model: Model) -> Iterator[Limit]:
     """Count the SNAT source ports that an entry node needs for its connections to one task."""
     nodes = active_entry_nodes(model)
-    hold_s = timeouts_ps()["time_wait"] / PS_PER_S
+    hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     for demand in connection_demands(model):
         service = routing_mesh_service(model, demand.source, demand.destination)
         if service is None or not nodes or not model.services[service] or demand.new_per_s == 0:
@@ -215,13 +219,13 @@ def check_snat_ports(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_client_ports(model: Model) -> Iterator[Limit]:
     """Count a client's ephemeral ports to one destination, open or in TIME_WAIT."""
-    hold_s = timeouts_ps()["client_time_wait"] / PS_PER_S
+    hold_s = load_conntrack_timeouts_ps()["client_time_wait"] / PS_PER_S
     for demand in connection_demands(model):
         keep_alive = demand.keep_alive_count / demand.client_count
         if demand.new_per_s == 0 and keep_alive < MIN_REPORTED_CONNECTIONS:
             continue
         tasks = model.tasks_of(demand.source)
-        kernel = tasks[0].node.profile.kernel if tasks else settings()
+        kernel = tasks[0].node.profile.kernel if tasks else load_default_settings()
         maximum = round(kernel["ip_local_port_last"] - kernel["ip_local_port_first"] + 1)
         time_wait = demand.new_per_s * hold_s / demand.client_count
         yield make_limit(
@@ -247,7 +251,7 @@ def check_client_ports(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_masquerade_ports(model: Model) -> Iterator[Limit]:
     """Count the source ports that a node's containers share for one masqueraded destination."""
-    hold_s = timeouts_ps()["time_wait"] / PS_PER_S
+    hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     ports: dict[tuple[str, str], float] = defaultdict(float)
     key_paths: dict[tuple[str, str], PathTuple] = {}
     for demand in connection_demands(model):
@@ -287,7 +291,7 @@ def is_masqueraded(model: Model, task: str, destination: str) -> bool:
 @limit_rule
 def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
     """Compare the idle time of keep-alive connections with the time until IPVS forgets them."""
-    timeout_s = timeouts_ps()["idle"] / PS_PER_S
+    timeout_s = load_conntrack_timeouts_ps()["idle"] / PS_PER_S
     for name, load in model.scenario.load.items():
         connection, rate = load.connection, peak_request_rate(load)
         if connection.kind == "new" or load.bulk is not None or not rate:

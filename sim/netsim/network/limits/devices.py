@@ -16,7 +16,7 @@ from netsim.network.limits.base import (
     make_limit,
     network_key_path,
 )
-from netsim.network.linux.sysctl import cuts_no_tunnel
+from netsim.network.linux.sysctl import has_esp_gso_bug
 from netsim.network.model.entities import Model
 from netsim.network.model.mtu_checks import (
     LargestPacket,
@@ -75,7 +75,7 @@ def check_encrypted_gso(model: Model) -> Iterator[Limit]:
         if len(by_node) < 2 or "esp.encrypt" not in plan.driver.transmit_stages(plan.spec):
             continue
         versions = {node: model.nodes[node].profile.kernel["version"] for node in by_node}
-        affected = [node for node, version in versions.items() if cuts_no_tunnel(version)]
+        affected = [node for node, version in versions.items() if has_esp_gso_bug(version)]
         if affected:
             yield make_limit(
                 "encrypted-gso",

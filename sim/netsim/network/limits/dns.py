@@ -12,7 +12,7 @@ from netsim.network.limits.connections import (
     is_masqueraded,
     routing_mesh_service,
 )
-from netsim.network.linux.sysctl import refuses_late
+from netsim.network.linux.sysctl import rejects_late_packets
 from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.dns import dns_table, plan_lookup
 from netsim.network.path.reachability import resolve_target
@@ -86,10 +86,10 @@ def check_late_packets(model: Model) -> Iterator[Limit]:
                 "invalid-packets",
                 f"{name} on {node.name}",
                 0,
-                None if refuses_late(kernel) else 1,
+                None if rejects_late_packets(kernel) else 1,
                 ("load", name),
                 message("limit.late_packets", workload=name, node=node.name, kernel=str(kernel))
-                if refuses_late(kernel)
+                if rejects_late_packets(kernel)
                 else message("limit.late_packets_accepted", node=node.name, kernel=str(kernel)),
                 message("limit.fix_late_packets"),
             )

@@ -8,8 +8,8 @@ the buckets, which all namespaces of a node share. Only receive work is affected
 from __future__ import annotations
 
 
-def crowded_ps(
-    cost_ps: int, per_core_ppt: int, others: int, chain_ps: int, entries: int, buckets: int
+def add_contention_ps(
+    cost_ps: int, per_core_ppt: int, other_cores: int, chain_ps: int, entries: int, buckets: int
 ) -> int:
     """Return the CPU time of a stage, including contention.
 
@@ -23,4 +23,4 @@ def crowded_ps(
     """
     # Most stages do no lookup, and division is slow.
     in_chain_ps = chain_ps * entries // buckets if chain_ps else 0
-    return cost_ps + cost_ps * per_core_ppt * others // 1000 + in_chain_ps
+    return cost_ps + cost_ps * per_core_ppt * other_cores // 1000 + in_chain_ps

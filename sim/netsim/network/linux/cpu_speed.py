@@ -18,12 +18,12 @@ QUOTA_PERIOD_PS = 100 * 10**9
 #: The amount of quota that a core takes at a time (sched_cfs_bandwidth_slice_us).
 QUOTA_SLICE_PS = 5 * 10**9
 #: Stages that copy data between the application and the kernel.
-COPIES = ("tcp.send", "tcp.recv", "udp.send", "udp.recv")
+COPY_STAGES = ("tcp.send", "tcp.recv", "udp.send", "udp.recv")
 #: Stages that use no CPU: they wait for an interrupt or for a core to wake up.
-WAITS = ("irq.moderation", "core.wake")
+WAIT_STAGES = ("irq.moderation", "core.wake")
 
 
-def smt_loss(busy: int, threads: int, speed: int) -> int:
+def compute_smt_slowdown_ppm(busy: int, threads: int, speed: int) -> int:
     """Return the average slowdown of a busy hardware thread, in parts per million.
 
     Args:
@@ -37,7 +37,7 @@ def smt_loss(busy: int, threads: int, speed: int) -> int:
     return MILLION - ((threads - busy) * MILLION + 2 * (busy - cores) * speed) // busy
 
 
-def threads_give(use: float, threads: int, speed: float) -> float:
+def compute_smt_throughput(utilization: float, threads: int, speed: float) -> float:
     """Return the CPU seconds of work per second that hardware threads deliver.
 
     The number of busy threads is modeled as a birth-death process like M/M/c, with the service rate
@@ -48,40 +48,47 @@ def threads_give(use: float, threads: int, speed: float) -> float:
         threads: The number of hardware threads.
         speed: The relative speed of a thread whose sibling is busy. 1 means dedicated cores.
     """
-    if speed == 1 or use <= 0:
-        return max(use, 0.0) * threads
+    if speed == 1 or utilization <= 0:
+        return max(utilization, 0.0) * threads
     low, high = 0.0, threads * speed
-    for _ in range(50 if use < 1 else 0):
+    for _ in range(50 if utilization < 1 else 0):
         load = (low + high) / 2
-        low, high = (load, high) if _busy_share(load, threads, speed) < use else (low, load)
+        low, high = (
+            (load, high)
+            if _compute_utilization(load, threads, speed) < utilization
+            else (low, load)
+        )
     return high
 
 
-def _busy_share(load: float, threads: int, speed: float) -> float:
+def _compute_utilization(load: float, threads: int, speed: float) -> float:
     """Return the average fraction of threads that are busy under a sustainable load."""
     weight, total, busy = 1.0, 1.0, 0.0
     for count in range(1, threads + 1):
-        rate = count - smt_loss(count, threads, round(speed * MILLION)) * count / MILLION
+        rate = (
+            count
+            - compute_smt_slowdown_ppm(count, threads, round(speed * MILLION)) * count / MILLION
+        )
         weight *= load / rate
         # Includes the states with a queue.
-        more = weight if count < threads else weight / (1 - load / rate)
-        total, busy = total + more, busy + more * count
+        probability = weight if count < threads else weight / (1 - load / rate)
+        total, busy = total + probability, busy + probability * count
     return busy / total / threads
 
 
 @cache
-def speeds() -> dict[str, float]:
+def load_generation_speeds() -> dict[str, float]:
     """Return the speed of each CPU generation, relative to the built-in profiles."""
     return extract_values(load_data_table("generations.yaml"))
 
 
-def of_generation(profile: HostProfile, generation: str) -> HostProfile:
+def scale_to_generation(profile: HostProfile, generation: str) -> HostProfile:
     """Return a host profile with its CPU times scaled to another CPU generation."""
-    speed = speeds()[generation]
+    speed = load_generation_speeds()[generation]
     if speed == 1:
         return profile
     stages = {
-        name: cost if name in WAITS else _slower(cost, speed)
+        name: cost if name in WAIT_STAGES else _slower(cost, speed)
         for name, cost in profile.stages.items()
     }
     return replace(profile, stages=stages, speed=speed)
@@ -100,20 +107,20 @@ def _slower(cost: StageCost, speed: float) -> StageCost:
 
 
 @cache
-def remote_copy() -> float:
+def load_remote_copy_factor() -> float:
     """Return the factor by which a copy is slower on a socket other than the NIC's."""
     return float(load_data_table("processors.yaml")["remote_copy"]["value"])
 
 
-def on_sockets(profile: HostProfile, sockets: int) -> HostProfile:
+def scale_to_sockets(profile: HostProfile, sockets: int) -> HostProfile:
     """Return a host profile with the average copy cost of a multi-socket machine."""
     if sockets == 1:
         return profile
-    factor = 1 + (remote_copy() - 1) * (sockets - 1) / sockets
+    factor = 1 + (load_remote_copy_factor() - 1) * (sockets - 1) / sockets
     copies = {
         name: replace(
             profile.stages[name], per_byte_fs=round(profile.stages[name].per_byte_fs * factor)
         )
-        for name in COPIES
+        for name in COPY_STAGES
     }
     return replace(profile, stages={**profile.stages, **copies})

@@ -12,21 +12,21 @@ from functools import cache
 from netsim.core.data_files import extract_values, load_data_table
 
 #: Hash slots for counting the flows that are interleaved at a transmitter.
-TURNS = 64
+INTERLEAVE_SLOTS = 64
 
 
 @cache
-def poll_packets() -> int:
+def load_poll_budget() -> int:
     """Return the maximum number of packets in one NAPI poll."""
     return int(extract_values(load_data_table("gro.yaml"))["poll_packets"])
 
 
-def turn_of(flow: int) -> int:
+def get_interleave_slot(flow_hash: int) -> int:
     """Return a flow's interleaving slot, using hash bits that RSS and RPS do not use."""
-    return (flow >> 24) % TURNS
+    return (flow_hash >> 24) % INTERLEAVE_SLOTS
 
 
-def merged_packets(most: int, gap_ps: int, window_ps: int, flows: int) -> int:
+def count_merged_packets(poll_budget: int, gap_ps: int, window_ps: int, flows: int) -> int:
     """Return how many packets of a flow are merged into one skb.
 
     Args:
@@ -35,4 +35,4 @@ def merged_packets(most: int, gap_ps: int, window_ps: int, flows: int) -> int:
         window_ps: The time between two polls.
         flows: The number of interleaved flows that share the poll.
     """
-    return max(1, min(1 + window_ps // gap_ps, most // flows))
+    return max(1, min(1 + window_ps // gap_ps, poll_budget // flows))

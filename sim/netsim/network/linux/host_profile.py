@@ -14,7 +14,14 @@ from functools import cache
 from importlib import resources
 
 from netsim.core.data_files import load_data_table
-from netsim.network.linux.sysctl import RANGES, WRITTEN, Version, in_version, numbers, settings
+from netsim.network.linux.sysctl import (
+    SETTING_RANGES,
+    VERSION_PATTERN,
+    KernelVersion,
+    change_kernel_version,
+    load_default_settings,
+    parse_kernel_version,
+)
 from netsim.scenario.problems import (
     Problem,
     ScenarioError,
@@ -82,7 +89,7 @@ class HostProfile:
     description: str
     quantum_ps: int
     stages: Mapping[str, StageCost]
-    kernel: Mapping[str, float] = field(default_factory=settings)
+    kernel: Mapping[str, float] = field(default_factory=load_default_settings)
     speed: float = 1.0
 
     def cost(self, stage: str) -> StageCost:
@@ -236,13 +243,13 @@ class _ProfileParser:
     def kernel(self, base: Mapping[str, float], given: object) -> Mapping[str, float]:
         """Version and settings; those that are not given are the base's."""
         values = dict(base)
-        if self.known(("kernel",), given, tuple(RANGES)):
+        if self.known(("kernel",), given, tuple(SETTING_RANGES)):
             assert isinstance(given, dict)
             for name, value in sorted(given.items(), key=lambda one: one[0] != "version"):
                 if name == "version":
-                    values = in_version(values, self.version(value))
-                elif name in RANGES:
-                    low, most = RANGES[name]
+                    values = change_kernel_version(values, self.version(value))
+                elif name in SETTING_RANGES:
+                    low, most = SETTING_RANGES[name]
                     number = self.number(("kernel", name), value, most)
                     if number < low:
                         self.wrong(
@@ -254,18 +261,18 @@ class _ProfileParser:
                     values[name] = number
         return values
 
-    def version(self, value: object) -> Version:
+    def version(self, value: object) -> KernelVersion:
         """As the file has it: to YAML 5.10 is the number 5.1."""
         kernel = self.tree.child("kernel")
         node = None if kernel is None else kernel.child("version")
         text = str(value) if isinstance(value, str) or node is None or not node.text else node.text
-        path, (low, most) = ("kernel", "version"), RANGES["version"]
-        if isinstance(value, bool) or not WRITTEN.fullmatch(text):
+        path, (low, most) = ("kernel", "version"), SETTING_RANGES["version"]
+        if isinstance(value, bool) or not VERSION_PATTERN.fullmatch(text):
             self.wrong(path, "BAD_VALUE", "a version like 6.1 or 6.1.46", value)
-            return Version(low)
-        if not low <= numbers(Version(text))[0] <= most:
+            return KernelVersion(low)
+        if not low <= parse_kernel_version(KernelVersion(text))[0] <= most:
             self.wrong(path, "OUT_OF_RANGE", f"a version from {low:g} to {most:g}", value)
-        return Version(text)
+        return KernelVersion(text)
 
     def quantum(self, value: object) -> int:
         path = ("quantum",)

@@ -1,42 +1,42 @@
 """Source port selection for NAT (nf_nat_l4proto_unique_tuple in net/netfilter/nf_nat_core.c)."""
 
-# mypy: disable-error-code="no-untyped-def,no-untyped-call,untyped-decorator"
 from __future__ import annotations
 
-from netsim.network.linux.conntrack.keys import draw, flow_of_tuple
-from netsim.network.linux.conntrack.layout import CLOSED, RESET, flow_at
-from netsim.network.linux.conntrack.timers import forget
+from netsim.core.jit.records import NO_ROW
+from netsim.network.linux.conntrack.keys import draw_random, find_flow_by_tuple
+from netsim.network.linux.conntrack.layout import CLOSE, TIME_WAIT, ConntrackState, flow_at
+from netsim.network.linux.conntrack.timers import forget_flow
 
 #: The number of ports tried in the first round, and the round size at which the search ends.
 MAX_ATTEMPTS, MIN_ATTEMPTS = 128, 16
 #: Newer kernels evict closing connections in a round's last attempts (NF_NAT_HARDER_THRESH).
-HARDER = 32
+EVICTION_ATTEMPTS = 32
 LAST_PORT = 65_535
 
 
-def evict(tables, flow_id, port):
+def try_evict_closing_flow(tables: ConntrackState, flow_id: int, port: int) -> bool:
     """Try to free a port by evicting a connection in TIME_WAIT or CLOSE. Return True if it went.
 
     The kernel evicts it if the new sequence number is ahead of the old one. Initial sequence
     numbers of different sources are unrelated (net/core/secure_seq.c), so this happens half of the
     time.
     """
-    drawn, state = draw(tables, port), flow_at(tables, flow_id).state
-    if (state != CLOSED and state != RESET) or drawn & 2:
+    random_bits, state = draw_random(tables, port), flow_at(tables, flow_id).state
+    if (state != TIME_WAIT and state != CLOSE) or random_bits & 2:
         return False
-    tables.evicted += 1
-    forget(tables, flow_id)
+    tables.nat_evictions += 1
+    forget_flow(tables, flow_id)
     return True
 
 
-def port_range(port):
+def get_nat_port_range(port: int) -> tuple[int, int]:
     """Return the lowest and highest port to which a source port can be translated."""
     if port < 512:
         return 1, 511
     return (600, 1023) if port < 1024 else (1024, LAST_PORT)
 
 
-def choose_port(tables, space, port, evicts):
+def choose_nat_port(tables: ConntrackState, space: int, port: int, can_evict: int) -> int:
     """Choose the source port of a new NAT tuple.
 
     The original port is kept if it is free. Otherwise, up to 128 ports are tried from a random
@@ -51,18 +51,20 @@ def choose_port(tables, space, port, evicts):
     Returns:
         The port, or 0 if the search failed and the packet is dropped.
     """
-    if flow_of_tuple(tables, space, port) < 0:
+    if find_flow_by_tuple(tables, space, port) == NO_ROW:
         return port
-    low, high = port_range(port)
+    low, high = get_nat_port_range(port)
     size = high - low + 1
     attempts = min(size, MAX_ATTEMPTS)
     while True:
-        start = draw(tables, port) >> 8
+        start = draw_random(tables, port) >> 8
         for i in range(attempts):
             candidate = low + (start + i) % size
-            flow_id = flow_of_tuple(tables, space, candidate)
-            if flow_id < 0 or (
-                evicts and attempts - i <= HARDER and evict(tables, flow_id, candidate)
+            flow_id = find_flow_by_tuple(tables, space, candidate)
+            if flow_id == NO_ROW or (
+                can_evict
+                and attempts - i <= EVICTION_ATTEMPTS
+                and try_evict_closing_flow(tables, flow_id, candidate)
             ):
                 return candidate
         if attempts >= size or attempts < MIN_ATTEMPTS:

@@ -13,25 +13,25 @@ from functools import cache
 from netsim.core.data_files import extract_values, load_data_table
 
 #: The qdiscs that queue each flow separately.
-FAIR = ("fq_codel",)
+FAIR_QDISCS = ("fq_codel",)
 
 
 @cache
-def _constants() -> dict[str, int]:
-    known: dict[str, int] = extract_values(load_data_table("qdisc.yaml"))
-    return known
+def _load_constants() -> dict[str, int]:
+    constants: dict[str, int] = extract_values(load_data_table("qdisc.yaml"))
+    return constants
 
 
-def queues(qdisc: str) -> int:
+def count_flow_queues(qdisc: str) -> int:
     """Return the number of per-flow queues of a qdisc, or 0 for FIFO."""
-    return _constants()[f"{qdisc}_queues"] if qdisc in FAIR else 0
+    return _load_constants()[f"{qdisc}_queues"] if qdisc in FAIR_QDISCS else 0
 
 
-def card_units() -> int:
+def get_nic_ring_skbs() -> int:
     """Return the number of skbs that are already in the NIC's ring when there is a backlog."""
-    return _constants()["card_units"]
+    return _load_constants()["card_units"]
 
 
-def queue_of(flow: int, count: int) -> int:
+def select_flow_queue(flow_hash: int, queue_count: int) -> int:
     """Return the queue for a 31-bit flow hash, given the number of queues."""
-    return (flow >> 4) % count
+    return (flow_hash >> 4) % queue_count

@@ -13,7 +13,7 @@ from netsim.core.jit.compiled import entry_point
 
 
 @entry_point
-def unit_of_write(at: int, write: int, most: int, mss: int) -> int:
+def compute_skb_bytes(offset_bytes: int, write_bytes: int, max_bytes: int, mss: int) -> int:
     """Return the size in bytes of the skb that starts at an offset in a stream.
 
     If an skb holds only one segment, as on loopback, the end of a write waits for the next write to
@@ -25,16 +25,16 @@ def unit_of_write(at: int, write: int, most: int, mss: int) -> int:
         max_bytes: The maximum size of an skb, a multiple of `mss`.
         mss: The maximum segment size.
     """
-    if write <= 0 or mss >= most:
-        return most
-    left = write - at % write
-    if left >= most:
-        return most
-    return left // mss * mss if left > mss else left
+    if write_bytes <= 0 or mss >= max_bytes:
+        return max_bytes
+    remaining_bytes = write_bytes - offset_bytes % write_bytes
+    if remaining_bytes >= max_bytes:
+        return max_bytes
+    return remaining_bytes // mss * mss if remaining_bytes > mss else remaining_bytes
 
 
 @entry_point
-def cut_in_two(at: int, write: int, most: int, mss: int) -> bool:
+def is_split_write_tail(offset_bytes: int, write_bytes: int, max_bytes: int, mss: int) -> bool:
     """Return whether the skb at an offset is the first of two that end a write."""
-    left = write - at % write if write > 0 else most
-    return mss < left < most and left % mss > 0
+    remaining_bytes = write_bytes - offset_bytes % write_bytes if write_bytes > 0 else max_bytes
+    return mss < remaining_bytes < max_bytes and remaining_bytes % mss > 0

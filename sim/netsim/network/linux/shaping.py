@@ -12,13 +12,13 @@ free memory (Choudhury and Hahne, Dynamic Queue Length Thresholds for Shared-Mem
 from __future__ import annotations
 
 MILLION = 10**6
-US = 10**6
+PS_PER_US = 10**6
 THOUSAND = 1000
-LONGEST_NS = 10**7  # 10 ms, so that the product with any rate fits in 64 bits.
+MAX_DRAIN_TIME_NS = 10**7  # 10 ms, so that the product with any rate fits in 64 bits.
 
 
-def credit_now(
-    credit: int, since_ps: int, now_ps: int, baseline: int, most: int
+def refill_credit(
+    credit: int, since_ps: int, now_ps: int, baseline_bytes_per_s: int, max_credit: int
 ) -> tuple[int, int]:
     """Refill a token bucket for the whole microseconds between two times.
 
@@ -32,42 +32,50 @@ def credit_now(
     Returns:
         The new credit, and the time up to which it has been refilled.
     """
-    passed = max(0, now_ps - since_ps) // US
-    missing = max(0, most - credit)
+    elapsed_us = max(0, now_ps - since_ps) // PS_PER_US
+    missing = max(0, max_credit - credit)
     # Count only the microseconds that fill the bucket, so that the product fits in 64 bits.
     return credit + min(
-        missing, min(passed, missing // baseline + 1) * baseline
-    ), since_ps + passed * US
+        missing, min(elapsed_us, missing // baseline_bytes_per_s + 1) * baseline_bytes_per_s
+    ), since_ps + elapsed_us * PS_PER_US
 
 
-def spend(credit: int, since_ps: int, wire_bytes: int, baseline: int) -> tuple[int, int, int]:
+def spend_credit(
+    credit: int, since_ps: int, wire_bytes: int, baseline_bytes_per_s: int
+) -> tuple[int, int, int]:
     """Take the credit for an skb from a refilled bucket, waiting for it if necessary.
 
     Returns:
         The remaining credit, the time up to which it has been refilled, and the wait in ps.
     """
     missing = wire_bytes * MILLION - credit
-    wait_us = -(-missing // baseline) if missing > 0 else 0
-    return credit + wait_us * baseline - wire_bytes * MILLION, since_ps + wait_us * US, wait_us * US
+    wait_us = -(-missing // baseline_bytes_per_s) if missing > 0 else 0
+    return (
+        credit + wait_us * baseline_bytes_per_s - wire_bytes * MILLION,
+        since_ps + wait_us * PS_PER_US,
+        wait_us * PS_PER_US,
+    )
 
 
-def fitting(room_bytes: int, packet_bytes: int, packets: int, spread_ps: int, rate_bps: int) -> int:
+def count_fitting_packets(
+    free_bytes: int, packet_bytes: int, packets: int, spread_ps: int, rate_bps: int
+) -> int:
     """Return how many packets of a train fit in a queue that drains while they arrive."""
-    left = rate_bps // 8 * min(spread_ps // THOUSAND, LONGEST_NS) // 10**9
-    return max(0, min(packets, (room_bytes + left) // packet_bytes))
+    drained_bytes = rate_bps // 8 * min(spread_ps // THOUSAND, MAX_DRAIN_TIME_NS) // 10**9
+    return max(0, min(packets, (free_bytes + drained_bytes) // packet_bytes))
 
 
-def first_of(service_ps: int, wire_bytes: int, packet_bytes: int) -> int:
+def compute_first_packet_ps(service_ps: int, wire_bytes: int, packet_bytes: int) -> int:
     """Return the serialization time of the first packet of a train."""
     return max(1, service_ps * packet_bytes // wire_bytes)
 
 
-def last_of(service_ps: int, first_ps: int, packets: int) -> int:
+def compute_last_packet_ps(service_ps: int, first_ps: int, packets: int) -> int:
     """Return the serialization time of the last packet. All others are as long as the first."""
     return max(1, service_ps - (packets - 1) * first_ps)
 
 
-def takes(
+def can_shared_buffer_admit(
     queue_bytes: int, wire_bytes: int, used_bytes: int, memory_bytes: int, alpha_thousandths: int
 ) -> bool:
     """Return whether a switch port can add a frame to the shared buffer."""

@@ -10,7 +10,7 @@ from typing import Any
 from netsim.core.data_files import extract_values, load_data_table
 
 #: The smallest and largest value that a profile can give for each setting.
-RANGES: dict[str, tuple[float, float]] = {
+SETTING_RANGES: dict[str, tuple[float, float]] = {
     "version": (3, 99),
     "nf_conntrack_max": (1, 1 << 31),
     "nf_conntrack_buckets": (1, 1 << 31),
@@ -30,19 +30,19 @@ DROP_ALWAYS = 3
 
 
 #: The format of a kernel version in a profile.
-WRITTEN = re.compile(r"\d{1,4}(\.\d{1,4}){0,2}")
+VERSION_PATTERN = re.compile(r"\d{1,4}(\.\d{1,4}){0,2}")
 #: The first stable release of each series with a correct tunnel PMTU checksum (mainline: 6.5).
-RIGHT_CHECKSUM = {(5, 10): 191, (5, 15): 127, (6, 1): 46, (6, 4): 11}
+PMTU_CHECKSUM_FIXED_IN = {(5, 10): 191, (5, 15): 127, (6, 1): 46, (6, 4): 11}
 
 
-class Version(float):
+class KernelVersion(float):
     """A kernel version that keeps its text, so that 5.10 is not confused with 5.1."""
 
-    def __new__(cls, text: object) -> Version:
+    def __new__(cls, text: object) -> KernelVersion:
         """Create a version from text such as "6.1" or "6.1.46"."""
-        made = super().__new__(cls, ".".join(str(text).split(".")[:2]))
-        made.text = str(text)
-        return made
+        version = super().__new__(cls, ".".join(str(text).split(".")[:2]))
+        version.text = str(text)
+        return version
 
     text: str
 
@@ -51,42 +51,46 @@ class Version(float):
 
 
 @cache
-def _rows() -> Mapping[str, Mapping[str, Any]]:
+def _load_sysctls() -> Mapping[str, Mapping[str, Any]]:
     return load_data_table("sysctls.yaml")
 
 
 @cache
-def settings() -> Mapping[str, float]:
+def load_default_settings() -> Mapping[str, float]:
     """Return the kernel settings of a profile that specifies none."""
-    sysctls = extract_values(_rows())
-    return sysctls | {"version": Version(sysctls["version"])}
+    sysctls = extract_values(_load_sysctls())
+    return sysctls | {"version": KernelVersion(sysctls["version"])}
 
 
-def _defaults(version: Version) -> Mapping[str, float]:
+def _get_version_defaults(version: KernelVersion) -> Mapping[str, float]:
     """Return the default settings of a kernel version."""
     older = {
         name: row["older"]["value"]
-        for name, row in _rows().items()
-        if "older" in row and numbers(version) < numbers(row["older"]["before"])
+        for name, row in _load_sysctls().items()
+        if "older" in row
+        and parse_kernel_version(version) < parse_kernel_version(row["older"]["before"])
     }
-    return {**settings(), **older, "version": version}
+    return {**load_default_settings(), **older, "version": version}
 
 
-def in_version(kernel: Mapping[str, float], version: Version) -> dict[str, float]:
+def change_kernel_version(kernel: Mapping[str, float], version: KernelVersion) -> dict[str, float]:
     """Return kernel settings for another version, updating those that were defaults."""
-    old, new = _defaults(Version(kernel["version"])), _defaults(version)
+    old, new = (
+        _get_version_defaults(KernelVersion(kernel["version"])),
+        _get_version_defaults(version),
+    )
     return {name: new[name] if kernel[name] == old[name] else kernel[name] for name in kernel}
 
 
 @cache
-def timeouts_ps() -> Mapping[str, int]:
+def load_conntrack_timeouts_ps() -> Mapping[str, int]:
     """Return the conntrack and IPVS timeouts by name, such as `syn` and `time_wait`."""
     rows = extract_values(load_data_table("conntrack.yaml")).items()
     return {name.removesuffix("_ps"): ps for name, ps in rows if name.endswith("_ps")}
 
 
 @cache
-def entry_bytes() -> int:
+def load_conntrack_entry_bytes() -> int:
     """Return the memory that one conntrack entry uses."""
     return int(extract_values(load_data_table("conntrack.yaml"))["entry_bytes"])
 
@@ -97,69 +101,69 @@ def drops_reused_syn(version: float) -> bool:
     The client then waits 1 s. Since Linux 5.9 (f0a5e4d7a594), the new connection is scheduled at
     once.
     """
-    return numbers(version) < (5, 9)
+    return parse_kernel_version(version) < (5, 9)
 
 
-def refuses_late(version: float) -> bool:
+def rejects_late_packets(version: float) -> bool:
     """Return whether conntrack marks a packet as invalid if it is over a window late.
 
     Such packets pass since Linux 6.1 ("netfilter: conntrack: ignore overly delayed tcp packets",
     6e250dcbff1d).
     """
-    return numbers(version) < (6, 1)
+    return parse_kernel_version(version) < (6, 1)
 
 
-def keeps_without_destination(version: float) -> bool:
+def keeps_orphaned_ipvs_entries(version: float) -> bool:
     """Return whether an IPVS entry outlives its destination until a packet hits it.
 
     This applies with expire_nodest_conn, and the packet is dropped. Since Linux 5.9 (04231e52d355),
     all such entries expire one jiffy after the destination is removed.
     """
-    return numbers(version) < (5, 9)
+    return parse_kernel_version(version) < (5, 9)
 
 
-def tunnels_tell(version: float) -> bool:
+def has_tunnel_pmtu_discovery(version: float) -> bool:
     """Return whether a bridged tunnel reports oversized packets to their sender.
 
     Added in Linux 5.9 ("tunnels: PMTU discovery support for directly bridged IP packets",
     4cb47a8644cc).
     """
-    return numbers(version) >= (5, 9)
+    return parse_kernel_version(version) >= (5, 9)
 
 
-def tells_in_vain(version: float) -> bool:
+def has_pmtu_checksum_bug(version: float) -> bool:
     """Return whether a tunnel's ICMP errors for TCP packets have a wrong checksum.
 
     The sender ignores them, so the packet and every retransmission are lost. Fixed in August 2023
     ("tunnels: fix kasan splat when generating ipv4 pmtu error", 6a7ac3d20593).
     """
-    major, minor, release = numbers(version)
-    mended = release >= RIGHT_CHECKSUM.get((major, minor), 1 << 31)
-    return (5, 9) <= (major, minor) < (6, 5) and not mended
+    major, minor, release = parse_kernel_version(version)
+    is_fixed = release >= PMTU_CHECKSUM_FIXED_IN.get((major, minor), 1 << 31)
+    return (5, 9) <= (major, minor) < (6, 5) and not is_fixed
 
 
-def cuts_no_tunnel(version: float) -> bool:
+def has_esp_gso_bug(version: float) -> bool:
     """Return whether ESP fails to segment a tunneled GSO skb, which is then lost.
 
     Affects Linux 4.12 and 4.13 ("xfrm: Fix GSO for IPsec with GRE tunnel", 73b9fc49b4c0).
     """
-    return (4, 12) <= numbers(version) < (4, 14)
+    return (4, 12) <= parse_kernel_version(version) < (4, 14)
 
 
-def evicts_closing(version: float) -> bool:
+def can_evict_closing_nat_entries(version: float) -> bool:
     """Return whether NAT can reuse the source port of a connection in TIME_WAIT.
 
     Added in Linux 6.5 ("snat: evict closing tcp entries on reply tuple collision").
     """
-    return numbers(version) >= (6, 5)
+    return parse_kernel_version(version) >= (6, 5)
 
 
-def numbers(version: float | str) -> tuple[int, int, int]:
+def parse_kernel_version(version: float | str) -> tuple[int, int, int]:
     """Return the major, minor and patch number of a kernel version."""
-    return _numbers(str(version))
+    return _parse_version_text(str(version))
 
 
 @cache
-def _numbers(version: str) -> tuple[int, int, int]:
+def _parse_version_text(version: str) -> tuple[int, int, int]:
     major, minor, release = [*map(int, version.split(".")), 0, 0][:3]
     return major, minor, release

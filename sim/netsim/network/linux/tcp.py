@@ -9,7 +9,7 @@ from netsim.core.data_files import extract_values, load_data_table
 
 
 @dataclass(frozen=True, slots=True)
-class TcpTable:
+class TcpConstants:
     """The constants of Linux's TCP implementation. The data file lists their sources."""
 
     initial_window_packets: int
@@ -32,6 +32,6 @@ class TcpTable:
 
 
 @cache
-def tcp_table() -> TcpTable:
+def load_tcp_constants() -> TcpConstants:
     """Return the built-in TCP constants."""
-    return TcpTable(**extract_values(load_data_table("tcp.yaml")))
+    return TcpConstants(**extract_values(load_data_table("tcp.yaml")))

@@ -12,32 +12,32 @@ from __future__ import annotations
 from functools import cache
 
 from netsim.core.data_files import extract_values, load_data_table
-from netsim.network.linux.sysctl import numbers
+from netsim.network.linux.sysctl import parse_kernel_version
 
 
 @cache
-def truesize_bytes(datagram_bytes: int, *, by_card: bool) -> int:
+def compute_truesize_bytes(datagram_bytes: int, *, via_nic: bool) -> int:
     """Return the memory charged for a datagram. `via_nic` is true if it came from another node."""
-    known: dict[str, int] = extract_values(load_data_table("udp.yaml"))
-    if by_card and datagram_bytes + known["around_bytes"] <= known["card_most_bytes"]:
-        return known["skb_bytes"] + known["card_bytes"]
-    need = datagram_bytes + known["around_bytes"] + known["shared_info_bytes"]
-    bucket = known["least_bytes"]
+    constants: dict[str, int] = extract_values(load_data_table("udp.yaml"))
+    if via_nic and datagram_bytes + constants["around_bytes"] <= constants["card_most_bytes"]:
+        return constants["skb_bytes"] + constants["card_bytes"]
+    need = datagram_bytes + constants["around_bytes"] + constants["shared_info_bytes"]
+    bucket = constants["least_bytes"]
     while bucket < need:
         bucket *= 2
-    return known["skb_bytes"] + bucket
+    return constants["skb_bytes"] + bucket
 
 
-def has_to_fit(version: float) -> bool:
+def must_datagram_fit(version: float) -> bool:
     """Return whether a kernel accepts a datagram only if all of it fits in the buffer."""
-    return numbers(version) >= (6, 18)
+    return parse_kernel_version(version) >= (6, 18)
 
 
-def takes(buffered: int, truesize: int, buffer: int, fit: int) -> bool:
+def can_buffer_accept(buffered_bytes: int, truesize: int, buffer_bytes: int, must_fit: int) -> bool:
     """Return whether a receive buffer accepts a datagram. `must_fit` is 1 since Linux 6.18."""
-    return buffered == 0 or buffered + fit * truesize <= buffer
+    return buffered_bytes == 0 or buffered_bytes + must_fit * truesize <= buffer_bytes
 
 
-def holds(buffer_bytes: int, truesize: int, fit: int) -> int:
+def count_buffer_capacity(buffer_bytes: int, truesize: int, must_fit: int) -> int:
     """Return the maximum number of equally sized datagrams in a receive buffer."""
-    return max(1, buffer_bytes // truesize + 1 - fit)
+    return max(1, buffer_bytes // truesize + 1 - must_fit)

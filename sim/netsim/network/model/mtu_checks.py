@@ -10,7 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from netsim.network.linux.sysctl import RIGHT_CHECKSUM, tells_in_vain, tunnels_tell
+from netsim.network.linux.sysctl import (
+    PMTU_CHECKSUM_FIXED_IN,
+    has_pmtu_checksum_bug,
+    has_tunnel_pmtu_discovery,
+)
 from netsim.network.model.entities import Model, NetworkPlan, SwarmNode
 from netsim.network.model.problems import ModelProblems
 
@@ -35,7 +39,7 @@ def pmtu_black_hole_bytes(plan: NetworkPlan, node: SwarmNode) -> int | None:
     """Where a node's kernel tells TCP of too large packets in vain: the largest packet (bytes) that its tunnel takes. More vanishes there."""
     driver, network = plan.driver, plan.spec
     told = driver.reports_path_mtu(network) and driver.can_fragment(network)
-    if not told or not tells_in_vain(node.profile.kernel["version"]):
+    if not told or not has_pmtu_checksum_bug(node.profile.kernel["version"]):
         return None
     most = driver.reported_mtu(network, node.nic.mtu)
     return most if driver.mtu(network, node.nic.mtu) > most else None
@@ -50,7 +54,9 @@ def fragmented_packets(model: Model) -> Iterator[LargestPacket]:
         for node in nodes:
             inner, card = driver.mtu(network, node.nic.mtu), node.nic.mtu
             more = driver.underlay_mtu(network, card) - inner
-            if driver.reports_path_mtu(network) and tunnels_tell(node.profile.kernel["version"]):
+            if driver.reports_path_mtu(network) and has_tunnel_pmtu_discovery(
+                node.profile.kernel["version"]
+            ):
                 inner = min(inner, driver.reported_mtu(network, card))
             if inner + more > card:
                 cuts.append(LargestPacket(plan, node, inner + more))
@@ -122,7 +128,7 @@ def mtu_help(sent: LargestPacket) -> str:
     if pmtu_black_hole_bytes(sent.plan, sent.node) is None:
         return help
     mended = ", ".join(
-        f"{major}.{minor}.{release}" for (major, minor), release in RIGHT_CHECKSUM.items()
+        f"{major}.{minor}.{release}" for (major, minor), release in PMTU_CHECKSUM_FIXED_IN.items()
     )
     version = sent.node.profile.kernel["version"]
     return f"{help}; Linux {version} tells senders with a wrong checksum, {mended} and from 6.5 on rightly"

@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 from dataclasses import replace
 
-from netsim.network.linux.cpu_speed import of_generation, on_sockets
+from netsim.network.linux.cpu_speed import scale_to_generation, scale_to_sockets
 from netsim.network.linux.host_profile import CPU_SCALED_PROFILES, HostProfile, load_profile
-from netsim.network.linux.sysctl import Version, in_version
+from netsim.network.linux.sysctl import KernelVersion, change_kernel_version
 from netsim.network.model.entities import SwarmNode
 from netsim.network.model.fabric import check_fabric_labels
 from netsim.network.model.problems import ModelProblems
@@ -34,9 +34,11 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
         if profile is None:
             continue
         if spec.cpu_model is not None and spec.profile in CPU_SCALED_PROFILES:
-            profile = of_generation(profile, spec.cpu_model)
+            profile = scale_to_generation(profile, spec.cpu_model)
         if spec.kernel is not None:
-            profile = replace(profile, kernel=in_version(profile.kernel, Version(spec.kernel)))
+            profile = replace(
+                profile, kernel=change_kernel_version(profile.kernel, KernelVersion(spec.kernel))
+            )
         for i in range(spec.count):
             labels = {
                 key: value for key in spec.labels if (value := spec.label(key, i)) is not None
@@ -50,7 +52,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 group_index=i,
                 role=spec.role,
                 cores=spec.cores,
-                profile=on_sockets(profile, spec.sockets),
+                profile=scale_to_sockets(profile, spec.sockets),
                 nic=_as_virtual_nic(spec.nic) if name in placed else spec.nic,
                 rx_queues=spec.rx_queues(),
                 labels=labels,

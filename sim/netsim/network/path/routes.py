@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from netsim.network.drivers.ingress import IngressDriver
-from netsim.network.linux.qdisc import queues
-from netsim.network.linux.sysctl import tunnels_tell
-from netsim.network.linux.tcp import tcp_table
+from netsim.network.linux.qdisc import count_flow_queues
+from netsim.network.linux.sysctl import has_tunnel_pmtu_discovery
+from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import (
     OUTSIDE,
     Model,
@@ -357,7 +357,7 @@ def _mtu(
     if (
         reached.kind == "loopback" or own
     ):  # lo takes 65,536 bytes, which is more than a unit of TCP has
-        return tcp_table().unit_bytes + TCP_IP_HEADER_BYTES
+        return load_tcp_constants().unit_bytes + TCP_IP_HEADER_BYTES
     driver, network = plan.driver, plan.spec
     nodes = [node for node in (sender, receiver, via) if node is not None]
     mtus = [driver.mtu(network, node.nic.mtu) for node in nodes]
@@ -370,7 +370,9 @@ def _mtu(
         mtus.append(via.nic.mtu)
         sender, receiver = (sender or via), (receiver or via)
     if sender is not None and sender is not receiver and driver.reports_path_mtu(network):
-        hears = not driver.can_fragment(network) or tunnels_tell(sender.profile.kernel["version"])
+        hears = not driver.can_fragment(network) or has_tunnel_pmtu_discovery(
+            sender.profile.kernel["version"]
+        )
         hears &= udp or pmtu_black_hole_bytes(plan, sender) is None
         mtus += [driver.reported_mtu(network, sender.nic.mtu)] if hears else []
     if len(nodes) < (2 if via is None else 3):
@@ -422,5 +424,5 @@ def _sending(nic: NicSpec) -> LinkSpec:
     return replace(
         _capped(nic),
         ring_packets=nic.ring + QDISC_LIMIT_PACKETS,
-        flow_queue_count=queues(nic.qdisc),
+        flow_queue_count=count_flow_queues(nic.qdisc),
     )

@@ -25,7 +25,7 @@ from netsim.core.stats.vectorized import estimate_column_means as across_columns
 from netsim.core.stats.vectorized import estimate_columns_by_batch_means as batch_means_columns
 from netsim.core.stats.vectorized import make_unknown_estimates as unknown_columns
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.cpu_speed import threads_give
+from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import Model
 from netsim.network.path.routes import link_specs
 from netsim.results.metrics.latency import ps_to_seconds
@@ -315,7 +315,11 @@ def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
     smt = smt_by_cpu.get(name, (1, 1.0))
     utilization = resources[name].utilization
     headroom = utilization.falling(
-        lambda busy: threads_give(1, *smt) / threads_give(busy, *smt) - 1 if busy > 0 else math.inf
+        lambda busy: (
+            compute_smt_throughput(1, *smt) / compute_smt_throughput(busy, *smt) - 1
+            if busy > 0
+            else math.inf
+        )
     )
     if headroom.high == math.inf:
         headroom = Estimate(headroom.value)

@@ -11,7 +11,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.congestion.steps import LARGEST, TICK_PS
+from netsim.network.linux.congestion.bbr_model import FULL_SKB_PACKETS
+from netsim.network.linux.congestion.steps import SKB_PACING_TIME_PS
 from netsim.network.path.stage import StageContext, select_rps_core
 from netsim.simulation.analytic.connections import BulkFlow
 from netsim.simulation.dataplane.setup.route import (
@@ -26,7 +27,7 @@ from netsim.simulation.dataplane.setup.world import World
 BITS_PER_BYTE = 8
 #: An skb holds one tick of data at the pacing rate, which is 1.2 times the flow's rate
 #: (tcp_update_pacing_rate in the kernel).
-SKB_DURATION_S = 1.2 * TICK_PS / PS_PER_S
+SKB_DURATION_S = 1.2 * SKB_PACING_TIME_PS / PS_PER_S
 #: On short paths an skb holds extra segments. Their number halves with each such step of the RTT
 #: (tcp_tso_autosize in the kernel).
 TSO_RTT_STEP_PS = 512 * 1_000_000
@@ -76,7 +77,7 @@ class FlowCostCalculator:
         rate_bytes_per_s: float,
         rtt_s: float,
         utilization: Mapping[str, float],
-        max_segments: int = LARGEST,
+        max_segments: int = FULL_SKB_PACKETS,
     ) -> FlowCost:
         """Compute the cost of a flow whose connection is open.
 
@@ -91,7 +92,7 @@ class FlowCostCalculator:
         route, servers = flow.routes.request, self._world.servers
         mss_bytes = route.mss_bytes
         autosized = int(rate_bytes_per_s * SKB_DURATION_S / mss_bytes) + (
-            LARGEST >> min(int(rtt_s * PS_PER_S / TSO_RTT_STEP_PS), 60)
+            FULL_SKB_PACKETS >> min(int(rtt_s * PS_PER_S / TSO_RTT_STEP_PS), 60)
         )
         segments = max(2, min(max_segments, self._world.tcp.unit_bytes // mss_bytes, autosized))
         # A receiver without GRO processes each skb of the sender in several pieces.

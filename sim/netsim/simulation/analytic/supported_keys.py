@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 
 from pydantic import BaseModel
 
-from netsim.network.linux.qdisc import FAIR
+from netsim.network.linux.qdisc import FAIR_QDISCS
 from netsim.scenario.schema import ingress, load, networks, nodes, services, work
 from netsim.scenario.schema.root import Scenario
 
@@ -75,7 +75,7 @@ def find_unsupported_key(scenario: Scenario) -> str | None:
     keys += [
         f"nodes.{name}.nic.qdisc"
         for name, group in scenario.nodes.items()
-        if group.nic.qdisc in FAIR
+        if group.nic.qdisc in FAIR_QDISCS
     ]
     if scenario.changes:  # With the listed keys, this means that tasks can run out of memory.
         keys.append("services.*.memory")

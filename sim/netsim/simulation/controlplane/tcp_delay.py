@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from itertools import pairwise
 
-from netsim.network.linux.tcp import tcp_table
+from netsim.network.linux.tcp import load_tcp_constants
 from netsim.simulation.controlplane.random_streams import Chance
 from netsim.simulation.controlplane.underlay import Underlay
 
@@ -18,7 +18,7 @@ class Streams:
     def __init__(self, underlay: Underlay, chance: Chance) -> None:
         self.underlay = underlay
         self.chance = chance
-        self.rto_ps = tcp_table().rto_min_ps
+        self.rto_ps = load_tcp_constants().rto_min_ps
 
     def late(self, purpose: str, *hops: int) -> int:
         """How much later a message is there than on an idle network (ps): what it waits behind data on its way, what faults

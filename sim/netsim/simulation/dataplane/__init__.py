@@ -13,7 +13,7 @@ The life of a request, and where it is written (``handlers/``; `loop` calls them
 7. `requests.end` stops the client's wait; `requests.finished` counts it, with every picosecond under one name (`time_parts`).
 
 When a node removes a back end from its lists (gossip dropped the task, or it stops: `What.BACKEND_REMOVE`), new connections go to another
-(`netsim.network.linux.conntrack.steps.choose`), and the next request on a kept connection that IPVS had balanced is answered with RST (`connect.with_slot`). A request that is under way
+(`netsim.network.linux.conntrack.steps.choose_destination`), and the next request on a kept connection that IPVS had balanced is answered with RST (`connect.with_slot`). A request that is under way
 goes on, unless its task has ended (`handlers.changes.tell_clients`), or a part of it is lost and sent again: that meets IPVS anew (`loss.unknown_by_now`).
 
 `tables` has what stands in memory, `memory` lays it out and lets it grow, `setup` fills it from the model. `plane.DataPlane` is all that the

@@ -6,7 +6,7 @@ import numpy as np
 
 from netsim.core.arrays import Ints
 from netsim.core.jit.records import view_rows
-from netsim.network.linux.shaping import MILLION, credit_now
+from netsim.network.linux.shaping import MILLION, refill_credit
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
 from netsim.results.records.run_record import QueueRecord, RunRecord, WorkloadRecord
@@ -118,7 +118,7 @@ def _credit(memory: Memory) -> dict[str, tuple[int | None, int | None]]:
     names = list(memory.builder.link_index)
     for place in np.flatnonzero(rows["baseline"]).tolist():
         link = memory.run.links[place]
-        left, _ = credit_now(
+        left, _ = refill_credit(
             link.credit, link.credit_since, memory.run.now, link.baseline, link.max_credit
         )
         out = None if link.credit_out == tables.NEVER else link.credit_out

@@ -12,8 +12,8 @@ from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import LazyUnit
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.jit.records import CELLS_PER_CACHE_LINE, Row, list_tables, view_rows
-from netsim.network.linux.gro import poll_packets
-from netsim.network.linux.qdisc import card_units
+from netsim.network.linux.gro import load_poll_budget
+from netsim.network.linux.qdisc import get_nic_ring_skbs
 from netsim.network.model.entities import OUTSIDE
 from netsim.network.path.dns import dns_table
 from netsim.results.records.histogram import BUCKET_COUNT
@@ -99,7 +99,7 @@ class Memory:
         self.histograms: npt.NDArray[np.int32] = np.zeros(
             len(builder.stations.rows) * BUCKET_COUNT, np.int32
         )
-        world.state.table.room(2 * self.room)
+        world.state.table.reserve_records(2 * self.room)
         self.laid: dict[str, int] = {}  # numbers of each table that are in memory,
         self.spaces: dict[str, int] = {}  # and that it has room for
         self.M = _aligned(tables.Run.WIDTH)
@@ -152,7 +152,7 @@ class Memory:
         run.syn_timeout, run.syn_retries = tcp.syn_timeout_ps, tcp.syn_retries
         run.retries2 = tcp.retries2
         run.tls_hello_bytes, run.tls_answer_bytes = tcp.tls_hello_bytes, tcp.tls_answer_bytes
-        run.poll_packets, run.card_units = poll_packets(), card_units()
+        run.poll_packets, run.card_units = load_poll_budget(), get_nic_ring_skbs()
         run.closing = any(
             node.profile.cost("tcp.socket").has_cost for node in world.model.nodes.values()
         )
@@ -225,7 +225,10 @@ class Memory:
                     known[name][had // width :]
                 )
             if name in self.ways:
-                table.free, table.left = table.rows, self.spaces[name] // width - table.rows
+                table.free, table.left = (
+                    table.rows,
+                    self.spaces[name] // width - table.rows,
+                )
         for name, link in FREE_LISTS.items():
             self._link_free(name, link, laid.get(name, 0) // WIDTHS[name])
         self.point()
@@ -371,7 +374,7 @@ class Memory:
             left = getattr(self.run, name).left if name != "events" else loop.events_left(self.run)
             if left < 2 * self.room:
                 self.rows[name] *= 2
-        self.world.state.table.room(2 * self.room)
+        self.world.state.table.reserve_records(2 * self.room)
         self._lay_out()
 
     def room_for_events(self) -> None:

@@ -55,7 +55,7 @@ CORE_ENTRY_POINTS = (
 )
 #: The entry points that most scenarios call, including the simulated node failure.
 COMMON_ENTRY_POINTS = (
-    table._later,
+    table._schedule_changes,
     table._rehash,
     meters.look_at_links,
     meters.look_at_cores,

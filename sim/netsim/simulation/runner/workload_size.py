@@ -13,8 +13,8 @@ import numpy as np
 from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import find_exhausted_table
-from netsim.network.linux.sysctl import timeouts_ps
-from netsim.network.linux.tcp import tcp_table
+from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
+from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.fabric import resolve_fault_target
 from netsim.network.path.routes import UnreachableError, request_path, resolve_target
 from netsim.network.path.trace import trace
@@ -129,7 +129,7 @@ def _connections(model: Model, calls: _Calls) -> WorkloadSize:
     new = calls.connection.kind == "new" and not calls.datagram
     opened = calls.requests if new else min(calls.requests, tasks * calls.connection.pool)
     tracked = (
-        opened * min(1.0, timeouts_ps()["time_wait"] / PS_PER_S / _span_s(scenario))
+        opened * min(1.0, load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S / _span_s(scenario))
         if new
         else opened
     )
@@ -224,8 +224,8 @@ def _unit_bytes(model: Model, load: WorkloadSpec) -> float:
         via = reached.entry_nodes[0] if reached.entry_nodes else None
         path = request_path(model, reached, source, reached.candidates[0], via, False)
     except (UnreachableError, IndexError):
-        return tcp_table().unit_bytes
-    return float(path.packets_per_rx_batch * path.mss_bytes or tcp_table().unit_bytes)
+        return load_tcp_constants().unit_bytes
+    return float(path.packets_per_rx_batch * path.mss_bytes or load_tcp_constants().unit_bytes)
 
 
 def _work_ps(scenario: Scenario, load: WorkloadSpec) -> float:
@@ -244,13 +244,13 @@ def _message(model: Model, calls: _Calls) -> float:
     except UnreachableError:
         return 0.0
     ways = [_stations(traced["request"]), _stations(traced["reply"])]
-    whole = [bytes_ / tcp_table().unit_bytes for bytes_ in size]
+    whole = [bytes_ / load_tcp_constants().unit_bytes for bytes_ in size]
     units = [
         1 if share <= 1 else math.ceil(share * load_unit_costs()["skbs_per_full_skb"])
         for share in whole
     ]
     if connection.kind == "new":  # a window of its own each round trip, which doubles
-        first = tcp_table().initial_window_packets * PACKET_BYTES
+        first = load_tcp_constants().initial_window_packets * PACKET_BYTES
         units = [max(k, math.ceil(math.log2(size[i] / first + 1))) for i, k in enumerate(units)]
     if datagram:  # nobody answers, and the thread that its way ends at is the worker's
         return ways[0] * units[0] + 1.0

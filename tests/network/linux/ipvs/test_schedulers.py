@@ -137,7 +137,7 @@ def test_thresholds_have_a_lower_end() -> None:
     assert made.ipvs_stages(0, 0, 0) == 1
 
 
-@pytest.mark.parametrize("name", list(dispatch.NAMES))
+@pytest.mark.parametrize("name", list(dispatch.SCHEDULER_NAMES))
 def test_nobody_and_only_drained_ones(name: str) -> None:
     made = Service(name, 2, FALLBACK)
     assert made.ipvs_stages(1, 2, 3) is None
@@ -150,4 +150,4 @@ def test_nobody_and_only_drained_ones(name: str) -> None:
 
 
 def test_schedulers_by_name() -> None:
-    assert list(registry.names())[:14] == list(dispatch.NAMES)
+    assert list(registry.iter_scheduler_names())[:14] == list(dispatch.SCHEDULER_NAMES)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from netsim.analysis.advice.bottlenecks.base import Change, Suspect, a_node, odd, suspects
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.cpu_speed import threads_give
+from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.scenario.problems import PathTuple, format_key_path
 
 if TYPE_CHECKING:
@@ -34,7 +34,11 @@ def cores(trial: Trial) -> Iterator[Suspect]:
     for node in trial.model.nodes.values():
         use = trial.numbers.stations.use(node.cpu_resource)
         kind = (node.machine_cores, node.smt_speed or 1.0)
-        share = threads_give(use, *kind) / threads_give(1, *kind) if use < 1 else 1.0
+        share = (
+            compute_smt_throughput(use, *kind) / compute_smt_throughput(1, *kind)
+            if use < 1
+            else 1.0
+        )
         path: PathTuple = ("hypervisors", node.machine) if node.is_guest else ("nodes", node.group)
         if share > fullest.get(path, (0.0, node))[0]:
             fullest[path] = share, node

@@ -8,122 +8,124 @@ Policer detection is not modeled. Gains are in 256ths, and rates in packets per 
 from __future__ import annotations
 
 from netsim.network.linux.congestion.bbr_model import (
+    GAIN_UNIT,
     RATE_SHIFT,
-    UNIT,
-    aggregation,
-    model,
+    compute_aggregation_cwnd,
+    compute_tso_goal,
     reset_model,
-    units,
+    update_bandwidth,
 )
-from netsim.network.linux.congestion.window import NEVER, OPEN
-from netsim.network.linux.conntrack.keys import mix
+from netsim.network.linux.congestion.window import NEVER_PS, OPEN, CongestionState
+from netsim.network.linux.conntrack.keys import hash_pair
 
 STARTUP, DRAIN, PROBE_BW, PROBE_RTT = range(4)
 
-HIGH_GAIN = UNIT * 2885 // 1000 + 1  # 2 / ln 2
-DRAIN_GAIN = UNIT * 1000 // 2885
-WINDOW_GAIN = UNIT * 2
-PHASES = 8  # The gains are 5/4, 3/4, and then 1 for six phases.
-MIN_WINDOW = 4  # bbr_cwnd_min_target
-MIN_RTT_PS = 10 * 10**12  # bbr_min_rtt_win_sec
+HIGH_GAIN = GAIN_UNIT * 2885 // 1000 + 1  # 2 / ln 2
+DRAIN_GAIN = GAIN_UNIT * 1000 // 2885
+WINDOW_GAIN = GAIN_UNIT * 2
+CYCLE_PHASES = 8  # The gains are 5/4, 3/4, and then 1 for six phases.
+MIN_CWND = 4  # bbr_cwnd_min_target
+MIN_RTT_WINDOW_PS = 10 * 10**12  # bbr_min_rtt_win_sec
 PROBE_RTT_PS = 200 * 10**9  # bbr_probe_rtt_mode_ms
-MARGIN = 99  # bbr_pacing_margin_percent
-INITIAL = 10  # TCP_INIT_CWND
+PACING_PERCENT = 99  # bbr_pacing_margin_percent
+INITIAL_CWND = 10  # TCP_INIT_CWND
 UNKNOWN_RTT_PS = 10**9  # 1 ms, assumed before the first sample.
 
 
-def start(flow):
+def reset_state(flow: CongestionState) -> None:
     """Reset the state for a new connection (bbr_init)."""
     reset_model(flow)
     flow.bbr.mode = STARTUP
-    flow.bbr.least = NEVER
-    flow.bbr.least_at = -NEVER
-    flow.bbr.done_at = NEVER
-    flow.bbr.done_round = 0
-    flow.bbr.phase = 0
-    flow.bbr.phase_at = 0
+    flow.bbr.min_rtt_ps = NEVER_PS
+    flow.bbr.min_rtt_at_ps = -NEVER_PS
+    flow.bbr.probe_rtt_end_ps = NEVER_PS
+    flow.bbr.is_probe_rtt_round_done = 0
+    flow.bbr.cycle_phase = 0
+    flow.bbr.cycle_start_ps = 0
     flow.bbr.full_bw = 0
-    flow.bbr.full_rounds = 0
-    flow.bbr.full = 0
-    flow.bbr.prior = 0
-    flow.bbr.keep = 0
-    flow.bbr.restart = 0
-    flow.bbr.draws = 0
+    flow.bbr.full_bw_rounds = 0
+    flow.bbr.is_pipe_full = 0
+    flow.bbr.prior_cwnd = 0
+    flow.bbr.is_conserving_packets = 0
+    flow.bbr.is_idle_restart = 0
+    flow.bbr.draw_count = 0
 
 
-def pacing_gain(flow):
+def get_pacing_gain(flow: CongestionState) -> int:
     """Return the factor on the pacing rate in the current mode, in 256ths."""
     mode = flow.bbr.mode
     if mode == STARTUP:
         return HIGH_GAIN
     if mode == DRAIN:
         return DRAIN_GAIN
-    if mode == PROBE_BW and flow.bbr.phase == 0:
-        return UNIT * 5 // 4
-    if mode == PROBE_BW and flow.bbr.phase == 1:
-        return UNIT * 3 // 4
-    return UNIT
+    if mode == PROBE_BW and flow.bbr.cycle_phase == 0:
+        return GAIN_UNIT * 5 // 4
+    if mode == PROBE_BW and flow.bbr.cycle_phase == 1:
+        return GAIN_UNIT * 3 // 4
+    return GAIN_UNIT
 
 
-def window_gain(flow):
+def get_cwnd_gain(flow: CongestionState) -> int:
     """Return the factor on the BDP in the current mode, in 256ths."""
     mode = flow.bbr.mode
     if mode == PROBE_BW:
         return WINDOW_GAIN
-    return UNIT if mode == PROBE_RTT else HIGH_GAIN
+    return GAIN_UNIT if mode == PROBE_RTT else HIGH_GAIN
 
 
-def product(flow, gain):
+def compute_bdp(flow: CongestionState, gain: int) -> int:
     """Return the bandwidth-delay product times a gain, in packets (bbr_bdp)."""
-    if flow.bbr.least == NEVER:
-        return INITIAL
+    if flow.bbr.min_rtt_ps == NEVER_PS:
+        return INITIAL_CWND
     return (
-        (flow.bbr.best.rate * gain >> 8) * (flow.bbr.least // 1000) + (1 << RATE_SHIFT) - 1
+        (flow.bbr.best.rate * gain >> 8) * (flow.bbr.min_rtt_ps // 1000) + (1 << RATE_SHIFT) - 1
     ) >> RATE_SHIFT
 
 
-def budget(flow, packets):
+def add_quantization_budget(flow: CongestionState, packets: int) -> int:
     """Add headroom for three skbs and for probing to a window (bbr_quantization_budget)."""
-    packets = (packets + 3 * units(flow) + 1) // 2 * 2
-    return packets + 2 if flow.bbr.mode == PROBE_BW and flow.bbr.phase == 0 else packets
+    packets = (packets + 3 * compute_tso_goal(flow) + 1) // 2 * 2
+    return packets + 2 if flow.bbr.mode == PROBE_BW and flow.bbr.cycle_phase == 0 else packets
 
 
-def on_its_way(flow, now, flying):
+def predict_in_flight(flow: CongestionState, now_ps: int, in_flight: int) -> int:
     """Return the packets in flight at the next send time (bbr_packets_in_net_at_edt)."""
-    ahead = max(flow.ready - now, 0) // 1000
-    if pacing_gain(flow) > UNIT:
-        flying += units(flow)
-    return max(flying - (flow.bbr.best.rate * ahead >> RATE_SHIFT), 0)
+    ahead = max(flow.next_send_ps - now_ps, 0) // 1000
+    if get_pacing_gain(flow) > GAIN_UNIT:
+        in_flight += compute_tso_goal(flow)
+    return max(in_flight - (flow.bbr.best.rate * ahead >> RATE_SHIFT), 0)
 
 
-def set_rate(flow, gain):
+def set_pacing_rate(flow: CongestionState, gain: int) -> None:
     """Set the pacing rate, which only rises until the pipe is full (bbr_set_pacing_rate)."""
-    rate = (flow.bbr.best.rate * gain >> 8) * MARGIN // 100
-    if flow.bbr.full or rate > flow.bbr.rate:
-        flow.bbr.rate = max(rate, 1)
+    rate = (flow.bbr.best.rate * gain >> 8) * PACING_PERCENT // 100
+    if flow.bbr.is_pipe_full or rate > flow.bbr.pacing_rate:
+        flow.bbr.pacing_rate = max(rate, 1)
 
 
-def first_rate(flow):
+def init_pacing_rate(flow: CongestionState) -> None:
     """Pace the initial window over one RTT (bbr_init_pacing_rate_from_rtt)."""
-    rtt = flow.srtt if flow.srtt > 0 else UNKNOWN_RTT_PS
-    bandwidth = (flow.packets << RATE_SHIFT) // max(rtt // 1000, 1)
-    flow.bbr.rate = max((bandwidth * HIGH_GAIN >> 8) * MARGIN // 100, 1)
+    rtt_ps = flow.srtt_ps if flow.srtt_ps > 0 else UNKNOWN_RTT_PS
+    bandwidth = (flow.cwnd << RATE_SHIFT) // max(rtt_ps // 1000, 1)
+    flow.bbr.pacing_rate = max((bandwidth * HIGH_GAIN >> 8) * PACING_PERCENT // 100, 1)
 
 
-def acked(flow, now, packets, flying, sent, rtt):
+def on_ack(
+    flow: CongestionState, now_ps: int, packets: int, in_flight: int, sent_ps: int, rtt_ps: int
+) -> None:
     """Update the model, mode, pacing rate and window after an ACK (bbr_main)."""
-    model(flow, now, packets, sent)
-    if flow.bbr.round_starts:
-        flow.bbr.keep = 0
-    next_phase(flow, now, flying)
-    look_for_full_pipe(flow)
-    drain(flow, now, flying - packets)
-    least_round_trip(flow, now, rtt, flying - packets)
-    set_rate(flow, pacing_gain(flow))
-    set_window(flow, packets, flying - packets)
+    update_bandwidth(flow, now_ps, packets, sent_ps)
+    if flow.bbr.is_round_start:
+        flow.bbr.is_conserving_packets = 0
+    update_cycle_phase(flow, now_ps, in_flight)
+    check_pipe_full(flow)
+    check_drain(flow, now_ps, in_flight - packets)
+    update_min_rtt(flow, now_ps, rtt_ps, in_flight - packets)
+    set_pacing_rate(flow, get_pacing_gain(flow))
+    set_cwnd(flow, packets, in_flight - packets)
 
 
-def next_phase(flow, now, flying):
+def update_cycle_phase(flow: CongestionState, now_ps: int, in_flight: int) -> None:
     """Advance to the next PROBE_BW phase when it is due (bbr_is_next_cycle_phase).
 
     A phase lasts one minimum RTT. The probing phase also lasts until its target is in flight, and
@@ -131,155 +133,161 @@ def next_phase(flow, now, flying):
     """
     if flow.bbr.mode != PROBE_BW:
         return
-    over = now - flow.bbr.phase_at > flow.bbr.least
-    phase = flow.bbr.phase
+    is_over = now_ps - flow.bbr.cycle_start_ps > flow.bbr.min_rtt_ps
+    phase = flow.bbr.cycle_phase
     if phase == 0:
-        gain = UNIT * 5 // 4
-        lossy = flow.recovery != OPEN
-        over = over and (
-            lossy or on_its_way(flow, now, flying) >= budget(flow, product(flow, gain))
+        gain = GAIN_UNIT * 5 // 4
+        lossy = flow.ca_state != OPEN
+        is_over = is_over and (
+            lossy
+            or predict_in_flight(flow, now_ps, in_flight)
+            >= add_quantization_budget(flow, compute_bdp(flow, gain))
         )
     elif phase == 1:
-        over = over or on_its_way(flow, now, flying) <= budget(flow, product(flow, UNIT))
-    if over:
-        flow.bbr.phase = (phase + 1) % PHASES
-        flow.bbr.phase_at = now
+        is_over = is_over or predict_in_flight(flow, now_ps, in_flight) <= add_quantization_budget(
+            flow, compute_bdp(flow, GAIN_UNIT)
+        )
+    if is_over:
+        flow.bbr.cycle_phase = (phase + 1) % CYCLE_PHASES
+        flow.bbr.cycle_start_ps = now_ps
 
 
-def probe_bandwidth(flow, now):
+def enter_probe_bw(flow: CongestionState, now_ps: int) -> None:
     """Enter PROBE_BW in a random phase other than draining (bbr_reset_probe_bw_mode)."""
     flow.bbr.mode = PROBE_BW
-    flow.bbr.draws += 1
-    draw = (mix(flow.chance, flow.bbr.draws) >> 8 & 0xFFFF) % (PHASES - 1)
-    flow.bbr.phase = (PHASES - draw) % PHASES
-    flow.bbr.phase_at = now
+    flow.bbr.draw_count += 1
+    draw = (hash_pair(flow.random_key, flow.bbr.draw_count) >> 8 & 0xFFFF) % (CYCLE_PHASES - 1)
+    flow.bbr.cycle_phase = (CYCLE_PHASES - draw) % CYCLE_PHASES
+    flow.bbr.cycle_start_ps = now_ps
 
 
-def look_for_full_pipe(flow):
+def check_pipe_full(flow: CongestionState) -> None:
     """Mark the pipe as full after 3 rounds without 25% growth (bbr_check_full_bw_reached)."""
-    if flow.bbr.full or not flow.bbr.round_starts or flow.bbr.limited > 0:
+    if flow.bbr.is_pipe_full or not flow.bbr.is_round_start or flow.bbr.app_limited_until > 0:
         return
     if flow.bbr.best.rate >= flow.bbr.full_bw * 5 // 4:
         flow.bbr.full_bw = flow.bbr.best.rate
-        flow.bbr.full_rounds = 0
+        flow.bbr.full_bw_rounds = 0
         return
-    flow.bbr.full_rounds += 1
-    if flow.bbr.full_rounds >= 3:
-        flow.bbr.full = 1
+    flow.bbr.full_bw_rounds += 1
+    if flow.bbr.full_bw_rounds >= 3:
+        flow.bbr.is_pipe_full = 1
 
 
-def drain(flow, now, flying):
+def check_drain(flow: CongestionState, now_ps: int, in_flight: int) -> None:
     """Drain the queue that STARTUP has built, then enter PROBE_BW (bbr_check_drain)."""
-    if flow.bbr.mode == STARTUP and flow.bbr.full:
+    if flow.bbr.mode == STARTUP and flow.bbr.is_pipe_full:
         flow.bbr.mode = DRAIN
-    if flow.bbr.mode == DRAIN and on_its_way(flow, now, flying) <= budget(
-        flow, product(flow, UNIT)
-    ):
-        probe_bandwidth(flow, now)
+    if flow.bbr.mode == DRAIN and predict_in_flight(
+        flow, now_ps, in_flight
+    ) <= add_quantization_budget(flow, compute_bdp(flow, GAIN_UNIT)):
+        enter_probe_bw(flow, now_ps)
 
 
-def least_round_trip(flow, now, rtt, flying):
+def update_min_rtt(flow: CongestionState, now_ps: int, rtt_ps: int, in_flight: int) -> None:
     """Track the minimum RTT, and probe for it when it expires (bbr_update_min_rtt)."""
-    expired = flow.bbr.least != NEVER and now > flow.bbr.least_at + MIN_RTT_PS
-    if rtt >= 0 and (rtt < flow.bbr.least or expired):
-        flow.bbr.least = max(rtt, 1)
-        flow.bbr.least_at = now
-    if expired and not flow.bbr.restart and flow.bbr.mode != PROBE_RTT:
-        save(flow)
+    expired = (
+        flow.bbr.min_rtt_ps != NEVER_PS and now_ps > flow.bbr.min_rtt_at_ps + MIN_RTT_WINDOW_PS
+    )
+    if rtt_ps >= 0 and (rtt_ps < flow.bbr.min_rtt_ps or expired):
+        flow.bbr.min_rtt_ps = max(rtt_ps, 1)
+        flow.bbr.min_rtt_at_ps = now_ps
+    if expired and not flow.bbr.is_idle_restart and flow.bbr.mode != PROBE_RTT:
+        save_cwnd(flow)
         flow.bbr.mode = PROBE_RTT
-        flow.bbr.done_at = NEVER
+        flow.bbr.probe_rtt_end_ps = NEVER_PS
     if flow.bbr.mode == PROBE_RTT:
-        flow.bbr.limited = max(flow.bbr.delivered + flying, 1)
-        if flow.bbr.done_at == NEVER:
-            if flying <= MIN_WINDOW:
-                flow.bbr.done_at = now + PROBE_RTT_PS
-                flow.bbr.done_round = 0
-                flow.bbr.next_round = flow.bbr.delivered
+        flow.bbr.app_limited_until = max(flow.bbr.delivered + in_flight, 1)
+        if flow.bbr.probe_rtt_end_ps == NEVER_PS:
+            if in_flight <= MIN_CWND:
+                flow.bbr.probe_rtt_end_ps = now_ps + PROBE_RTT_PS
+                flow.bbr.is_probe_rtt_round_done = 0
+                flow.bbr.next_round_delivered = flow.bbr.delivered
         else:
-            if flow.bbr.round_starts:
-                flow.bbr.done_round = 1
-            if flow.bbr.done_round:
-                leave_probe(flow, now)
-    flow.bbr.restart = 0
+            if flow.bbr.is_round_start:
+                flow.bbr.is_probe_rtt_round_done = 1
+            if flow.bbr.is_probe_rtt_round_done:
+                check_probe_rtt_done(flow, now_ps)
+    flow.bbr.is_idle_restart = 0
 
 
-def leave_probe(flow, now):
+def check_probe_rtt_done(flow: CongestionState, now_ps: int) -> None:
     """Leave PROBE_RTT if its time is up (bbr_check_probe_rtt_done)."""
-    if flow.bbr.done_at == NEVER or now <= flow.bbr.done_at:
+    if flow.bbr.probe_rtt_end_ps == NEVER_PS or now_ps <= flow.bbr.probe_rtt_end_ps:
         return
-    flow.bbr.least_at = now
-    flow.packets = max(flow.packets, flow.bbr.prior)
-    if flow.bbr.full:
-        probe_bandwidth(flow, now)
+    flow.bbr.min_rtt_at_ps = now_ps
+    flow.cwnd = max(flow.cwnd, flow.bbr.prior_cwnd)
+    if flow.bbr.is_pipe_full:
+        enter_probe_bw(flow, now_ps)
     else:
         flow.bbr.mode = STARTUP
 
 
-def save(flow):
+def save_cwnd(flow: CongestionState) -> None:
     """Remember the window to restore after recovery or PROBE_RTT (bbr_save_cwnd)."""
-    if flow.recovery == OPEN and flow.bbr.mode != PROBE_RTT:
-        flow.bbr.prior = flow.packets
+    if flow.ca_state == OPEN and flow.bbr.mode != PROBE_RTT:
+        flow.bbr.prior_cwnd = flow.cwnd
     else:
-        flow.bbr.prior = max(flow.bbr.prior, flow.packets)
+        flow.bbr.prior_cwnd = max(flow.bbr.prior_cwnd, flow.cwnd)
 
 
-def set_window(flow, packets, flying):
+def set_cwnd(flow: CongestionState, packets: int, in_flight: int) -> None:
     """Move the window toward its target, or conserve packets in recovery (bbr_set_cwnd)."""
-    window = flow.packets
-    if flow.bbr.keep:
-        window = max(window, flying + packets)
+    window = flow.cwnd
+    if flow.bbr.is_conserving_packets:
+        window = max(window, in_flight + packets)
     else:
-        target = product(flow, window_gain(flow))
-        if flow.bbr.full:
-            target += aggregation(flow)
-        target = budget(flow, target)
-        if flow.bbr.full:
+        target = compute_bdp(flow, get_cwnd_gain(flow))
+        if flow.bbr.is_pipe_full:
+            target += compute_aggregation_cwnd(flow)
+        target = add_quantization_budget(flow, target)
+        if flow.bbr.is_pipe_full:
             window = min(window + packets, target)
-        elif window < target or flow.bbr.delivered < INITIAL:
+        elif window < target or flow.bbr.delivered < INITIAL_CWND:
             window += packets
-        window = max(window, MIN_WINDOW)
+        window = max(window, MIN_CWND)
     if flow.bbr.mode == PROBE_RTT:
-        window = min(window, MIN_WINDOW)
-    flow.packets = window
+        window = min(window, MIN_CWND)
+    flow.cwnd = window
 
 
-def lost(flow, packets):
+def on_loss(flow: CongestionState, packets: int) -> None:
     """Reduce the window by the number of lost packets."""
-    flow.packets = max(flow.packets - packets, 1)
+    flow.cwnd = max(flow.cwnd - packets, 1)
 
 
-def recover(flow, flying):
+def on_recovery_start(flow: CongestionState, in_flight: int) -> None:
     """Start packet conservation for one round (bbr_set_cwnd_to_recover_or_restore)."""
-    save(flow)
-    flow.bbr.keep = 1
-    flow.bbr.next_round = flow.bbr.delivered
-    flow.packets = max(flying + 1, 1)
+    save_cwnd(flow)
+    flow.bbr.is_conserving_packets = 1
+    flow.bbr.next_round_delivered = flow.bbr.delivered
+    flow.cwnd = max(in_flight + 1, 1)
 
 
-def recovered(flow):
+def on_recovery_end(flow: CongestionState) -> None:
     """Restore the window at the end of a recovery."""
-    flow.bbr.keep = 0
-    flow.packets = max(flow.packets, flow.bbr.prior)
+    flow.bbr.is_conserving_packets = 0
+    flow.cwnd = max(flow.cwnd, flow.bbr.prior_cwnd)
 
 
-def timed_out(flow):
+def on_timeout(flow: CongestionState) -> None:
     """Handle a retransmission timeout (bbr_set_state with TCP_CA_Loss)."""
-    save(flow)
+    save_cwnd(flow)
     flow.bbr.full_bw = 0
-    flow.bbr.keep = 0
+    flow.bbr.is_conserving_packets = 0
 
 
-def rested(flow, now):
+def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
     """Handle a restart after an idle period (bbr_cwnd_event with CA_EVENT_TX_START)."""
-    if flow.bbr.rate == 0:
-        first_rate(flow)
-    if flow.bbr.limited == 0:
+    if flow.bbr.pacing_rate == 0:
+        init_pacing_rate(flow)
+    if flow.bbr.app_limited_until == 0:
         return
-    flow.bbr.restart = 1
-    flow.bbr.epoch = now
-    flow.bbr.epoch_acked = 0
-    flow.bbr.delivered_at = now
+    flow.bbr.is_idle_restart = 1
+    flow.bbr.ack_epoch_start_ps = now_ps
+    flow.bbr.ack_epoch_acked = 0
+    flow.bbr.delivered_at_ps = now_ps
     if flow.bbr.mode == PROBE_BW:
-        set_rate(flow, UNIT)
+        set_pacing_rate(flow, GAIN_UNIT)
     elif flow.bbr.mode == PROBE_RTT:
-        leave_probe(flow, now)
+        check_probe_rtt_done(flow, now_ps)

@@ -7,118 +7,121 @@ Estimation).
 from __future__ import annotations
 
 from netsim.core.jit.records import clear_row
+from netsim.network.linux.congestion.window import CongestionState, RateSample
 
-UNIT = 256
+GAIN_UNIT = 256
 RATE_SHIFT = 34
-ROUNDS = 10  # bbr_bw_rtts
-HALF = 5  # bbr_extra_acked_win_rtts
-LUMP_NS = 100_000_000  # bbr_extra_acked_max_us
-TICK_NS = 976_562  # 1/1024 s: an skb holds about a millisecond of data (sk_pacing_shift).
-LARGEST = 45  # The packets in an skb of 64 KiB.
+BW_FILTER_ROUNDS = 10  # bbr_bw_rtts
+EXTRA_ACKED_ROUNDS = 5  # bbr_extra_acked_win_rtts
+MAX_AGGREGATION_NS = 100_000_000  # bbr_extra_acked_max_us
+SKB_PACING_TIME_NS = (
+    976_562  # 1/1024 s: an skb holds about a millisecond of data (sk_pacing_shift).
+)
+FULL_SKB_PACKETS = 45  # The packets in an skb of 64 KiB.
 # A packet every 4 ns, and 1.07 s. Their product fits in 64 bits.
-MAX_RATE, LONGEST_NS = 1 << 32, 1 << 30
+MAX_RATE, MAX_ACK_EPOCH_NS = 1 << 32, 1 << 30
 
 #: The value of `CongestionState.prior_delivered` for an ACK that gives no rate sample.
 NO_SAMPLE = -1
 
 
-def pack_delivery_snapshot(flow):
+def pack_delivery_snapshot(flow: CongestionState) -> int:
     """Encode the delivered count and the application-limited flag in one integer for an skb."""
-    return 2 * flow.bbr.delivered + (1 if flow.bbr.limited > 0 else 0)
+    return 2 * flow.bbr.delivered + (1 if flow.bbr.app_limited_until > 0 else 0)
 
 
-def unpack_delivery_snapshot(snapshot):
+def unpack_delivery_snapshot(snapshot: int) -> tuple[int, int]:
     """Return the delivered count and the application-limited flag of a snapshot."""
     return snapshot // 2, snapshot % 2
 
 
-def reset_model(flow):
+def reset_model(flow: CongestionState) -> None:
     """Discard all measurements."""
     clear_row(flow.bbr)
 
 
-def units(flow):
+def compute_tso_goal(flow: CongestionState) -> int:
     """Return the packets per skb at the current pacing rate (bbr_tso_segs_goal)."""
-    return min(max(flow.bbr.rate * TICK_NS >> RATE_SHIFT, 2), LARGEST)
+    return min(max(flow.bbr.pacing_rate * SKB_PACING_TIME_NS >> RATE_SHIFT, 2), FULL_SKB_PACKETS)
 
 
-def model(flow, now, packets, sent):
+def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: int) -> None:
     """Take a delivery rate sample from an ACK (tcp_rate_gen, bbr_update_bw)."""
     flow.bbr.delivered += packets
-    flow.bbr.delivered_at = now
-    flow.bbr.round_starts = 0
-    if flow.bbr.limited > 0 and flow.bbr.delivered > flow.bbr.limited:
-        flow.bbr.limited = 0
-    if flow.prior == NO_SAMPLE:
+    flow.bbr.delivered_at_ps = now_ps
+    flow.bbr.is_round_start = 0
+    if flow.bbr.app_limited_until > 0 and flow.bbr.delivered > flow.bbr.app_limited_until:
+        flow.bbr.app_limited_until = 0
+    if flow.prior_delivered == NO_SAMPLE:
         return
-    prior, limited = unpack_delivery_snapshot(flow.prior)
-    flow.bbr.first = sent
-    interval = max(sent - flow.prior_first, now - flow.prior_at)
-    if interval < flow.least:
+    prior, limited = unpack_delivery_snapshot(flow.prior_delivered)
+    flow.bbr.first_sent_ps = sent_ps
+    interval = max(sent_ps - flow.prior_first_sent_ps, now_ps - flow.prior_delivered_at_ps)
+    if interval < flow.min_rtt_ps:
         return  # Both ends of the interval were in one aggregated ACK.
-    if prior >= flow.bbr.next_round:
-        flow.bbr.next_round = flow.bbr.delivered
-        flow.bbr.rounds += 1
-        flow.bbr.round_starts = 1
+    if prior >= flow.bbr.next_round_delivered:
+        flow.bbr.next_round_delivered = flow.bbr.delivered
+        flow.bbr.round_count += 1
+        flow.bbr.is_round_start = 1
     rate = min((flow.bbr.delivered - prior << RATE_SHIFT) // max(interval // 1000, 1), MAX_RATE)
     if not limited or rate >= flow.bbr.best.rate:
-        best_of_ten_rounds(flow, rate)
-    lumps(flow, now, packets)
+        update_max_filter(flow, rate)
+    update_ack_aggregation(flow, now_ps, packets)
 
 
-def best_of_ten_rounds(flow, rate):
+def update_max_filter(flow: CongestionState, rate: int) -> None:
     """Update the maximum rate over ten rounds, using the filter in lib/minmax.c."""
     bbr = flow.bbr
-    r, first, second, third = bbr.rounds, bbr.best, bbr.second, bbr.third
-    if rate >= first.rate or r - third.round > ROUNDS:
-        note(first, rate, r)
-        note(second, rate, r)
-        note(third, rate, r)
+    round_count, first, second, third = bbr.round_count, bbr.best, bbr.second, bbr.third
+    if rate >= first.rate or round_count - third.round > BW_FILTER_ROUNDS:
+        store_sample(first, rate, round_count)
+        store_sample(second, rate, round_count)
+        store_sample(third, rate, round_count)
         return
     if rate >= second.rate:
-        note(second, rate, r)
+        store_sample(second, rate, round_count)
     if rate >= third.rate:
-        note(third, rate, r)
-    since = r - first.round
-    if since > ROUNDS:
+        store_sample(third, rate, round_count)
+    since = round_count - first.round
+    if since > BW_FILTER_ROUNDS:
         for _ in range(2):
-            if r - first.round > ROUNDS:
-                note(first, second.rate, second.round)
-                note(second, third.rate, third.round)
-                note(third, rate, r)
-    elif second.round == first.round and since > ROUNDS // 4:
-        note(second, rate, r)
-        note(third, rate, r)
-    elif third.round == second.round and since > ROUNDS // 2:
-        note(third, rate, r)
+            if round_count - first.round > BW_FILTER_ROUNDS:
+                store_sample(first, second.rate, second.round)
+                store_sample(second, third.rate, third.round)
+                store_sample(third, rate, round_count)
+    elif second.round == first.round and since > BW_FILTER_ROUNDS // 4:
+        store_sample(second, rate, round_count)
+        store_sample(third, rate, round_count)
+    elif third.round == second.round and since > BW_FILTER_ROUNDS // 2:
+        store_sample(third, rate, round_count)
 
 
-def note(best, rate, round):
+def store_sample(best: RateSample, rate: int, round: int) -> None:
     """Store a rate and its round in a slot of the maximum filter."""
     best.rate = rate
     best.round = round
 
 
-def lumps(flow, now, packets):
+def update_ack_aggregation(flow: CongestionState, now_ps: int, packets: int) -> None:
     """Measure the packets acknowledged in excess of the rate (bbr_update_ack_aggregation)."""
-    if flow.bbr.round_starts:
-        flow.bbr.extra_rounds += 1
-        if flow.bbr.extra_rounds >= HALF:
-            flow.bbr.extra_rounds = 0
-            flow.bbr.extra_before = flow.bbr.extra
-            flow.bbr.extra = 0
-    passed = min((now - flow.bbr.epoch) // 1000, LONGEST_NS)
+    if flow.bbr.is_round_start:
+        flow.bbr.extra_acked_rounds += 1
+        if flow.bbr.extra_acked_rounds >= EXTRA_ACKED_ROUNDS:
+            flow.bbr.extra_acked_rounds = 0
+            flow.bbr.previous_extra_acked = flow.bbr.extra_acked
+            flow.bbr.extra_acked = 0
+    passed = min((now_ps - flow.bbr.ack_epoch_start_ps) // 1000, MAX_ACK_EPOCH_NS)
     expected = flow.bbr.best.rate * passed >> RATE_SHIFT
-    if flow.bbr.epoch_acked <= expected or flow.bbr.epoch_acked + packets >= 1 << 20:
-        flow.bbr.epoch_acked = 0
-        flow.bbr.epoch = now
+    if flow.bbr.ack_epoch_acked <= expected or flow.bbr.ack_epoch_acked + packets >= 1 << 20:
+        flow.bbr.ack_epoch_acked = 0
+        flow.bbr.ack_epoch_start_ps = now_ps
         expected = 0
-    flow.bbr.epoch_acked += packets
-    extra = min(flow.bbr.epoch_acked - expected, flow.packets)
-    flow.bbr.extra = max(flow.bbr.extra, extra)
+    flow.bbr.ack_epoch_acked += packets
+    extra = min(flow.bbr.ack_epoch_acked - expected, flow.cwnd)
+    flow.bbr.extra_acked = max(flow.bbr.extra_acked, extra)
 
 
-def aggregation(flow):
+def compute_aggregation_cwnd(flow: CongestionState) -> int:
     """Return the extra window for ACK aggregation in packets (bbr_ack_aggregation_cwnd)."""
-    most = flow.bbr.best.rate * LUMP_NS >> RATE_SHIFT
-    return min(max(flow.bbr.extra, flow.bbr.extra_before), most)
+    limit = flow.bbr.best.rate * MAX_AGGREGATION_NS >> RATE_SHIFT
+    return min(max(flow.bbr.extra_acked, flow.bbr.previous_extra_acked), limit)

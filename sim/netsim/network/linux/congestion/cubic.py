@@ -7,144 +7,159 @@ the function counts time in 1/1024 s, and its slope is updated once per jiffy.
 
 from __future__ import annotations
 
-from netsim.network.linux.congestion.growth import additive, slow_start
-from netsim.network.linux.congestion.window import NEVER
+from netsim.network.linux.congestion.growth import grow_additively, grow_in_slow_start
+from netsim.network.linux.congestion.window import NEVER_PS, CongestionState
 
-BETA, SCALE = 717, 1024  # tcp_cubic.c: beta, BICTCP_BETA_SCALE
+BETA, BETA_SCALE = 717, 1024  # tcp_cubic.c: beta, BICTCP_BETA_SCALE
 BIC_SCALE = 41  # bic_scale: C is 10 * 41 / 1024
-SHIFT = 40  # 10 + 3 * BICTCP_HZ
-FRIENDLY = 8 * (SCALE + BETA) // 3 // (SCALE - BETA)  # beta_scale: 15, in eighths.
-LONGEST = 200_000  # 195 s in 1/1024 s, so that its cube fits in 64 bits.
-FRACTION_PS = 10**12 // 1024
+CUBE_SHIFT = 40  # 10 + 3 * BICTCP_HZ
+RENO_FRIENDLY_SCALE = (
+    8 * (BETA_SCALE + BETA) // 3 // (BETA_SCALE - BETA)
+)  # beta_scale: 15, in eighths.
+MAX_CUBIC_OFFSET = 200_000  # 195 s in 1/1024 s, so that its cube fits in 64 bits.
+CUBIC_TIME_UNIT_PS = 10**12 // 1024
 JIFFY_PS = 4 * 10**9  # CONFIG_HZ=250, as in Debian 12 and Ubuntu 22.04
-MS_PS = 10**9
-LOW_WINDOW = 16  # hystart_low_window
-MIN_SAMPLES = 8  # HYSTART_MIN_SAMPLES
-SPACING_PS = 2 * MS_PS  # hystart_ack_delta_us
+PS_PER_MS = 10**9
+HYSTART_LOW_WINDOW = 16  # hystart_low_window
+HYSTART_MIN_SAMPLES = 8  # HYSTART_MIN_SAMPLES
+HYSTART_ACK_DELTA_PS = 2 * PS_PER_MS  # hystart_ack_delta_us
 # hystart_ack_delay allows for four skbs of 64 KiB at twice the current rate, at most 1 ms.
-FOUR_UNITS = 181
-MIN_DELAY_PS, MAX_DELAY_PS = 4 * MS_PS, 16 * MS_PS  # HYSTART_DELAY_MIN, HYSTART_DELAY_MAX
+HYSTART_ACK_DELAY_PACKETS = 181
+MIN_DELAY_PS, MAX_DELAY_PS = 4 * PS_PER_MS, 16 * PS_PER_MS  # HYSTART_DELAY_MIN, HYSTART_DELAY_MAX
 
 
-def start(flow):
+def reset_state(flow: CongestionState) -> None:
     """Forget all losses and RTT samples (bictcp_reset, bictcp_hystart_reset)."""
-    flow.cubic.most = 0
-    flow.cubic.last = 0
-    flow.cubic.jiffy = -NEVER
-    flow.cubic.epoch = -NEVER
-    flow.cubic.k = 0
-    flow.cubic.origin = 0
-    flow.cubic.acked = 0
-    flow.cubic.reno = 0
-    flow.cubic.slope = 0
-    flow.cubic.least = 0
-    flow.cubic.round = NEVER
-    flow.cubic.train = -NEVER
-    flow.cubic.round_rtt = NEVER
-    flow.cubic.samples = 0
+    flow.cubic.last_max_cwnd = 0
+    flow.cubic.last_cwnd = 0
+    flow.cubic.last_jiffy = -NEVER_PS
+    flow.cubic.epoch_start_ps = -NEVER_PS
+    flow.cubic.time_to_origin = 0
+    flow.cubic.origin_cwnd = 0
+    flow.cubic.acked_packets = 0
+    flow.cubic.reno_cwnd = 0
+    flow.cubic.acks_per_increment = 0
+    flow.cubic.min_rtt_ps = 0
+    flow.cubic.round_start_ps = NEVER_PS
+    flow.cubic.last_train_ack_ps = -NEVER_PS
+    flow.cubic.round_min_rtt_ps = NEVER_PS
+    flow.cubic.sample_count = 0
 
 
-def root(number):
+def compute_cube_root(number: int) -> int:
     """Return the integer cube root."""
-    guess = int(number ** (1.0 / 3.0))
-    while guess * guess * guess > number:
-        guess -= 1
-    while (guess + 1) * (guess + 1) * (guess + 1) <= number:
-        guess += 1
-    return guess
+    estimate = int(number ** (1.0 / 3.0))
+    while estimate * estimate * estimate > number:
+        estimate -= 1
+    while (estimate + 1) * (estimate + 1) * (estimate + 1) <= number:
+        estimate += 1
+    return estimate
 
 
-def sampled(flow, now, sent, rtt):
+def on_rtt_sample(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int) -> None:
     """Record an RTT sample of a packet that was sent at `sent_ps` (bictcp_acked)."""
-    if flow.cubic.epoch != -NEVER and now - flow.cubic.epoch < 1000 * MS_PS:
+    if (
+        flow.cubic.epoch_start_ps != -NEVER_PS
+        and now_ps - flow.cubic.epoch_start_ps < 1000 * PS_PER_MS
+    ):
         return  # Samples right after a recovery are ignored.
-    if flow.cubic.least == 0 or rtt < flow.cubic.least:
-        flow.cubic.least = max(rtt, 1)
-    if flow.packets < flow.threshold and flow.packets >= LOW_WINDOW:
-        hystart(flow, now, sent, rtt)
+    if flow.cubic.min_rtt_ps == 0 or rtt_ps < flow.cubic.min_rtt_ps:
+        flow.cubic.min_rtt_ps = max(rtt_ps, 1)
+    if flow.cwnd < flow.ssthresh and flow.cwnd >= HYSTART_LOW_WINDOW:
+        update_hystart(flow, now_ps, sent_ps, rtt_ps)
 
 
-def hystart(flow, now, sent, rtt):
+def update_hystart(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int) -> None:
     """Leave slow start early if an ACK train is long or the RTT rises (hystart_update).
 
     Source: Ha and Rhee, Taming the Elephants: New TCP Slow Start, 2011.
     """
-    if flow.cubic.round == NEVER or sent >= flow.cubic.round:
-        flow.cubic.round = now
-        flow.cubic.train = now
-        flow.cubic.round_rtt = NEVER
-        flow.cubic.samples = 0
-    leave = False
-    if now - flow.cubic.train <= SPACING_PS:
-        flow.cubic.train = now
-        spread = min(MS_PS, FOUR_UNITS * flow.srtt // (2 * flow.packets))
-        leave = now - flow.cubic.round > (flow.cubic.least + spread) // 2
-    flow.cubic.round_rtt = min(flow.cubic.round_rtt, rtt)
-    if flow.cubic.samples < MIN_SAMPLES:
-        flow.cubic.samples += 1
+    if flow.cubic.round_start_ps == NEVER_PS or sent_ps >= flow.cubic.round_start_ps:
+        flow.cubic.round_start_ps = now_ps
+        flow.cubic.last_train_ack_ps = now_ps
+        flow.cubic.round_min_rtt_ps = NEVER_PS
+        flow.cubic.sample_count = 0
+    should_exit = False
+    if now_ps - flow.cubic.last_train_ack_ps <= HYSTART_ACK_DELTA_PS:
+        flow.cubic.last_train_ack_ps = now_ps
+        spread = min(PS_PER_MS, HYSTART_ACK_DELAY_PACKETS * flow.srtt_ps // (2 * flow.cwnd))
+        should_exit = now_ps - flow.cubic.round_start_ps > (flow.cubic.min_rtt_ps + spread) // 2
+    flow.cubic.round_min_rtt_ps = min(flow.cubic.round_min_rtt_ps, rtt_ps)
+    if flow.cubic.sample_count < HYSTART_MIN_SAMPLES:
+        flow.cubic.sample_count += 1
     else:
-        slack = min(max(flow.cubic.least // 8, MIN_DELAY_PS), MAX_DELAY_PS)
-        leave = leave or flow.cubic.round_rtt > flow.cubic.least + slack
-    if leave:
-        flow.threshold = flow.packets
+        slack = min(max(flow.cubic.min_rtt_ps // 8, MIN_DELAY_PS), MAX_DELAY_PS)
+        should_exit = should_exit or flow.cubic.round_min_rtt_ps > flow.cubic.min_rtt_ps + slack
+    if should_exit:
+        flow.ssthresh = flow.cwnd
 
 
-def acked(flow, now, packets):
+def on_ack(flow: CongestionState, now_ps: int, packets: int) -> None:
     """Grow the window after an ACK to a window-limited sender (cubictcp_cong_avoid)."""
-    if flow.packets < flow.threshold:
-        packets = slow_start(flow, packets)
+    if flow.cwnd < flow.ssthresh:
+        packets = grow_in_slow_start(flow, packets)
         if packets == 0:
             return
-    update(flow, now, packets)
-    additive(flow, flow.cubic.slope, packets)
+    update_growth_rate(flow, now_ps, packets)
+    grow_additively(flow, flow.cubic.acks_per_increment, packets)
 
 
-def update(flow, now, packets):
+def update_growth_rate(flow: CongestionState, now_ps: int, packets: int) -> None:
     """Compute how many ACKed packets increase the window by one (bictcp_update)."""
-    window, jiffy = flow.packets, now // JIFFY_PS
-    flow.cubic.acked += packets
-    if flow.cubic.last == window and jiffy - flow.cubic.jiffy <= 250 // 32:
+    window, jiffy = flow.cwnd, now_ps // JIFFY_PS
+    flow.cubic.acked_packets += packets
+    if flow.cubic.last_cwnd == window and jiffy - flow.cubic.last_jiffy <= 250 // 32:
         return
-    if flow.cubic.epoch == -NEVER or jiffy != flow.cubic.jiffy:
-        flow.cubic.last = window
-        flow.cubic.jiffy = jiffy
-        if flow.cubic.epoch == -NEVER:
-            flow.cubic.epoch = now
-            flow.cubic.acked = packets
-            flow.cubic.reno = window
-            flow.cubic.origin = max(window, flow.cubic.most)
-            flow.cubic.k = root((1 << SHIFT) // (BIC_SCALE * 10) * (flow.cubic.origin - window))
-        steps = (now - flow.cubic.epoch + flow.cubic.least) // FRACTION_PS - flow.cubic.k
-        away = min(abs(steps), LONGEST)
-        delta = BIC_SCALE * 10 * away * away * away >> SHIFT
-        target = flow.cubic.origin - delta if steps < 0 else flow.cubic.origin + delta
-        flow.cubic.slope = window // (target - window) if target > window else 100 * window
-        if flow.cubic.most == 0:
+    if flow.cubic.epoch_start_ps == -NEVER_PS or jiffy != flow.cubic.last_jiffy:
+        flow.cubic.last_cwnd = window
+        flow.cubic.last_jiffy = jiffy
+        if flow.cubic.epoch_start_ps == -NEVER_PS:
+            flow.cubic.epoch_start_ps = now_ps
+            flow.cubic.acked_packets = packets
+            flow.cubic.reno_cwnd = window
+            flow.cubic.origin_cwnd = max(window, flow.cubic.last_max_cwnd)
+            flow.cubic.time_to_origin = compute_cube_root(
+                (1 << CUBE_SHIFT) // (BIC_SCALE * 10) * (flow.cubic.origin_cwnd - window)
+            )
+        steps = (
+            now_ps - flow.cubic.epoch_start_ps + flow.cubic.min_rtt_ps
+        ) // CUBIC_TIME_UNIT_PS - flow.cubic.time_to_origin
+        offset = min(abs(steps), MAX_CUBIC_OFFSET)
+        delta = BIC_SCALE * 10 * offset * offset * offset >> CUBE_SHIFT
+        target = flow.cubic.origin_cwnd - delta if steps < 0 else flow.cubic.origin_cwnd + delta
+        flow.cubic.acks_per_increment = (
+            window // (target - window) if target > window else 100 * window
+        )
+        if flow.cubic.last_max_cwnd == 0:
             # Before the first loss, grow by at least 5% per round trip.
-            flow.cubic.slope = min(flow.cubic.slope, 20)
-    per_packet = window * FRIENDLY >> 3
-    if flow.cubic.acked > per_packet:
-        more = (flow.cubic.acked - 1) // per_packet
-        flow.cubic.acked -= more * per_packet
-        flow.cubic.reno += more
-    if flow.cubic.reno > window:
-        flow.cubic.slope = min(flow.cubic.slope, window // (flow.cubic.reno - window))
-    flow.cubic.slope = max(flow.cubic.slope, 2)
+            flow.cubic.acks_per_increment = min(flow.cubic.acks_per_increment, 20)
+    acks_per_increment = window * RENO_FRIENDLY_SCALE >> 3
+    if flow.cubic.acked_packets > acks_per_increment:
+        more = (flow.cubic.acked_packets - 1) // acks_per_increment
+        flow.cubic.acked_packets -= more * acks_per_increment
+        flow.cubic.reno_cwnd += more
+    if flow.cubic.reno_cwnd > window:
+        flow.cubic.acks_per_increment = min(
+            flow.cubic.acks_per_increment, window // (flow.cubic.reno_cwnd - window)
+        )
+    flow.cubic.acks_per_increment = max(flow.cubic.acks_per_increment, 2)
 
 
-def lost(flow):
+def on_loss(flow: CongestionState) -> int:
     """Record a loss and return the new slow start threshold (cubictcp_recalc_ssthresh)."""
-    window = flow.packets
-    flow.cubic.epoch = -NEVER
-    if window < flow.cubic.most:
-        flow.cubic.most = window * (SCALE + BETA) // (2 * SCALE)  # fast convergence
+    window = flow.cwnd
+    flow.cubic.epoch_start_ps = -NEVER_PS
+    if window < flow.cubic.last_max_cwnd:
+        flow.cubic.last_max_cwnd = (
+            window * (BETA_SCALE + BETA) // (2 * BETA_SCALE)
+        )  # fast convergence
     else:
-        flow.cubic.most = window
-    return max(window * BETA // SCALE, 2)
+        flow.cubic.last_max_cwnd = window
+    return max(window * BETA // BETA_SCALE, 2)
 
 
-def rested(flow, now):
+def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
     """Exclude an idle period from the time since the last loss (CA_EVENT_TX_START)."""
-    idle = now - flow.stamp
-    if flow.cubic.epoch != -NEVER and idle > 0:
-        flow.cubic.epoch = min(flow.cubic.epoch + idle, now)
+    idle_ps = now_ps - flow.last_sent_ps
+    if flow.cubic.epoch_start_ps != -NEVER_PS and idle_ps > 0:
+        flow.cubic.epoch_start_ps = min(flow.cubic.epoch_start_ps + idle_ps, now_ps)

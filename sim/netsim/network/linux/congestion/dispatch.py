@@ -8,47 +8,48 @@ its whole window (`cong_control` in Linux), so `steps` calls it directly.
 from __future__ import annotations
 
 from netsim.network.linux.congestion import bbr, cubic, reno
+from netsim.network.linux.congestion.window import CongestionState
 
 #: An algorithm's number is its position here.
-MODULES = (cubic, reno, bbr)
-NAMES = tuple(module.__name__.rpartition(".")[2] for module in MODULES)
-CUBIC, RENO, BBR = range(len(MODULES))
+ALGORITHMS = (cubic, reno, bbr)
+ALGORITHM_NAMES = tuple(module.__name__.rpartition(".")[2] for module in ALGORITHMS)
+CUBIC, RENO, BBR = range(len(ALGORITHMS))
 
 
-def start(flow):
+def reset_state(flow: CongestionState) -> None:
     """Reset the algorithm's state for a new connection."""
-    if flow.control == CUBIC:
-        cubic.start(flow)
-    elif flow.control == BBR:
-        bbr.start(flow)
+    if flow.algorithm == CUBIC:
+        cubic.reset_state(flow)
+    elif flow.algorithm == BBR:
+        bbr.reset_state(flow)
 
 
-def sampled(flow, now, sent, rtt):
+def on_rtt_sample(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int) -> None:
     """Pass an RTT sample to the algorithm."""
-    if flow.control == CUBIC:
-        cubic.sampled(flow, now, sent, rtt)
+    if flow.algorithm == CUBIC:
+        cubic.on_rtt_sample(flow, now_ps, sent_ps, rtt_ps)
 
 
-def acked(flow, now, packets):
+def on_ack(flow: CongestionState, now_ps: int, packets: int) -> None:
     """Grow the window after an ACK to a window-limited sender."""
-    if flow.control == CUBIC:
-        cubic.acked(flow, now, packets)
+    if flow.algorithm == CUBIC:
+        cubic.on_ack(flow, now_ps, packets)
     else:
-        reno.acked(flow, packets)
+        reno.on_ack(flow, packets)
 
 
-def lost(flow):
+def on_loss(flow: CongestionState) -> int:
     """Record a loss and return the new slow start threshold."""
-    return cubic.lost(flow) if flow.control == CUBIC else reno.lost(flow)
+    return cubic.on_loss(flow) if flow.algorithm == CUBIC else reno.on_loss(flow)
 
 
-def timed_out(flow):
+def on_timeout(flow: CongestionState) -> None:
     """Discard what the algorithm knows about the path after a retransmission timeout."""
-    if flow.control == CUBIC:
-        cubic.start(flow)
+    if flow.algorithm == CUBIC:
+        cubic.reset_state(flow)
 
 
-def rested(flow, now):
+def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
     """Notify the algorithm that the sender restarts after an idle period."""
-    if flow.control == CUBIC:
-        cubic.rested(flow, now)
+    if flow.algorithm == CUBIC:
+        cubic.on_idle_restart(flow, now_ps)

@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
+from netsim.network.linux.congestion.window import CongestionState
 
-def slow_start(flow, packets):
+
+def grow_in_slow_start(flow: CongestionState, packets: int) -> int:
     """Add one packet per ACKed packet up to ssthresh, and return the unused ACKs."""
-    window = min(flow.packets + packets, flow.threshold)
-    left = packets - (window - flow.packets)
-    flow.packets = window
+    window = min(flow.cwnd + packets, flow.ssthresh)
+    left = packets - (window - flow.cwnd)
+    flow.cwnd = window
     return left
 
 
-def additive(flow, per_packet, packets):
+def grow_additively(flow: CongestionState, acks_per_increment: int, packets: int) -> None:
     """Add one packet to the window for every `acks_per_increment` ACKed packets."""
-    if flow.count >= per_packet:  # Credit that accumulated while growth was slower.
-        flow.count = 0
-        flow.packets += 1
-    flow.count += packets
-    if flow.count >= per_packet:
-        more = flow.count // per_packet
-        flow.count -= more * per_packet
-        flow.packets += more
+    if flow.cwnd_count >= acks_per_increment:  # Credit that accumulated while growth was slower.
+        flow.cwnd_count = 0
+        flow.cwnd += 1
+    flow.cwnd_count += packets
+    if flow.cwnd_count >= acks_per_increment:
+        more = flow.cwnd_count // acks_per_increment
+        flow.cwnd_count -= more * acks_per_increment
+        flow.cwnd += more

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from netsim.network.linux.congestion.growth import additive, slow_start
+from netsim.network.linux.congestion.growth import grow_additively, grow_in_slow_start
+from netsim.network.linux.congestion.window import CongestionState
 
 
-def acked(flow, packets):
+def on_ack(flow: CongestionState, packets: int) -> None:
     """Grow the window by slow start, or by one packet per round trip."""
-    if flow.packets < flow.threshold:
-        packets = slow_start(flow, packets)
+    if flow.cwnd < flow.ssthresh:
+        packets = grow_in_slow_start(flow, packets)
         if packets == 0:
             return
-    additive(flow, flow.packets, packets)
+    grow_additively(flow, flow.cwnd, packets)
 
 
-def lost(flow):
+def on_loss(flow: CongestionState) -> int:
     """Return the slow start threshold after a loss, which is half of the window."""
-    return max(flow.packets // 2, 2)
+    return max(flow.cwnd // 2, 2)

@@ -9,25 +9,32 @@ from __future__ import annotations
 
 from netsim.network.linux.congestion import bbr, dispatch
 from netsim.network.linux.congestion.bbr_model import (
-    LARGEST,
+    FULL_SKB_PACKETS,
     NO_SAMPLE,
     RATE_SHIFT,
-    TICK_NS,
+    SKB_PACING_TIME_NS,
+    compute_tso_goal,
     pack_delivery_snapshot,
-    units,
 )
 from netsim.network.linux.congestion.dispatch import BBR
-from netsim.network.linux.congestion.window import INFINITE, LOSS, NEVER, OPEN, RECOVERY
+from netsim.network.linux.congestion.window import (
+    INFINITE_SSTHRESH,
+    LOSS,
+    NEVER_PS,
+    OPEN,
+    RECOVERY,
+    CongestionState,
+)
 
 #: An skb holds the data of about this much time (sk_pacing_shift, tcp_tso_autosize).
-TICK_PS = 10**12 // 1024
+SKB_PACING_TIME_PS = 10**12 // 1024
 #: The packets in an skb of 64 KiB with short segments (1,348 B in an overlay with an MTU of 1400).
-MAX_PACKETS = 48
+MAX_SKB_PACKETS = 48
 #: A window is sent in at most this many skbs.
-MAX_UNITS = 64
+MAX_SKBS_PER_WINDOW = 64
 
 
-def begin(flow, control, packets, chance):
+def init_connection(flow: CongestionState, algorithm: int, packets: int, random_key: int) -> None:
     """Initialize the state of a new connection.
 
     Args:
@@ -36,95 +43,103 @@ def begin(flow, control, packets, chance):
         packets: The initial window.
         random_key: The key for the connection's random numbers.
     """
-    flow.control = control
-    flow.packets = packets
-    flow.threshold = INFINITE
-    flow.count = 0
-    flow.cut = -NEVER
-    flow.full_at = -NEVER
-    flow.srtt = 0
-    flow.stamp = -NEVER
-    flow.newest = -NEVER
-    flow.least = 0
-    flow.chance = chance
-    flow.ready = -NEVER
-    flow.prior = NO_SAMPLE
-    flow.kept.head = -1
-    flow.recovery = OPEN
-    flow.repairs = 0
-    flow.repairs_next = 0
-    dispatch.start(flow)
+    flow.algorithm = algorithm
+    flow.cwnd = packets
+    flow.ssthresh = INFINITE_SSTHRESH
+    flow.cwnd_count = 0
+    flow.recovery_point_ps = -NEVER_PS
+    flow.cwnd_limited_at_ps = -NEVER_PS
+    flow.srtt_ps = 0
+    flow.last_sent_ps = -NEVER_PS
+    flow.newest_acked_sent_ps = -NEVER_PS
+    flow.min_rtt_ps = 0
+    flow.random_key = random_key
+    flow.next_send_ps = -NEVER_PS
+    flow.prior_delivered = NO_SAMPLE
+    flow.rate_snapshots.head = -1
+    flow.ca_state = OPEN
+    flow.unrepaired_packets = 0
+    flow.next_unrepaired_packets = 0
+    dispatch.reset_state(flow)
 
 
-def measured(flow, rtt):
+def set_handshake_rtt(flow: CongestionState, rtt_ps: int) -> None:
     """Record the first RTT sample, which comes from the handshake."""
-    flow.srtt = max(rtt, 1)
-    flow.least = max(rtt, 1)
+    flow.srtt_ps = max(rtt_ps, 1)
+    flow.min_rtt_ps = max(rtt_ps, 1)
 
 
-def unit(flow):
+def compute_skb_packets(flow: CongestionState) -> int:
     """Return the packets per skb: about 1 ms of data, more on short paths (tcp_tso_autosize)."""
-    if flow.srtt == 0:
-        return LARGEST
-    packets = units(flow) if flow.control == BBR else paced(flow)
-    packets += LARGEST >> min((flow.least // 1_000_000) >> 9, 60)
-    return min(max(packets, 2, flow.packets // MAX_UNITS), MAX_PACKETS)
+    if flow.srtt_ps == 0:
+        return FULL_SKB_PACKETS
+    packets = compute_tso_goal(flow) if flow.algorithm == BBR else count_packets_per_ms(flow)
+    packets += FULL_SKB_PACKETS >> min((flow.min_rtt_ps // 1_000_000) >> 9, 60)
+    return min(max(packets, 2, flow.cwnd // MAX_SKBS_PER_WINDOW), MAX_SKB_PACKETS)
 
 
-def paced(flow):
+def count_packets_per_ms(flow: CongestionState) -> int:
     """Return the packets sent in 1 ms at the pacing rate (tcp_update_pacing_rate)."""
-    if flow.control == BBR:
-        return flow.bbr.rate * TICK_NS >> RATE_SHIFT
-    ratio = 200 if flow.packets < flow.threshold // 2 else 120
-    return flow.packets * ratio * TICK_PS // (100 * max(flow.srtt, 1))
+    if flow.algorithm == BBR:
+        return flow.bbr.pacing_rate * SKB_PACING_TIME_NS >> RATE_SHIFT
+    ratio = 200 if flow.cwnd < flow.ssthresh // 2 else 120
+    return flow.cwnd * ratio * SKB_PACING_TIME_PS // (100 * max(flow.srtt_ps, 1))
 
 
-def queue_limit(flow, size, mss, most):
+def compute_tsq_limit_bytes(flow: CongestionState, skb_bytes: int, mss: int, max_bytes: int) -> int:
     """Return the bytes that TCP small queues allow a flow to have in its host's queues.
 
     The limit is 1 ms at the pacing rate, but at least two skbs (tcp_small_queue_check in
     net/ipv4/tcp_output.c). Unless the flow is paced by BBR, it is at most `max_bytes`.
     """
-    limit = max(2 * size, paced(flow) * mss)
-    return limit if flow.control == BBR else min(limit, most)
+    limit = max(2 * skb_bytes, count_packets_per_ms(flow) * mss)
+    return limit if flow.algorithm == BBR else min(limit, max_bytes)
 
 
-def sent(flow, now, alone):
+def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
     """Record that an skb is sent, and return its unique send time.
 
     If `needs_rate_samples` is true, the caller must store the three `prior_*` fields with the skb
     and restore them when it is acknowledged. `is_only_skb` says that nothing else is in flight.
     """
-    flow.stamp = max(now, flow.stamp + 2)
-    if flow.control == BBR:
-        if alone:
-            flow.bbr.first = flow.stamp
-            flow.bbr.delivered_at = flow.stamp
-        flow.prior = pack_delivery_snapshot(flow)
-        flow.prior_at = flow.bbr.delivered_at
-        flow.prior_first = flow.bbr.first
-    return flow.stamp
+    flow.last_sent_ps = max(now_ps, flow.last_sent_ps + 2)
+    if flow.algorithm == BBR:
+        if is_only_skb:
+            flow.bbr.first_sent_ps = flow.last_sent_ps
+            flow.bbr.delivered_at_ps = flow.last_sent_ps
+        flow.prior_delivered = pack_delivery_snapshot(flow)
+        flow.prior_delivered_at_ps = flow.bbr.delivered_at_ps
+        flow.prior_first_sent_ps = flow.bbr.first_sent_ps
+    return flow.last_sent_ps
 
 
-def keeps(flow):
+def needs_rate_samples(flow: CongestionState) -> bool:
     """Return whether the algorithm needs a delivery snapshot for each skb in flight."""
-    return flow.control == BBR
+    return flow.algorithm == BBR
 
 
-def pace(flow, now, packets):
+def advance_pacing(flow: CongestionState, now_ps: int, packets: int) -> None:
     """Delay the next skb according to the pacing rate and the size of this one."""
-    if flow.control == BBR and flow.bbr.rate > 0:
-        gap = (packets << RATE_SHIFT) * 1000 // flow.bbr.rate
-        flow.ready = max(flow.ready, now) + gap
+    if flow.algorithm == BBR and flow.bbr.pacing_rate > 0:
+        gap = (packets << RATE_SHIFT) * 1000 // flow.bbr.pacing_rate
+        flow.next_send_ps = max(flow.next_send_ps, now_ps) + gap
 
 
-def idle(flow, flying):
+def on_app_limited(flow: CongestionState, in_flight: int) -> None:
     """Record that the application has no data to send (tcp_rate_check_app_limited)."""
-    if flow.control == BBR and flying < flow.packets:
-        flow.bbr.limited = max(flow.bbr.delivered + flying, 1)
+    if flow.algorithm == BBR and in_flight < flow.cwnd:
+        flow.bbr.app_limited_until = max(flow.bbr.delivered + in_flight, 1)
 
 
-def acked(flow, now, packets, flying, sent, rtt, again):
+def on_ack(
+    flow: CongestionState,
+    now_ps: int,
+    packets: int,
+    in_flight: int,
+    sent_ps: int,
+    rtt_ps: int,
+    was_lost: int,
+) -> None:
     """Process an ACK.
 
     Args:
@@ -136,81 +151,90 @@ def acked(flow, now, packets, flying, sent, rtt, again):
         rtt_ps: The RTT sample, or -1 if the ACK gives none.
         was_lost: Nonzero if the packets were retransmissions.
     """
-    flow.newest = max(flow.newest, sent)
-    if rtt >= 0:
-        srtt = flow.srtt
-        flow.srtt = max(srtt + ((rtt - srtt) >> 3), 1) if srtt > 0 else max(rtt, 1)
-        if flow.least == 0 or rtt < flow.least:
-            flow.least = max(rtt, 1)
-        dispatch.sampled(flow, now, sent, rtt)
-    if flow.recovery != OPEN:
-        repaired(flow, packets if again else 0, flying - packets)
-    if flow.control == BBR:
-        bbr.acked(flow, now, packets, flying, sent, rtt)
+    flow.newest_acked_sent_ps = max(flow.newest_acked_sent_ps, sent_ps)
+    if rtt_ps >= 0:
+        srtt = flow.srtt_ps
+        flow.srtt_ps = max(srtt + ((rtt_ps - srtt) >> 3), 1) if srtt > 0 else max(rtt_ps, 1)
+        if flow.min_rtt_ps == 0 or rtt_ps < flow.min_rtt_ps:
+            flow.min_rtt_ps = max(rtt_ps, 1)
+        dispatch.on_rtt_sample(flow, now_ps, sent_ps, rtt_ps)
+    if flow.ca_state != OPEN:
+        _update_recovery(flow, packets if was_lost else 0, in_flight - packets)
+    if flow.algorithm == BBR:
+        bbr.on_ack(flow, now_ps, packets, in_flight, sent_ps, rtt_ps)
         return
-    if flow.recovery == RECOVERY or sent <= flow.cut:
+    if flow.ca_state == RECOVERY or sent_ps <= flow.recovery_point_ps:
         return
     # Only a window that was fully used grows (tcp_is_cwnd_limited in include/net/tcp.h).
-    slow_start = flow.packets < flow.threshold
-    if 2 * flying > flow.packets if slow_start else flow.full_at >= sent:
-        dispatch.acked(flow, now, packets)
+    slow_start = flow.cwnd < flow.ssthresh
+    if 2 * in_flight > flow.cwnd if slow_start else flow.cwnd_limited_at_ps >= sent_ps:
+        dispatch.on_ack(flow, now_ps, packets)
 
 
-def repaired(flow, packets, flying):
+def _update_recovery(flow: CongestionState, packets: int, in_flight: int) -> None:
     """Count acknowledged retransmissions, and end the recovery when all are done.
 
     Losses among the packets that were sent during a recovery start the next one
     (tcp_fastretrans_alert, when the cumulative ACK reaches high_seq).
     """
-    old = min(packets, flow.repairs)
-    flow.repairs -= old
-    flow.repairs_next -= min(packets - old, flow.repairs_next)
-    if flow.repairs == 0 and flow.newest > flow.cut:
-        flow.recovery = OPEN
-        if flow.control == BBR:
-            bbr.recovered(flow)
-        if flow.repairs_next > 0:
-            flow.repairs = flow.repairs_next
-            flow.repairs_next = 0
-            recover(flow, flying)
+    old = min(packets, flow.unrepaired_packets)
+    flow.unrepaired_packets -= old
+    flow.next_unrepaired_packets -= min(packets - old, flow.next_unrepaired_packets)
+    if flow.unrepaired_packets == 0 and flow.newest_acked_sent_ps > flow.recovery_point_ps:
+        flow.ca_state = OPEN
+        if flow.algorithm == BBR:
+            bbr.on_recovery_end(flow)
+        if flow.next_unrepaired_packets > 0:
+            flow.unrepaired_packets = flow.next_unrepaired_packets
+            flow.next_unrepaired_packets = 0
+            _start_recovery(flow, in_flight)
 
 
-def lost(flow, packets, flying, sent, again):
+def on_loss(
+    flow: CongestionState, packets: int, in_flight: int, sent_ps: int, was_lost: int
+) -> None:
     """Record lost packets and start a recovery if needed. `was_lost` marks a repeated loss."""
-    if flow.control == BBR:
-        bbr.lost(flow, packets)
-    if not again:
-        if flow.recovery != OPEN and sent > flow.cut:
-            flow.repairs_next += packets
+    if flow.algorithm == BBR:
+        bbr.on_loss(flow, packets)
+    if not was_lost:
+        if flow.ca_state != OPEN and sent_ps > flow.recovery_point_ps:
+            flow.next_unrepaired_packets += packets
         else:
-            flow.repairs += packets
-    if flow.recovery != OPEN:
+            flow.unrepaired_packets += packets
+    if flow.ca_state != OPEN:
         return
-    if sent > flow.cut or flow.control == BBR:
-        recover(flow, flying)
+    if sent_ps > flow.recovery_point_ps or flow.algorithm == BBR:
+        _start_recovery(flow, in_flight)
     else:
         # The ACK that ended a recovery revealed one more loss that belongs to it.
-        flow.recovery = RECOVERY
+        flow.ca_state = RECOVERY
 
 
-def recover(flow, flying):
+def _start_recovery(flow: CongestionState, in_flight: int) -> None:
     """Start a recovery, reducing the window once for everything in flight."""
-    flow.cut = flow.stamp + 1
-    if flow.control == BBR:
-        bbr.recover(flow, flying)
+    flow.recovery_point_ps = flow.last_sent_ps + 1
+    if flow.algorithm == BBR:
+        bbr.on_recovery_start(flow, in_flight)
     else:
-        cut(flow)
-        flow.packets = flow.threshold
-    flow.recovery = RECOVERY
+        _reduce_ssthresh(flow)
+        flow.cwnd = flow.ssthresh
+    flow.ca_state = RECOVERY
 
 
-def cut(flow):
+def _reduce_ssthresh(flow: CongestionState) -> None:
     """Lower the slow start threshold after a loss."""
-    flow.threshold = dispatch.lost(flow)
-    flow.count = 0
+    flow.ssthresh = dispatch.on_loss(flow)
+    flow.cwnd_count = 0
 
 
-def probe_due(flow, heard, packets, probed, least, alone):
+def compute_loss_probe_time(
+    flow: CongestionState,
+    last_ack_ps: int,
+    packets: int,
+    last_probe_ps: int,
+    margin_ps: int,
+    delayed_ack_ps: int,
+) -> int:
     """Return when to send a tail loss probe (RFC 8985, 7.2; tcp_schedule_loss_probe).
 
     Args:
@@ -224,48 +248,54 @@ def probe_due(flow, heard, packets, probed, least, alone):
     Returns:
         The time, or `NEVER` during recovery and while the last probe is unanswered.
     """
-    if flow.recovery != OPEN or probed > flow.newest or flow.srtt == 0:
-        return NEVER
-    return max(flow.stamp, heard) + 2 * flow.srtt + (least if packets > 1 else alone)
+    if flow.ca_state != OPEN or last_probe_ps > flow.newest_acked_sent_ps or flow.srtt_ps == 0:
+        return NEVER_PS
+    return (
+        max(flow.last_sent_ps, last_ack_ps)
+        + 2 * flow.srtt_ps
+        + (margin_ps if packets > 1 else delayed_ack_ps)
+    )
 
 
-def probe_told(flow, flying):
+def on_loss_probe_ack(flow: CongestionState, in_flight: int) -> None:
     """Reduce the window after a probe has repaired the only loss (tcp_process_tlp_ack)."""
-    if flow.recovery == OPEN:
-        recover(flow, flying)
+    if flow.ca_state == OPEN:
+        _start_recovery(flow, in_flight)
 
 
-def timed_out(flow):
+def on_timeout(flow: CongestionState) -> None:
     """Restart slow start from one packet after a retransmission timeout (tcp_enter_loss)."""
-    if flow.control == BBR:
-        bbr.timed_out(flow)
-    elif flow.recovery == OPEN:
-        cut(flow)
-    flow.packets = 1
-    flow.count = 0
-    flow.cut = flow.stamp + 1
-    flow.recovery = LOSS
-    flow.repairs += flow.repairs_next
-    flow.repairs_next = 0
-    dispatch.timed_out(flow)
+    if flow.algorithm == BBR:
+        bbr.on_timeout(flow)
+    elif flow.ca_state == OPEN:
+        _reduce_ssthresh(flow)
+    flow.cwnd = 1
+    flow.cwnd_count = 0
+    flow.recovery_point_ps = flow.last_sent_ps + 1
+    flow.ca_state = LOSS
+    flow.unrepaired_packets += flow.next_unrepaired_packets
+    flow.next_unrepaired_packets = 0
+    dispatch.on_timeout(flow)
 
 
-def rested(flow, now, idle, rto, initial):
+def on_idle_restart(
+    flow: CongestionState, now_ps: int, idle_ps: int, rto_ps: int, initial_cwnd: int
+) -> None:
     """Restart after an idle period, halving the window for each RTO (tcp_cwnd_restart)."""
-    if flow.recovery != OPEN:
-        flow.recovery = OPEN
-        flow.repairs = 0
-        flow.repairs_next = 0
-        if flow.control == BBR:
-            bbr.recovered(flow)
-    if flow.control == BBR:
-        bbr.rested(flow, now)
+    if flow.ca_state != OPEN:
+        flow.ca_state = OPEN
+        flow.unrepaired_packets = 0
+        flow.next_unrepaired_packets = 0
+        if flow.algorithm == BBR:
+            bbr.on_recovery_end(flow)
+    if flow.algorithm == BBR:
+        bbr.on_idle_restart(flow, now_ps)
         return
-    dispatch.rested(flow, now)
-    window = flow.packets
-    if idle > rto:
-        flow.threshold = max(flow.threshold, window // 2 + window // 4)
-        while idle > rto and window > initial:
+    dispatch.on_idle_restart(flow, now_ps)
+    window = flow.cwnd
+    if idle_ps > rto_ps:
+        flow.ssthresh = max(flow.ssthresh, window // 2 + window // 4)
+        while idle_ps > rto_ps and window > initial_cwnd:
             window //= 2
-            idle -= rto
-        flow.packets = max(window, initial)
+            idle_ps -= rto_ps
+        flow.cwnd = max(window, initial_cwnd)

@@ -70,38 +70,38 @@ class BbrState(Row, line=False):
     draw_count: int  # The number of random numbers drawn.
 
 
-class Window(Row):
+class CongestionState(Row):
     """The congestion window of a sender, with its RTT estimate and recovery state."""
 
-    control: int  # The position of the algorithm in `dispatch.ALGORITHMS`.
-    packets: int
-    threshold: int
-    count: int  # Packets acknowledged toward the next increment (snd_cwnd_cnt).
-    cut: int  # Losses of skbs sent up to this time belong to the current recovery.
-    recovery: int  # OPEN, RECOVERY or LOSS.
-    repairs: int  # Unrepaired lost packets of the current recovery.
-    repairs_next: int  # Lost packets that were sent after the recovery began.
-    full_at: int  # When the window last limited the sender.
-    srtt: int  # The smoothed RTT, or 0 if unknown.
-    stamp: int  # When the last skb was sent.
-    newest: int  # When the newest acknowledged skb was sent.
-    least: int  # 0 if there is no sample.
-    chance: int  # The key for this connection's random numbers.
-    ready: int  # With pacing, the earliest time for the next skb.
-    prior: int  # The delivery snapshot of the skb being acknowledged, or NO_SAMPLE.
-    prior_at: int  # `bbr.delivered_at_ps` when that skb was sent.
-    prior_first: int  # `bbr.first_sent_ps` when that skb was sent.
-    kept: QueueEnds  # The snapshots of the skbs in flight.
+    algorithm: int  # The position of the algorithm in `dispatch.ALGORITHMS`.
+    cwnd: int
+    ssthresh: int
+    cwnd_count: int  # Packets acknowledged toward the next increment (snd_cwnd_cnt).
+    recovery_point_ps: int  # Losses of skbs sent up to this time belong to the current recovery.
+    ca_state: int  # OPEN, RECOVERY or LOSS.
+    unrepaired_packets: int  # Unrepaired lost packets of the current recovery.
+    next_unrepaired_packets: int  # Lost packets that were sent after the recovery began.
+    cwnd_limited_at_ps: int  # When the window last limited the sender.
+    srtt_ps: int  # The smoothed RTT, or 0 if unknown.
+    last_sent_ps: int  # When the last skb was sent.
+    newest_acked_sent_ps: int  # When the newest acknowledged skb was sent.
+    min_rtt_ps: int  # 0 if there is no sample.
+    random_key: int  # The key for this connection's random numbers.
+    next_send_ps: int  # With pacing, the earliest time for the next skb.
+    prior_delivered: int  # The delivery snapshot of the skb being acknowledged, or NO_SAMPLE.
+    prior_delivered_at_ps: int  # `bbr.delivered_at_ps` when that skb was sent.
+    prior_first_sent_ps: int  # `bbr.first_sent_ps` when that skb was sent.
+    rate_snapshots: QueueEnds  # The snapshots of the skbs in flight.
     cubic: CubicState
     bbr: BbrState
 
 
-window_at = make_root_accessor(Window)
+window_at = make_root_accessor(CongestionState)
 
 #: The congestion states TCP_CA_Open, TCP_CA_Recovery and TCP_CA_Loss.
 OPEN, RECOVERY, LOSS = range(3)
 
 #: A time later than any in a simulation.
-NEVER = 1 << 62
+NEVER_PS = 1 << 62
 #: A threshold that no window reaches (TCP_INFINITE_SSTHRESH in include/net/tcp.h).
-INFINITE = 0x7FFFFFFF
+INFINITE_SSTHRESH = 0x7FFFFFFF

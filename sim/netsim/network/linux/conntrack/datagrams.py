@@ -8,54 +8,63 @@ again. Since Linux 5.9, such entries expire one jiffy after the destination is r
 
 from __future__ import annotations
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack.layout import (
-    FINE,
-    GONE,
+    ACCEPTED,
+    DESTINATION_REMOVED,
     NEW,
-    PAUSED,
-    STREAM,
-    UNKNOWN,
+    NO_ENTRY,
+    UDP_ACTIVE,
+    UDP_IPVS_ONLY,
+    ConntrackState,
     balancer_at,
     flow_at,
 )
-from netsim.network.linux.conntrack.steps import changes, expire, pass_tables
-from netsim.network.linux.conntrack.timers import closes, forget, link, unlink
+from netsim.network.linux.conntrack.steps import apply_due_changes, expire_entries, track_connection
+from netsim.network.linux.conntrack.timers import (
+    deactivate_flow,
+    forget_flow,
+    start_timer,
+    stop_timer,
+)
 from netsim.network.linux.ipvs.layout import AVAILABLE, dest_at
 
 
-def meet(tables, flow_id, now):
+def match_datagram(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
     """Look up the entries of a datagram and refresh their timeouts.
 
     Returns:
         `ACCEPTED` if the datagram follows its entries, `DESTINATION_REMOVED` if it is dropped, or
         `NO_ENTRY` if the caller must schedule it and call `track_datagram`.
     """
-    expire(tables, now)
+    expire_entries(tables, now_ps)
     flow = flow_at(tables, flow_id)
-    if flow.state != STREAM and flow.state != PAUSED:
-        return UNKNOWN
-    if flow.dest_id >= 0:
-        changes(tables, flow.balancer_id, now)
+    if flow.state != UDP_ACTIVE and flow.state != UDP_IPVS_ONLY:
+        return NO_ENTRY
+    if flow.dest_id != NO_ROW:
+        apply_due_changes(tables, flow.balancer_id, now_ps)
         if not dest_at(tables, flow.dest_id).flags & AVAILABLE:
             balancer = balancer_at(tables, flow.balancer_id)
             if not balancer.expire_nodest_conn:
-                return GONE
-            forget(tables, flow_id)
-            return GONE if balancer.lingers else UNKNOWN
-    unlink(tables, flow_id)
-    if flow.state == PAUSED:  # IPVS still has an entry, but conntrack does not.
+                return DESTINATION_REMOVED
+            forget_flow(tables, flow_id)
+            return DESTINATION_REMOVED if balancer.keeps_orphaned_entries else NO_ENTRY
+    stop_timer(tables, flow_id)
+    if flow.state == UDP_IPVS_ONLY:  # IPVS still has an entry, but conntrack does not.
         flow.state = NEW
         flow.in_pkts = 0
-        return UNKNOWN
-    link(tables, flow_id, STREAM, now)
+        return NO_ENTRY
+    start_timer(tables, flow_id, UDP_ACTIVE, now_ps)
     flow.in_pkts += 1
-    return FINE
+    return ACCEPTED
 
 
-def pass_datagram(tables, flow_id, namespaces, space, now):
+def track_datagram(
+    tables: ConntrackState, flow_id: int, namespaces: int, nat_space: int, now_ps: int
+) -> int:
     """Create the entries of a datagram as for a SYN. IPVS counts them as inactive."""
-    met = pass_tables(tables, flow_id, namespaces, space, now)
-    if met == FINE:
-        closes(tables, flow_id, STREAM, now)
+    result = track_connection(tables, flow_id, namespaces, nat_space, now_ps)
+    if result == ACCEPTED:
+        deactivate_flow(tables, flow_id, UDP_ACTIVE, now_ps)
         flow_at(tables, flow_id).in_pkts = 1
-    return met
+    return result

@@ -5,18 +5,18 @@ from __future__ import annotations
 import numpy as np
 
 from netsim.core.jit.compiled import wraps_at_64_bits
-from netsim.core.jit.records import view_ints_at
+from netsim.core.jit.records import NO_ROW, view_ints_at
 from netsim.core.jit.splitmix import mix64
-from netsim.network.linux.conntrack.layout import TEMPLATE, entry_at, flow_at
+from netsim.network.linux.conntrack.layout import TEMPLATE, ConntrackState, entry_at, flow_at
 
-PORT, TUPLE, CLIENT = 1, 2, 3
+PORT_KEY, TUPLE_KEY, CLIENT_KEY = 1, 2, 3
 #: A slot holds a 31-bit fingerprint of its key, which gives its home position, and a record ID.
-ROW_BITS = 32
-ROW, SHORT = (1 << ROW_BITS) - 1, (1 << 31) - 1
+RECORD_ID_BITS = 32
+RECORD_ID_MASK, FINGERPRINT_MASK = (1 << RECORD_ID_BITS) - 1, (1 << 31) - 1
 
 
 @wraps_at_64_bits
-def mix(a, b):
+def hash_pair(a: int, b: int) -> int:
     """Hash two integers to a positive, odd 62-bit integer."""
     both = (
         np.uint64(a) * np.uint64(0x9E3779B97F4A7C15) + np.uint64(b) + np.uint64(0x632BE59BD9B4E019)
@@ -24,76 +24,101 @@ def mix(a, b):
     return np.int64(mix64(both) >> np.uint64(2)) | 1
 
 
-def draw(tables, key):
+def draw_random(tables: ConntrackState, key: int) -> int:
     """Return the next 62-bit random number."""
-    tables.draws += 1
-    return mix(tables.draws, key)
+    tables.draw_count += 1
+    return hash_pair(tables.draw_count, key)
 
 
-def port_key(client, towards, port):
+def make_port_key(client: int, server: int, port: int) -> int:
     """Return the hash key of a client's port toward a server."""
-    return mix(mix(client, towards), (port << 2) | PORT)
+    return hash_pair(hash_pair(client, server), (port << 2) | PORT_KEY)
 
 
-def tuple_key(space, port):
+def make_tuple_key(nat_space: int, port: int) -> int:
     """Return the hash key of a translated source port."""
-    return mix(space, (port << 2) | TUPLE)
+    return hash_pair(nat_space, (port << 2) | TUPLE_KEY)
 
 
-def client_key(balancer_id, network):
+def make_client_key(balancer_id: int, network: int) -> int:
     """Return the hash key of a client network's persistence template."""
-    return mix(mix(balancer_id, network), CLIENT)
+    return hash_pair(hash_pair(balancer_id, network), CLIENT_KEY)
 
 
-def _is(tables, entry_id, kind, a, b, port):
-    if kind == PORT:
+def _matches_key(
+    tables: ConntrackState, entry_id: int, kind: int, first_part: int, second_part: int, port: int
+) -> bool:
+    if kind == PORT_KEY:
         flow = flow_at(tables, entry_id)
-        return flow.client == a and flow.towards == b and flow.port == port
-    if kind == TUPLE:
-        return flow_at(tables, entry_id).space == a and flow_at(tables, entry_id).nat_port == port
+        return flow.client == first_part and flow.server == second_part and flow.port == port
+    if kind == TUPLE_KEY:
+        return (
+            flow_at(tables, entry_id).nat_space == first_part
+            and flow_at(tables, entry_id).nat_port == port
+        )
     entry = entry_at(tables, entry_id)
-    return entry.state == TEMPLATE and entry.client == a and entry.balancer_id == b
+    return (
+        entry.state == TEMPLATE and entry.client == first_part and entry.balancer_id == second_part
+    )
 
 
-def _find(tables, key, kind, a, b, port):
+def _find_record(
+    tables: ConntrackState, key: int, kind: int, first_part: int, second_part: int, port: int
+) -> int:
     """Return the record for a key, or `NO_ROW`. The last arguments are the key's parts."""
-    slots, mask, short = view_ints_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
-    i = short & mask
+    slots, mask, fingerprint = (
+        view_ints_at(tables, tables.slots),
+        tables.mask,
+        key >> 1 & FINGERPRINT_MASK,
+    )
+    i = fingerprint & mask
     while slots[i]:
-        if slots[i] >> ROW_BITS == short and _is(tables, slots[i] & ROW, kind, a, b, port):
-            return slots[i] & ROW
+        if slots[i] >> RECORD_ID_BITS == fingerprint and _matches_key(
+            tables, slots[i] & RECORD_ID_MASK, kind, first_part, second_part, port
+        ):
+            return slots[i] & RECORD_ID_MASK
         i = (i + 1) & mask
-    return -1
+    return NO_ROW
 
 
-def flow_of_port(tables, client, towards, port):
+def find_flow_by_port(tables: ConntrackState, client: int, server: int, port: int) -> int:
     """Return the flow that uses a client's port toward a server, or `NO_ROW`."""
-    return _find(tables, port_key(client, towards, port), PORT, client, towards, port)
+    return _find_record(tables, make_port_key(client, server, port), PORT_KEY, client, server, port)
 
 
-def flow_of_tuple(tables, space, port):
+def find_flow_by_tuple(tables: ConntrackState, nat_space: int, port: int) -> int:
     """Return the flow that uses a translated source port, or `NO_ROW`."""
-    return _find(tables, tuple_key(space, port), TUPLE, space, 0, port)
+    return _find_record(tables, make_tuple_key(nat_space, port), TUPLE_KEY, nat_space, 0, port)
 
 
-def template_of_client(tables, balancer_id, network):
+def find_template(tables: ConntrackState, balancer_id: int, network: int) -> int:
     """Return the persistence template of a client network, or `NO_ROW`."""
-    return _find(tables, client_key(balancer_id, network), CLIENT, network, balancer_id, 0)
+    return _find_record(
+        tables, make_client_key(balancer_id, network), CLIENT_KEY, network, balancer_id, 0
+    )
 
 
-def put(tables, key, entry_id):
+def insert_key(tables: ConntrackState, key: int, entry_id: int) -> None:
     """Insert a key that is not in the hash table yet."""
-    slots, mask, short = view_ints_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
-    i = short & mask
+    slots, mask, fingerprint = (
+        view_ints_at(tables, tables.slots),
+        tables.mask,
+        key >> 1 & FINGERPRINT_MASK,
+    )
+    i = fingerprint & mask
     while slots[i]:
         i = (i + 1) & mask
-    slots[i] = short << ROW_BITS | entry_id
+    slots[i] = fingerprint << RECORD_ID_BITS | entry_id
 
 
-def remove(tables, key, entry_id):
+def remove_key(tables: ConntrackState, key: int, entry_id: int) -> None:
     """Delete a key, shifting later entries back so that no tombstone is needed."""
-    slots, mask, short = view_ints_at(tables, tables.slots), tables.mask, key >> 1 & SHORT
-    i, slot = short & mask, short << ROW_BITS | entry_id
+    slots, mask, fingerprint = (
+        view_ints_at(tables, tables.slots),
+        tables.mask,
+        key >> 1 & FINGERPRINT_MASK,
+    )
+    i, slot = fingerprint & mask, fingerprint << RECORD_ID_BITS | entry_id
     while slots[i] != slot:
         if slots[i] == 0:
             return
@@ -104,7 +129,7 @@ def remove(tables, key, entry_id):
         row_id = slots[j]
         if row_id == 0:
             break
-        home = row_id >> ROW_BITS & mask
+        home = row_id >> RECORD_ID_BITS & mask
         if (j - home) & mask >= (j - i) & mask:
             slots[i] = row_id
             i = j

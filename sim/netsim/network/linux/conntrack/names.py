@@ -8,47 +8,53 @@ weight 0 and no record. The VIP has its record as long as any task is in the lis
 
 from __future__ import annotations
 
-from netsim.network.linux.conntrack.layout import balancer_at
-from netsim.network.linux.conntrack.steps import changes
+from netsim.network.linux.conntrack.layout import ConntrackState, balancer_at
+from netsim.network.linux.conntrack.steps import apply_due_changes
 from netsim.network.linux.ipvs.layout import AVAILABLE, Destination, dest_at, service_at
 
-W_DEST = Destination.WIDTH
+DESTINATION_WIDTH = Destination.WIDTH
 
 
-def offered(tables, first, place):
+def has_dns_record(tables: ConntrackState, first: int, index: int) -> bool:
     """Return whether the destination at an index is in DNS. `first` is the ID of index 0."""
-    dest = dest_at(tables, first + place * W_DEST)
+    dest = dest_at(tables, first + index * DESTINATION_WIDTH)
     return dest.flags & AVAILABLE != 0 and dest.weight > 0
 
 
-def count_offered(tables, balancer_id, places, now):
+def count_dns_records(
+    tables: ConntrackState, balancer_id: int, dest_count: int, now_ps: int
+) -> int:
     """Return the number of addresses in a DNS response, out of `dest_count`."""
-    changes(tables, balancer_id, now)
-    first, count = balancer_at(tables, balancer_id).dests, 0
-    for place in range(places):
-        if offered(tables, first, place):
+    apply_due_changes(tables, balancer_id, now_ps)
+    first, count = balancer_at(tables, balancer_id).first_dest_id, 0
+    for index in range(dest_count):
+        if has_dns_record(tables, first, index):
             count += 1
     return count
 
 
-def offered_place(tables, balancer_id, places, which):
+def find_nth_dns_record(
+    tables: ConntrackState, balancer_id: int, dest_count: int, which: int
+) -> int:
     """Return the destination index of the n-th address in a response, or -1."""
-    first = balancer_at(tables, balancer_id).dests
-    for place in range(places):
-        if offered(tables, first, place):
+    first = balancer_at(tables, balancer_id).first_dest_id
+    for index in range(dest_count):
+        if has_dns_record(tables, first, index):
             if which == 0:
-                return place
+                return index
             which -= 1
     return -1
 
 
-def is_offered(tables, balancer_id, place, now):
+def is_destination_available(
+    tables: ConntrackState, balancer_id: int, index: int, now_ps: int
+) -> int:
     """Return 1 if the destination at an index can receive new connections, otherwise 0."""
-    changes(tables, balancer_id, now)
-    return 1 if offered(tables, balancer_at(tables, balancer_id).dests, place) else 0
+    apply_due_changes(tables, balancer_id, now_ps)
+    return 1 if has_dns_record(tables, balancer_at(tables, balancer_id).first_dest_id, index) else 0
 
 
-def has_name(tables, balancer_id, now):
+def has_vip_record(tables: ConntrackState, balancer_id: int, now_ps: int) -> int:
     """Return 1 if the service's VIP has a DNS record, otherwise 0."""
-    changes(tables, balancer_id, now)
+    apply_due_changes(tables, balancer_id, now_ps)
     return 1 if service_at(tables, balancer_at(tables, balancer_id).service_id).num_dests > 0 else 0

@@ -9,112 +9,119 @@ next garbage collector scan evicts unassured and closing entries from tables tha
 
 from __future__ import annotations
 
-from netsim.core.jit.records import view_ints_at
-from netsim.network.linux.conntrack.keys import draw
+from netsim.core.jit.records import NO_ROW, view_ints_at
+from netsim.network.linux.conntrack.keys import draw_random
 from netsim.network.linux.conntrack.layout import (
-    NAMESPACES,
-    NEVER,
-    REST,
-    SENT,
-    STREAM,
-    SYN,
+    MAX_NAMESPACES,
+    NEVER_PS,
+    SYN_CONNTRACK_ONLY,
+    SYN_RECV,
+    SYN_SENT,
+    UDP_ACTIVE,
+    ConntrackNamespace,
+    ConntrackState,
+    TrackedFlow,
     flow_at,
     namespace_at,
     node_at,
-    state_at,
+    timer_list_at,
 )
 
 #: The number of buckets that early_drop searches (NF_CT_EVICTION_RANGE).
 EVICTION_RANGE = 8
 #: The fill level at which the garbage collector evicts entries (nf_conntrack_max95).
-ALMOST_FULL = 95
+GC_THRESHOLD_PERCENT = 95
 
 
-def namespace_of(tables, flow, i):
+def get_flow_namespace(tables: ConntrackState, flow: TrackedFlow, i: int) -> ConntrackNamespace:
     """Return one of the namespaces that a flow passes."""
     return namespace_at(tables, view_ints_at(tables, flow.namespaces)[i])
 
 
-def almost_full(namespace):
+def is_almost_full(namespace: ConntrackNamespace) -> bool:
     """Return whether the garbage collector evicts entries from a namespace."""
-    return namespace.count >= namespace.most // 100 * ALMOST_FULL
+    return namespace.count >= namespace.max_entries // 100 * GC_THRESHOLD_PERCENT
 
 
-def holds(tables, flow, namespace_id):
+def has_entry_in(tables: ConntrackState, flow: TrackedFlow, namespace_id: int) -> int:
     """Return whether a flow has an entry in a namespace."""
     held, ids = False, view_ints_at(tables, flow.namespaces)
-    for i in range(NAMESPACES):
-        held |= flow.held >> i & 1 == 1 and ids[i] == namespace_id
+    for i in range(MAX_NAMESPACES):
+        held |= flow.entry_mask >> i & 1 == 1 and ids[i] == namespace_id
     return held
 
 
-def early_victim(tables, namespace_id):
+def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
     """Return the oldest flow with an unassured entry, or `NO_ROW` if the search fails.
 
     With about one entry per bucket, 8 buckets contain no unassured entry with probability (1 -
     their fraction) ** 8.
     """
     namespace = namespace_at(tables, namespace_id)
-    if namespace.fragile <= 0:
-        return -1
-    others, none = namespace.count - namespace.fragile, 1.0
+    if namespace.unassured_count <= 0:
+        return NO_ROW
+    others, none = namespace.count - namespace.unassured_count, 1.0
     for _ in range(EVICTION_RANGE):
         none *= others / namespace.count
-    if draw(tables, namespace.count) < none * (1 << 62):
-        return -1
-    for state in (REST, SYN, SENT, STREAM):
-        flow_id = state_at(tables, state).flows.head
-        while flow_id >= 0:
+    if draw_random(tables, namespace.count) < none * (1 << 62):
+        return NO_ROW
+    for state in (SYN_CONNTRACK_ONLY, SYN_RECV, SYN_SENT, UDP_ACTIVE):
+        flow_id = timer_list_at(tables, state).flows.head
+        while flow_id != NO_ROW:
             flow = flow_at(tables, flow_id)
-            if holds(tables, flow, namespace_id):
+            if has_entry_in(tables, flow, namespace_id):
                 return flow_id
             flow_id = flow.next
-    return -1
+    return NO_ROW
 
 
-def want_scan(tables, namespace, now):
+def schedule_gc_scan(tables: ConntrackState, namespace: ConntrackNamespace, now_ps: int) -> None:
     """Schedule a garbage collector scan after a drop, at the next multiple of its interval."""
     node = node_at(tables, namespace.node_id)
-    if node.scan == NEVER:
-        node.scan = (now // tables.scan_interval + 1) * tables.scan_interval
-        tables.scan = min(tables.scan, node.scan)
-        tables.next = min(tables.next, node.scan)
+    if node.next_scan_ps == NEVER_PS:
+        node.next_scan_ps = (now_ps // tables.scan_interval_ps + 1) * tables.scan_interval_ps
+        tables.next_scan_ps = min(tables.next_scan_ps, node.next_scan_ps)
+        tables.next_due_ps = min(tables.next_due_ps, node.next_scan_ps)
 
 
-def enter(tables, flow):
+def add_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
     """Add an unassured entry in each namespace that a flow passes."""
-    flow.held = 0
+    flow.entry_mask = 0
     ids = view_ints_at(tables, flow.namespaces)
-    for i in range(NAMESPACES):
+    for i in range(MAX_NAMESPACES):
         if ids[i]:
-            flow.held |= 1 << i
+            flow.entry_mask |= 1 << i
             namespace = namespace_at(tables, ids[i])
             namespace.count += 1
-            namespace.fragile += 1
+            namespace.unassured_count += 1
             namespace.peak = max(namespace.peak, namespace.count)
             node = node_at(tables, namespace.node_id)
             node.count += 1
             node.peak = max(node.peak, node.count)
 
 
-def assure(tables, flow):
+def assure_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
     """Mark a flow's entries as assured after a reply, so that they cannot be evicted."""
-    for i in range(NAMESPACES):
-        if flow.held >> i & 1:
-            namespace_of(tables, flow, i).fragile -= 1
+    for i in range(MAX_NAMESPACES):
+        if flow.entry_mask >> i & 1:
+            get_flow_namespace(tables, flow, i).unassured_count -= 1
 
 
-def leave_one(tables, flow, i, fragile):
+def remove_entry(tables: ConntrackState, flow: TrackedFlow, i: int, unassured: int) -> None:
     """Remove a flow's entry in one namespace. `unassured` is 1 or 0."""
-    namespace = namespace_of(tables, flow, i)
+    namespace = get_flow_namespace(tables, flow, i)
     namespace.count -= 1
-    namespace.fragile -= fragile
+    namespace.unassured_count -= unassured
     node_at(tables, namespace.node_id).count -= 1
-    flow.held &= ~(1 << i)
+    flow.entry_mask &= ~(1 << i)
 
 
-def leave(tables, flow, *, fragile, sandboxes: bool = False):
+def remove_entries(
+    tables: ConntrackState, flow: TrackedFlow, *, unassured: int, only_ipvs_namespaces: bool = False
+) -> None:
     """Remove a flow's entries, or only those in IPVS namespaces. `unassured` is 1 or 0."""
-    for i in range(NAMESPACES):
-        if flow.held >> i & 1 and (namespace_of(tables, flow, i).sandbox or not sandboxes):
-            leave_one(tables, flow, i, fragile)
+    for i in range(MAX_NAMESPACES):
+        if flow.entry_mask >> i & 1 and (
+            get_flow_namespace(tables, flow, i).has_ipvs or not only_ipvs_namespaces
+        ):
+            remove_entry(tables, flow, i, unassured)

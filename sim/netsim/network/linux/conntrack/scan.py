@@ -2,104 +2,118 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import view_ints_at
+from netsim.core.jit.records import NO_ROW, view_ints_at
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.conntrack.keys import draw
+from netsim.network.linux.conntrack.keys import draw_random
 from netsim.network.linux.conntrack.layout import (
-    CLOSED,
-    FRAGILE,
-    NAMESPACES,
-    NEVER,
-    OPEN,
-    PAUSED,
-    RESET,
-    STREAM,
-    SYN,
+    CLOSE,
+    ESTABLISHED,
+    MAX_NAMESPACES,
+    NEVER_PS,
+    SYN_RECV,
+    TIME_WAIT,
+    UDP_ACTIVE,
+    UDP_IPVS_ONLY,
+    UNASSURED_STATES,
+    ConntrackState,
+    TrackedFlow,
     balancer_at,
     flow_at,
     node_at,
-    state_at,
+    timer_list_at,
 )
-from netsim.network.linux.conntrack.namespaces import almost_full, leave_one, namespace_of
-from netsim.network.linux.conntrack.timers import drop_early, forget, lose, no_tuple
+from netsim.network.linux.conntrack.namespaces import (
+    get_flow_namespace,
+    is_almost_full,
+    remove_entry,
+)
+from netsim.network.linux.conntrack.timers import (
+    drop_established_entry,
+    evict_flow,
+    forget_flow,
+    free_nat_tuple,
+)
 
 #: IPVS scans 1/32 of its buckets each second, drawn with replacement (ip_vs_random_dropentry), so
 #: it sees an entry with probability 1 - exp(-1/32). Scaled to 62 bits.
-SEEN = int(0.030766766 * (1 << 62))
+SCAN_PROBABILITY = int(0.030766766 * (1 << 62))
 #: An open connection can be dropped after this idle time, if it has few packets (todrop_entry).
-RESTED_PS, MAX_PACKETS = 60 * PS_PER_S, 8
+MIN_IDLE_PS, DROP_ENTRY_MAX_PACKETS = 60 * PS_PER_S, 8
 
 
-def scan(tables):
+def run_gc_scan(tables: ConntrackState) -> None:
     """Run the garbage collector on each node on which it is due."""
-    due, tables.scan = tables.scan, NEVER
-    node_id = tables.nodes
+    due_ps, tables.next_scan_ps = tables.next_scan_ps, NEVER_PS
+    node_id = tables.last_node_id
     while node_id:
         node = node_at(tables, node_id)
-        if node.scan <= due:
-            for state in (*FRAGILE, CLOSED, RESET):
-                _drop_early(tables, node_id, state)
-            node.scan = NEVER
-        tables.scan = min(tables.scan, node.scan)
-        node_id = node.before
+        if node.next_scan_ps <= due_ps:
+            for state in (*UNASSURED_STATES, TIME_WAIT, CLOSE):
+                _evict_in_state(tables, node_id, state)
+            node.next_scan_ps = NEVER_PS
+        tables.next_scan_ps = min(tables.next_scan_ps, node.next_scan_ps)
+        node_id = node.previous_node_id
 
 
-def _drop_early(tables, node_id, state):
+def _evict_in_state(tables: ConntrackState, node_id: int, state: int) -> None:
     """Evict the entries in one state from a node's nearly full tables (gc_worker)."""
-    flow_id = state_at(tables, state).flows.head
-    while flow_id >= 0:
+    flow_id = timer_list_at(tables, state).flows.head
+    while flow_id != NO_ROW:
         flow = flow_at(tables, flow_id)
         after_id = flow.next
-        for i in range(NAMESPACES):
-            if flow.held >> i & 1:
-                namespace = namespace_of(tables, flow, i)
-                if namespace.node_id == node_id and almost_full(namespace):
+        for i in range(MAX_NAMESPACES):
+            if flow.entry_mask >> i & 1:
+                namespace = get_flow_namespace(tables, flow, i)
+                if namespace.node_id == node_id and is_almost_full(namespace):
                     tables.early_drop += 1
-                    if state != CLOSED and state != RESET:
-                        drop_early(tables, flow_id)
+                    if state != TIME_WAIT and state != CLOSE:
+                        evict_flow(tables, flow_id)
                         break
-                    leave_one(tables, flow, i, 0)
-                    if namespace.sandbox or flow.dest_id < 0:
-                        no_tuple(tables, flow_id)
-        if state in (CLOSED, RESET) and flow.held == 0 and flow.dest_id < 0:
-            forget(tables, flow_id)
+                    remove_entry(tables, flow, i, 0)
+                    if namespace.has_ipvs or flow.dest_id == NO_ROW:
+                        free_nat_tuple(tables, flow_id)
+        if state in (TIME_WAIT, CLOSE) and flow.entry_mask == 0 and flow.dest_id == NO_ROW:
+            forget_flow(tables, flow_id)
         flow_id = after_id
 
 
-def tick(tables):
+def run_random_drop(tables: ConntrackState) -> None:
     """Run one second's pass of drop_entry (ip_vs_random_dropentry in ip_vs_conn.c)."""
-    now = tables.tick
-    tables.tick += PS_PER_S
-    for state in (SYN, OPEN, PAUSED):
-        life = state_at(tables, state).timeout + (
-            state_at(tables, STREAM).timeout if state == PAUSED else 0
+    now_ps = tables.next_random_drop_ps
+    tables.next_random_drop_ps += PS_PER_S
+    for state in (SYN_RECV, ESTABLISHED, UDP_IPVS_ONLY):
+        timeout_ps = timer_list_at(tables, state).timeout_ps + (
+            timer_list_at(tables, UDP_ACTIVE).timeout_ps if state == UDP_IPVS_ONLY else 0
         )
-        flow_id = state_at(tables, state).flows.head
-        while flow_id >= 0 and (
-            state == SYN or flow_at(tables, flow_id).due - life + RESTED_PS <= now
+        flow_id = timer_list_at(tables, state).flows.head
+        while flow_id != NO_ROW and (
+            state == SYN_RECV
+            or flow_at(tables, flow_id).due_ps - timeout_ps + MIN_IDLE_PS <= now_ps
         ):
             flow = flow_at(tables, flow_id)
             after_id = flow.next
-            if _seen(tables, flow) and (state == SYN or _spared_enough(tables, flow.in_pkts)):
+            if _is_scanned(tables, flow) and (
+                state == SYN_RECV or _should_drop(tables, flow.in_pkts)
+            ):
                 tables.random_drop += 1
-                if state == OPEN:
-                    lose(tables, flow_id)
+                if state == ESTABLISHED:
+                    drop_established_entry(tables, flow_id)
                 else:
-                    forget(tables, flow_id)
+                    forget_flow(tables, flow_id)
             flow_id = after_id
 
 
-def _seen(tables, flow):
+def _is_scanned(tables: ConntrackState, flow: TrackedFlow) -> bool:
     """Return whether the random scan visits a flow's entry."""
     balancer = balancer_at(tables, flow.balancer_id)
-    return balancer.drop_entry and draw(tables, balancer.key) < SEEN
+    return balancer.drop_entry != 0 and draw_random(tables, balancer.random_key) < SCAN_PROBABILITY
 
 
-def _spared_enough(tables, packets):
+def _should_drop(tables: ConntrackState, packets: int) -> bool:
     """Select one of every n entries that have n packets, for n up to 8 (todrop_entry)."""
-    if packets < 1 or packets > MAX_PACKETS:
+    if packets < 1 or packets > DROP_ENTRY_MAX_PACKETS:
         return False
-    rates = view_ints_at(tables, tables.rates)
+    rates = view_ints_at(tables, tables.drop_entry_counters)
     rates[packets] -= 1
     if rates[packets] > 0:
         return False

@@ -2,124 +2,159 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import view_ints_at
-from netsim.network.linux.conntrack.free_rows import give_back, take_row
-from netsim.network.linux.conntrack.keys import flow_of_port, mix, port_key, put, tuple_key
+from netsim.core.jit.records import NO_ROW, view_ints_at
+from netsim.network.linux.conntrack.free_rows import allocate_record, free_record
+from netsim.network.linux.conntrack.keys import (
+    find_flow_by_port,
+    hash_pair,
+    insert_key,
+    make_port_key,
+    make_tuple_key,
+)
 from netsim.network.linux.conntrack.layout import (
+    ACCEPTED,
     ADD,
-    CLOSED,
+    CLOSED_BY_SERVER,
     DELAYED,
-    FINE,
-    FULL,
-    LOST,
-    NAMESPACES,
+    ESTABLISHED,
+    ESTABLISHED_UNTIMED,
+    MAX_NAMESPACES,
     NAT_PER_DESTINATION,
     NEW,
+    NO_DESTINATION,
+    NO_NAT_PORT,
     NO_PORT,
-    NO_TUPLE,
-    NOBODY,
     NOT_CLOSED,
-    OPEN,
-    PORT_FREE,
-    REST,
-    SENT,
-    SYN,
-    UNTIMED,
-    WEIGHT,
+    SET_WEIGHT,
+    SYN_CONNTRACK_ONLY,
+    SYN_RECV,
+    SYN_SENT,
+    TABLE_FULL,
+    TIME_WAIT,
+    UNTRACKED,
+    ConntrackState,
+    TrackedFlow,
     balancer_at,
     change_at,
     flow_at,
     namespace_at,
-    state_at,
     template_at,
+    timer_list_at,
 )
-from netsim.network.linux.conntrack.namespaces import early_victim, enter, leave, want_scan
-from netsim.network.linux.conntrack.scan import scan, tick
+from netsim.network.linux.conntrack.namespaces import (
+    add_entries,
+    find_early_drop_victim,
+    remove_entries,
+    schedule_gc_scan,
+)
+from netsim.network.linux.conntrack.scan import run_gc_scan, run_random_drop
 from netsim.network.linux.conntrack.templates import (
-    due_templates,
-    hold,
-    link_by_due,
-    remember,
-    template_of,
+    attach_to_template,
+    expire_templates,
+    find_valid_template,
+    init_template,
+    insert_by_due_time,
 )
 from netsim.network.linux.conntrack.timers import (
-    closes,
-    drop_early,
-    due_flows,
-    forget,
-    link,
-    lose,
-    no_destination,
-    unlink,
-    when_next,
+    deactivate_flow,
+    drop_established_entry,
+    evict_flow,
+    expire_flows,
+    forget_flow,
+    remove_ipvs_entry,
+    start_timer,
+    stop_timer,
+    update_next_due_time,
 )
 from netsim.network.linux.ipvs.dispatch import schedule
 from netsim.network.linux.ipvs.layout import AVAILABLE, dest_at, packet_at, service_at
-from netsim.network.linux.ipvs.lazy_destinations import row_of_number
-from netsim.network.linux.ipvs.service import add, bind, change, remove, unbind
-from netsim.network.linux.linked_list import take_out
-from netsim.network.linux.nat import choose_port
+from netsim.network.linux.ipvs.lazy_destinations import find_destination
+from netsim.network.linux.ipvs.service import (
+    add_destination,
+    bind_connection,
+    remove_destination,
+    unbind_connection,
+    update_destination,
+)
+from netsim.network.linux.linked_list import remove_from_list
+from netsim.network.linux.nat import choose_nat_port
 
 #: The client packets that IPVS counts for a handshake, and for a request.
-SHAKEN, ASKED = 2, 2
+HANDSHAKE_PACKETS, REQUEST_PACKETS = 2, 2
 #: A change to a lazy list can allocate the records of its destination and of the next one.
-MADE_BY_CHANGE = 2
+RECORDS_PER_LAZY_CHANGE = 2
 
 
-def expire(tables, now):
+def expire_entries(tables: ConntrackState, now_ps: int) -> None:
     """Process all timeouts and scans that are due, in order."""
-    tables.now = now
-    while tables.next <= now:
-        look = min(tables.scan, tables.tick)
-        if look > now:
-            due_flows(tables, now)
+    tables.now_ps = now_ps
+    while tables.next_due_ps <= now_ps:
+        scan_ps = min(tables.next_scan_ps, tables.next_random_drop_ps)
+        if scan_ps > now_ps:
+            expire_flows(tables, now_ps)
         else:
-            due_flows(tables, look)
-            if tables.scan == look:
-                scan(tables)
-            if tables.tick == look:
-                tick(tables)
-        when_next(tables)
-    tables.now = now
+            expire_flows(tables, scan_ps)
+            if tables.next_scan_ps == scan_ps:
+                run_gc_scan(tables)
+            if tables.next_random_drop_ps == scan_ps:
+                run_random_drop(tables)
+        update_next_due_time(tables)
+    tables.now_ps = now_ps
 
 
-def _usable(tables, flow, now):
+def _is_port_reusable(tables: ConntrackState, flow: TrackedFlow, now_ps: int) -> bool:
     """Return whether a client can reuse a flow's port, because it is not in TIME_WAIT."""
-    if flow.owned == PORT_FREE:
+    if flow.close_state == CLOSED_BY_SERVER:
         return True
-    time_wait = state_at(tables, CLOSED).timeout
-    return flow.state == CLOSED and flow.due - now <= time_wait - tables.client_time_wait
+    time_wait = timer_list_at(tables, TIME_WAIT).timeout_ps
+    return (
+        flow.state == TIME_WAIT and flow.due_ps - now_ps <= time_wait - tables.client_time_wait_ps
+    )
 
 
-def _port(tables, client, towards, now, first, ports):
+def _find_ephemeral_port(
+    tables: ConntrackState, client: int, server: int, now_ps: int, first: int, ports: int
+) -> tuple[int, int]:
     """Return a client's next ephemeral port (0 if none) and the old flow on it, or `NO_ROW`.
 
     Even ports are tried first, then odd ones (__inet_hash_connect in net/ipv4/inet_hashtables.c). A
     failed search is not repeated until a port is freed.
     """
     cursors, cursor = view_ints_at(tables, tables.cursors), client & tables.cursor_mask
-    full, pair = view_ints_at(tables, tables.full), mix(mix(client, towards), tables.freed)
+    full, pair = (
+        view_ints_at(tables, tables.port_search_cache),
+        hash_pair(hash_pair(client, server), tables.port_free_epoch),
+    )
     if full[cursor] == ~pair:  # Ports of both parities are exhausted.
-        return 0, -1
-    start = mix(client, 0) % ports + cursors[cursor]
+        return 0, NO_ROW
+    start = hash_pair(client, 0) % ports + cursors[cursor]
     for parity in range(1 if full[cursor] == pair else 0, 2):
-        ends = 0  # Ports that will become free by themselves.
+        closing_ports = 0  # Ports that will become free by themselves.
         for i in range(0, ports - parity, 2):
             port = first + ((start + i) % ports & ~1) + parity
             if port >= first + ports:
                 continue
-            old_id = flow_of_port(tables, client, towards, port)
-            if old_id < 0 or _usable(tables, flow_at(tables, old_id), now):
+            old_id = find_flow_by_port(tables, client, server, port)
+            if old_id == NO_ROW or _is_port_reusable(tables, flow_at(tables, old_id), now_ps):
                 cursors[cursor] += i + 2
                 return port, old_id
-            if flow_at(tables, old_id).state == CLOSED:
-                ends += 1
-        if ends == 0:
+            if flow_at(tables, old_id).state == TIME_WAIT:
+                closing_ports += 1
+        if closing_ports == 0:
             full[cursor] = pair if parity == 0 else ~pair if full[cursor] == pair else 0
-    return 0, -1
+    return 0, NO_ROW
 
 
-def begin(tables, client, towards, source, balancer_id, first, ports, now):
+def begin_connection(
+    tables: ConntrackState,
+    client: int,
+    server: int,
+    source: int,
+    balancer_id: int,
+    first: int,
+    ports: int,
+    now_ps: int,
+) -> int:
     """Open a connection from a client's next ephemeral port.
 
     Args:
@@ -135,60 +170,63 @@ def begin(tables, client, towards, source, balancer_id, first, ports, now):
     Returns:
         The ID of the new flow, or `NO_PORT`.
     """
-    expire(tables, now)
-    port, old_id = _port(tables, client, towards, now, first, ports)
+    expire_entries(tables, now_ps)
+    port, old_id = _find_ephemeral_port(tables, client, server, now_ps, first, ports)
     if port == 0:
-        tables.no_port += 1
+        tables.port_exhaustions += 1
         return NO_PORT
-    flow_id = take_row(tables)
+    flow_id = allocate_record(tables)
     flow = flow_at(tables, flow_id)
     flow.state = NEW
-    flow.owned = NOT_CLOSED
+    flow.close_state = NOT_CLOSED
     flow.client = client
-    flow.towards = towards
+    flow.server = server
     flow.source = source
     flow.balancer_id = balancer_id
-    flow.dest_id = -1
+    flow.dest_id = NO_ROW
     flow.active = 0
-    flow.space = 0
+    flow.nat_space = 0
     flow.nat_port = 0
-    flow.held = 0
-    flow.control = -1
+    flow.entry_mask = 0
+    flow.template_id = NO_ROW
     flow.in_pkts = 0
-    flow.replaced = 0
-    if old_id >= 0:
-        _reuse(tables, flow, old_id)
+    flow.replaced_dest_id = 0
+    if old_id != NO_ROW:
+        _handle_port_reuse(tables, flow, old_id)
     flow.port = port
-    put(tables, port_key(client, towards, port), flow_id)
+    insert_key(tables, make_port_key(client, server, port), flow_id)
     return flow_id
 
 
-def changes(tables, balancer_id, now):
+def apply_due_changes(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
     """Apply the scheduled changes to a balancer's destinations that are due."""
     balancer = balancer_at(tables, balancer_id)
-    while balancer.changes.head >= 0 and change_at(tables, balancer.changes.head).due <= now:
+    while (
+        balancer.changes.head != NO_ROW
+        and change_at(tables, balancer.changes.head).due_ps <= now_ps
+    ):
         change_id = balancer.changes.head
-        take_out(tables, balancer.changes, change_id)
-        told, dest_id = change_at(tables, change_id), change_at(tables, change_id).dest_id
+        remove_from_list(tables, balancer.changes, change_id)
+        change_record, dest_id = change_at(tables, change_id), change_at(tables, change_id).dest_id
         service_id = balancer.service_id
-        if balancer.dests < 0:
-            tables.left += MADE_BY_CHANGE
-            dest_id = row_of_number(tables, service_at(tables, service_id), dest_id)
+        if balancer.first_dest_id == NO_ROW:
+            tables.free_count += RECORDS_PER_LAZY_CHANGE
+            dest_id = find_destination(tables, service_at(tables, service_id), dest_id)
         dest = dest_at(tables, dest_id)
-        there = dest.flags & AVAILABLE
+        is_available = dest.flags & AVAILABLE
         upper, lower = dest.u_threshold, dest.l_threshold
-        if told.what == ADD:
-            if not there:
-                add(tables, service_id, dest_id, told.weight, upper, lower)
-        elif there:
-            if told.what == WEIGHT:
-                change(tables, service_id, dest_id, told.weight, upper, lower)
+        if change_record.kind == ADD:
+            if not is_available:
+                add_destination(tables, service_id, dest_id, change_record.weight, upper, lower)
+        elif is_available:
+            if change_record.kind == SET_WEIGHT:
+                update_destination(tables, service_id, dest_id, change_record.weight, upper, lower)
             else:
-                remove(tables, service_id, dest_id)
-        give_back(tables, change_id)
+                remove_destination(tables, service_id, dest_id)
+        free_record(tables, change_id)
 
 
-def _reuse(tables, flow, old_id):
+def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -> None:
     """Handle a SYN that matches the TIME_WAIT entry of an earlier connection.
 
     With conn_reuse_mode 0, the connection goes to the same backend, unless its weight is 0 and
@@ -196,107 +234,111 @@ def _reuse(tables, flow, old_id):
     net/netfilter/ipvs/ip_vs_core.c). The conntrack entry is replaced.
     """
     old = flow_at(tables, old_id)
-    tables.reused += 1
-    if old.dest_id >= 0 and flow.balancer_id >= 0:
-        changes(tables, flow.balancer_id, tables.now)
+    tables.port_reuses += 1
+    if old.dest_id != NO_ROW and flow.balancer_id != NO_ROW:
+        apply_due_changes(tables, flow.balancer_id, tables.now_ps)
         balancer, dest = balancer_at(tables, flow.balancer_id), dest_at(tables, old.dest_id)
         if balancer.conn_reuse_mode:
-            flow.active = DELAYED if balancer.drops_reused else 0
+            flow.active = DELAYED if balancer.drops_reused_syn else 0
         elif dest.flags & AVAILABLE and (dest.weight > 0 or not balancer.expire_nodest_conn):
-            _bind(tables, flow, old.dest_id)
-            flow.control = old.control
-            if old.control >= 0:
-                template_at(tables, old.control).n_control += 1
-        if flow.dest_id < 0:
+            _bind_destination(tables, flow, old.dest_id)
+            flow.template_id = old.template_id
+            if old.template_id != NO_ROW:
+                template_at(tables, old.template_id).n_control += 1
+        if flow.dest_id == NO_ROW:
             # The old entry is counted until the next jiffy (ip_vs_conn_expire_now).
             dest.inactconns += 1
-            flow.replaced = old.dest_id
-    forget(tables, old_id)
+            flow.replaced_dest_id = old.dest_id
+    forget_flow(tables, old_id)
 
 
-def _bind(tables, flow, dest_id):
+def _bind_destination(tables: ConntrackState, flow: TrackedFlow, dest_id: int) -> None:
     """Create a flow's IPVS entry."""
     flow.dest_id = dest_id
     flow.active = 1
-    bind(dest_at(tables, dest_id), 1)
+    bind_connection(dest_at(tables, dest_id), 1)
 
 
-def _gone(tables, flow):
+def _release_replaced_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
     """Stop counting the entry that a flow has replaced."""
-    if flow.replaced:
-        unbind(dest_at(tables, flow.replaced), 0)
-        flow.replaced = 0
+    if flow.replaced_dest_id:
+        unbind_connection(dest_at(tables, flow.replaced_dest_id), 0)
+        flow.replaced_dest_id = 0
 
 
-def later(tables, balancer_id, dest_id, what, weight, due):
+def schedule_change(
+    tables: ConntrackState, balancer_id: int, dest_id: int, kind: int, weight: int, due_ps: int
+) -> None:
     """Schedule a change to a balancer. In a lazy list, `dest_id` is the destination number."""
-    change_id = take_row(tables)
-    if balancer_at(tables, balancer_id).dests < 0:
-        tables.left -= MADE_BY_CHANGE
-    told = change_at(tables, change_id)
-    told.what = what
-    told.dest_id = dest_id
-    told.weight = weight
-    link_by_due(tables, balancer_at(tables, balancer_id).changes, change_id, due)
+    change_id = allocate_record(tables)
+    if balancer_at(tables, balancer_id).first_dest_id == NO_ROW:
+        tables.free_count -= RECORDS_PER_LAZY_CHANGE
+    change_record = change_at(tables, change_id)
+    change_record.kind = kind
+    change_record.dest_id = dest_id
+    change_record.weight = weight
+    insert_by_due_time(tables, balancer_at(tables, balancer_id).changes, change_id, due_ps)
 
 
-def choose(tables, flow_id, now):
+def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
     """Schedule a SYN. A retransmitted SYN keeps its destination unless that was removed.
 
     Returns:
         The number of the destination, `NO_DESTINATION`, or `DELAYED` if the SYN is dropped.
     """
-    expire(tables, now)
+    expire_entries(tables, now_ps)
     flow = flow_at(tables, flow_id)
-    changes(tables, flow.balancer_id, now)
-    if flow.dest_id >= 0:
+    apply_due_changes(tables, flow.balancer_id, now_ps)
+    if flow.dest_id != NO_ROW:
         dest = dest_at(tables, flow.dest_id)
         if dest.flags & AVAILABLE:
             return dest.number
-        if flow.state == SYN:
-            forget(tables, flow_id)
+        if flow.state == SYN_RECV:
+            forget_flow(tables, flow_id)
         else:
-            no_destination(tables, flow)
+            remove_ipvs_entry(tables, flow)
     if flow.active == DELAYED:
         flow.active = 0
-        tables.delayed += 1
+        tables.dropped_reuse_syns += 1
         return DELAYED
-    balancer, packet = balancer_at(tables, flow.balancer_id), packet_at(tables, tables.packet)
-    tables.draws += 1
+    balancer, packet = balancer_at(tables, flow.balancer_id), packet_at(tables, tables.packet_id)
+    tables.draw_count += 1
     packet.source = flow.source
     packet.source_port = flow.port
     packet.target = balancer.vip
-    packet.now = now
-    packet.random = mix(tables.draws, balancer.key) & 0xFFFFFFFF
-    packet.random_2 = mix(tables.draws, ~balancer.key) & 0xFFFFFFFF
-    if balancer.timeout:
-        dest_id = _persistent(tables, flow_id, now)
+    packet.now_ps = now_ps
+    packet.random = hash_pair(tables.draw_count, balancer.random_key) & 0xFFFFFFFF
+    packet.random_2 = hash_pair(tables.draw_count, ~balancer.random_key) & 0xFFFFFFFF
+    if balancer.timeout_ps:
+        dest_id = _schedule_persistent(tables, flow_id, now_ps)
     else:
-        dest_id = schedule(tables, balancer.service_id, tables.packet)
-    _gone(tables, flow)
+        dest_id = schedule(tables, balancer.service_id, tables.packet_id)
+    _release_replaced_entry(tables, flow)
     if dest_id < 0:
-        return NOBODY
-    _bind(tables, flow, dest_id)
+        return NO_DESTINATION
+    _bind_destination(tables, flow, dest_id)
     return dest_at(tables, dest_id).number
 
 
-def _persistent(tables, flow_id, now):
+def _schedule_persistent(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
     """Return the destination in the client's template, creating the template if needed."""
     flow = flow_at(tables, flow_id)
-    due_templates(tables, flow.balancer_id, now)
-    template_id = template_of(tables, flow.balancer_id, flow.source)
-    if template_id < 0:
+    expire_templates(tables, flow.balancer_id, now_ps)
+    template_id = find_valid_template(tables, flow.balancer_id, flow.source)
+    if template_id == NO_ROW:
         service_id = balancer_at(tables, flow.balancer_id).service_id
-        dest_id = schedule(tables, service_id, tables.packet)
+        dest_id = schedule(tables, service_id, tables.packet_id)
         if dest_id < 0:
-            return -1
-        template_id = take_row(tables)
-        remember(tables, template_id, flow.balancer_id, flow.source, dest_id, now)
-    hold(tables, template_id, flow_id, now)
+            return NO_ROW
+        template_id = allocate_record(tables)
+        init_template(tables, template_id, flow.balancer_id, flow.source, dest_id, now_ps)
+    attach_to_template(tables, template_id, flow_id, now_ps)
     return template_at(tables, template_id).dest_id
 
 
-def pass_tables(tables, flow_id, namespaces, space, now):
+def track_connection(
+    tables: ConntrackState, flow_id: int, namespaces: int, nat_space: int, now_ps: int
+) -> int:
     """Create the conntrack entries of a SYN and translate its source port.
 
     Args:
@@ -309,75 +351,75 @@ def pass_tables(tables, flow_id, namespaces, space, now):
     Returns:
         `ACCEPTED`, `TABLE_FULL` or `NO_NAT_PORT`.
     """
-    expire(tables, now)
+    expire_entries(tables, now_ps)
     flow = flow_at(tables, flow_id)
-    if flow.state in (SYN, SENT):  # A retransmitted SYN refreshes its entries.
-        unlink(tables, flow_id)
-        link(tables, flow_id, flow.state, now)
-        return FINE
-    if flow.state == REST:
-        unlink(tables, flow_id)
-        leave(tables, flow, fragile=1)
-        flow.state = LOST
-    evicts, ids = 0, view_ints_at(tables, namespaces)
-    for i in range(NAMESPACES):
+    if flow.state in (SYN_RECV, SYN_SENT):  # A retransmitted SYN refreshes its entries.
+        stop_timer(tables, flow_id)
+        start_timer(tables, flow_id, flow.state, now_ps)
+        return ACCEPTED
+    if flow.state == SYN_CONNTRACK_ONLY:
+        stop_timer(tables, flow_id)
+        remove_entries(tables, flow, unassured=1)
+        flow.state = UNTRACKED
+    can_evict_nat, ids = 0, view_ints_at(tables, namespaces)
+    for i in range(MAX_NAMESPACES):
         if ids[i] == 0:
             continue
         namespace = namespace_at(tables, ids[i])
-        evicts |= namespace.evicts
-        if namespace.count >= namespace.most:
-            victim_id = early_victim(tables, ids[i])
-            if victim_id < 0:
+        can_evict_nat |= namespace.can_evict_nat
+        if namespace.count >= namespace.max_entries:
+            victim_id = find_early_drop_victim(tables, ids[i])
+            if victim_id == NO_ROW:
                 tables.drop += 1
-                want_scan(tables, namespace, now)
-                return FULL
+                schedule_gc_scan(tables, namespace, now_ps)
+                return TABLE_FULL
             tables.early_drop += 1
-            drop_early(tables, victim_id)
-    if space:
-        flow.space = flow.dest_id if space == NAT_PER_DESTINATION else space
-        port = choose_port(tables, flow.space, flow.port, evicts)
+            evict_flow(tables, victim_id)
+    if nat_space:
+        flow.nat_space = flow.dest_id if nat_space == NAT_PER_DESTINATION else nat_space
+        port = choose_nat_port(tables, flow.nat_space, flow.port, can_evict_nat)
         if port == 0:
             tables.insert_failed += 1
-            return NO_TUPLE
+            return NO_NAT_PORT
         flow.nat_port = port
-        put(tables, tuple_key(flow.space, port), flow_id)
+        insert_key(tables, make_tuple_key(flow.nat_space, port), flow_id)
     flow.namespaces = namespaces
-    flow.in_pkts = SHAKEN
-    enter(tables, flow)
-    link(tables, flow_id, SYN if flow.dest_id >= 0 else SENT, now)
-    return FINE
+    flow.in_pkts = HANDSHAKE_PACKETS
+    add_entries(tables, flow)
+    start_timer(tables, flow_id, SYN_RECV if flow.dest_id != NO_ROW else SYN_SENT, now_ps)
+    return ACCEPTED
 
 
-def use(tables, flow_id, now):
+def use_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> bool:
     """Send a request on an open connection. Return False if IPVS has lost it and sends an RST."""
-    expire(tables, now)
+    expire_entries(tables, now_ps)
     flow = flow_at(tables, flow_id)
-    if flow.state == OPEN:
-        changes(tables, flow.balancer_id, now)
+    if flow.state == ESTABLISHED:
+        apply_due_changes(tables, flow.balancer_id, now_ps)
         if dest_at(tables, flow.dest_id).flags & AVAILABLE:
-            flow.in_pkts += ASKED
-            unlink(tables, flow_id)
-            link(tables, flow_id, OPEN, now)
+            flow.in_pkts += REQUEST_PACKETS
+            stop_timer(tables, flow_id)
+            start_timer(tables, flow_id, ESTABLISHED, now_ps)
         else:
-            lose(tables, flow_id)
-    if flow.state == LOST:
-        tables.broken += 1
+            drop_established_entry(tables, flow_id)
+    if flow.state == UNTRACKED:
+        tables.orphaned_packets += 1
         return False
     return True
 
 
-def end(tables, flow_id, now, owned):
+def end_connection(tables: ConntrackState, flow_id: int, now_ps: int, close_state: int) -> None:
     """Close a connection. Its entries remain until they time out.
 
     `close_state` is `CLOSED_BY_CLIENT` or `CLOSED_BY_SERVER`.
     """
-    expire(tables, now)
+    expire_entries(tables, now_ps)
     flow = flow_at(tables, flow_id)
-    flow.owned = owned
-    tables.freed += 1
-    if flow.state in (OPEN, UNTIMED):
-        closes(tables, flow_id, CLOSED, now)
-    elif flow.state in (LOST, NEW):
+    flow.close_state = close_state
+    tables.port_free_epoch += 1
+    if flow.state in (ESTABLISHED, ESTABLISHED_UNTIMED):
+        deactivate_flow(tables, flow_id, TIME_WAIT, now_ps)
+    elif flow.state in (UNTRACKED, NEW):
         if flow.state == NEW:
-            _gone(tables, flow)
-        forget(tables, flow_id)
+            _release_replaced_entry(tables, flow)
+        forget_flow(tables, flow_id)

@@ -1,6 +1,5 @@
 """Allocates and grows the conntrack array of a run, and exposes its setup to Python."""
 
-# mypy: disable-error-code="no-untyped-call,untyped-decorator"
 from __future__ import annotations
 
 from collections.abc import Sequence
@@ -11,79 +10,87 @@ import numpy as np
 from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry_point
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.conntrack import boot, steps
-from netsim.network.linux.conntrack import layout as y
-from netsim.network.linux.conntrack.keys import client_key, port_key, put, tuple_key
-from netsim.network.linux.conntrack.scan import MAX_PACKETS
-from netsim.network.linux.conntrack.templates import drop_all
+from netsim.network.linux.conntrack import boot, layout, steps
+from netsim.network.linux.conntrack.keys import (
+    insert_key,
+    make_client_key,
+    make_port_key,
+    make_tuple_key,
+)
+from netsim.network.linux.conntrack.scan import DROP_ENTRY_MAX_PACKETS
+from netsim.network.linux.conntrack.templates import drop_all_templates
 from netsim.network.linux.ipvs import service
-from netsim.network.linux.ipvs.dispatch import changed
+from netsim.network.linux.ipvs.dispatch import notify_scheduler
 from netsim.network.linux.ipvs.layout import (
     AVAILABLE,
     STARTED,
     Destination,
-    Packet,
-    Service,
+    FirstPacket,
+    VirtualService,
     service_at,
 )
-from netsim.network.linux.ipvs.plugin_abi import begin, cells
-from netsim.network.linux.sysctl import timeouts_ps
+from netsim.network.linux.ipvs.plugin_abi import count_scheduler_cells, init_virtual_service
+from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 
 MAX_CURSORS = 1 << 16
-FIRST_ROWS = 4096
+INITIAL_RECORDS = 4096
 #: Untouched pages use no memory, whereas growing the array copies all of it.
-FIRST_CELLS = 1 << 23
-W_FLOW, W_DEST = y.Flow.WIDTH, Destination.WIDTH
+INITIAL_CELLS = 1 << 23
+FLOW_WIDTH, DESTINATION_WIDTH = layout.TrackedFlow.WIDTH, Destination.WIDTH
 
 
 @entry_point
-def _start(table: Any, service_id: Any, first: Any, weights: Any) -> None:
+def _start_service(table: Ints, service_id: int, first: int, weights: Ints) -> None:
     """Start a service and add the destinations that have a weight."""
-    tables = y.tables_at(table)
-    changed(tables, service_id, -1, STARTED)
-    for place in range(len(weights) - 1, -1, -1):
-        if weights[place] >= 0:
-            service.add(tables, service_id, first + place * W_DEST, weights[place], 0, 0)
+    tables = layout.tables_at(table)
+    notify_scheduler(tables, service_id, -1, STARTED)
+    for index in range(len(weights) - 1, -1, -1):
+        if weights[index] >= 0:
+            service.add_destination(
+                tables, service_id, first + index * DESTINATION_WIDTH, weights[index], 0, 0
+            )
 
 
 @entry_point
-def _boot(table: Any, chunks: Any, balancers: Any, node: Any, now: Any) -> None:
+def _clear_node(table: Ints, chunks: Ints, balancers: Ints, node: int, now_ps: int) -> None:
     """Clear a node's state. `chunks` holds the offset and record count of each pool chunk."""
-    tables = y.tables_at(table)
-    steps.expire(tables, now)
-    boot.forget_flows(tables, node, now)
+    tables = layout.tables_at(table)
+    steps.expire_entries(tables, now_ps)
+    boot.clear_timed_flows(tables, node, now_ps)
     for i in range(0, len(chunks), 2):
-        boot.forget_others(tables, chunks[i], chunks[i + 1], node)
+        boot.clear_untimed_flows(tables, chunks[i], chunks[i + 1], node)
     for i in range(len(balancers)):
-        drop_all(tables, y.balancer_at(tables, balancers[i]).templates)
+        drop_all_templates(tables, layout.balancer_at(tables, balancers[i]).templates)
 
 
 @entry_point
-def _later(table: Any, balancers: Any, dues: Any, place: Any, what: Any, weight: Any) -> None:
-    tables = y.tables_at(table)
+def _schedule_changes(
+    table: Ints, balancers: Ints, dues: Ints, index: int, kind: int, weight: int
+) -> None:
+    tables = layout.tables_at(table)
     for i in range(len(balancers)):
-        if dues[i] < y.NEVER:
-            dest = y.balancer_at(tables, balancers[i]).dests
-            dest = place if dest < 0 else dest + place * W_DEST
-            steps.later(tables, balancers[i], dest, what, weight, dues[i])
+        if dues[i] < layout.NEVER_PS:
+            dest = layout.balancer_at(tables, balancers[i]).first_dest_id
+            dest = index if dest < 0 else dest + index * DESTINATION_WIDTH
+            steps.schedule_change(tables, balancers[i], dest, kind, weight, dues[i])
 
 
 @entry_point
-def _rehash(table: Any, first: Any, rows: Any) -> None:
-    tables = y.tables_at(table)
+def _rehash(table: Ints, first: int, rows: int) -> None:
+    tables = layout.tables_at(table)
     for i in range(rows):
-        flow_id = first + i * W_FLOW
-        flow = y.flow_at(tables, flow_id)
-        if flow.state == y.TEMPLATE:
-            put(tables, client_key(flow.balancer_id, flow.client), flow_id)
+        flow_id = first + i * FLOW_WIDTH
+        flow = layout.flow_at(tables, flow_id)
+        if flow.state == layout.TEMPLATE:
+            insert_key(tables, make_client_key(flow.balancer_id, flow.client), flow_id)
             continue
         if flow.port:
-            put(tables, port_key(flow.client, flow.towards, flow.port), flow_id)
+            insert_key(tables, make_port_key(flow.client, flow.server, flow.port), flow_id)
         if flow.nat_port:
-            put(tables, tuple_key(flow.space, flow.nat_port), flow_id)
+            insert_key(tables, make_tuple_key(flow.nat_space, flow.nat_port), flow_id)
 
 
-class Persistence(NamedTuple):
+class PersistenceSettings(NamedTuple):
     """The persistence settings of a virtual service (`ipvsadm -p` and `-M`).
 
     Attributes:
@@ -98,13 +105,13 @@ class Persistence(NamedTuple):
 
 
 #: The name of each state's timeout in `data/conntrack.yaml`.
-_TIMES = {
-    y.SYN: "syn",
-    y.OPEN: "idle",
-    y.CLOSED: "time_wait",
-    y.SENT: "syn_sent",
-    y.RESET: "close",
-    y.STREAM: "udp",
+_TIMEOUT_NAMES = {
+    layout.SYN_RECV: "syn",
+    layout.ESTABLISHED: "idle",
+    layout.TIME_WAIT: "time_wait",
+    layout.SYN_SENT: "syn_sent",
+    layout.CLOSE: "close",
+    layout.UDP_ACTIVE: "udp",
 }
 
 
@@ -119,41 +126,49 @@ class FlowTable:
         cursors = 1
         while cursors < min(clients, MAX_CURSORS):
             cursors *= 2
-        self.memory: Ints = np.zeros(FIRST_CELLS, np.int64)
-        self._used = y.Tables.WIDTH + y.STATES * y.State.WIDTH
+        self.memory: Ints = np.zeros(INITIAL_CELLS, np.int64)
+        self._used = layout.ConntrackState.WIDTH + layout.TIMED_STATE_COUNT * layout.TimerList.WIDTH
         self._chunks: list[int] = []
         self._sets: dict[tuple[int, ...], int] = {}
-        self.rows = 0
+        self.record_count = 0
         packet, rates, first_cursor, full = map(
-            self._take, (Packet.WIDTH, MAX_PACKETS + 1, cursors, cursors)
+            self._reserve, (FirstPacket.WIDTH, DROP_ENTRY_MAX_PACKETS + 1, cursors, cursors)
         )
         tables = self.tables
-        tables.free, tables.next, tables.scan, tables.tick = -1, y.NEVER, y.NEVER, y.NEVER
-        tables.packet, tables.rates, tables.cursors, tables.cursor_mask = (
+        (
+            tables.first_free_id,
+            tables.next_due_ps,
+            tables.next_scan_ps,
+            tables.next_random_drop_ps,
+        ) = -1, layout.NEVER_PS, layout.NEVER_PS, layout.NEVER_PS
+        tables.packet_id, tables.drop_entry_counters, tables.cursors, tables.cursor_mask = (
             packet,
             rates,
             first_cursor,
             cursors - 1,
         )
-        tables.full = full
-        times = timeouts_ps()
-        tables.client_time_wait, tables.scan_interval = times["client_time_wait"], times["scan"]
-        lives = {state: times[name] for state, name in _TIMES.items()} | {
-            y.REST: times["syn_sent"] - times["syn"],
-            y.PAUSED: times["udp_ipvs"] - times["udp"],
+        tables.port_search_cache = full
+        times = load_conntrack_timeouts_ps()
+        tables.client_time_wait_ps, tables.scan_interval_ps = (
+            times["client_time_wait"],
+            times["scan"],
+        )
+        timeouts_ps = {state: times[name] for state, name in _TIMEOUT_NAMES.items()} | {
+            layout.SYN_CONNTRACK_ONLY: times["syn_sent"] - times["syn"],
+            layout.UDP_IPVS_ONLY: times["udp_ipvs"] - times["udp"],
         }
-        for number, life in lives.items():
-            state = y.state_at(self.memory, number)
-            state.timeout, state.flows.head, state.flows.tail = life, -1, -1
-        self._hash(4 * FIRST_ROWS)
-        self._more(FIRST_ROWS)
+        for number, timeout_ps in timeouts_ps.items():
+            state = layout.timer_list_at(self.memory, number)
+            state.timeout_ps, state.flows.head, state.flows.tail = timeout_ps, -1, -1
+        self._rebuild_hash_table(4 * INITIAL_RECORDS)
+        self._add_records(INITIAL_RECORDS)
 
     @property
-    def tables(self) -> Any:
+    def tables(self) -> layout.ConntrackState:
         """The global fields and counters."""
-        return y.tables_at(self.memory)
+        return layout.tables_at(self.memory)
 
-    def _take(self, cells: int) -> int:
+    def _reserve(self, cells: int) -> int:
         """Reserve zeroed integers at the end of the array and return their offset."""
         first, self._used = self._used, self._used + cells
         if self._used > len(self.memory):
@@ -163,55 +178,61 @@ class FlowTable:
             self.memory = grown
         return first
 
-    def _more(self, rows: int, first: int | None = None) -> None:
+    def _add_records(self, rows: int, first: int | None = None) -> None:
         """Add records to the pool, in new memory or reusing the integers at `first`."""
         if first is None:
-            first = self._take(rows * W_FLOW)
+            first = self._reserve(rows * FLOW_WIDTH)
         else:
-            self.memory[first : first + rows * W_FLOW] = 0
-        cells, tables = self.memory[first : first + rows * W_FLOW], self.tables
-        after = cells.view(y.Flow.DTYPE)["next"]
-        after[:] = first + np.arange(1, rows + 1) * W_FLOW
-        after[-1], tables.free = tables.free, first
-        tables.left += rows
-        self.rows += rows
+            self.memory[first : first + rows * FLOW_WIDTH] = 0
+        cells, tables = self.memory[first : first + rows * FLOW_WIDTH], self.tables
+        after = cells.view(layout.TrackedFlow.DTYPE)["next"]
+        after[:] = first + np.arange(1, rows + 1) * FLOW_WIDTH
+        after[-1], tables.first_free_id = tables.first_free_id, first
+        tables.free_count += rows
+        self.record_count += rows
         self._chunks += first, rows
 
-    def _hash(self, size: int) -> None:
-        slots = self._take(size)
+    def _rebuild_hash_table(self, size: int) -> None:
+        slots = self._reserve(size)
         self.tables.slots, self.tables.mask = slots, size - 1
         for first, rows in zip(self._chunks[::2], self._chunks[1::2], strict=True):
             _rehash(self.memory, first, rows)
 
-    def node(self) -> int:
+    def add_node(self) -> int:
         """Add a node and return its ID."""
-        node_id = self._take(y.Node.WIDTH)
-        node, tables = y.node_at(self.memory, node_id), self.tables
-        node.before, node.scan, tables.nodes = tables.nodes, y.NEVER, node_id
+        node_id = self._reserve(layout.ConntrackNode.WIDTH)
+        node, tables = layout.node_at(self.memory, node_id), self.tables
+        node.previous_node_id, node.next_scan_ps, tables.last_node_id = (
+            tables.last_node_id,
+            layout.NEVER_PS,
+            node_id,
+        )
         return node_id
 
-    def namespace(self, node: int, most: int, *, sandbox: bool, evicts: bool = False) -> int:
+    def add_namespace(
+        self, node: int, max_entries: int, *, has_ipvs: bool, can_evict_nat: bool = False
+    ) -> int:
         """Add a network namespace and return its ID. See `ConntrackNamespace` for the arguments."""
-        namespace_id = self._take(y.Namespace.WIDTH)
-        namespace = y.namespace_at(self.memory, namespace_id)
-        namespace.most, namespace.node_id, namespace.sandbox, namespace.evicts = (
-            most,
+        namespace_id = self._reserve(layout.ConntrackNamespace.WIDTH)
+        namespace = layout.namespace_at(self.memory, namespace_id)
+        namespace.max_entries, namespace.node_id, namespace.has_ipvs, namespace.can_evict_nat = (
+            max_entries,
             node,
-            sandbox,
-            evicts,
+            has_ipvs,
+            can_evict_nat,
         )
         return namespace_id
 
-    def namespaces(self, namespaces: Sequence[int]) -> int:
+    def intern_namespace_set(self, namespaces: Sequence[int]) -> int:
         """Return the offset of a shared list of up to four namespace IDs."""
         set_id = self._sets.get(key := tuple(namespaces))
         if set_id is None:
-            assert len(key) <= y.NAMESPACES
-            set_id = self._sets[key] = self._take(y.NAMESPACES)
+            assert len(key) <= layout.MAX_NAMESPACES
+            set_id = self._sets[key] = self._reserve(layout.MAX_NAMESPACES)
             self.memory[set_id : set_id + len(key)] = key
         return set_id
 
-    def balancer(
+    def add_balancer(
         self,
         key: int,
         scheduler: str,
@@ -220,12 +241,12 @@ class FlowTable:
         dests: Sequence[tuple[int, int]] | Ints | int,
         *,
         reuse_mode: int,
-        drops: bool,
+        drops_reused_syn: bool,
         expire_nodest: bool,
-        persistence: Persistence | None = None,
+        persistence: PersistenceSettings | None = None,
         random_drop: bool = False,
         node: int = 0,
-        lingers: bool = False,
+        keeps_orphaned_entries: bool = False,
     ) -> int:
         """Add a virtual service on a node and return its balancer ID.
 
@@ -251,84 +272,95 @@ class FlowTable:
             if isinstance(dests, int)
             else np.array(dests, np.int64).reshape(-1, 2)
         )
-        own = cells(scheduler, len(listed))
-        balancer_id, service_id = self._take(y.Balancer.WIDTH), self._take(Service.WIDTH)
-        sched_data, first = self._take(own), self._take(len(listed) * W_DEST)
-        balancer = y.balancer_at(self.memory, balancer_id)
-        balancer.key, balancer.service_id, balancer.dests, balancer.vip = (
+        own = count_scheduler_cells(scheduler, len(listed))
+        balancer_id, service_id = (
+            self._reserve(layout.Balancer.WIDTH),
+            self._reserve(VirtualService.WIDTH),
+        )
+        sched_data, first = self._reserve(own), self._reserve(len(listed) * DESTINATION_WIDTH)
+        balancer = layout.balancer_at(self.memory, balancer_id)
+        balancer.random_key, balancer.service_id, balancer.first_dest_id, balancer.vip = (
             key,
             service_id,
             first,
             target,
         )
-        balancer.conn_reuse_mode, balancer.drops_reused = reuse_mode, drops
-        balancer.expire_nodest_conn, balancer.node_id, balancer.lingers = (
+        balancer.conn_reuse_mode, balancer.drops_reused_syn = reuse_mode, drops_reused_syn
+        balancer.expire_nodest_conn, balancer.node_id, balancer.keeps_orphaned_entries = (
             expire_nodest,
             node,
-            lingers,
+            keeps_orphaned_entries,
         )
         for rows in (balancer.changes, balancer.templates):
             rows.head = rows.tail = -1
         if persistence is not None:
-            balancer.timeout, balancer.expire_quiescent_template = (
+            balancer.timeout_ps, balancer.expire_quiescent_template = (
                 persistence.time_ps,
                 persistence.quiescent,
             )
             balancer.netmask = (1 << 32) - (1 << (32 - persistence.prefix))
         if random_drop:
             balancer.drop_entry, tables = 1, self.tables
-            if tables.tick == y.NEVER:  # A pass that is already scheduled keeps its time.
-                tables.tick = PS_PER_S
-            tables.next = min(tables.next, tables.tick)
-        begin(self.memory, service_id, scheduler, flags, sched_data, own)
+            if (
+                tables.next_random_drop_ps == layout.NEVER_PS
+            ):  # A pass that is already scheduled keeps its time.
+                tables.next_random_drop_ps = PS_PER_S
+            tables.next_due_ps = min(tables.next_due_ps, tables.next_random_drop_ps)
+        init_virtual_service(self.memory, service_id, scheduler, flags, sched_data, own)
         if isinstance(dests, int):
-            service, balancer.dests = service_at(self.memory, service_id), -1
-            service.by_need, service.unmade, service.num_dests = 1, dests, dests
+            service, balancer.first_dest_id = service_at(self.memory, service_id), -1
+            service.has_lazy_destinations, service.unallocated_count, service.num_dests = (
+                1,
+                dests,
+                dests,
+            )
             return balancer_id
-        rows = self.memory[first : first + len(listed) * W_DEST].view(Destination.DTYPE)
+        rows = self.memory[first : first + len(listed) * DESTINATION_WIDTH].view(Destination.DTYPE)
         rows["number"], rows["addr"], rows["next"] = np.arange(len(listed)), listed[:, 0], -1
         if scheduler == "rr" and len(listed) and (listed[:, 1] >= 0).all():
-            self._link(service_id, first, rows, listed[:, 1])
+            self._link_all_destinations(service_id, first, rows, listed[:, 1])
         else:
-            _start(self.memory, service_id, first, listed[:, 1].copy())
+            _start_service(self.memory, service_id, first, listed[:, 1].copy())
         return balancer_id
 
-    def _link(self, service_id: int, first: int, rows: Any, weights: Ints) -> None:
+    def _link_all_destinations(self, service_id: int, first: int, rows: Any, weights: Ints) -> None:
         """Link all destinations at once, for a scheduler that has no state."""
-        places = first + np.arange(len(rows)) * W_DEST
-        rows["next"][:-1], rows["prev"][1:], rows["prev"][0] = places[1:], places[:-1], -1
+        dest_count = first + np.arange(len(rows)) * DESTINATION_WIDTH
+        rows["next"][:-1], rows["prev"][1:], rows["prev"][0] = dest_count[1:], dest_count[:-1], -1
         rows["flags"], rows["weight"], rows["last_weight"] = AVAILABLE, weights, weights
         service = service_at(self.memory, service_id)
         service.destinations.head, service.destinations.tail, service.num_dests = (
-            int(places[0]),
-            int(places[-1]),
+            int(dest_count[0]),
+            int(dest_count[-1]),
             len(rows),
         )
 
     def grow(self) -> None:
         """Double the number of records in the pool."""
-        self._more(self.rows)
+        self._add_records(self.record_count)
         size, old = self.tables.mask + 1, self.tables.slots
-        if 4 * self.rows > size:
-            self._hash(2 * size)
-            self._more(size // W_FLOW, old)
+        if 4 * self.record_count > size:
+            self._rebuild_hash_table(2 * size)
+            self._add_records(size // FLOW_WIDTH, old)
 
-    def room(self, rows: int) -> None:
+    def reserve_records(self, rows: int) -> None:
         """Grow the pool until it has the given number of free records."""
-        while self.tables.left < rows:
+        while self.tables.free_count < rows:
             self.grow()
 
-    def later(
-        self, balancers: int | Ints, place: int, what: int, weight: int, due: int | Ints
+    def schedule_change(
+        self, balancers: int | Ints, index: int, kind: int, weight: int, due_ps: int | Ints
     ) -> None:
         """Schedule a change to a destination in one or more balancers, each at its time."""
         lists, dues = (
             np.atleast_1d(np.asarray(balancers, np.int64)),
-            np.atleast_1d(np.asarray(due, np.int64)),
+            np.atleast_1d(np.asarray(due_ps, np.int64)),
         )
-        self.room(8 + (1 + steps.MADE_BY_CHANGE) * len(lists))
-        _later(self.memory, lists, dues, place, what, weight)
+        self.reserve_records(8 + (1 + steps.RECORDS_PER_LAZY_CHANGE) * len(lists))
+        _schedule_changes(self.memory, lists, dues, index, kind, weight)
 
-    def boot(self, node: int, balancers: Sequence[int], now: int) -> None:
+    def clear_node(self, node: int, balancers: Sequence[int], now_ps: int) -> None:
         """Clear all connection state of a node and the templates of its balancers."""
-        _boot(self.memory, np.array(self._chunks), np.array(balancers, np.int64), node, now)
+        _clear_node(
+            self.memory, np.array(self._chunks), np.array(balancers, np.int64), node, now_ps
+        )

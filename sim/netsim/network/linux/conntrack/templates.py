@@ -7,88 +7,102 @@ extension, a new connection also extends it by only one minute.
 
 from __future__ import annotations
 
-from netsim.network.linux.conntrack.free_rows import give_back
-from netsim.network.linux.conntrack.keys import client_key, put, remove, template_of_client
+from netsim.core.jit.records import NO_ROW, QueueEnds
+from netsim.network.linux.conntrack.free_rows import free_record
+from netsim.network.linux.conntrack.keys import (
+    find_template,
+    insert_key,
+    make_client_key,
+    remove_key,
+)
 from netsim.network.linux.conntrack.layout import (
-    STALE,
+    STALE_TEMPLATE,
     TEMPLATE,
+    ConntrackState,
     balancer_at,
     flow_at,
     template_at,
     timed_at,
 )
 from netsim.network.linux.ipvs.layout import AVAILABLE, dest_at
-from netsim.network.linux.linked_list import put_behind, take_out
+from netsim.network.linux.linked_list import insert_after, remove_from_list
 
-AGAIN_PS = 60_000_000_000_000
+EXTENSION_PS = 60_000_000_000_000
 
 
-def link_by_due(tables, queue, row_id, due):
+def insert_by_due_time(tables: ConntrackState, queue: QueueEnds, row_id: int, due_ps: int) -> None:
     """Insert a record into a list that is sorted by due time."""
-    timed_at(tables, row_id).due = due
+    timed_at(tables, row_id).due_ps = due_ps
     before_id = queue.tail
-    while before_id >= 0 and timed_at(tables, before_id).due > due:
+    while before_id != NO_ROW and timed_at(tables, before_id).due_ps > due_ps:
         before_id = timed_at(tables, before_id).prev
-    put_behind(tables, queue, before_id, row_id)
+    insert_after(tables, queue, before_id, row_id)
 
 
-def due_templates(tables, balancer_id, now):
+def expire_templates(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
     """Remove a balancer's expired templates, and extend those that are still in use."""
     templates = balancer_at(tables, balancer_id).templates
-    while templates.head >= 0 and template_at(tables, templates.head).due <= now:
+    while templates.head != NO_ROW and template_at(tables, templates.head).due_ps <= now_ps:
         template_id = templates.head
         template = template_at(tables, template_id)
-        take_out(tables, templates, template_id)
-        held_until = now + 1 if template.n_control else template.idle_since
-        due = template.due
-        while due <= now and due < held_until:
-            due += AGAIN_PS
-            template.timeout = AGAIN_PS
-        if due <= now:
-            _drop(tables, template_id)
+        remove_from_list(tables, templates, template_id)
+        held_until = now_ps + 1 if template.n_control else template.idle_since_ps
+        due_ps = template.due_ps
+        while due_ps <= now_ps and due_ps < held_until:
+            due_ps += EXTENSION_PS
+            template.timeout_ps = EXTENSION_PS
+        if due_ps <= now_ps:
+            _drop_template(tables, template_id)
         else:
-            link_by_due(tables, templates, template_id, due)
+            insert_by_due_time(tables, templates, template_id, due_ps)
 
 
-def drop_all(tables, templates):
+def drop_all_templates(tables: ConntrackState, templates: QueueEnds) -> None:
     """Remove all templates in a list."""
-    while templates.head >= 0:
+    while templates.head != NO_ROW:
         template_id = templates.head
-        take_out(tables, templates, template_id)
-        _drop(tables, template_id)
+        remove_from_list(tables, templates, template_id)
+        _drop_template(tables, template_id)
 
 
-def _drop(tables, template_id):
-    _stale(tables, template_id)
+def _drop_template(tables: ConntrackState, template_id: int) -> None:
+    _mark_stale(tables, template_id)
     dest_at(tables, template_at(tables, template_id).dest_id).persistconns -= 1
-    give_back(tables, template_id)
+    free_record(tables, template_id)
 
 
-def _stale(tables, template_id):
+def _mark_stale(tables: ConntrackState, template_id: int) -> None:
     """Remove a template from the hash table, so that lookups no longer find it."""
     template = template_at(tables, template_id)
     if template.state == TEMPLATE:
-        remove(tables, client_key(template.balancer_id, template.client), template_id)
-        template.state = STALE
+        remove_key(tables, make_client_key(template.balancer_id, template.client), template_id)
+        template.state = STALE_TEMPLATE
 
 
-def template_of(tables, balancer_id, source):
+def find_valid_template(tables: ConntrackState, balancer_id: int, source: int) -> int:
     """Return a client's valid template, or `NO_ROW` (ip_vs_check_template).
 
     A template is invalid if its destination was removed or, with expire_quiescent_template, has
     weight 0.
     """
     balancer = balancer_at(tables, balancer_id)
-    template_id = template_of_client(tables, balancer_id, source & balancer.netmask)
-    if template_id >= 0:
+    template_id = find_template(tables, balancer_id, source & balancer.netmask)
+    if template_id != NO_ROW:
         dest = dest_at(tables, template_at(tables, template_id).dest_id)
         if not dest.flags & AVAILABLE or (balancer.expire_quiescent_template and dest.weight == 0):
-            _stale(tables, template_id)
-            return -1
+            _mark_stale(tables, template_id)
+            return NO_ROW
     return template_id
 
 
-def remember(tables, template_id, balancer_id, source, dest_id, now):
+def init_template(
+    tables: ConntrackState,
+    template_id: int,
+    balancer_id: int,
+    source: int,
+    dest_id: int,
+    now_ps: int,
+) -> None:
     """Initialize a free record as the template that maps a client network to a destination."""
     balancer, template = balancer_at(tables, balancer_id), template_at(tables, template_id)
     template.state = TEMPLATE
@@ -98,18 +112,18 @@ def remember(tables, template_id, balancer_id, source, dest_id, now):
     template.port = 0
     template.nat_port = 0
     template.n_control = 0
-    template.idle_since = now
-    template.timeout = balancer.timeout
+    template.idle_since_ps = now_ps
+    template.timeout_ps = balancer.timeout_ps
     dest_at(tables, dest_id).persistconns += 1
-    put(tables, client_key(balancer_id, template.client), template_id)
-    link_by_due(tables, balancer.templates, template_id, now + balancer.timeout)
+    insert_key(tables, make_client_key(balancer_id, template.client), template_id)
+    insert_by_due_time(tables, balancer.templates, template_id, now_ps + balancer.timeout_ps)
 
 
-def hold(tables, template_id, flow_id, now):
+def attach_to_template(tables: ConntrackState, template_id: int, flow_id: int, now_ps: int) -> None:
     """Attach a connection to a template and restart the template's timeout."""
     template = template_at(tables, template_id)
     templates = balancer_at(tables, template.balancer_id).templates
     template.n_control += 1
-    flow_at(tables, flow_id).control = template_id
-    take_out(tables, templates, template_id)
-    link_by_due(tables, templates, template_id, now + template.timeout)
+    flow_at(tables, flow_id).template_id = template_id
+    remove_from_list(tables, templates, template_id)
+    insert_by_due_time(tables, templates, template_id, now_ps + template.timeout_ps)

@@ -5,207 +5,210 @@ Each state has one timeout, so appending to its list keeps the list sorted by ex
 
 from __future__ import annotations
 
-from netsim.network.linux.conntrack.free_rows import give_back
-from netsim.network.linux.conntrack.keys import port_key, remove, tuple_key
+from netsim.core.jit.records import NO_ROW
+from netsim.network.linux.conntrack.free_rows import free_record
+from netsim.network.linux.conntrack.keys import make_port_key, make_tuple_key, remove_key
 from netsim.network.linux.conntrack.layout import (
-    CLOSED,
-    FRAGILE,
-    LOST,
+    CLOSE,
+    ESTABLISHED,
+    ESTABLISHED_UNTIMED,
     NOT_CLOSED,
-    OPEN,
-    PAUSED,
-    RESET,
-    REST,
-    SENT,
-    STATES,
-    STREAM,
-    SYN,
-    UNTIMED,
+    SYN_CONNTRACK_ONLY,
+    SYN_RECV,
+    SYN_SENT,
+    TIME_WAIT,
+    TIMED_STATE_COUNT,
+    UDP_ACTIVE,
+    UDP_IPVS_ONLY,
+    UNASSURED_STATES,
+    UNTRACKED,
+    ConntrackState,
+    TrackedFlow,
     flow_at,
-    state_at,
     template_at,
+    timer_list_at,
 )
-from netsim.network.linux.conntrack.namespaces import assure, leave
+from netsim.network.linux.conntrack.namespaces import assure_entries, remove_entries
 from netsim.network.linux.ipvs.layout import dest_at
-from netsim.network.linux.ipvs.service import turn, unbind
-from netsim.network.linux.linked_list import put_behind, take_out
+from netsim.network.linux.ipvs.service import set_connection_active, unbind_connection
+from netsim.network.linux.linked_list import insert_after, remove_from_list
 
 
-def link(tables, flow_id, state, now):
+def start_timer(tables: ConntrackState, flow_id: int, state: int, now_ps: int) -> None:
     """Put a flow in a state and start that state's timeout."""
-    flow, its = flow_at(tables, flow_id), state_at(tables, state)
+    flow, timer_list = flow_at(tables, flow_id), timer_list_at(tables, state)
     flow.state = state
-    flow.due = now + its.timeout
-    if state == CLOSED:
-        tables.freed += 1
-    if its.flows.head < 0:
-        tables.next = min(tables.next, flow.due)
-    put_behind(tables, its.flows, its.flows.tail, flow_id)
+    flow.due_ps = now_ps + timer_list.timeout_ps
+    if state == TIME_WAIT:
+        tables.port_free_epoch += 1
+    if timer_list.flows.head == NO_ROW:
+        tables.next_due_ps = min(tables.next_due_ps, flow.due_ps)
+    insert_after(tables, timer_list.flows, timer_list.flows.tail, flow_id)
 
 
-def unlink(tables, flow_id):
+def stop_timer(tables: ConntrackState, flow_id: int) -> None:
     """Remove a flow from the timer list of its state."""
     state = flow_at(tables, flow_id).state
-    if state < STATES:
-        take_out(tables, state_at(tables, state).flows, flow_id)
+    if state < TIMED_STATE_COUNT:
+        remove_from_list(tables, timer_list_at(tables, state).flows, flow_id)
 
 
-def due_flows(tables, now):
+def expire_flows(tables: ConntrackState, now_ps: int) -> None:
     """Handle all flows whose timeout has passed."""
-    for state in range(STATES):
-        flows = state_at(tables, state).flows
-        while flows.head >= 0 and flow_at(tables, flows.head).due <= now:
+    for state in range(TIMED_STATE_COUNT):
+        flows = timer_list_at(tables, state).flows
+        while flows.head != NO_ROW and flow_at(tables, flows.head).due_ps <= now_ps:
             flow_id = flows.head
-            tables.now = flow_at(tables, flow_id).due
-            if state == OPEN:
-                tables.idled += 1
-                lose(tables, flow_id)
-            elif state == SYN:
-                unanswered(tables, flow_id)
-            elif state == STREAM:
-                pause(tables, flow_id)
+            tables.now_ps = flow_at(tables, flow_id).due_ps
+            if state == ESTABLISHED:
+                tables.idle_timeouts += 1
+                drop_established_entry(tables, flow_id)
+            elif state == SYN_RECV:
+                _expire_unanswered_syn(tables, flow_id)
+            elif state == UDP_ACTIVE:
+                _expire_udp_conntrack(tables, flow_id)
             else:
-                forget(tables, flow_id)
-    tables.now = now
+                forget_flow(tables, flow_id)
+    tables.now_ps = now_ps
 
 
-def when_next(tables):
+def update_next_due_time(tables: ConntrackState) -> None:
     """Recompute the time of the next timeout or scan."""
-    tables.next = min(tables.scan, tables.tick)
-    for state in range(STATES):
-        flow_id = state_at(tables, state).flows.head
-        if flow_id >= 0:
-            tables.next = min(tables.next, flow_at(tables, flow_id).due)
+    tables.next_due_ps = min(tables.next_scan_ps, tables.next_random_drop_ps)
+    for state in range(TIMED_STATE_COUNT):
+        flow_id = timer_list_at(tables, state).flows.head
+        if flow_id != NO_ROW:
+            tables.next_due_ps = min(tables.next_due_ps, flow_at(tables, flow_id).due_ps)
 
 
-def no_destination(tables, flow):
+def remove_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
     """Remove a flow's IPVS entry."""
-    if flow.dest_id >= 0:
-        unbind(dest_at(tables, flow.dest_id), flow.active)
-        flow.dest_id = -1
-        if flow.control >= 0:
-            template = template_at(tables, flow.control)
+    if flow.dest_id != NO_ROW:
+        unbind_connection(dest_at(tables, flow.dest_id), flow.active)
+        flow.dest_id = NO_ROW
+        if flow.template_id != NO_ROW:
+            template = template_at(tables, flow.template_id)
             template.n_control -= 1
-            template.idle_since = tables.now
-            flow.control = -1
+            template.idle_since_ps = tables.now_ps
+            flow.template_id = NO_ROW
 
 
-def no_tuple(tables, flow_id):
+def free_nat_tuple(tables: ConntrackState, flow_id: int) -> None:
     """Free a flow's translated source port."""
     flow = flow_at(tables, flow_id)
     if flow.nat_port:
-        remove(tables, tuple_key(flow.space, flow.nat_port), flow_id)
+        remove_key(tables, make_tuple_key(flow.nat_space, flow.nat_port), flow_id)
         flow.nat_port = 0
 
 
-def unanswered(tables, flow_id):
+def _expire_unanswered_syn(tables: ConntrackState, flow_id: int) -> None:
     """Expire the IPVS entry of an unanswered SYN. Other namespaces keep theirs longer."""
     flow = flow_at(tables, flow_id)
-    no_destination(tables, flow)
-    no_tuple(tables, flow_id)
-    leave(tables, flow, fragile=1, sandboxes=True)
-    _rest(tables, flow_id, REST, known=flow.held != 0)
+    remove_ipvs_entry(tables, flow)
+    free_nat_tuple(tables, flow_id)
+    remove_entries(tables, flow, unassured=1, only_ipvs_namespaces=True)
+    _move_or_forget(tables, flow_id, SYN_CONNTRACK_ONLY, has_entries=flow.entry_mask != 0)
 
 
-def pause(tables, flow_id):
+def _expire_udp_conntrack(tables: ConntrackState, flow_id: int) -> None:
     """Expire the conntrack entries of a UDP flow. IPVS keeps its entry longer."""
     flow = flow_at(tables, flow_id)
-    no_tuple(tables, flow_id)
-    leave(tables, flow, fragile=1)
-    _rest(tables, flow_id, PAUSED, known=flow.dest_id >= 0)
+    free_nat_tuple(tables, flow_id)
+    remove_entries(tables, flow, unassured=1)
+    _move_or_forget(tables, flow_id, UDP_IPVS_ONLY, has_entries=flow.dest_id != NO_ROW)
 
 
-def _rest(tables, flow_id, state, *, known: bool):
+def _move_or_forget(tables: ConntrackState, flow_id: int, state: int, *, has_entries: bool) -> None:
     """Move a flow to another state if it still has entries, and otherwise forget it."""
-    unlink(tables, flow_id)
-    if known:
-        link(tables, flow_id, state, tables.now)
+    stop_timer(tables, flow_id)
+    if has_entries:
+        start_timer(tables, flow_id, state, tables.now_ps)
     else:
-        flow_at(tables, flow_id).state = LOST
-        forget(tables, flow_id)
+        flow_at(tables, flow_id).state = UNTRACKED
+        forget_flow(tables, flow_id)
 
 
-def drop_early(tables, flow_id):
+def evict_flow(tables: ConntrackState, flow_id: int) -> None:
     """Evict a flow's unassured entries. A UDP flow keeps its IPVS entry."""
-    if flow_at(tables, flow_id).state == STREAM:
-        pause(tables, flow_id)
+    if flow_at(tables, flow_id).state == UDP_ACTIVE:
+        _expire_udp_conntrack(tables, flow_id)
     else:
-        forget(tables, flow_id)
+        forget_flow(tables, flow_id)
 
 
-def lose(tables, flow_id):
+def drop_established_entry(tables: ConntrackState, flow_id: int) -> None:
     """Remove the IPVS entry of an open connection without notifying either end.
 
     The conntrack entry and NAT tuple in the IPVS namespace go with it (ip_vs_conn_drop_conntrack).
     """
     flow = flow_at(tables, flow_id)
-    unlink(tables, flow_id)
-    no_destination(tables, flow)
-    no_tuple(tables, flow_id)
-    leave(tables, flow, fragile=0, sandboxes=True)
-    flow.state = LOST
+    stop_timer(tables, flow_id)
+    remove_ipvs_entry(tables, flow)
+    free_nat_tuple(tables, flow_id)
+    remove_entries(tables, flow, unassured=0, only_ipvs_namespaces=True)
+    flow.state = UNTRACKED
 
 
-def forget(tables, flow_id):
+def forget_flow(tables: ConntrackState, flow_id: int) -> None:
     """Remove all entries of a flow, and free its record if the connection is closed."""
     flow = flow_at(tables, flow_id)
-    unlink(tables, flow_id)
-    no_destination(tables, flow)
-    no_tuple(tables, flow_id)
-    leave(tables, flow, fragile=1 if flow.state in FRAGILE else 0)
-    flow.state = LOST
+    stop_timer(tables, flow_id)
+    remove_ipvs_entry(tables, flow)
+    free_nat_tuple(tables, flow_id)
+    remove_entries(tables, flow, unassured=1 if flow.state in UNASSURED_STATES else 0)
+    flow.state = UNTRACKED
     flow.in_pkts = 0
-    flow.replaced = 0
-    if flow.owned != NOT_CLOSED:
-        tables.freed += 1
+    flow.replaced_dest_id = 0
+    if flow.close_state != NOT_CLOSED:
+        tables.port_free_epoch += 1
         if flow.port:
-            remove(tables, port_key(flow.client, flow.towards, flow.port), flow_id)
+            remove_key(tables, make_port_key(flow.client, flow.server, flow.port), flow_id)
             flow.port = 0
-        give_back(tables, flow_id)
+        free_record(tables, flow_id)
 
 
-def answered(tables, flow_id, now):
+def establish_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None:
     """Mark a connection as established. Its entries become assured."""
     flow = flow_at(tables, flow_id)
-    if flow.state != SYN and flow.state != SENT and flow.state != REST:
+    if flow.state != SYN_RECV and flow.state != SYN_SENT and flow.state != SYN_CONNTRACK_ONLY:
         return
-    tables.now = now
-    unlink(tables, flow_id)
-    assure(tables, flow)
-    if flow.dest_id >= 0:
-        link(tables, flow_id, OPEN, now)
+    tables.now_ps = now_ps
+    stop_timer(tables, flow_id)
+    assure_entries(tables, flow)
+    if flow.dest_id != NO_ROW:
+        start_timer(tables, flow_id, ESTABLISHED, now_ps)
     else:
-        flow.state = UNTIMED
+        flow.state = ESTABLISHED_UNTIMED
 
 
-def refused(tables, flow_id, now):
+def refuse_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None:
     """Handle an RST in reply to a SYN. Conntrack drops its entries, and IPVS enters CLOSE."""
     flow = flow_at(tables, flow_id)
-    if flow.state != SYN and flow.state != SENT and flow.state != REST:
+    if flow.state != SYN_RECV and flow.state != SYN_SENT and flow.state != SYN_CONNTRACK_ONLY:
         return
-    tables.now = now
-    no_tuple(tables, flow_id)
-    leave(tables, flow, fragile=1)
-    if flow.dest_id >= 0:
-        closes(tables, flow_id, RESET, now)
+    tables.now_ps = now_ps
+    free_nat_tuple(tables, flow_id)
+    remove_entries(tables, flow, unassured=1)
+    if flow.dest_id != NO_ROW:
+        deactivate_flow(tables, flow_id, CLOSE, now_ps)
     else:
-        unlink(tables, flow_id)
-        flow.state = LOST
+        stop_timer(tables, flow_id)
+        flow.state = UNTRACKED
 
 
-def reset(tables, flow_id, now):
+def reset_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None:
     """Handle an RST on an open connection. All entries enter CLOSE."""
     state = flow_at(tables, flow_id).state
-    if state in (OPEN, UNTIMED):
-        tables.now = now
-        closes(tables, flow_id, RESET, now)
+    if state in (ESTABLISHED, ESTABLISHED_UNTIMED):
+        tables.now_ps = now_ps
+        deactivate_flow(tables, flow_id, CLOSE, now_ps)
 
 
-def closes(tables, flow_id, state, now):
+def deactivate_flow(tables: ConntrackState, flow_id: int, state: int, now_ps: int) -> None:
     """Move a flow to a state in which IPVS counts it as inactive."""
     flow = flow_at(tables, flow_id)
-    unlink(tables, flow_id)
-    if flow.dest_id >= 0 and flow.active == 1:
+    stop_timer(tables, flow_id)
+    if flow.dest_id != NO_ROW and flow.active == 1:
         flow.active = 0
-        turn(dest_at(tables, flow.dest_id), 0)
-    link(tables, flow_id, state, now)
+        set_connection_active(dest_at(tables, flow.dest_id), 0)
+    start_timer(tables, flow_id, state, now_ps)

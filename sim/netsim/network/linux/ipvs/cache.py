@@ -6,79 +6,85 @@ one is reused. This is rare, because the addresses are VIPs, of which there are 
 
 from __future__ import annotations
 
-from netsim.core.jit.records import Row, make_row_accessor
+from netsim.core.jit.records import NO_ROW, IntView, Row, RowMemory, make_row_accessor
 from netsim.network.linux.ipvs.hashing import hash_32
-from netsim.network.linux.ipvs.layout import sched_data
+from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, sched_data
 
-BITS = 10
-BUCKETS = 1 << BITS
+BUCKET_BITS = 10
+BUCKET_COUNT = 1 << BUCKET_BITS
 EXPIRATION_PS = 86_400 * 10**12  # net.ipv4.vs.lblc_expiration and lblcr_expiration
 
 
-class Entry(Row, line=False):
+class LocalityEntry(Row, line=False):
     """The cache entry of one address (struct ip_vs_lblcr_entry), followed by its servers."""
 
     next: int  # The next entry in the same bucket, or NO_ROW.
     addr: int  # 32 bits in host order.
-    lastuse: int
-    lastmod: int  # When the set of servers last changed.
-    size: int
+    last_used_ps: int
+    last_modified_ps: int  # When the set of servers last changed.
+    server_count: int
 
 
-entry_at = make_row_accessor(Entry)
+entry_at = make_row_accessor(LocalityEntry)
 
 
-def cells(rows: int, servers: int) -> int:
+def count_cache_cells(entry_count: int, servers: int) -> int:
     """Return the number of integers needed for the buckets and for the given entries."""
-    return BUCKETS + rows * (Entry.WIDTH + servers)
+    return BUCKET_COUNT + entry_count * (LocalityEntry.WIDTH + servers)
 
 
-def start(tables, service, rows):
+def init_cache(tables: RowMemory, service: VirtualService, entry_count: int) -> None:
     """Initialize an empty cache. All unused entries start in bucket 0."""
     buckets = sched_data(tables, service)
-    for bucket in range(BUCKETS):
-        buckets[bucket] = -1
-    for row in range(rows):
-        entry_id = service.sched_data + BUCKETS + row * ((service.cells - BUCKETS) // rows)
+    for bucket in range(BUCKET_COUNT):
+        buckets[bucket] = NO_ROW
+    for row in range(entry_count):
+        entry_id = (
+            service.sched_data
+            + BUCKET_COUNT
+            + row * ((service.sched_data_size - BUCKET_COUNT) // entry_count)
+        )
         entry = entry_at(tables, entry_id)
-        entry.lastuse = -EXPIRATION_PS
+        entry.last_used_ps = -EXPIRATION_PS
         entry.next = buckets[0]
         buckets[0] = entry_id
 
 
-def entry_of(tables, service, packet):
+def get_or_create_entry(
+    tables: RowMemory, service: VirtualService, packet: FirstPacket
+) -> LocalityEntry:
     """Return the entry for a packet's target address, and mark it as used."""
     buckets = sched_data(tables, service)
-    bucket = hash_32(packet.target, BITS)
+    bucket = hash_32(packet.target, BUCKET_BITS)
     entry_id = buckets[bucket]
-    while entry_id >= 0 and entry_at(tables, entry_id).addr != packet.target:
+    while entry_id != NO_ROW and entry_at(tables, entry_id).addr != packet.target:
         entry_id = entry_at(tables, entry_id).next
-    if entry_id < 0:
-        entry_id = _oldest(tables, buckets)
+    if entry_id == NO_ROW:
+        entry_id = _evict_oldest_entry(tables, buckets)
         entry = entry_at(tables, entry_id)
-        entry.addr, entry.size = packet.target, 0
+        entry.addr, entry.server_count = packet.target, 0
         entry.next = buckets[bucket]
         buckets[bucket] = entry_id
     entry = entry_at(tables, entry_id)
-    if packet.now - entry.lastuse >= EXPIRATION_PS:
-        entry.size = 0
-    entry.lastuse = packet.now
+    if packet.now_ps - entry.last_used_ps >= EXPIRATION_PS:
+        entry.server_count = 0
+    entry.last_used_ps = packet.now_ps
     return entry
 
 
-def _oldest(tables, buckets):
+def _evict_oldest_entry(tables: RowMemory, buckets: IntView) -> int:
     """Remove the least recently used entry from its bucket and return its ID."""
-    oldest_id, before_id, where = -1, -1, 0
-    for bucket in range(BUCKETS):
-        last_id, entry_id = -1, buckets[bucket]
-        while entry_id >= 0:
+    oldest_id, before_id, oldest_bucket = NO_ROW, NO_ROW, 0
+    for bucket in range(BUCKET_COUNT):
+        last_id, entry_id = NO_ROW, buckets[bucket]
+        while entry_id != NO_ROW:
             entry = entry_at(tables, entry_id)
-            if oldest_id < 0 or entry.lastuse < entry_at(tables, oldest_id).lastuse:
-                oldest_id, before_id, where = entry_id, last_id, bucket
+            if oldest_id == NO_ROW or entry.last_used_ps < entry_at(tables, oldest_id).last_used_ps:
+                oldest_id, before_id, oldest_bucket = entry_id, last_id, bucket
             last_id, entry_id = entry_id, entry.next
     after_id = entry_at(tables, oldest_id).next
-    if before_id < 0:
-        buckets[where] = after_id
+    if before_id == NO_ROW:
+        buckets[oldest_bucket] = after_id
     else:
         entry_at(tables, before_id).next = after_id
     return oldest_id

@@ -2,23 +2,30 @@
 
 from __future__ import annotations
 
-from netsim.network.linux.ipvs.buckets import BITS, BUCKETS, fill
+from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.network.linux.ipvs.buckets import BUCKET_BITS, BUCKET_COUNT, fill_buckets
 from netsim.network.linux.ipvs.hashing import hash_32
-from netsim.network.linux.ipvs.layout import AVAILABLE, dest_at, sched_data
-from netsim.network.linux.ipvs.lists import eligible
+from netsim.network.linux.ipvs.layout import (
+    AVAILABLE,
+    FirstPacket,
+    VirtualService,
+    dest_at,
+    sched_data,
+)
+from netsim.network.linux.ipvs.lists import is_eligible
 
-CELLS = BUCKETS
+CELLS = BUCKET_COUNT
 
 
-def changed(tables, service, dest_id, what):
+def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Refill the buckets after the list of destinations has changed."""
-    fill(tables, service, weighted=False)
+    fill_buckets(tables, service, weighted=False)
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the destination in the target address's bucket, or `NO_ROW` if unavailable."""
-    dest_id = sched_data(tables, service)[hash_32(packet.target, BITS)]
-    if dest_id < 0:
-        return -1
+    dest_id = sched_data(tables, service)[hash_32(packet.target, BUCKET_BITS)]
+    if dest_id == NO_ROW:
+        return NO_ROW
     dest = dest_at(tables, dest_id)
-    return dest_id if eligible(dest) and dest.flags & AVAILABLE else -1
+    return dest_id if is_eligible(dest) and dest.flags & AVAILABLE else NO_ROW

@@ -8,7 +8,7 @@ from types import FunctionType
 from typing import Any
 
 from netsim.core.jit.compiled import LazyUnit, call_at
-from netsim.core.jit.records import view_ints
+from netsim.core.jit.records import RowMemory, view_ints
 from netsim.network.linux.ipvs import (
     dh,
     fo,
@@ -27,14 +27,14 @@ from netsim.network.linux.ipvs import (
 )
 from netsim.network.linux.ipvs.layout import packet_at, service_at
 
-MODULES = {
+BUILT_IN_SCHEDULERS = {
     module.__name__.rpartition(".")[2]: module
     for module in (rr, wrr, lc, wlc, lblc, lblcr, dh, sh, sed, nq, fo, ovf, mh, twos)
 }
-NAMES = tuple(MODULES)
+SCHEDULER_NAMES = tuple(BUILT_IN_SCHEDULERS)
 
 
-def schedule(tables, service_id, packet_id):
+def schedule(tables: RowMemory, service_id: int, packet_id: int) -> int:
     """Return the destination for a new connection, or `NO_ROW` if none is available."""
     service = service_at(tables, service_id)
     if service.schedule:
@@ -42,49 +42,56 @@ def schedule(tables, service_id, packet_id):
     return rr.schedule(tables, service, packet_at(tables, packet_id))
 
 
-def changed(tables, service_id, dest_id, what):
+def notify_scheduler(tables: RowMemory, service_id: int, dest_id: int, event: int) -> None:
     """Notify the scheduler that a service has started or that its destinations changed."""
     service = service_at(tables, service_id)
     if service.changed:
-        call_at(service.changed, view_ints(tables), service_id, dest_id, what)
+        call_at(service.changed, view_ints(tables), service_id, dest_id, event)
     elif not service.schedule:
-        rr.changed(tables, service, dest_id, what)
+        rr.changed(tables, service, dest_id, event)
 
 
 #: Stands for the scheduler's function in the two adapters below. See `make_adapter`.
-function: Any = None
+function: Callable[..., int] = rr.schedule
 
 
-def _schedule(memory, service_id, packet_id, _unused):
+def _schedule_adapter(memory: RowMemory, service_id: int, packet_id: int, _unused: int) -> int:
     return function(memory, service_at(memory, service_id), packet_at(memory, packet_id))
 
 
-def _changed(memory, service_id, dest_id, what):
-    function(memory, service_at(memory, service_id), dest_id, what)
+def _changed_adapter(memory: RowMemory, service_id: int, dest_id: int, event: int) -> int:
+    function(memory, service_at(memory, service_id), dest_id, event)
     return 0
 
 
 #: Adapters from the calling convention of `call_at` to each function that a scheduler can have.
-PARTS = {"schedule": _schedule, "changed": _changed}
+ADAPTERS = {"schedule": _schedule_adapter, "changed": _changed_adapter}
 
 
-def taking(part: str, own: Any) -> Callable[..., Any]:
+def make_adapter(function_name: str, scheduler_function: Any) -> Callable[..., Any]:
     """Bind an adapter to a scheduler's function through a global, as closures cannot be compiled."""
-    made = FunctionType(PARTS[part].__code__, {**globals(), "function": own}, part)
+    adapter = FunctionType(
+        ADAPTERS[function_name].__code__,
+        {**globals(), "function": scheduler_function},
+        function_name,
+    )
     # The code cache finds the sources that the code depends on through `__module__`.
-    made.__module__, made.__qualname__ = own.__module__, f"adapter.{part}"
-    return made
+    adapter.__module__, adapter.__qualname__ = (
+        scheduler_function.__module__,
+        f"adapter.{function_name}",
+    )
+    return adapter
 
 
 @cache
-def units(name: str) -> dict[str, LazyUnit]:
+def get_scheduler_units(name: str) -> dict[str, LazyUnit]:
     """Return the lazily compiled functions of a built-in scheduler.
 
     rr has none, because it is the only scheduler that Docker uses and is compiled into the caller.
     """
-    module = MODULES[name]
+    module = BUILT_IN_SCHEDULERS[name]
     return {
-        part: LazyUnit(taking(part, getattr(module, part)))
-        for part in PARTS
-        if name != "rr" and hasattr(module, part)
+        function_name: LazyUnit(make_adapter(function_name, getattr(module, function_name)))
+        for function_name in ADAPTERS
+        if name != "rr" and hasattr(module, function_name)
     }

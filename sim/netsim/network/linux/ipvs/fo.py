@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from netsim.network.linux.ipvs.layout import OVERLOADED, dest_at
+from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.network.linux.ipvs.layout import OVERLOADED, FirstPacket, VirtualService, dest_at
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the first destination with the highest weight that is not overloaded."""
-    best_id, weight = -1, 0
+    best_id, weight = NO_ROW, 0
     dest_id = service.destinations.head
-    while dest_id >= 0:
+    while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
         if dest.weight > weight and not dest.flags & OVERLOADED:
             best_id, weight = dest_id, dest.weight

@@ -7,27 +7,36 @@ include/net/ip_vs.h where possible.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import QueueEnds, Row, make_row_accessor, view_ints_at
-from netsim.network.linux.linked_list import Linked
+from netsim.core.jit.records import (
+    IntView,
+    QueueEnds,
+    Row,
+    RowMemory,
+    make_row_accessor,
+    view_ints_at,
+)
+from netsim.network.linux.linked_list import ListNode
 
 
-class Service(Row, line=False):
+class VirtualService(Row, line=False):
     """An IPVS virtual service (struct ip_vs_service)."""
 
     flags: int  # FALLBACK | BY_PORT
     destinations: QueueEnds  # The newest first (list_add_rcu in net/netfilter/ipvs/ip_vs_ctl.c).
     num_dests: int
-    last: int  # The destination that rr or wrr chose last, or NO_ROW for the list head.
+    last_dest_id: int  # The destination that rr or wrr chose last, or NO_ROW for the list head.
     sched_data: int  # The offset of the scheduler's private integers.
-    cells: int  # The number of those integers.
+    sched_data_size: int  # The number of those integers.
     schedule: int  # The address of the scheduler's `schedule` function, or 0 for rr.
     changed: int  # The address of its `changed` function, or 0 if it has none.
-    by_need: int  # 1 if destination records are allocated on first use (`lazy_destinations`).
-    unmade: int  # The number of destinations without a record at the head of the list.
-    removed: int  # The most recently removed destination. `next_removed` links the others.
+    has_lazy_destinations: (
+        int  # 1 if destination records are allocated on first use (`lazy_destinations`).
+    )
+    unallocated_count: int  # The number of destinations without a record at the head of the list.
+    last_removed_id: int  # The most recently removed destination. `next_removed` links the others.
 
 
-class Destination(Linked, line=False):
+class Destination(ListNode, line=False):
     """A real server of a virtual service (struct ip_vs_dest).
 
     A removed destination keeps its counters and its `prev`, to which round robin steps back.
@@ -50,27 +59,29 @@ class Destination(Linked, line=False):
     offset: int  # mh: the next cell in its preference list.
     skip: int  # mh: the step between the cells in that list.
     turns: int  # mh: the number of cells that it takes in each round.
-    unmade: int  # The number of destinations without a record that follow it in the list.
+    unallocated_count: (
+        int  # The number of destinations without a record that follow it in the list.
+    )
     next_removed: int  # The next entry in the service's list of removed destinations.
 
 
-class Packet(Row, line=False):
+class FirstPacket(Row, line=False):
     """The properties of a connection's first packet that a scheduler can use."""
 
     source: int  # The source address, 32 bits in host order.
     source_port: int
     target: int  # The VIP.
-    now: int  # In picoseconds.
+    now_ps: int  # In picoseconds.
     random: int  # Two independent random numbers of 32 bits.
     random_2: int
 
 
-service_at = make_row_accessor(Service)
+service_at = make_row_accessor(VirtualService)
 dest_at = make_row_accessor(Destination)
-packet_at = make_row_accessor(Packet)
+packet_at = make_row_accessor(FirstPacket)
 
 
-def sched_data(tables, service):
+def sched_data(tables: RowMemory, service: VirtualService) -> IntView:
     """Return the private integers of a service's scheduler."""
     return view_ints_at(tables, service.sched_data)
 
@@ -78,7 +89,7 @@ def sched_data(tables, service):
 # Flags of a service. The kernel calls them SCHED1 and SCHED2.
 FALLBACK, BY_PORT = 1, 2
 # Flags of a destination.
-AVAILABLE, OVERLOADED, KEPT = 1, 2, 4
+AVAILABLE, OVERLOADED, IN_REMOVED_LIST = 1, 2, 4
 
 # The events that a scheduler's `changed` function receives.
 STARTED, ADDED, REMOVED, CHANGED = range(4)

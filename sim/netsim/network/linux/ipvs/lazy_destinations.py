@@ -7,14 +7,16 @@ supports this, because the other schedulers look at every destination.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import clear_row
-from netsim.network.linux.conntrack.free_rows import take_row
+from netsim.core.jit.records import NO_ROW, RowMemory, clear_row
+from netsim.network.linux.conntrack.free_rows import allocate_record
 from netsim.network.linux.conntrack.layout import tables_at
-from netsim.network.linux.ipvs.layout import AVAILABLE, KEPT, dest_at
-from netsim.network.linux.linked_list import put_behind
+from netsim.network.linux.ipvs.layout import AVAILABLE, IN_REMOVED_LIST, VirtualService, dest_at
+from netsim.network.linux.linked_list import insert_after
 
 
-def made(tables, service, before_id, skipped):
+def allocate_destination(
+    tables: RowMemory, service: VirtualService, before_id: int, skipped: int
+) -> int:
     """Allocate the record of a destination and return its ID.
 
     Args:
@@ -23,55 +25,59 @@ def made(tables, service, before_id, skipped):
         before_id: The record that precedes the unallocated run, or `NO_ROW` for the list head.
         skipped: The position of the destination in that run.
     """
-    dest_id = take_row(tables_at(tables))
+    dest_id = allocate_record(tables_at(tables))
     dest = dest_at(tables, dest_id)
     clear_row(dest)
-    if before_id < 0:
+    if before_id == NO_ROW:
         dest.number = skipped
-        dest.unmade = service.unmade - skipped - 1
-        service.unmade = skipped
+        dest.unallocated_count = service.unallocated_count - skipped - 1
+        service.unallocated_count = skipped
     else:
         before = dest_at(tables, before_id)
         dest.number = before.number + skipped + 1
-        dest.unmade = before.unmade - skipped - 1
-        before.unmade = skipped
+        dest.unallocated_count = before.unallocated_count - skipped - 1
+        before.unallocated_count = skipped
     dest.flags = AVAILABLE
     dest.weight = 1
     dest.last_weight = 1
-    put_behind(tables, service.destinations, before_id, dest_id)
+    insert_after(tables, service.destinations, before_id, dest_id)
     return dest_id
 
 
-def row_of_number(tables, service, number):
+def find_destination(tables: RowMemory, service: VirtualService, number: int) -> int:
     """Return the ID of a destination's record, allocating it if necessary."""
-    dest_id = service.removed
-    while dest_id >= 0 and dest_at(tables, dest_id).number != number:
+    dest_id = service.last_removed_id
+    while dest_id != NO_ROW and dest_at(tables, dest_id).number != number:
         dest_id = dest_at(tables, dest_id).next_removed
-    if dest_id >= 0:
+    if dest_id != NO_ROW:
         return dest_id
-    if number < service.unmade:
-        return made(tables, service, -1, number)
+    if number < service.unallocated_count:
+        return allocate_destination(tables, service, NO_ROW, number)
     dest_id = service.destinations.head
-    while dest_id >= 0:
+    while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
         if dest.number == number:
             return dest_id
-        if dest.number < number <= dest.number + dest.unmade:
-            return made(tables, service, dest_id, number - dest.number - 1)
+        if dest.number < number <= dest.number + dest.unallocated_count:
+            return allocate_destination(tables, service, dest_id, number - dest.number - 1)
         dest_id = dest.next
-    return -1
+    return NO_ROW
 
 
-def make_room(tables, service, dest_id):
+def allocate_next_destination(tables: RowMemory, service: VirtualService, dest_id: int) -> None:
     """Allocate the destination after `dest_id`, so that the list can change there."""
-    if (service.unmade if dest_id < 0 else dest_at(tables, dest_id).unmade) > 0:
-        made(tables, service, dest_id, 0)
+    if (
+        service.unallocated_count
+        if dest_id == NO_ROW
+        else dest_at(tables, dest_id).unallocated_count
+    ) > 0:
+        allocate_destination(tables, service, dest_id, 0)
 
 
-def keep_removed(tables, service, dest_id):
+def remember_removed(tables: RowMemory, service: VirtualService, dest_id: int) -> None:
     """Remember a removed destination, so that it can still be found by its number."""
     dest = dest_at(tables, dest_id)
-    if service.by_need and not dest.flags & KEPT:
-        dest.flags |= KEPT
-        dest.next_removed = service.removed
-        service.removed = dest_id
+    if service.has_lazy_destinations and not dest.flags & IN_REMOVED_LIST:
+        dest.flags |= IN_REMOVED_LIST
+        dest.next_removed = service.last_removed_id
+        service.last_removed_id = dest_id

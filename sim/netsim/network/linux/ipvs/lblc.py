@@ -2,31 +2,37 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import view_ints_after
+from netsim.core.jit.records import NO_ROW, RowMemory, view_ints_after
 from netsim.network.linux.ipvs import cache
-from netsim.network.linux.ipvs.layout import AVAILABLE, STARTED, dest_at
-from netsim.network.linux.ipvs.lists import has_idler, least_loaded
+from netsim.network.linux.ipvs.layout import (
+    AVAILABLE,
+    STARTED,
+    FirstPacket,
+    VirtualService,
+    dest_at,
+)
+from netsim.network.linux.ipvs.lists import find_least_loaded, is_imbalanced
 
-ROWS = 256
-CELLS = cache.cells(ROWS, 1)
+MAX_CACHE_ENTRIES = 256
+CELLS = cache.count_cache_cells(MAX_CACHE_ENTRIES, 1)
 
 
-def changed(tables, service, dest_id, what):
+def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Initialize the cache when the service starts."""
-    if what == STARTED:
-        cache.start(tables, service, ROWS)
+    if event == STARTED:
+        cache.init_cache(tables, service, MAX_CACHE_ENTRIES)
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the cached server, or the least loaded one if that is gone or overloaded."""
-    entry = cache.entry_of(tables, service, packet)
+    entry = cache.get_or_create_entry(tables, service, packet)
     server = view_ints_after(entry)
-    if entry.size:
+    if entry.server_count:
         dest = dest_at(tables, server[0])
-        if dest.flags & AVAILABLE and dest.weight > 0 and not has_idler(tables, service, dest):
+        if dest.flags & AVAILABLE and dest.weight > 0 and not is_imbalanced(tables, service, dest):
             return server[0]
-    dest_id = least_loaded(tables, service)
-    if dest_id >= 0:
+    dest_id = find_least_loaded(tables, service)
+    if dest_id != NO_ROW:
         server[0] = dest_id
-        entry.size = 1
+        entry.server_count = 1
     return dest_id

@@ -8,65 +8,80 @@ from __future__ import annotations
 
 from functools import partial
 
-from netsim.core.jit.records import view_ints_after
+from netsim.core.jit.records import NO_ROW, RowMemory, view_ints_after
 from netsim.network.linux.ipvs import cache
-from netsim.network.linux.ipvs.layout import AVAILABLE, STARTED, dest_at
-from netsim.network.linux.ipvs.lists import eligible, has_idler, least_loaded, lighter, overhead
+from netsim.network.linux.ipvs.cache import LocalityEntry
+from netsim.network.linux.ipvs.layout import (
+    AVAILABLE,
+    STARTED,
+    FirstPacket,
+    VirtualService,
+    dest_at,
+)
+from netsim.network.linux.ipvs.lists import (
+    compute_overhead,
+    find_least_loaded,
+    is_eligible,
+    is_imbalanced,
+    is_less_loaded,
+)
 
-ROWS = 16
-CELLS = partial(cache.cells, ROWS)  # Each set can hold all destinations.
+MAX_CACHE_ENTRIES = 16
+CELLS = partial(cache.count_cache_cells, MAX_CACHE_ENTRIES)  # Each set can hold all destinations.
 
 
-def changed(tables, service, dest_id, what):
+def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Initialize the cache when the service starts."""
-    if what == STARTED:
-        cache.start(tables, service, ROWS)
+    if event == STARTED:
+        cache.init_cache(tables, service, MAX_CACHE_ENTRIES)
 
 
-def _least(tables, entry):
+def _find_least_loaded(tables: RowMemory, entry: LocalityEntry) -> int:
     """Return the least loaded available server of a set, or `NO_ROW`."""
-    servers, best_id, least = view_ints_after(entry), -1, 0
-    for place in range(entry.size - 1, -1, -1):
-        dest = dest_at(tables, servers[place])
-        available = eligible(dest) and dest.flags & AVAILABLE
-        if available and lighter(tables, dest, overhead(dest), best_id, least):
-            best_id, least = servers[place], overhead(dest)
+    servers, best_id, lowest_load = view_ints_after(entry), NO_ROW, 0
+    for index in range(entry.server_count - 1, -1, -1):
+        dest = dest_at(tables, servers[index])
+        available = is_eligible(dest) and dest.flags & AVAILABLE
+        if available and is_less_loaded(tables, dest, compute_overhead(dest), best_id, lowest_load):
+            best_id, lowest_load = servers[index], compute_overhead(dest)
     return best_id
 
 
-def _remove_most(tables, entry):
+def _remove_most_loaded(tables: RowMemory, entry: LocalityEntry) -> None:
     """Remove the most loaded server with a positive weight from a set."""
-    servers, worst, most, weight = view_ints_after(entry), -1, 0, 0
-    for place in range(entry.size - 1, -1, -1):
-        dest = dest_at(tables, servers[place])
-        if dest.weight > 0 and (worst < 0 or most * dest.weight < overhead(dest) * weight):
-            worst, most, weight = place, overhead(dest), dest.weight
+    servers, worst, highest_load, weight = view_ints_after(entry), -1, 0, 0
+    for index in range(entry.server_count - 1, -1, -1):
+        dest = dest_at(tables, servers[index])
+        if dest.weight > 0 and (
+            worst < 0 or highest_load * dest.weight < compute_overhead(dest) * weight
+        ):
+            worst, highest_load, weight = index, compute_overhead(dest), dest.weight
     if worst >= 0:
-        entry.size -= 1
-        for place in range(worst, entry.size):
-            servers[place] = servers[place + 1]
-        entry.lastmod = entry.lastuse
+        entry.server_count -= 1
+        for index in range(worst, entry.server_count):
+            servers[index] = servers[index + 1]
+        entry.last_modified_ps = entry.last_used_ps
 
 
-def _insert(entry, dest_id):
+def _add_server(entry: LocalityEntry, dest_id: int) -> None:
     servers = view_ints_after(entry)
-    for place in range(entry.size):
-        if servers[place] == dest_id:
+    for index in range(entry.server_count):
+        if servers[index] == dest_id:
             return
-    servers[entry.size] = dest_id
-    entry.size += 1
-    entry.lastmod = entry.lastuse
+    servers[entry.server_count] = dest_id
+    entry.server_count += 1
+    entry.last_modified_ps = entry.last_used_ps
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the least loaded server of the set, adding a server if that one is overloaded."""
-    entry = cache.entry_of(tables, service, packet)
-    dest_id = _least(tables, entry)
-    if entry.size > 1 and packet.now - entry.lastmod > cache.EXPIRATION_PS:
-        _remove_most(tables, entry)
-    if dest_id >= 0 and not has_idler(tables, service, dest_at(tables, dest_id)):
+    entry = cache.get_or_create_entry(tables, service, packet)
+    dest_id = _find_least_loaded(tables, entry)
+    if entry.server_count > 1 and packet.now_ps - entry.last_modified_ps > cache.EXPIRATION_PS:
+        _remove_most_loaded(tables, entry)
+    if dest_id != NO_ROW and not is_imbalanced(tables, service, dest_at(tables, dest_id)):
         return dest_id
-    dest_id = least_loaded(tables, service)
-    if dest_id >= 0:
-        _insert(entry, dest_id)
+    dest_id = find_least_loaded(tables, service)
+    if dest_id != NO_ROW:
+        _add_server(entry, dest_id)
     return dest_id

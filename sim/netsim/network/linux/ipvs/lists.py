@@ -5,33 +5,42 @@ Source: net/netfilter/ipvs/ip_vs_ctl.c, include/net/ip_vs.h.
 
 from __future__ import annotations
 
-from netsim.network.linux.ipvs.layout import OVERLOADED, dest_at
-from netsim.network.linux.ipvs.lazy_destinations import made
+from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.network.linux.ipvs.layout import OVERLOADED, Destination, VirtualService, dest_at
+from netsim.network.linux.ipvs.lazy_destinations import allocate_destination
 
 
-def eligible(dest):
+def is_eligible(dest: Destination) -> bool:
     """Return whether a destination can receive new connections."""
     return dest.weight > 0 and not dest.flags & OVERLOADED
 
 
-def overhead(dest):
+def compute_overhead(dest: Destination) -> int:
     """Return ip_vs_dest_conn_overhead, in which an active connection counts 256 times."""
     return (dest.activeconns << 8) + dest.inactconns
 
 
-def following(tables, service, dest_id):
+def get_next_destination(tables: RowMemory, service: VirtualService, dest_id: int) -> int:
     """Return the next destination. `NO_ROW` stands for both the head and the end."""
-    if dest_id < 0:
-        return made(tables, service, -1, 0) if service.unmade else service.destinations.head
+    if dest_id == NO_ROW:
+        return (
+            allocate_destination(tables, service, NO_ROW, 0)
+            if service.unallocated_count
+            else service.destinations.head
+        )
     dest = dest_at(tables, dest_id)
-    return made(tables, service, dest_id, 0) if dest.unmade else dest.next
+    return (
+        allocate_destination(tables, service, dest_id, 0) if dest.unallocated_count else dest.next
+    )
 
 
-def measured(tables, service, *, use_last_weight: bool):
+def compute_weight_gcd_and_max(
+    tables: RowMemory, service: VirtualService, *, use_last_weight: bool
+) -> tuple[int, int]:
     """Return the greatest common divisor and the maximum of the positive weights, or 0 and 0."""
     divisor, greatest = 0, 0
     dest_id = service.destinations.head
-    while dest_id >= 0:
+    while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
         weight = dest.last_weight if use_last_weight else dest.weight
         greatest = max(greatest, weight)
@@ -43,29 +52,33 @@ def measured(tables, service, *, use_last_weight: bool):
     return divisor, greatest
 
 
-def lighter(tables, dest, load, best_id, least):
+def is_less_loaded(
+    tables: RowMemory, dest: Destination, load: int, best_id: int, lowest_load: int
+) -> bool:
     """Return whether a destination's load per weight is below that of the best one so far."""
-    return best_id < 0 or least * dest.weight > load * dest_at(tables, best_id).weight
+    return best_id == NO_ROW or lowest_load * dest.weight > load * dest_at(tables, best_id).weight
 
 
-def least_loaded(tables, service):
+def find_least_loaded(tables: RowMemory, service: VirtualService) -> int:
     """Return the first eligible destination with the lowest overhead per weight (wlc)."""
-    best_id, least = -1, 0
+    best_id, lowest_load = NO_ROW, 0
     dest_id = service.destinations.head
-    while dest_id >= 0:
+    while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if eligible(dest) and lighter(tables, dest, overhead(dest), best_id, least):
-            best_id, least = dest_id, overhead(dest)
+        if is_eligible(dest) and is_less_loaded(
+            tables, dest, compute_overhead(dest), best_id, lowest_load
+        ):
+            best_id, lowest_load = dest_id, compute_overhead(dest)
         dest_id = dest.next
     return best_id
 
 
-def has_idler(tables, service, dest):
+def is_imbalanced(tables: RowMemory, service: VirtualService, dest: Destination) -> bool:
     """Return whether a destination is above its weight while another is below half of its."""
     if dest.activeconns <= dest.weight:
         return False
     other_id = service.destinations.head
-    while other_id >= 0:
+    while other_id != NO_ROW:
         other = dest_at(tables, other_id)
         if 2 * other.activeconns < other.weight:
             return True

@@ -7,31 +7,32 @@ cells.
 
 from __future__ import annotations
 
-from netsim.network.linux.ipvs.buckets import bucket_of, by_source
-from netsim.network.linux.ipvs.hashing import KEY_2, MASK_32, hsiphash
-from netsim.network.linux.ipvs.layout import dest_at, sched_data
-from netsim.network.linux.ipvs.lists import measured
+from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.network.linux.ipvs.buckets import hash_to_bucket, schedule_by_source
+from netsim.network.linux.ipvs.hashing import MAGLEV_SKIP_KEY, MASK_32, hsiphash
+from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at, sched_data
+from netsim.network.linux.ipvs.lists import compute_weight_gcd_and_max
 
 CELLS = 4093  # CONFIG_IP_VS_MH_TAB_INDEX=12, the default
-BITS = 6  # Half of that index. Weights are scaled down to this many bits.
+MAX_WEIGHT_BITS = 6  # Half of that index. Weights are scaled down to this many bits.
 
 
-def changed(tables, service, dest_id, what):
+def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Refill the lookup table after the list of destinations has changed."""
     cells = sched_data(tables, service)
     for cell in range(CELLS):
-        cells[cell] = -1
-    divisor, greatest = measured(tables, service, use_last_weight=True)
+        cells[cell] = NO_ROW
+    divisor, greatest = compute_weight_gcd_and_max(tables, service, use_last_weight=True)
     if divisor < 1:
         return
-    _prepare(tables, service, divisor, greatest)
+    _compute_permutations(tables, service, divisor, greatest)
     filled = 0
     while True:
         dest_id = service.destinations.head
-        while dest_id >= 0:
+        while dest_id != NO_ROW:
             dest = dest_at(tables, dest_id)
             for _ in range(dest.turns):
-                while cells[dest.offset] >= 0:
+                while cells[dest.offset] != NO_ROW:
                     dest.offset = (dest.offset + dest.skip) % CELLS
                 cells[dest.offset] = dest_id
                 filled += 1
@@ -40,21 +41,23 @@ def changed(tables, service, dest_id, what):
             dest_id = dest.next
 
 
-def _prepare(tables, service, divisor, greatest):
+def _compute_permutations(
+    tables: RowMemory, service: VirtualService, divisor: int, greatest: int
+) -> None:
     """Compute each destination's first cell, step and number of turns per round."""
     bits = 0
     while greatest // divisor >> bits:
         bits += 1
-    shift = max(0, bits - BITS)
+    shift = max(0, bits - MAX_WEIGHT_BITS)
     dest_id = service.destinations.head
-    while dest_id >= 0:
+    while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        dest.offset = bucket_of(dest.addr, dest.port, 0, CELLS)
-        dest.skip = hsiphash((dest.port + dest.addr) & MASK_32, KEY_2) % (CELLS - 1) + 1
+        dest.offset = hash_to_bucket(dest.addr, dest.port, 0, CELLS)
+        dest.skip = hsiphash((dest.port + dest.addr) & MASK_32, MAGLEV_SKIP_KEY) % (CELLS - 1) + 1
         dest.turns = max((dest.last_weight // divisor) >> shift, min(1, dest.last_weight))
         dest_id = dest.next
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the destination in the source's cell, trying other cells if fallback is on."""
-    return by_source(tables, service, packet)
+    return schedule_by_source(tables, service, packet)

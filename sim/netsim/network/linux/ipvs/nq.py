@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+from netsim.core.jit.records import NO_ROW, RowMemory
 from netsim.network.linux.ipvs import sed
-from netsim.network.linux.ipvs.layout import dest_at
-from netsim.network.linux.ipvs.lists import eligible
+from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
+from netsim.network.linux.ipvs.lists import is_eligible
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the first idle destination, or else the one with the shortest expected delay."""
     dest_id = service.destinations.head
-    while dest_id >= 0:
+    while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if eligible(dest) and dest.activeconns == 0:
+        if is_eligible(dest) and dest.activeconns == 0:
             return dest_id
         dest_id = dest.next
     return sed.schedule(tables, service, packet)

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from netsim.network.linux.ipvs.layout import dest_at
-from netsim.network.linux.ipvs.lists import eligible
+from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
+from netsim.network.linux.ipvs.lists import is_eligible
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the highest-weight destination whose active connections are within its weight."""
-    best_id, weight = -1, 0
+    best_id, weight = NO_ROW, 0
     dest_id = service.destinations.head
-    while dest_id >= 0:
+    while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if eligible(dest) and dest.activeconns <= dest.weight and dest.weight > weight:
+        if is_eligible(dest) and dest.activeconns <= dest.weight and dest.weight > weight:
             best_id, weight = dest_id, dest.weight
         dest_id = dest.next
     return best_id

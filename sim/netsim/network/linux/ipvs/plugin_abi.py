@@ -17,12 +17,12 @@ from netsim.core.jit.types import CompileError
 from netsim.core.messages import Message, message
 from netsim.network.linux.ipvs import dispatch
 from netsim.network.linux.ipvs.layout import service_at
-from netsim.network.linux.ipvs.registry import installed
+from netsim.network.linux.ipvs.registry import load_installed_schedulers
 
-_CALL = ctypes.CFUNCTYPE(*[ctypes.c_int64] * 5)
+_CALLBACK_TYPE = ctypes.CFUNCTYPE(*[ctypes.c_int64] * 5)
 
 
-class Plugged(NamedTuple):
+class PluginScheduler(NamedTuple):
     """The callable form of a plug-in scheduler.
 
     Attributes:
@@ -32,87 +32,100 @@ class Plugged(NamedTuple):
     """
 
     addresses: dict[str, int]
-    why: str
-    kept: tuple[Any, ...]
+    compile_error: str
+    references: tuple[Any, ...]
 
 
 #: The first exception of each scheduler. A ctypes callback cannot propagate it.
-RAISED: dict[str, BaseException] = {}
+PLUGIN_ERRORS: dict[str, BaseException] = {}
 
 
 @cache
-def plugged(name: str) -> Plugged:
+def load_plugin_scheduler(name: str) -> PluginScheduler:
     """Compile or wrap a plug-in scheduler. Raises `KeyError` if it is not installed."""
-    module, why, made = installed()[name], "", {}
-    for part in dispatch.PARTS:
-        if hasattr(module, part):
-            own = getattr(module, part)
-            made[part], reason = _callable(name, part, getattr(own, "__wrapped__", own))
-            why = why or reason
-    return Plugged({part: _address(call) for part, call in made.items()}, why, tuple(made.values()))
+    module, compile_error, callables = load_installed_schedulers()[name], "", {}
+    for function_name in dispatch.ADAPTERS:
+        if hasattr(module, function_name):
+            scheduler_function = getattr(module, function_name)
+            callables[function_name], reason = _compile_or_wrap(
+                name, function_name, getattr(scheduler_function, "__wrapped__", scheduler_function)
+            )
+            compile_error = compile_error or reason
+    return PluginScheduler(
+        {function_name: _get_code_address(call) for function_name, call in callables.items()},
+        compile_error,
+        tuple(callables.values()),
+    )
 
 
-def cells(scheduler: str, most: int) -> int:
+def count_scheduler_cells(scheduler: str, max_destinations: int) -> int:
     """Return how many private integers a scheduler needs for a number of destinations."""
     module = (
-        dispatch.MODULES[scheduler] if scheduler in dispatch.MODULES else installed()[scheduler]
+        dispatch.BUILT_IN_SCHEDULERS[scheduler]
+        if scheduler in dispatch.BUILT_IN_SCHEDULERS
+        else load_installed_schedulers()[scheduler]
     )
     count = getattr(module, "CELLS", 0)
-    return int(count(most) if callable(count) else count)
+    return int(count(max_destinations) if callable(count) else count)
 
 
-def begin(
+def init_virtual_service(
     memory: Any, service_id: int, scheduler: str, flags: int, sched_data: int, cells: int
 ) -> None:
     """Initialize a virtual service. The caller must then send its scheduler `STARTED`."""
     service = service_at(memory, service_id)
     service.flags = flags
-    service.destinations.head = service.destinations.tail = service.last = service.removed = -1
-    service.sched_data, service.cells = sched_data, cells
-    if scheduler in dispatch.MODULES:
-        addresses = {part: unit.address for part, unit in dispatch.units(scheduler).items()}
+    service.destinations.head = service.destinations.tail = service.last_dest_id = (
+        service.last_removed_id
+    ) = -1
+    service.sched_data, service.sched_data_size = sched_data, cells
+    if scheduler in dispatch.BUILT_IN_SCHEDULERS:
+        addresses = {
+            function_name: unit.address
+            for function_name, unit in dispatch.get_scheduler_units(scheduler).items()
+        }
     else:
-        addresses = plugged(scheduler).addresses
+        addresses = load_plugin_scheduler(scheduler).addresses
     service.schedule, service.changed = addresses.get("schedule", 0), addresses.get("changed", 0)
 
 
-def _address(call: Any) -> int:
+def _get_code_address(call: Any) -> int:
     address = getattr(call, "address", None)
     return int(ctypes.cast(call, ctypes.c_void_p).value or 0) if address is None else int(address)
 
 
-def _callable(name: str, part: str, function: FunctionType) -> tuple[Any, str]:
+def _compile_or_wrap(name: str, function_name: str, function: FunctionType) -> tuple[Any, str]:
     """Return a compiled function or a callback, with the compiler's error if any."""
-    unit = LazyUnit(dispatch.taking(part, function))
+    unit = LazyUnit(dispatch.make_adapter(function_name, function))
     try:
         _ = unit.address
         return unit, ""
     except CompileError as mistake:
-        call = _CALL(_guarded(name, dispatch.taking(part, function)))
+        call = _CALLBACK_TYPE(_catch_errors(name, dispatch.make_adapter(function_name, function)))
         return call, str(mistake)
 
 
-def _guarded(name: str, function: Callable[..., Any]) -> Callable[..., int]:
+def _catch_errors(name: str, function: Callable[..., Any]) -> Callable[..., int]:
     def call(*numbers: int) -> int:
         try:
             return int(function(*numbers))
         except Exception as error:  # Reported after the run.
-            RAISED.setdefault(name, error)
+            PLUGIN_ERRORS.setdefault(name, error)
             return -1
 
     return call
 
 
-def plugged_warnings(names: set[str]) -> list[Message]:
+def collect_plugin_warnings(names: set[str]) -> list[Message]:
     """Return warnings for the plug-in schedulers that were not compiled or failed."""
     warnings = []
-    for name in sorted(names - set(dispatch.NAMES)):
-        why = plugged(name).why
-        if why:
+    for name in sorted(names - set(dispatch.SCHEDULER_NAMES)):
+        compile_error = load_plugin_scheduler(name).compile_error
+        if compile_error:
             warnings.append(
-                message("run_warning.scheduler_interpreted", scheduler=name, reason=why)
+                message("run_warning.scheduler_interpreted", scheduler=name, reason=compile_error)
             )
-        error = RAISED.pop(name, None)
+        error = PLUGIN_ERRORS.pop(name, None)
         if error is not None:
             warnings.append(
                 message(

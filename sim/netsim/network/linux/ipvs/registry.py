@@ -23,7 +23,7 @@ from typing import Any
 from netsim.core.errors import NetsimError
 from netsim.network.linux.ipvs import dispatch
 
-GROUP = "netsim.schedulers"
+ENTRY_POINT_GROUP = "netsim.schedulers"
 
 
 class SchedulerError(NetsimError, RuntimeError):
@@ -31,34 +31,34 @@ class SchedulerError(NetsimError, RuntimeError):
 
 
 @cache
-def installed() -> dict[str, Any]:
+def load_installed_schedulers() -> dict[str, Any]:
     """Load the schedulers of installed packages and return them by name.
 
     Raises:
         SchedulerError: A plug-in cannot be imported, has a built-in name or lacks `schedule`.
     """
     loaded: dict[str, Any] = {}
-    for point in entry_points(group=GROUP):
-        if point.name in dispatch.NAMES:
+    for entry_point in entry_points(group=ENTRY_POINT_GROUP):
+        if entry_point.name in dispatch.SCHEDULER_NAMES:
             raise SchedulerError(
-                f"the scheduler {point.name} ({point.value}) has the name of a built-in one: "
+                f"the scheduler {entry_point.name} ({entry_point.value}) has the name of a built-in one: "
                 "rename its entry point"
             )
         try:
-            loaded[point.name] = point.load()
+            loaded[entry_point.name] = entry_point.load()
         except Exception as error:  # A plug-in can raise anything on import.
             raise SchedulerError(
-                f"the scheduler {point.name} of {point.value} cannot be loaded: {error}"
+                f"the scheduler {entry_point.name} of {entry_point.value} cannot be loaded: {error}"
             ) from error
-        if not callable(getattr(loaded[point.name], "schedule", None)):
+        if not callable(getattr(loaded[entry_point.name], "schedule", None)):
             raise SchedulerError(
-                f"the scheduler {point.name} ({point.value}) must define "
+                f"the scheduler {entry_point.name} ({entry_point.value}) must define "
                 "schedule(tables, service, packet)"
             )
     return loaded
 
 
-def names() -> Iterator[str]:
+def iter_scheduler_names() -> Iterator[str]:
     """Yield the names of all schedulers that a scenario can use."""
-    yield from dispatch.NAMES
-    yield from installed()
+    yield from dispatch.SCHEDULER_NAMES
+    yield from load_installed_schedulers()

@@ -2,30 +2,31 @@
 
 from __future__ import annotations
 
-from netsim.network.linux.ipvs.layout import REMOVED, dest_at
-from netsim.network.linux.ipvs.lists import eligible, following
+from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.network.linux.ipvs.layout import REMOVED, FirstPacket, VirtualService, dest_at
+from netsim.network.linux.ipvs.lists import get_next_destination, is_eligible
 
 
-def changed(tables, service, dest_id, what):
+def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Step back to the previous destination when the one chosen last is removed."""
-    if what == REMOVED and service.last == dest_id:
-        service.last = dest_at(tables, dest_id).prev
+    if event == REMOVED and service.last_dest_id == dest_id:
+        service.last_dest_id = dest_at(tables, dest_id).prev
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the next eligible destination after the last one, wrapping around once."""
-    last = service.last
+    last = service.last_dest_id
     dest_id = last
     for _ in range(2):
-        dest_id = following(tables, service, dest_id)
-        while dest_id >= 0:
+        dest_id = get_next_destination(tables, service, dest_id)
+        while dest_id != NO_ROW:
             dest = dest_at(tables, dest_id)
-            if eligible(dest):
-                service.last = dest_id
+            if is_eligible(dest):
+                service.last_dest_id = dest_id
                 return dest_id
             if dest_id == last:
-                return -1
-            dest_id = following(tables, service, dest_id)
-        if last < 0:  # The whole list has been searched.
-            return -1
-    return -1
+                return NO_ROW
+            dest_id = get_next_destination(tables, service, dest_id)
+        if last == NO_ROW:  # The whole list has been searched.
+            return NO_ROW
+    return NO_ROW

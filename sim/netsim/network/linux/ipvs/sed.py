@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from netsim.network.linux.ipvs.layout import dest_at
-from netsim.network.linux.ipvs.lists import eligible, lighter
+from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
+from netsim.network.linux.ipvs.lists import is_eligible, is_less_loaded
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the first destination with the lowest (active connections + 1) / weight."""
-    best_id, least = -1, 0
+    best_id, lowest_load = NO_ROW, 0
     dest_id = service.destinations.head
-    while dest_id >= 0:
+    while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
         load = dest.activeconns + 1
-        if eligible(dest) and lighter(tables, dest, load, best_id, least):
-            best_id, least = dest_id, load
+        if is_eligible(dest) and is_less_loaded(tables, dest, load, best_id, lowest_load):
+            best_id, lowest_load = dest_id, load
         dest_id = dest.next
     return best_id

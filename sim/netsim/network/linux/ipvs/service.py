@@ -5,91 +5,111 @@ Source: net/netfilter/ipvs/ip_vs_ctl.c and ip_vs_conn.c.
 
 from __future__ import annotations
 
-from netsim.network.linux.ipvs.dispatch import changed
+from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.network.linux.ipvs.dispatch import notify_scheduler
 from netsim.network.linux.ipvs.layout import (
     ADDED,
     AVAILABLE,
     CHANGED,
     OVERLOADED,
     REMOVED,
+    Destination,
     dest_at,
     service_at,
 )
-from netsim.network.linux.ipvs.lazy_destinations import keep_removed, make_room
-from netsim.network.linux.linked_list import put_behind, take_out
+from netsim.network.linux.ipvs.lazy_destinations import allocate_next_destination, remember_removed
+from netsim.network.linux.linked_list import insert_after, remove_from_list
 
 
-def add(tables, service_id, dest_id, weight, upper, lower):
+def add_destination(
+    tables: RowMemory,
+    service_id: int,
+    dest_id: int,
+    weight: int,
+    upper_threshold: int,
+    lower_threshold: int,
+) -> None:
     """Insert a destination at the head. One that was removed earlier keeps its counters."""
     dest = dest_at(tables, dest_id)
-    _write(dest, weight, upper, lower)
+    _set_weight_and_thresholds(dest, weight, upper_threshold, lower_threshold)
     dest.last_weight = weight
     dest.flags |= AVAILABLE
     service = service_at(tables, service_id)
-    make_room(tables, service, -1)
-    put_behind(tables, service.destinations, -1, dest_id)
+    allocate_next_destination(tables, service, NO_ROW)
+    insert_after(tables, service.destinations, NO_ROW, dest_id)
     service.num_dests += 1
-    changed(tables, service_id, dest_id, ADDED)
+    notify_scheduler(tables, service_id, dest_id, ADDED)
 
 
-def change(tables, service_id, dest_id, weight, upper, lower):
+def update_destination(
+    tables: RowMemory,
+    service_id: int,
+    dest_id: int,
+    weight: int,
+    upper_threshold: int,
+    lower_threshold: int,
+) -> None:
     """Set the weight and connection thresholds of a destination."""
     dest = dest_at(tables, dest_id)
-    _write(dest, weight, upper, lower)
+    _set_weight_and_thresholds(dest, weight, upper_threshold, lower_threshold)
     if weight:
         dest.last_weight = weight
-    changed(tables, service_id, dest_id, CHANGED)
+    notify_scheduler(tables, service_id, dest_id, CHANGED)
 
 
-def remove(tables, service_id, dest_id):
+def remove_destination(tables: RowMemory, service_id: int, dest_id: int) -> None:
     """Remove a destination from the list. Its open connections are still counted."""
     dest_at(tables, dest_id).flags &= ~AVAILABLE
     service = service_at(tables, service_id)
-    make_room(tables, service, dest_id)
-    keep_removed(tables, service, dest_id)
-    take_out(tables, service.destinations, dest_id)
+    allocate_next_destination(tables, service, dest_id)
+    remember_removed(tables, service, dest_id)
+    remove_from_list(tables, service.destinations, dest_id)
     service.num_dests -= 1
-    changed(tables, service_id, dest_id, REMOVED)
+    notify_scheduler(tables, service_id, dest_id, REMOVED)
 
 
-def _write(dest, weight, upper, lower):
+def _set_weight_and_thresholds(
+    dest: Destination, weight: int, upper_threshold: int, lower_threshold: int
+) -> None:
     dest.weight = weight
-    if upper == 0 or upper > dest.u_threshold:
+    if upper_threshold == 0 or upper_threshold > dest.u_threshold:
         dest.flags &= ~OVERLOADED
-    dest.u_threshold = upper
-    dest.l_threshold = lower
+    dest.u_threshold = upper_threshold
+    dest.l_threshold = lower_threshold
 
 
-def _connections(dest):
+def _count_connections(dest: Destination) -> int:
     return dest.activeconns + dest.inactconns + dest.persistconns
 
 
-def _count(dest, active, more):
+def _adjust_counter(dest: Destination, active: int, delta: int) -> None:
     if active:
-        dest.activeconns += more
+        dest.activeconns += delta
     else:
-        dest.inactconns += more
+        dest.inactconns += delta
 
 
-def bind(dest, active):
+def bind_connection(dest: Destination, active: int) -> None:
     """Count a new connection, and mark the destination as overloaded at its upper threshold."""
-    _count(dest, active, 1)
-    if dest.u_threshold and _connections(dest) >= dest.u_threshold:
+    _adjust_counter(dest, active, 1)
+    if dest.u_threshold and _count_connections(dest) >= dest.u_threshold:
         dest.flags |= OVERLOADED
 
 
-def turn(dest, active):
+def set_connection_active(dest: Destination, active: int) -> None:
     """Move a connection between the active and inactive counters."""
     dest.activeconns += 1 if active else -1
     dest.inactconns -= 1 if active else -1
 
 
-def unbind(dest, active):
+def unbind_connection(dest: Destination, active: int) -> None:
     """Stop counting an expired connection, and clear the overload flag if possible."""
-    _count(dest, active, -1)
+    _adjust_counter(dest, active, -1)
     if dest.l_threshold:
-        relieved = _connections(dest) < dest.l_threshold
+        is_below_threshold = _count_connections(dest) < dest.l_threshold
     else:
-        relieved = dest.u_threshold == 0 or _connections(dest) * 4 < dest.u_threshold * 3
-    if relieved:
+        is_below_threshold = (
+            dest.u_threshold == 0 or _count_connections(dest) * 4 < dest.u_threshold * 3
+        )
+    if is_below_threshold:
         dest.flags &= ~OVERLOADED

@@ -6,16 +6,18 @@ a destination is unavailable.
 
 from __future__ import annotations
 
-from netsim.network.linux.ipvs.buckets import BUCKETS, by_source, fill
+from netsim.core.jit.records import RowMemory
+from netsim.network.linux.ipvs.buckets import BUCKET_COUNT, fill_buckets, schedule_by_source
+from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService
 
-CELLS = BUCKETS
+CELLS = BUCKET_COUNT
 
 
-def changed(tables, service, dest_id, what):
+def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Refill the buckets after the list of destinations has changed."""
-    fill(tables, service, weighted=True)
+    fill_buckets(tables, service, weighted=True)
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the destination in the source's bucket, trying others if fallback is on."""
-    return by_source(tables, service, packet)
+    return schedule_by_source(tables, service, packet)

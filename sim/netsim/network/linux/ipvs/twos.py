@@ -6,35 +6,40 @@ destination.
 
 from __future__ import annotations
 
-from netsim.network.linux.ipvs.layout import dest_at
-from netsim.network.linux.ipvs.lists import eligible, overhead
+from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
+from netsim.network.linux.ipvs.lists import compute_overhead, is_eligible
 
 
-def _pick(tables, service, weight):
+def _pick_by_weight(tables: RowMemory, service: VirtualService, weight: int) -> int:
     """Return the destination at which the cumulative weight reaches `weight`."""
     dest_id = service.destinations.head
-    while dest_id >= 0:
+    while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if eligible(dest):
+        if is_eligible(dest):
             weight -= dest.weight
             if weight <= 0:
                 return dest_id
         dest_id = dest.next
-    return -1
+    return NO_ROW
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Draw two destinations by weight and return the one with less overhead per weight."""
     total = 0
     dest_id = service.destinations.head
-    while dest_id >= 0:
+    while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if eligible(dest):
+        if is_eligible(dest):
             total += dest.weight
         dest_id = dest.next
     if total == 0:
-        return -1
-    one_id = _pick(tables, service, packet.random % (total + 1))
-    two_id = _pick(tables, service, packet.random_2 % (total + 1))
-    one, two = dest_at(tables, one_id), dest_at(tables, two_id)
-    return two_id if two.weight * overhead(one) > one.weight * overhead(two) else one_id
+        return NO_ROW
+    first_id = _pick_by_weight(tables, service, packet.random % (total + 1))
+    second_id = _pick_by_weight(tables, service, packet.random_2 % (total + 1))
+    first, second = dest_at(tables, first_id), dest_at(tables, second_id)
+    return (
+        second_id
+        if second.weight * compute_overhead(first) > first.weight * compute_overhead(second)
+        else first_id
+    )

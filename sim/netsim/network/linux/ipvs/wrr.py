@@ -6,62 +6,62 @@ decreases by one step.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import Row, make_row_accessor
-from netsim.network.linux.ipvs.layout import OVERLOADED, dest_at
-from netsim.network.linux.ipvs.lists import following, measured
+from netsim.core.jit.records import NO_ROW, Row, RowMemory, make_row_accessor
+from netsim.network.linux.ipvs.layout import OVERLOADED, FirstPacket, VirtualService, dest_at
+from netsim.network.linux.ipvs.lists import compute_weight_gcd_and_max, get_next_destination
 
 
-class Mark(Row, line=False):
+class WrrMark(Row, line=False):
     """The position of weighted round robin in its cycle (struct ip_vs_wrr_mark)."""
 
-    cw: int  # The weight that a destination needs in this pass.
-    mw: int  # The highest weight, minus (weight_step - 1).
-    di: int  # The greatest common divisor of all weights.
+    current_weight: int  # The weight that a destination needs in this pass.
+    max_weight: int  # The highest weight, minus (weight_step - 1).
+    weight_step: int  # The greatest common divisor of all weights.
 
 
-CELLS = Mark.WIDTH
-mark_at = make_row_accessor(Mark)
+CELLS = WrrMark.WIDTH
+mark_at = make_row_accessor(WrrMark)
 #: Matches neither a destination nor the list head.
 _NO_STOP = -2
 
 
-def changed(tables, service, dest_id, what):
+def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Restart at the head of the list and align the current weight with the new weights."""
     mark = mark_at(tables, service.sched_data)
-    divisor, greatest = measured(tables, service, use_last_weight=False)
-    service.last = -1
-    mark.di = max(1, divisor)
-    mark.mw = greatest - (mark.di - 1)
-    if mark.cw > mark.mw or mark.cw == 0:
-        mark.cw = mark.mw
-    elif mark.di > 1:
-        mark.cw = mark.cw // mark.di * mark.di + 1
+    divisor, greatest = compute_weight_gcd_and_max(tables, service, use_last_weight=False)
+    service.last_dest_id = NO_ROW
+    mark.weight_step = max(1, divisor)
+    mark.max_weight = greatest - (mark.weight_step - 1)
+    if mark.current_weight > mark.max_weight or mark.current_weight == 0:
+        mark.current_weight = mark.max_weight
+    elif mark.weight_step > 1:
+        mark.current_weight = mark.current_weight // mark.weight_step * mark.weight_step + 1
 
 
-def schedule(tables, service, packet):
+def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the next destination that has at least the current weight."""
-    mark, last = mark_at(tables, service.sched_data), service.last
-    if mark.mw == 0:
-        return -1
-    dest_id, stop, last_pass, again = last, _NO_STOP, False, False
+    mark, last = mark_at(tables, service.sched_data), service.last_dest_id
+    if mark.max_weight == 0:
+        return NO_ROW
+    dest_id, stop, last_pass, has_wrapped = last, _NO_STOP, False, False
     while True:
-        dest_id = following(tables, service, dest_id)
-        while dest_id >= 0:
+        dest_id = get_next_destination(tables, service, dest_id)
+        while dest_id != NO_ROW:
             dest = dest_at(tables, dest_id)
-            if dest.weight >= mark.cw and not dest.flags & OVERLOADED:
-                service.last = dest_id
+            if dest.weight >= mark.current_weight and not dest.flags & OVERLOADED:
+                service.last_dest_id = dest_id
                 return dest_id
             if dest_id == stop:
-                service.last = dest_id
-                return -1
+                service.last_dest_id = dest_id
+                return NO_ROW
             dest_id = dest.next
-        mark.cw -= mark.di
-        if mark.cw <= 0:
-            mark.cw = mark.mw
-            if last_pass or last < 0:
-                service.last = -1
-                return -1
-            again = True
-        last_pass = mark.cw <= mark.di
-        if last_pass and again and last >= 0:
+        mark.current_weight -= mark.weight_step
+        if mark.current_weight <= 0:
+            mark.current_weight = mark.max_weight
+            if last_pass or last == NO_ROW:
+                service.last_dest_id = NO_ROW
+                return NO_ROW
+            has_wrapped = True
+        last_pass = mark.current_weight <= mark.weight_step
+        if last_pass and has_wrapped and last != NO_ROW:
             stop = last

@@ -2,7 +2,7 @@
 False where room has to be made, and is called again."""
 
 from netsim.core.jit.compiled import entry_point
-from netsim.network.linux.conntrack.boot import open_through
+from netsim.network.linux.conntrack.boot import is_established_through
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives as rows
@@ -198,7 +198,9 @@ def forget_connections(run, node):
         conn = run.connections[conn_id]
         if conn.refs <= 0 or conn.closed or conn.attempt < 0 or conn.flow < 0:
             continue
-        if conn.peer < Peer.RESET and open_through(tables_at(run.flow_table), conn.flow, node):
+        if conn.peer < Peer.RESET and is_established_through(
+            tables_at(run.flow_table), conn.flow, node
+        ):
             conn.peer = Peer.RESET if conn.stage == Serving.IDLE else Peer.SILENT
 
 

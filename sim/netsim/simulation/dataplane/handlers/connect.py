@@ -2,7 +2,7 @@
 
 from netsim.network.linux.conntrack import steps
 from netsim.network.linux.conntrack.layout import tables_at
-from netsim.network.linux.conntrack.names import count_offered, offered_place
+from netsim.network.linux.conntrack.names import count_dns_records, find_nth_dns_record
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import client_of
@@ -25,12 +25,14 @@ def entry_choice(run, nodes, count, client_number, names=-1):
     if names < 0 and run.entries_out == 0:
         return chosen_entry(run, count, client_number)
     tables = tables_at(run.flow_table)
-    inside, listed = 0, count if names < 0 else count_offered(tables, names, count, run.now)
+    inside, listed = 0, count if names < 0 else count_dns_records(tables, names, count, run.now)
     for i in range(listed):
-        inside += not_out(run, nodes, i if names < 0 else offered_place(tables, names, count, i))
+        inside += not_out(
+            run, nodes, i if names < 0 else find_nth_dns_record(tables, names, count, i)
+        )
     turn = chosen_entry(run, inside, client_number) if inside else 0
     for i in range(listed):
-        place = i if names < 0 else offered_place(tables, names, count, i)
+        place = i if names < 0 else find_nth_dns_record(tables, names, count, i)
         turn -= not_out(run, nodes, place)
         if turn < 0:
             return place
@@ -68,7 +70,7 @@ def with_slot(run, attempt_id, slot_id):
         conn = run.connections[conn_id]
         conn.attempt = attempt_id
         conn.refs += 1
-        if steps.use(tables_at(run.flow_table), conn.flow, now):
+        if steps.use_connection(tables_at(run.flow_table), conn.flow, now):
             push(run, Op.SEND, attempt_id)
         else:
             key = fold(attempt.key, Tag.RESET, 0)
@@ -170,7 +172,7 @@ def enters_anew(run, attempt_id, conn_id, client):
     if ways_id < 0:
         return False
     run.entry_turn += 1
-    steps.end(tables_at(run.flow_table), conn.flow, run.now, 0)
+    steps.end_connection(tables_at(run.flow_table), conn.flow, run.now, 0)
     conn.ways = ways_id
     conn.via = via
     conn.met = 0
@@ -189,6 +191,6 @@ def new_flow(run, client, via, number, ways_id):
         balancer = run.lists[client.balancers + via]
         towards = run.lists[client.towards + via]
     tables = tables_at(run.flow_table)
-    return steps.begin(
+    return steps.begin_connection(
         tables, who, towards, source, balancer, client.first_port, client.ports, run.now
     )

@@ -8,7 +8,12 @@ makes it void (`Core.serial`).
 """
 
 from netsim.core.jit.compiled import always_inline, entry_point
-from netsim.network.linux.cpu_speed import MILLION, QUOTA_PERIOD_PS, QUOTA_SLICE_PS, smt_loss
+from netsim.network.linux.cpu_speed import (
+    MILLION,
+    QUOTA_PERIOD_PS,
+    QUOTA_SLICE_PS,
+    compute_smt_slowdown_ppm,
+)
 from netsim.simulation.dataplane.handlers import eevdf
 from netsim.simulation.dataplane.handlers import primitives as rows
 from netsim.simulation.dataplane.handlers import run_queue as cores
@@ -51,7 +56,10 @@ def stretched(run, node_id, cost):
     node = run.nodes[node_id]
     if node.smt > 0:
         cost = longer(
-            cost, smt_loss(min(busy_cores(run, node_id) + 1, node.cores), node.cores, node.smt)
+            cost,
+            compute_smt_slowdown_ppm(
+                min(busy_cores(run, node_id) + 1, node.cores), node.cores, node.smt
+            ),
         )
     return cost if node.steal == 0 else longer(cost, node.steal)
 

@@ -2,7 +2,11 @@
 
 from netsim.core.jit.compiled import call_at
 from netsim.network.linux.conntrack.layout import tables_at
-from netsim.network.linux.conntrack.names import count_offered, has_name, offered_place
+from netsim.network.linux.conntrack.names import (
+    count_dns_records,
+    find_nth_dns_record,
+    has_vip_record,
+)
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers.attempt import chance, client_of, thread_of
 from netsim.simulation.dataplane.handlers.cpu import new_thread, start_work
@@ -23,8 +27,8 @@ def records(run, asker):
     if client.names < 0:
         return client.candidates if client.dns != DNS_ONE else min(1, client.candidates)
     if client.dns == DNS_ONE:
-        return has_name(tables_at(run.flow_table), client.names, run.now)
-    return count_offered(tables_at(run.flow_table), client.names, client.candidates, run.now)
+        return has_vip_record(tables_at(run.flow_table), client.names, run.now)
+    return count_dns_records(tables_at(run.flow_table), client.names, client.candidates, run.now)
 
 
 def look_up(run, attempt_id):
@@ -120,7 +124,7 @@ def name_known(run, attempt_id):
         if by.names >= 0:
             if client.manner:
                 place = call_at(run.choice_code, run, Op.SEND, attempt_id, place)
-            place = offered_place(tables_at(run.flow_table), by.names, by.candidates, place)
+            place = find_nth_dns_record(tables_at(run.flow_table), by.names, by.candidates, place)
         client.record = place
     client.known_until = -NEVER
     if count:

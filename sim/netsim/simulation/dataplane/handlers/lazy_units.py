@@ -100,7 +100,11 @@ def lookahead(memory, a, b, c):
 
 #: Nodes whose rows stay in the processor's cache, so that fetching them ahead would only cost (docs/benchmarks.md).
 CACHED_NODES = 32
-SCHEDULERS = tuple(unit for name in dispatch.NAMES for unit in dispatch.units(name).values())
+SCHEDULERS = tuple(
+    unit
+    for name in dispatch.SCHEDULER_NAMES
+    for unit in dispatch.get_scheduler_units(name).values()
+)
 ALL = (queues, bulk, datagrams, trouble, choices, lookahead, *SCHEDULERS)
 
 
@@ -126,7 +130,7 @@ def needed(scenario: Scenario) -> list[LazyUnit]:
     ) and scenario.load:
         units.append(trouble)
     for scheduler in {service.ipvs.scheduler for service in scenario.services.values()} & set(
-        dispatch.NAMES
+        dispatch.SCHEDULER_NAMES
     ):
-        units += dispatch.units(scheduler).values()
+        units += dispatch.get_scheduler_units(scheduler).values()
     return units

@@ -122,7 +122,7 @@ def late(run, skb_id, node_id):
         return
     transfer = run.transfers[skb.owner]
     conn = run.connections[transfer.connection]
-    if conn.closed or conn.flow < 0 or flow_at(tables_at(run.flow_table), conn.flow).space == 0:
+    if conn.closed or conn.flow < 0 or flow_at(tables_at(run.flow_table), conn.flow).nat_space == 0:
         return
     key = fold(skb.key ^ run.chance ^ LATE, Tag.LOSS, skb.at)
     for packet in range(skb.packets):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from netsim.core.jit.compiled import call_at, entry_point
-from netsim.network.linux.conntrack.layout import FINE, NOBODY, tables_at
+from netsim.network.linux.conntrack.layout import ACCEPTED, NO_DESTINATION, tables_at
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.events.queue import first, take, tune
@@ -260,7 +260,7 @@ def give_up(run, attempt_id):
 
 def softirq_visit(run, skb_id, visit_id):
     """An skb comes to a node's receive work, where a balancer may choose for it. False: ways have to be made, then again."""
-    skb, visit, met = run.skbs[skb_id], run.visit_rows[visit_id], FINE
+    skb, visit, met = run.skbs[skb_id], run.visit_rows[visit_id], ACCEPTED
     if run.nodes[visit.where].down:
         untold(run, skb_id)
         messages.skb_dropped(run, skb_id)
@@ -277,7 +277,7 @@ def softirq_visit(run, skb_id, visit_id):
         visit = next_visit(run, skb)
     run.visits += 1
     if met < 0 or not receive(run, skb_id, visit):
-        messages.skb_dropped(run, skb_id, met == NOBODY)
+        messages.skb_dropped(run, skb_id, met == NO_DESTINATION)
     return True
 
 
@@ -342,7 +342,9 @@ def min_left(run: Any) -> Any:
     """The fewest free rows of any table."""
     packets = min(run.skbs.left, run.queued.left, events_left(run), run.transfers.left)
     asked = min(run.attempts.left, run.requests.left, run.connections.left, run.slots.left)
-    return min(packets, asked, run.threads.left, run.workers.left, tables_at(run.flow_table).left)
+    return min(
+        packets, asked, run.threads.left, run.workers.left, tables_at(run.flow_table).free_count
+    )
 
 
 def no_room(run, room, max_ended):

@@ -2,7 +2,8 @@
 
 from netsim.core.jit.compiled import call_at
 from netsim.network.linux.conntrack.layout import tables_at
-from netsim.network.linux.conntrack.steps import reset, use
+from netsim.network.linux.conntrack.steps import use_connection
+from netsim.network.linux.conntrack.timers import reset_connection
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import (
@@ -106,7 +107,7 @@ def transferred(run, transfer_id, skb_id):
     elif kind == Content.ANSWER:
         conn.last = run.now
         if not conn.closed:
-            use(tables_at(run.flow_table), conn.flow, run.now)
+            use_connection(tables_at(run.flow_table), conn.flow, run.now)
         thread_id = thread_of(run, attempt_id)
         if thread_id < 0:
             push(run, Op.END, attempt_id, attempt.outcome, 1)
@@ -144,7 +145,7 @@ def reset_flow(run, conn_id):
     """The tables on the way see the server's RST."""
     flow = run.connections[conn_id].flow
     if flow >= 0 and not run.connections[conn_id].closed:
-        reset(tables_at(run.flow_table), flow, run.now)
+        reset_connection(tables_at(run.flow_table), flow, run.now)
 
 
 def send_reset(run, conn_id, key):

@@ -1,6 +1,6 @@
 """Receive queues: skbs in a card's ring, or the backlog of a core, until softirq takes them off."""
 
-from netsim.network.linux.gro import merged_packets, turn_of
+from netsim.network.linux.gro import count_merged_packets, get_interleave_slot
 from netsim.network.path.stage import select_rps_core
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers.cpu import softirq, stretched
@@ -70,7 +70,7 @@ def interrupt(run, ring, node_id, core, poll):
 
 def flows_next(run, ring, flow):
     """How many flows, this one among them, have some of the packets that the next poll takes."""
-    turns, left, entry_id = 1 << turn_of(flow), run.poll_packets, ring.queued.head
+    turns, left, entry_id = 1 << get_interleave_slot(flow), run.poll_packets, ring.queued.head
     while entry_id >= 0 and left > 0:
         entry = run.queued[entry_id]
         turns |= 1 << entry.third
@@ -101,7 +101,7 @@ def apart(run, skb, visit, ring, core):
             else:
                 each += visit.poll
             window = max(ring.moderation, behind)
-            one = merged_packets(run.poll_packets, skb.turns >> TURN_BITS, window, flows)
+            one = count_merged_packets(run.poll_packets, skb.turns >> TURN_BITS, window, flows)
             skb.skbs = -(-skb.packets // one)
     return (skb.skbs - 1) * each
 
@@ -144,7 +144,7 @@ def receive(run, skb_id, visit):
         cost += least
     cost = stretched(run, node_id, cost)
     start = softirq(run, node_id, core, cost)
-    append(run, ring.queued, start + cost, taken, turn_of(skb.flow))
+    append(run, ring.queued, start + cost, taken, get_interleave_slot(skb.flow))
     ring.packets += taken
     busy(run, station_id, start, start + cost)
     waited(run, station_id, now, start - now)

@@ -6,8 +6,8 @@ station is busy until the last one is, which cannot be before that one has come 
 
 from netsim.core.jit.records import view_ints
 from netsim.network.linux import shaping
-from netsim.network.linux.gro import TURNS, turn_of
-from netsim.network.linux.qdisc import queue_of
+from netsim.network.linux.gro import INTERLEAVE_SLOTS, get_interleave_slot
+from netsim.network.linux.qdisc import select_flow_queue
 from netsim.network.path.stage import select_link
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane import tables
@@ -60,11 +60,11 @@ def settle_link(run, link_id):
 def memory_takes(run, link, wire):
     """Whether the buffer that a settled port shares takes an skb. The other ports are settled only if it may not."""
     b, queue = run.shared[link.shared], link.bytes
-    if shaping.takes(queue, wire, b.used, b.size, b.alpha):
+    if shaping.can_shared_buffer_admit(queue, wire, b.used, b.size, b.alpha):
         return True
     for place in range(b.first_link, b.first_link + b.links):
         settle_link(run, run.lists[place])
-    return shaping.takes(queue, wire, b.used, b.size, b.alpha)
+    return shaping.can_shared_buffer_admit(queue, wire, b.used, b.size, b.alpha)
 
 
 def no_room(run, link, wire):
@@ -81,10 +81,10 @@ def ring_full(link, packets):
 
 def wait_for_credit(link, start, wire):
     """Picoseconds that an skb waits for burst credit, which is then used."""
-    credit, since = shaping.credit_now(
+    credit, since = shaping.refill_credit(
         link.credit, link.credit_since, start, link.baseline, link.max_credit
     )
-    credit, since, wait = shaping.spend(credit, since, wire, link.baseline)
+    credit, since, wait = shaping.spend_credit(credit, since, wire, link.baseline)
     if wait > 0 and link.credit_out == tables.NEVER:
         link.credit_out = start
     link.credit = credit
@@ -117,7 +117,9 @@ def cut_short(run, skb_id, link, over):
     skb = run.skbs[skb_id]
     packets, mss = skb.packets, run.routes[skb.route].mss
     room = link.buffer - link.bytes
-    fits = shaping.fitting(room, mss + over, packets, skb.last_in - run.now, link.rate)
+    fits = shaping.count_fitting_packets(
+        room, mss + over, packets, skb.last_in - run.now, link.rate
+    )
     if fits == 0:
         return False
     run.gone = packets - fits
@@ -138,8 +140,8 @@ def take_off(skb, packets, mss):
 def alternate(run, skb, link, until, one):
     """An skb that leaves a transmitter by then takes turns with the flows that have something there."""
     turns, flows = run.turns[link.turns - 1], 0
-    turns[turn_of(skb.flow)] = until
-    for turn in range(TURNS):
+    turns[get_interleave_slot(skb.flow)] = until
+    for turn in range(INTERLEAVE_SLOTS):
         flows += turns[turn] > run.now
     flows = min(flows, link.alternate)
     skb.turns = max(skb.turns, ((one * flows) << tables.TURN_BITS) + flows)
@@ -209,20 +211,25 @@ def link(run, skb_id, visit_id, troubled):
     start, fair = max(now, link.free_at), 0
     one = service
     if packets > 1:
-        one = shaping.first_of(
+        one = shaping.compute_first_packet_ps(
             service, wire, run.routes[skb.route].mss + each if skb.payload else wire // packets
         )
     if limits & tables.LIMIT_FAIR:
-        fair = run.fair.first + link.fair - 1 + queue_of(skb.flow, link.queues)
+        fair = run.fair.first + link.fair - 1 + select_flow_queue(skb.flow, link.queues)
         front = front_at(run, link)
     if fair > 0 and memory[fair] <= now < front < link.free_at:
         start = front
-        finish = max(start + service, skb.last_in + shaping.last_of(service, one, packets))
+        finish = max(
+            start + service, skb.last_in + shaping.compute_last_packet_ps(service, one, packets)
+        )
         go_ahead(run, link, start, service)
     else:
         if limits & tables.LIMIT_CREDIT:
             held = wait_for_credit(link, start, wire)
-        finish = max(start + held + service, skb.last_in + shaping.last_of(service, one, packets))
+        finish = max(
+            start + held + service,
+            skb.last_in + shaping.compute_last_packet_ps(service, one, packets),
+        )
         busy(run, station_id, start, start + held + service)
         waited(run, station_id, now, start - now)
         if link.newest:

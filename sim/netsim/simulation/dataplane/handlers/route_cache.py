@@ -10,9 +10,9 @@ from typing import Any
 
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import clear_row, view_ints, view_ints_at
-from netsim.network.linux.conntrack.free_rows import take_row
-from netsim.network.linux.conntrack.keys import mix
-from netsim.network.linux.conntrack.layout import NAMESPACES, namespace_at, tables_at
+from netsim.network.linux.conntrack.free_rows import allocate_record
+from netsim.network.linux.conntrack.keys import hash_pair
+from netsim.network.linux.conntrack.layout import MAX_NAMESPACES, namespace_at, tables_at
 from netsim.simulation.dataplane.handlers.primitives import copy_numbers
 from netsim.simulation.dataplane.tables import SPACE_OF, Node, Pattern, Route, Routes, Visit
 
@@ -37,7 +37,7 @@ HASHES = (1 << 30) - 1  # of connections that nobody tells apart
 def place_of(run, first, second):
     """Where it stands, or would, what is known under two numbers."""
     mask = run.known.rows - 1
-    place = mix(first, second) >> 1 & mask  # its lowest bit is always 1
+    place = hash_pair(first, second) >> 1 & mask  # its lowest bit is always 1
     while run.known[place].first != 0:
         known = run.known[place]
         if known.first == first and known.second == second:
@@ -172,7 +172,7 @@ def make(run, client, entry_id, target):
     ways.card = 1 if client.node != where else 0
     ways.hidden = 0
     if pattern.hides and ways.card:
-        ways.hidden = 1 + (mix(client.node + 1, where + 1) >> 1 & HASHES)
+        ways.hidden = 1 + (hash_pair(client.node + 1, where + 1) >> 1 & HASHES)
     if target >= 0:
         ways.towards = run.servers[target].key
     else:
@@ -180,7 +180,7 @@ def make(run, client, entry_id, target):
     ways.namespaces = namespaces(run, pattern, client.node, entry_id, target)
     ways.space = pattern.space
     if pattern.space >= SPACE_OF:
-        ways.space = mix(
+        ways.space = hash_pair(
             whose(pattern.space - SPACE_OF, client.node, entry_id, where), ways.towards
         )
     return ways_id
@@ -229,9 +229,9 @@ def placed(run, number, source, entry_id, where):
 def namespaces(run, pattern, source, entry_id, target):
     """The set of namespaces whose conntrack a SYN passes, in the tables of flows."""
     tables = tables_at(run.flow_table)
-    set_id, passed = take_row(tables), view_ints(pattern)
+    set_id, passed = allocate_record(tables), view_ints(pattern)
     ids = view_ints_at(tables, set_id)
-    for i in range(NAMESPACES):
+    for i in range(MAX_NAMESPACES):
         kind = passed[PASSED + 2 * i]
         ids[i] = 0
         if kind:
@@ -246,13 +246,13 @@ def namespace(run, kind, node_id, target):
     namespace_id = recall(run, first, second)
     if namespace_id < 0:
         tables, node = tables_at(run.flow_table), run.nodes[node_id]
-        namespace_id = take_row(tables)
+        namespace_id = allocate_record(tables)
         row = namespace_at(tables, namespace_id)
         clear_row(row)
-        row.most = node.max_tracked
+        row.max_entries = node.max_tracked
         row.node_id = node.tracked
-        row.evicts = node.evicts
-        row.sandbox = 1 if kind > TASK_SPACE else 0
+        row.can_evict_nat = node.evicts
+        row.has_ipvs = 1 if kind > TASK_SPACE else 0
         note(run, first, second, namespace_id)
     return namespace_id
 

@@ -5,7 +5,12 @@ that nobody waits for or callers with manners of their own have this code (`nets
 """
 
 from netsim.network.linux.conntrack.layout import balancer_at, tables_at
-from netsim.network.linux.conntrack.names import W_DEST, count_offered, offered, offered_place
+from netsim.network.linux.conntrack.names import (
+    DESTINATION_WIDTH,
+    count_dns_records,
+    find_nth_dns_record,
+    has_dns_record,
+)
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import chance
@@ -50,10 +55,10 @@ def shown(run, request_id):
     client, tables = run.clients[request.client], tables_at(run.flow_table)
     if client.manner and request.tries > 1 and manner_of(run, client).stays:
         return request.user
-    listed = count_offered(tables, client.names, client.candidates, run.now)
+    listed = count_dns_records(tables, client.names, client.candidates, run.now)
     for _ in range(listed):
         client.routed += 1
-        place = offered_place(tables, client.names, client.candidates, client.routed % listed)
+        place = find_nth_dns_record(tables, client.names, client.candidates, client.routed % listed)
         taker_id = run.lists[client.takers + place]
         if listed == 1 or not client.manner or takes_part(run, manner_of(run, client), taker_id):
             request.user = taker_id
@@ -100,7 +105,9 @@ def ended(run, attempt_id, fate):
         return client.retries
     if client.dns != DNS_SHOWN:
         return 0
-    return count_offered(tables_at(run.flow_table), client.names, client.candidates, run.now) - 1
+    return (
+        count_dns_records(tables_at(run.flow_table), client.names, client.candidates, run.now) - 1
+    )
 
 
 def nearest(run, attempt_id, place):
@@ -111,15 +118,17 @@ def nearest(run, attempt_id, place):
     by, tables = run.clients[client.by], tables_at(run.flow_table)
     if not manner_of(run, client).nearest or by.address == 0:
         return place
-    first, least, equal = balancer_at(tables, by.names).dests, NEVER, 0
+    first, least, equal = balancer_at(tables, by.names).first_dest_id, NEVER, 0
     for turn in range(2):
         which, chosen = 0, 0
         if turn:
             chosen = drawn(run, attempt.key, NEAR) * equal // DRAW_STEPS
         for number in range(by.candidates):
-            if not offered(tables, first, number):
+            if not has_dns_record(tables, first, number):
                 continue
-            bits = (dest_at(tables, first + number * W_DEST).addr ^ by.address).bit_length()
+            bits = (
+                dest_at(tables, first + number * DESTINATION_WIDTH).addr ^ by.address
+            ).bit_length()
             if turn == 0:
                 if bits < least:
                     least, equal = bits, 0

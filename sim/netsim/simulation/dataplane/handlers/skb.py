@@ -5,7 +5,7 @@ from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import view_ints_after
 from netsim.network.linux.conntrack.layout import node_at as tracked_at
 from netsim.network.linux.conntrack.layout import tables_at
-from netsim.network.linux.contention import crowded_ps
+from netsim.network.linux.contention import add_contention_ps
 from netsim.network.path.stage import StageContext
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Op
 from netsim.simulation.dataplane.handlers.primitives import (
@@ -131,7 +131,9 @@ def crowded_stage(run, node_id, stage_id, cost):
     """What a stage takes beside what is noted, and with the entries that the node's tables have."""
     node, stage = run.nodes[node_id], run.stages[stage_id]
     entries = tracked_at(tables_at(run.flow_table), node.tracked).count
-    return crowded_ps(cost, stage.per_core, run.other_receivers, stage.chain, entries, node.buckets)
+    return add_contention_ps(
+        cost, stage.per_core, run.other_receivers, stage.chain, entries, node.buckets
+    )
 
 
 def crowded_cost(run, visit, payload, packets, least):

@@ -1,7 +1,14 @@
 """Who answers a new connection, and the handshake: IPVS, the tables on the way, SYN and its answer."""
 
 from netsim.network.linux.conntrack import steps, timers
-from netsim.network.linux.conntrack.layout import FINE, FULL, GONE, NO_TUPLE, NOBODY, tables_at
+from netsim.network.linux.conntrack.layout import (
+    ACCEPTED,
+    DESTINATION_REMOVED,
+    NO_DESTINATION,
+    NO_NAT_PORT,
+    TABLE_FULL,
+    tables_at,
+)
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import client_of, thread_of
@@ -21,12 +28,12 @@ NO_WAYS = -9  # ways to a back end have to be made first
 def choose(run, conn_id):
     """A SYN passes the tables: FINE, NO_WAYS if those to its back end have to be made first, or what it met."""
     if run.connections[conn_id].closed:
-        return FINE
+        return ACCEPTED
     met = balanced(run, conn_id)
-    if met != FINE:
+    if met != ACCEPTED:
         return met
     conn, ways = run.connections[conn_id], ways_of(run, conn_id)
-    conn.met = steps.pass_tables(
+    conn.met = steps.track_connection(
         tables_at(run.flow_table), conn.flow, ways.namespaces, ways.space, run.now
     )
     return conn.met
@@ -37,7 +44,7 @@ def balanced(run, conn_id):
     conn = run.connections[conn_id]
     client = run.clients[conn.client]
     if client.balanced:
-        place = steps.choose(tables_at(run.flow_table), conn.flow, run.now)
+        place = steps.choose_destination(tables_at(run.flow_table), conn.flow, run.now)
         if place < 0:
             conn.met = place
             return place
@@ -46,14 +53,14 @@ def balanced(run, conn_id):
             return NO_WAYS
         conn.ways = ways
         conn.hash = run.ways[ways].hidden or conn.hash  # of ESP, cards see only the nodes
-    return FINE
+    return ACCEPTED
 
 
 def balance_syn(run, skb):
     """A SYN is at the node that balances it, and goes on by the route to its back end: as `choose`."""
     conn_id = run.attempts[skb.owner].connection
     if run.clients[run.connections[conn_id].client].at_send:
-        return FINE
+        return ACCEPTED
     met = choose(run, conn_id)
     if met >= 0:
         skb.route = ways_of(run, conn_id).syn
@@ -63,11 +70,11 @@ def balance_syn(run, skb):
 def hindered(conn):
     """The fate of a connection that could not be opened."""
     met = conn.met
-    if met in (NOBODY, GONE):
+    if met in (NO_DESTINATION, DESTINATION_REMOVED):
         return RequestOutcome.NO_BACKEND
-    if met == FULL:
+    if met == TABLE_FULL:
         return RequestOutcome.CONNTRACK_FULL
-    if met == NO_TUPLE:
+    if met == NO_NAT_PORT:
         return RequestOutcome.SNAT_EXHAUSTED
     return RequestOutcome.BACKLOG_FULL if conn.backlog_full else RequestOutcome.TIMEOUT
 
@@ -90,7 +97,7 @@ def syn(run, attempt_id, number):
         met = choose(run, conn_id)
         if met == NO_WAYS:
             return False
-        if met == NOBODY:
+        if met == NO_DESTINATION:
             push(run, Op.END, attempt_id, RequestOutcome.NO_BACKEND)
             return True
         if met < 0:
@@ -179,7 +186,7 @@ def syn_arrived(run, attempt_id, number, skb_id):
     if server_id >= 0:
         server = run.servers[server_id]
         if port_closed(run, attempt_id, conn, server) or full_of_connections(run, server):
-            timers.refused(tables_at(run.flow_table), conn.flow, run.now)
+            timers.refuse_connection(tables_at(run.flow_table), conn.flow, run.now)
             rst = new_skb(
                 run, ways.syn_ack, 0, key, conn.hash, Carried.REFUSED, attempt_id, number, 0, 0
             )
@@ -197,7 +204,7 @@ def syn_arrived(run, attempt_id, number, skb_id):
         conn.life = server.life
     conn.server = server_id
     conn.peer = Peer.ALIVE
-    timers.answered(tables_at(run.flow_table), conn.flow, run.now)
+    timers.establish_connection(tables_at(run.flow_table), conn.flow, run.now)
     syn_ack = new_skb(
         run, ways.syn_ack, 0, key, conn.hash, Carried.SYN_ACK, attempt_id, number, 0, 1
     )

@@ -3,7 +3,7 @@ of something that was sent later, a tail loss probe if nothing was, or by the re
 
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.conntrack.layout import tables_at
-from netsim.network.linux.conntrack.steps import use
+from netsim.network.linux.conntrack.steps import use_connection
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.opcodes import Op
 from netsim.simulation.dataplane.handlers.primitives import append, at, pop_front, push
@@ -30,7 +30,7 @@ def acked(run, transfer_id, size, sent, rtt, again):
     transfer.heard = run.now
     transfer.backoff = 0
     while transfer.unknown.head >= 0:
-        if run.queued[transfer.unknown.head].third > window.newest:
+        if run.queued[transfer.unknown.head].third > window.newest_acked_sent_ps:
             break
         notice_loss(run, transfer_id)
     pump(run, transfer_id, False)
@@ -45,7 +45,7 @@ def notice_loss(run, transfer_id):
     size, code, sent = entry.first, entry.second, entry.third
     transfer.in_flight -= size
     left = -(-transfer.in_flight // mss)
-    steps.lost(window_of(run, transfer_id), -(-size // mss), left, sent, code & 63 > 1)
+    steps.on_loss(window_of(run, transfer_id), -(-size // mss), left, sent, code & 63 > 1)
     append(run, transfer.lost, size, code)
 
 
@@ -105,7 +105,7 @@ def probe_due(run, transfer_id):
         window_of(run, transfer_id),
         -(-transfer.in_flight // mss_of(run, transfer_id)),
     )
-    return steps.probe_due(
+    return steps.compute_loss_probe_time(
         window, transfer.heard, packets, transfer.probed, run.tlp_min, run.rto_min
     )
 
@@ -145,7 +145,7 @@ def unknown_by_now(run, transfer_id):
     hears RST a round trip later (expire_nodest_conn)."""
     transfer = run.transfers[transfer_id]
     conn = run.connections[transfer.connection]
-    if conn.flow < 0 or use(tables_at(run.flow_table), conn.flow, run.now):
+    if conn.flow < 0 or use_connection(tables_at(run.flow_table), conn.flow, run.now):
         return False
     key = fold(transfer.key, Tag.RESET, transfer.timers)
     at(
@@ -178,7 +178,7 @@ def timer(run, transfer_id, number):
     transfer.backoff += 1
     if not transfer.back and unknown_by_now(run, transfer_id):
         return
-    steps.timed_out(window_of(run, transfer_id))
+    steps.on_timeout(window_of(run, transfer_id))
     while transfer.unknown.head >= 0:
         notice_loss(run, transfer_id)
     pump(run, transfer_id, False)

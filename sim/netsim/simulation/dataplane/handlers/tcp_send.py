@@ -7,9 +7,9 @@ the last acknowledgements. The window is that of a congestion control (`netsim.n
 
 from netsim.core.jit.records import clear_row
 from netsim.network.linux.congestion import steps
-from netsim.network.linux.conntrack.layout import PORT_FREE, tables_at
-from netsim.network.linux.conntrack.steps import end as end_flow
-from netsim.network.linux.segmentation import cut_in_two, unit_of_write
+from netsim.network.linux.conntrack.layout import CLOSED_BY_SERVER, tables_at
+from netsim.network.linux.conntrack.steps import end_connection as end_flow
+from netsim.network.linux.segmentation import compute_skb_bytes, is_split_write_tail
 from netsim.simulation.dataplane.handlers.cpu import start_work
 from netsim.simulation.dataplane.handlers.opcodes import Carried, Op, Peer
 from netsim.simulation.dataplane.handlers.primitives import append, at, new_row, pop_front
@@ -57,15 +57,17 @@ def new_connection(run, attempt_id, ways_id, flow_hash, control):
     conn.refs = 1
     run.attempts[attempt_id].connection = conn_id
     for way in range(2):
-        steps.begin(conn.back if way else conn.there, control, run.initial_window, conn.hash + way)
+        steps.init_connection(
+            conn.back if way else conn.there, control, run.initial_window, conn.hash + way
+        )
     return conn_id
 
 
 def measured(conn, rtt):
     """The first round trip of a connection, that of the handshake."""
     conn.srtt = rtt
-    steps.measured(conn.there, rtt)
-    steps.measured(conn.back, rtt)
+    steps.set_handshake_rtt(conn.there, rtt)
+    steps.set_handshake_rtt(conn.back, rtt)
 
 
 def window_of(run, transfer_id):
@@ -101,7 +103,9 @@ def start_transfer(run, transfer_id):
     conn = run.connections[transfer.connection]
     window = window_of(run, transfer_id)
     now = run.now
-    steps.rested(window, now, now - conn.last, rto(run, window.srtt, 0), run.initial_window)
+    steps.on_idle_restart(
+        window, now, now - conn.last, rto(run, window.srtt_ps, 0), run.initial_window
+    )
     conn.last = now
     mss = mss_of(run, transfer_id)
     if transfer.size > run.unit_bytes // mss * mss:
@@ -120,31 +124,31 @@ def pump(run, transfer_id, writing):
     conn = run.connections[transfer.connection]
     skbs, held, most = 0, False, 0
     while not conn.closed:
-        allowed = window.packets * mss
+        allowed = window.cwnd * mss
         if transfer.lost.head >= 0:
             size = fitting(transfer, run.queued[transfer.lost.head].first, allowed, mss)
         elif transfer.sent < transfer.size and not transfer.sending:
             most = largest(run, transfer, window, mss)
             if writing:
-                held = cut_in_two(transfer.sent, transfer.write, most, mss)
-                most = unit_of_write(transfer.sent, transfer.write, most, mss)
+                held = is_split_write_tail(transfer.sent, transfer.write, most, mss)
+                most = compute_skb_bytes(transfer.sent, transfer.write, most, mss)
             left = min(transfer.size - transfer.sent, most)
             if pieces_of(run, transfer_id) > 0:
                 left = min(left, pieces_of(run, transfer_id) * mss)
             if transfer.in_flight + left > allowed:
-                window.full_at = run.now
+                window.cwnd_limited_at_ps = run.now
             size = fitting(transfer, left, min(allowed, run.window_bytes), mss)
         else:
             if not transfer.sending:
-                steps.idle(window, -(-transfer.in_flight // mss))
+                steps.on_app_limited(window, -(-transfer.in_flight // mss))
             return
         if size == 0 or (transfer.small > 0 and throttled(run, transfer_id, window, size, mss)):
             return
         skbs += 1
-        if window.ready > run.now or skbs > MAX_SKBS:
-            wait(run, transfer_id, max(window.ready, run.now + 1))
+        if window.next_send_ps > run.now or skbs > MAX_SKBS:
+            wait(run, transfer_id, max(window.next_send_ps, run.now + 1))
             return
-        steps.pace(window, run.now, -(-size // mss))
+        steps.advance_pacing(window, run.now, -(-size // mss))
         if transfer.lost.head >= 0:
             send_again(run, transfer_id, size)
             continue
@@ -162,7 +166,7 @@ def largest(run, transfer, window, mss):
     whole = run.unit_bytes // mss * mss
     if transfer.size <= whole:
         return whole
-    return min(whole, steps.unit(window) * mss)
+    return min(whole, steps.compute_skb_packets(window) * mss)
 
 
 def fitting(transfer, size, window, mss):
@@ -243,11 +247,13 @@ def send_skb(run, transfer_id, size, number, losses):
         transfer.queued += size
         run.skbs[skb_id].split = SPLIT_QUEUED
     window = window_of(run, transfer_id)
-    stamp = steps.sent(window, run.now, transfer.in_flight == size)
+    stamp = steps.on_send(window, run.now, transfer.in_flight == size)
     run.skbs[skb_id].sent = stamp
-    if steps.keeps(window):
-        append(run, window.kept, stamp, window.prior, window.prior_at)
-        append(run, window.kept, window.prior_first)
+    if steps.needs_rate_samples(window):
+        append(
+            run, window.rate_snapshots, stamp, window.prior_delivered, window.prior_delivered_at_ps
+        )
+        append(run, window.rate_snapshots, window.prior_first_sent_ps)
     onward(run, skb_id, run.now)
 
 
@@ -258,25 +264,25 @@ def grow(run, transfer_id, size, sent, rtt, again):
         window_of(run, transfer_id),
         mss_of(run, transfer_id),
     )
-    if steps.keeps(window):
+    if steps.needs_rate_samples(window):
         recall(run, window, sent, rtt)
-    steps.acked(window, run.now, -(-size // mss), -(-transfer.in_flight // mss), sent, rtt, again)
+    steps.on_ack(window, run.now, -(-size // mss), -(-transfer.in_flight // mss), sent, rtt, again)
     if sent == transfer.probed and transfer.unknown.head < 0:
-        steps.probe_told(window, -(-(transfer.in_flight - size) // mss))
+        steps.on_loss_probe_ack(window, -(-(transfer.in_flight - size) // mss))
 
 
 def recall(run, window, sent, rtt):
     """What was kept of an skb that is acknowledged; of those before it, nothing is needed any more."""
-    window.prior = -1
-    while window.kept.head >= 0 and run.queued[window.kept.head].first <= sent:
-        entry = pop_front(run, window.kept)
+    window.prior_delivered = -1
+    while window.rate_snapshots.head >= 0 and run.queued[window.rate_snapshots.head].first <= sent:
+        entry = pop_front(run, window.rate_snapshots)
         timed = entry.first == sent and rtt >= 0
         if timed:
-            window.prior = entry.second
-            window.prior_at = entry.third
-        entry = pop_front(run, window.kept)
+            window.prior_delivered = entry.second
+            window.prior_delivered_at_ps = entry.third
+        entry = pop_front(run, window.rate_snapshots)
         if timed:
-            window.prior_first = entry.first
+            window.prior_first_sent_ps = entry.first
 
 
 def data_read(run, transfer_id, size, code, sent):
@@ -343,7 +349,7 @@ def close(run, conn_id):
     leaves_server(run, conn)
     if conn.flow >= 0:
         first = conn.peer == Peer.CLOSING or conn.peer == Peer.RESET
-        end_flow(tables_at(run.flow_table), conn.flow, run.now, PORT_FREE if first else 0)
+        end_flow(tables_at(run.flow_table), conn.flow, run.now, CLOSED_BY_SERVER if first else 0)
     transfer_id = conn.writer
     if transfer_id >= 0 and run.transfers[transfer_id].writes:
         key = fold(run.transfers[transfer_id].key, Tag.ABORT, 0)

@@ -33,7 +33,7 @@ def throttled(run, transfer_id, window, size, mss):
     transfer = run.transfers[transfer_id]
     while transfer.leaving.head >= 0 and run.queued[transfer.leaving.head].first <= run.now:
         transfer.queued -= pop_front(run, transfer.leaving).second
-    limit = steps.queue_limit(window, size, mss, transfer.small) << (
+    limit = steps.compute_tsq_limit_bytes(window, size, mss, transfer.small) << (
         1 if transfer.lost.head >= 0 else 0
     )
     if transfer.queued <= limit:

@@ -9,18 +9,18 @@ The name is looked up once: a socket keeps its address. What a client outside se
 goes on as a new flow by another node, since that is what a proxy in front of a swarm does.
 """
 
-from netsim.network.linux.conntrack.datagrams import meet, pass_datagram
+from netsim.network.linux.conntrack.datagrams import match_datagram, track_datagram
 from netsim.network.linux.conntrack.layout import (
-    FINE,
-    NOBODY,
-    STREAM,
-    UNKNOWN,
+    ACCEPTED,
+    NO_DESTINATION,
+    NO_ENTRY,
+    UDP_ACTIVE,
     flow_at,
-    state_at,
     tables_at,
+    timer_list_at,
 )
-from netsim.network.linux.conntrack.names import has_name, is_offered
-from netsim.network.linux.udp import takes
+from netsim.network.linux.conntrack.names import has_vip_record, is_destination_available
+from netsim.network.linux.udp import can_buffer_accept
 from netsim.network.path.stage import StageContext
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -91,7 +91,7 @@ def left(run, conn_id):
         return not not_out(run, client.entries, conn.via)
     if not client.host:
         return False
-    if client.names >= 0 and not is_offered(
+    if client.names >= 0 and not is_destination_available(
         tables_at(run.flow_table), client.names, conn.candidate, run.now
     ):
         return True
@@ -102,21 +102,21 @@ def meets(run, conn_id):
     """A datagram passes the tables; NO_WAYS if those to its back end have to be made first."""
     conn, tables = run.connections[conn_id], tables_at(run.flow_table)
     if conn.closed:
-        return FINE
-    entry = meet(tables, conn.flow, run.now)
-    if entry == UNKNOWN:
+        return ACCEPTED
+    entry = match_datagram(tables, conn.flow, run.now)
+    if entry == NO_ENTRY:
         if run.now < conn.served:
-            conn.served = run.now + state_at(tables, STREAM).timeout
-            return NOBODY
+            conn.served = run.now + timer_list_at(tables, UDP_ACTIVE).timeout_ps
+            return NO_DESTINATION
         met = balanced(run, conn_id)
-        if met != FINE:
-            if met == NOBODY and conn.stage == Serving.IDLE:
+        if met != ACCEPTED:
+            if met == NO_DESTINATION and conn.stage == Serving.IDLE:
                 strays(run, conn)
             return met
         ways = ways_of(run, conn_id)
-        met = pass_datagram(tables, conn.flow, ways.namespaces, ways.space, run.now)
+        met = track_datagram(tables, conn.flow, ways.namespaces, ways.space, run.now)
         conn.met = met
-        return UNKNOWN if met == FINE else met
+        return NO_ENTRY if met == ACCEPTED else met
     conn.met = entry
     return entry
 
@@ -126,8 +126,10 @@ def strays(run, conn):
     (moby#35135: NAT rules are asked for new entries only)."""
     tables = tables_at(run.flow_table)
     balancer_id = flow_at(tables, conn.flow).balancer_id
-    if run.clients[conn.client].balanced == MESHED and not has_name(tables, balancer_id, run.now):
-        conn.served = run.now + state_at(tables, STREAM).timeout
+    if run.clients[conn.client].balanced == MESHED and not has_vip_record(
+        tables, balancer_id, run.now
+    ):
+        conn.served = run.now + timer_list_at(tables, UDP_ACTIVE).timeout_ps
 
 
 def balances(run, skb_id):
@@ -136,7 +138,7 @@ def balances(run, skb_id):
     attempt = run.attempts[skb.owner]
     conn = run.connections[attempt.connection]
     if run.clients[conn.client].at_send:
-        return FINE
+        return ACCEPTED
     met = meets(run, attempt.connection)
     if met == NO_WAYS:
         return met
@@ -146,7 +148,7 @@ def balances(run, skb_id):
     conn.stage = Serving.SERVED
     attempt.ways = conn.ways
     ways = ways_of(run, attempt.connection)
-    skb.route = ways.syn if met == UNKNOWN else ways.request
+    skb.route = ways.syn if met == NO_ENTRY else ways.request
     return met
 
 
@@ -201,7 +203,7 @@ def sendmsg(run, attempt_id):
             end(run, attempt_id, hindered(conn))
             return True
         conn.stage = Serving.SERVED
-        first = met == UNKNOWN
+        first = met == NO_ENTRY
     attempt.ways = conn.ways
     ways = ways_of(run, conn_id)
     send(run, attempt_id, slot.thread, ways.syn if first else ways.request)
@@ -246,7 +248,7 @@ def received(run, skb_id):
         return
     socket = socket_of(run, attempt_id)
     size = socket.truesize_by_card if ways.card else socket.truesize
-    if takes(server.buffered, size, server.buffer, server.has_to_fit):
+    if can_buffer_accept(server.buffered, size, server.buffer, server.has_to_fit):
         server.buffered += size
         attempt.charged = size
         attempt.held = server.life + 1

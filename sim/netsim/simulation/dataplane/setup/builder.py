@@ -8,8 +8,8 @@ from itertools import accumulate
 from typing import Any
 from weakref import proxy
 
-from netsim.network.linux.congestion.dispatch import NAMES as CONGESTION_NAMES
-from netsim.network.linux.udp import has_to_fit
+from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES as CONGESTION_NAMES
+from netsim.network.linux.udp import must_datagram_fit
 from netsim.network.model.entities import OUTSIDE
 from netsim.network.path.dns import UNLIMITED_RECORDS, DnsLookup, dns_table, lookup_cost
 from netsim.network.path.reachability import uses_node_address
@@ -199,7 +199,7 @@ class Builder:
                 free=-1,
                 queued=-1,
                 buffer=int(kernel["rmem_default"]) if own is None else own,
-                has_to_fit=has_to_fit(kernel["version"]),
+                has_to_fit=must_datagram_fit(kernel["version"]),
             )
         return self.same_servers[alike]
 

@@ -12,9 +12,9 @@ from netsim.core.messages import Message, message
 from netsim.network.drivers.ipam import address_to_int
 from netsim.network.linux import sysctl as sysctls
 from netsim.network.linux.conntrack import layout as y
-from netsim.network.linux.conntrack.table import FlowTable, Persistence
+from netsim.network.linux.conntrack.table import FlowTable, PersistenceSettings
 from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
-from netsim.network.linux.ipvs.plugin_abi import plugged_warnings
+from netsim.network.linux.ipvs.plugin_abi import collect_plugin_warnings
 from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.reachability import strip_tasks_prefix
 from netsim.network.path.routes import Reachability
@@ -29,7 +29,7 @@ FIRST_OUTSIDE = address_to_int("198.18.0.0")
 HOST, SANDBOX, TASK = "host", "sandbox", "task"
 WHATS = {
     What.BACKEND_ADD: y.ADD,
-    What.BACKEND_WEIGHT: y.WEIGHT,
+    What.BACKEND_WEIGHT: y.SET_WEIGHT,
     What.BACKEND_REMOVE: y.REMOVE,
     What.PORT_ADD: y.ADD,
     What.PORT_REMOVE: y.REMOVE,
@@ -93,7 +93,7 @@ class NetState:
     def __init__(self, model: Model) -> None:
         self.model = model
         self.table = FlowTable(model.outside.clients + len(model.tasks))
-        self.nodes = {name: self.table.node() for name in model.nodes}
+        self.nodes = {name: self.table.add_node() for name in model.nodes}
         self._balancers: dict[Virtual, int] = {}
         self._groups: dict[Virtual, list[Lists]] = {}
         self._changes: list[Change] = []
@@ -107,7 +107,7 @@ class NetState:
         kernel = (
             self.model.nodes[node].profile.kernel
             if node in self.model.nodes
-            else sysctls.settings()
+            else sysctls.load_default_settings()
         )
         return kernel[name]
 
@@ -139,19 +139,21 @@ class NetState:
             scheduler = "rr" if service is None else service.ipvs.scheduler
             flags = 0 if service is None else sum(_FLAGS[word] for word in service.ipvs.flags)
             vip = self.model.networks[reach.network].vips.get(party, "")
-            row = self.table.balancer(
+            row = self.table.add_balancer(
                 name_key(_virtual(where, target, reach)),
                 scheduler,
                 flags,
                 address_to_int(vip) if vip else 0,
                 len(reach.candidates) if scheduler == "rr" else self._list(reach),
                 reuse_mode=int(self.setting(where, "conn_reuse_mode")),
-                drops=sysctls.drops_reused_syn(self.setting(where, "version")),
+                drops_reused_syn=sysctls.drops_reused_syn(self.setting(where, "version")),
                 expire_nodest=bool(self.setting(where, "expire_nodest_conn")),
                 persistence=self._persistence(where, service),
                 random_drop=self.setting(where, "drop_entry") == sysctls.DROP_ALWAYS,
                 node=self.nodes[where],
-                lingers=sysctls.keeps_without_destination(self.setting(where, "version")),
+                keeps_orphaned_entries=sysctls.keeps_orphaned_ipvs_entries(
+                    self.setting(where, "version")
+                ),
             )
             self._keep(key, row, reach)
         return self._balancers[key]
@@ -187,14 +189,14 @@ class NetState:
     def _addresses(self, where: str, target: str, reach: Reachability) -> int:
         key = (where, target, reach.requested_network)
         if key not in self._balancers:
-            row = self.table.balancer(
+            row = self.table.add_balancer(
                 name_key(_virtual(where, target, reach)),
                 "rr",
                 0,
                 0,
                 self._list(reach),
                 reuse_mode=0,
-                drops=False,
+                drops_reused_syn=False,
                 expire_nodest=False,
                 node=self.nodes.get(where, 0),
             )
@@ -227,11 +229,13 @@ class NetState:
             self._lists[key] = np.array(dests, np.int64)
         return self._lists[key]
 
-    def _persistence(self, where: str, service: ServiceSpec | None) -> Persistence | None:
+    def _persistence(self, where: str, service: ServiceSpec | None) -> PersistenceSettings | None:
         if service is None or service.ipvs.persistence is None:
             return None
         quiescent = bool(self.setting(where, "expire_quiescent_template"))
-        return Persistence(service.ipvs.persistence, service.ipvs.persistence_prefix, quiescent)
+        return PersistenceSettings(
+            service.ipvs.persistence, service.ipvs.persistence_prefix, quiescent
+        )
 
     def change(self, change: Change) -> None:
         """A task's row in the lists of its service changes, on every node at that node's time, or in that of the entry. Raises
@@ -260,7 +264,7 @@ class NetState:
         balancers = [
             row for (where, *_), row in self._balancers.items() if where == node and row >= 0
         ]
-        self.table.boot(self.nodes[node], balancers, now_ps)
+        self.table.clear_node(self.nodes[node], balancers, now_ps)
 
     def _told(self, key: Virtual, change: Change) -> bool:
         """Whether a list has rows of this kind."""
@@ -284,7 +288,7 @@ class NetState:
             else:
                 later = first - (first - due) // (every or 1) * (every or 1)
             due = np.where(known | (due >= NEVER_PS), due, later)
-        self.table.later(
+        self.table.schedule_change(
             np.array(group.rows),
             group.places[change.subject],
             WHATS[change.what],
@@ -294,7 +298,7 @@ class NetState:
 
     def limits(self, node: str) -> dict[str, int]:
         """What a node's kernel keeps of connections in a namespace at the most; see `netsim.simulation.dataplane.tables.Node`."""
-        evicts = sysctls.evicts_closing(self.setting(node, "version"))
+        evicts = sysctls.can_evict_closing_nat_entries(self.setting(node, "version"))
         return {"max_tracked": int(self.setting(node, "nf_conntrack_max")), "evicts": evicts}
 
     def tracked(self, node: str) -> tuple[int, int]:
@@ -310,14 +314,14 @@ class NetState:
     def warnings(self) -> list[Message]:
         """What broke connections without a request's error naming it, and what helps."""
         broken = self.table.tables.broken
-        own = plugged_warnings(
+        own = collect_plugin_warnings(
             {service.ipvs.scheduler for service in self.model.scenario.services.values()}
         )
         if not broken:
             return own
         if (
             self.model.scenario.duration + self.model.scenario.warmup_ps
-            < sysctls.timeouts_ps()["idle"]
+            < sysctls.load_conntrack_timeouts_ps()["idle"]
         ):
             return [*own, message("run_warning.ipvs_backend_removed", packets=broken)]
         return [*own, message("run_warning.ipvs_entry_expired", packets=broken)]

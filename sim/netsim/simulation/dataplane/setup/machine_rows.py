@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.network.linux.gro import TURNS
+from netsim.network.linux.gro import INTERLEAVE_SLOTS
 from netsim.network.linux.shaping import MILLION
-from netsim.network.linux.sysctl import refuses_late
+from netsim.network.linux.sysctl import rejects_late_packets
 from netsim.network.model.entities import parallel_link_names
 from netsim.network.model.fabric import parallel_link_groups
 from netsim.network.path.stage import LinkSpec
@@ -70,9 +70,9 @@ def _limits(
     )
     if merges:
         cpus = builder.world.stations.cpus.get(station.node) if station.kind == "nic_tx" else None
-        builder.turns.append(numbers([-tables.NEVER] * TURNS))
+        builder.turns.append(numbers([-tables.NEVER] * INTERLEAVE_SLOTS))
         flows = (
-            TURNS if cpus is None else min(TURNS, len(cpus.cores))
+            INTERLEAVE_SLOTS if cpus is None else min(INTERLEAVE_SLOTS, len(cpus.cores))
         )  # a transmit queue for each core (XPS)
         columns |= {"turns": len(builder.turns), "alternate": flows}
         limits |= tables.LIMIT_TURNS
@@ -128,7 +128,7 @@ def add_nodes(builder: Builder) -> None:
             group=-1,
             tracked=state.nodes[name],
             buckets=state.tracked(name)[1],
-            strict=refuses_late(node.profile.kernel["version"]),
+            strict=rejects_late_packets(node.profile.kernel["version"]),
             **builder.patterns.columns(node),
             **state.limits(name),
         )

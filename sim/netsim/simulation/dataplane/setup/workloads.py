@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.network.linux.udp import truesize_bytes
+from netsim.network.linux.udp import compute_truesize_bytes
 from netsim.network.model.entities import OUTSIDE
 from netsim.scenario.call_graph import list_workload_routes
 from netsim.simulation.dataplane.arrival_process import Line
@@ -128,8 +128,8 @@ class Sources:
                         number=flow + 1,
                         bytes=size,
                         latency=-1,
-                        truesize=truesize_bytes(size, False),
-                        truesize_by_card=truesize_bytes(size, True),
+                        truesize=compute_truesize_bytes(size, via_nic=False),
+                        truesize_by_card=compute_truesize_bytes(size, via_nic=True),
                     )
             sockets = builder.listed(flows)
         number = self.names.index(workload)

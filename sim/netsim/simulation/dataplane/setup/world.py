@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import cache, partial
 
-from netsim.network.linux.tcp import tcp_table
+from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
 from netsim.network.path.reachability import resolve_target
 from netsim.scenario.call_graph import iter_calls, list_workload_routes
@@ -45,7 +45,7 @@ class World:
         ]
         self.tally = Tally(names, scenario.duration, keep_requests)
         self.slice_ps = self.tally.slice_ps
-        self.tcp = tcp_table()
+        self.tcp = load_tcp_constants()
         self.seed, self.replication = seed, replication
         #: How a target is reached from a source, by a network where there are several: asked once for each.
         self.reach = cache(partial(resolve_target, model))

@@ -82,8 +82,8 @@ from netsim.simulation.dataplane.tables.in_flight import (
     Transfer,
 )
 from netsim.simulation.dataplane.request_stats import W_ROW
-from netsim.network.linux.congestion.window import Window as Window
-from netsim.network.linux.gro import TURNS
+from netsim.network.linux.congestion.window import CongestionState as CongestionState
+from netsim.network.linux.gro import INTERLEAVE_SLOTS
 from netsim.core.jit.records import CELLS_PER_CACHE_LINE, QueueEnds, Row, Table, make_root_accessor
 
 NEVER = 1 << 62
@@ -222,7 +222,7 @@ class Run(Row):
     streams: Table[Stream]
     sockets: Table[Socket]
     shared: Table[SharedBuffer]
-    turns: Table[TURNS]
+    turns: Table[INTERLEAVE_SLOTS]
     fair: Table[1]
     skbs: Table[Skb]
     skb_parts: Table[W_PARTS]

@@ -133,7 +133,7 @@ class Node(Row):
     host_card: int
     host_port: int
     max_tracked: int  # nf_conntrack_max
-    evicts: int  # netsim.network.linux.conntrack.layout.Namespace
+    evicts: int  # netsim.network.linux.conntrack.layout.ConntrackNamespace
     strict: int  # whether conntrack takes packets for invalid that come late
 
 

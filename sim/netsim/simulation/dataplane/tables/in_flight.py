@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import QueueEnds, Row
-from netsim.network.linux.congestion.window import Window
+from netsim.network.linux.congestion.window import CongestionState
 
 
 class Skb(Row):
@@ -126,8 +126,8 @@ class Connection(Row):
     too_large: int  # whether a packet of it was
     life: int  # of its server then
     candidate: int
-    there: Window  # from the client
-    back: Window
+    there: CongestionState  # from the client
+    back: CongestionState
 
 
 class Transfer(Row):
