@@ -66,7 +66,7 @@ def measure(open_: int, count: int, clients: int, gap_ps: int) -> tuple[float, i
     table = FlowTable(clients)
     node = table.add_node()
     namespaces = table.intern_namespace_set(
-        [table.add_namespace(node, ENOUGH, has_ipvs=sandbox) for sandbox in (False, has_ipvs=True)]
+        [table.add_namespace(node, ENOUGH, has_ipvs=has_ipvs) for has_ipvs in (False, True, False)]
     )
     balancer = table.add_balancer(
         1,

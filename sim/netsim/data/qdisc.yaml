@@ -1,3 +1,3 @@
-# A host's transmit queue. confidence as in tcp.yaml.
-fq_codel_queues: {value: 1024, unit: count, source: "flows of tc-fq_codel(8): flows are put into them by a hash", confidence: high}
-card_units: {value: 2, unit: count, source: "what the card has taken already: byte queue limits let it hold what it sends and what it sends next, at least one unit each (lib/dynamic_queue_limits.c)", confidence: low}
+# A host's transmit queue. The confidence levels are defined in tcp.yaml.
+fq_codel_queues: {value: 1024, unit: count, source: "the flows parameter of tc-fq_codel(8): the number of hash buckets", confidence: high}
+nic_ring_skbs: {value: 2, unit: count, source: "byte queue limits let the NIC hold the skb that it is sending and the next one (lib/dynamic_queue_limits.c)", confidence: low}

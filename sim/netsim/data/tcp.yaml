@@ -1,11 +1,11 @@
-# TCP's skeleton as Linux has it. unit, source and confidence stand beside every value.
+# Constants of Linux's TCP implementation, each with its unit, source and confidence.
 # confidence: high (read in the source or a standard), medium (measured elsewhere), low (an estimate).
 initial_window_packets: {value: 10, unit: packets, source: "RFC 6928; TCP_INIT_CWND in include/net/tcp.h", confidence: high}
 unit_bytes: {value: 65160, unit: B, source: "45 segments of 1448 B: the largest skb under GSO_MAX_SIZE 65536", confidence: high}
 window_limit_bytes: {value: 3145728, unit: B, source: "half of net.ipv4.tcp_rmem[2] = 6 MiB, Documentation/networking/ip-sysctl.rst", confidence: medium}
-send_buffer_bytes: {value: 2621440, unit: B, source: "net.ipv4.tcp_wmem[1..2] autotuning, 16 KiB to 4 MiB; what a write may leave behind", confidence: low}
+send_buffer_bytes: {value: 2621440, unit: B, source: "net.ipv4.tcp_wmem[1..2] autotuning, 16 KiB to 4 MiB; the data that a write can leave in the socket", confidence: low}
 rto_min_s: {value: 0.2, unit: s, source: "TCP_RTO_MIN in include/net/tcp.h", confidence: high}
-tlp_least_s: {value: 0.008, unit: s, source: "TCP_TIMEOUT_MIN in include/net/tcp.h, 2 jiffies of 4 ms: what tcp_schedule_loss_probe adds to two round trips", confidence: high}
+tlp_least_s: {value: 0.008, unit: s, source: "TCP_TIMEOUT_MIN in include/net/tcp.h, 2 jiffies of 4 ms: the margin that tcp_schedule_loss_probe adds to two RTTs", confidence: high}
 rto_max_s: {value: 120, unit: s, source: "TCP_RTO_MAX in include/net/tcp.h", confidence: high}
 syn_timeout_s: {value: 1, unit: s, source: "TCP_TIMEOUT_INIT, RFC 6298: retries 1, 3, 7 s after the first SYN", confidence: high}
 syn_retries: {value: 6, unit: count, source: "net.ipv4.tcp_syn_retries", confidence: high}

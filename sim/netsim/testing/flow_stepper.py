@@ -34,7 +34,7 @@ def _begin(
 def _run_step(
     memory: Ints, step: int, record_id: int, now_ps: int, option: int, nat_space: int
 ) -> int:
-    """Run one step of a flow or balancer. All steps share an entry point, which is compiled once."""
+    """Run one step of a flow or balancer. The steps share one entry point to compile faster."""
     tables = tables_at(memory)
     if step == _CHOOSE:
         return steps.choose_destination(tables, record_id, now_ps)

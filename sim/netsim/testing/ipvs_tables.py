@@ -106,7 +106,7 @@ class Node:
             return self._open(*op[1:])
         if verb in ("close", "hang_up"):
             if op[1] in self.open:
-                table.end_connection(self.open.pop(op[1]), self.now, verb == "hang_up")
+                table.end_connection(self.open.pop(op[1]), self.now, by_server=verb == "hang_up")
         elif verb == "templates":
             return self.templates()
         elif verb == "entries":

@@ -51,7 +51,7 @@ class Tables:
         )
 
     def syn(self, row: int, now: int) -> int:
-        place = self.table.ipvs_stages(row, now)
+        place = self.table.choose_destination(row, now)
         if place < 0:
             return place
         met = self.table.track_connection(row, self.namespaces, 1, now)
@@ -344,7 +344,7 @@ def test_a_node_that_boots_has_forgotten_its_connections() -> None:
     tables.table.end_connection(closed, S)
     waiting = tables.begin(4, S)
     assert (
-        tables.table.ipvs_stages(waiting, S) >= 0
+        tables.table.choose_destination(waiting, S) >= 0
     )  # and its packet was dropped behind the balancer
     assert (
         tables.count(),

@@ -33,7 +33,7 @@ def chosen(count: int, by_need: bool, steps: list[tuple[str | int, int, int]]) -
         if what == "choose":
             for _ in range(number):
                 found.append(
-                    table.ipvs_stages(
+                    table.choose_destination(
                         table.begin_connection(1, 1, 1, balancer, (1024, 60000), now), now
                     )
                 )

@@ -51,7 +51,7 @@ class Lab:
         """Send a datagram: the place of the destination that it goes to, None if it is dropped."""
         met = self.table.match_datagram(row, now)
         if met == y.NO_ENTRY:
-            place = self.table.ipvs_stages(row, now) if balanced else 0
+            place = self.table.choose_destination(row, now) if balanced else 0
             if (
                 place < 0
                 or self.table.track_datagram(row, self.set, int(balanced), now) != y.ACCEPTED

@@ -1,6 +1,6 @@
 """The behavior of the Linux network stack, as functions that the data plane calls.
 
-The functions have no clock of their own: a packet or connection and the current time go in, and a
+The functions have no clock: a packet or connection and the current time go in, and a
 decision comes out. In the order in which a packet meets them:
 
 1. A new connection passes `conntrack`. An `ipvs` scheduler picks its backend and `nat` its source

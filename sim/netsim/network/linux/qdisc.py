@@ -29,7 +29,7 @@ def count_flow_queues(qdisc: str) -> int:
 
 def get_nic_ring_skbs() -> int:
     """Return the number of skbs that are already in the NIC's ring when there is a backlog."""
-    return _load_constants()["card_units"]
+    return _load_constants()["nic_ring_skbs"]
 
 
 def select_flow_queue(flow_hash: int, queue_count: int) -> int:

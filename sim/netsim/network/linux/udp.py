@@ -19,10 +19,10 @@ from netsim.network.linux.sysctl import parse_kernel_version
 def compute_truesize_bytes(datagram_bytes: int, *, via_nic: bool) -> int:
     """Return the memory charged for a datagram. `via_nic` is true if it came from another node."""
     constants: dict[str, int] = extract_values(load_data_table("udp.yaml"))
-    if via_nic and datagram_bytes + constants["around_bytes"] <= constants["card_most_bytes"]:
-        return constants["skb_bytes"] + constants["card_bytes"]
-    need = datagram_bytes + constants["around_bytes"] + constants["shared_info_bytes"]
-    bucket = constants["least_bytes"]
+    if via_nic and datagram_bytes + constants["overhead_bytes"] <= constants["nic_max_frame_bytes"]:
+        return constants["skb_bytes"] + constants["nic_buffer_bytes"]
+    need = datagram_bytes + constants["overhead_bytes"] + constants["shared_info_bytes"]
+    bucket = constants["min_allocation_bytes"]
     while bucket < need:
         bucket *= 2
     return constants["skb_bytes"] + bucket

@@ -345,7 +345,7 @@ def track_connection(
         tables: The conntrack state.
         flow_id: The flow.
         namespaces: The offset of the IDs of the namespaces that the SYN passes.
-        space: 0 without NAT, `NAT_PER_DESTINATION`, or another identifier of the tuple space.
+        nat_space: 0 without NAT, `NAT_PER_DESTINATION`, or another identifier of the tuple space.
         now_ps: The current time.
 
     Returns:

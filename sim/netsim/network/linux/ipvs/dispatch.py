@@ -69,7 +69,7 @@ ADAPTERS = {"schedule": _schedule_adapter, "changed": _changed_adapter}
 
 
 def make_adapter(function_name: str, scheduler_function: Any) -> Callable[..., Any]:
-    """Bind an adapter to a scheduler's function through a global, as closures cannot be compiled."""
+    """Bind an adapter to a scheduler's function through a global, since closures do not compile."""
     adapter = FunctionType(
         ADAPTERS[function_name].__code__,
         {**globals(), "function": scheduler_function},

@@ -41,7 +41,7 @@ def load_installed_schedulers() -> dict[str, Any]:
     for entry_point in entry_points(group=ENTRY_POINT_GROUP):
         if entry_point.name in dispatch.SCHEDULER_NAMES:
             raise SchedulerError(
-                f"the scheduler {entry_point.name} ({entry_point.value}) has the name of a built-in one: "
+                f"the scheduler {entry_point.name} ({entry_point.value}) has a built-in name: "
                 "rename its entry point"
             )
         try:

@@ -92,8 +92,8 @@ def release_connection(run, conn_id):
     conn = run.connections[conn_id]
     conn.refs -= 1
     if conn.refs == 0:
-        empty(run, conn.there.kept)
-        empty(run, conn.back.kept)
+        empty(run, conn.there.rate_snapshots)
+        empty(run, conn.back.rate_snapshots)
         free_row(run, run.connections, conn_id)
 
 

@@ -94,7 +94,7 @@ def due(run, transfer_id):
     transfer = run.transfers[transfer_id]
     entry = run.queued[transfer.unknown.head]
     return max(entry.third, transfer.probed) + rto(
-        run, window_of(run, transfer_id).srtt, transfer.backoff
+        run, window_of(run, transfer_id).srtt_ps, transfer.backoff
     )
 
 
@@ -135,7 +135,7 @@ def probe(run, transfer_id):
     transfer.count += 1
     transfer.holes -= packet
     send_skb(run, transfer_id, packet, transfer.count, 0)
-    transfer.probed = window_of(run, transfer_id).stamp
+    transfer.probed = window_of(run, transfer_id).last_sent_ps
     if transfer.unknown.head >= 0:
         arm(run, transfer_id)
 

@@ -313,7 +313,7 @@ class NetState:
 
     def warnings(self) -> list[Message]:
         """What broke connections without a request's error naming it, and what helps."""
-        broken = self.table.tables.broken
+        broken = self.table.tables.orphaned_packets
         own = collect_plugin_warnings(
             {service.ipvs.scheduler for service in self.model.scenario.services.values()}
         )
