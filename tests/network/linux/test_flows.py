@@ -231,7 +231,7 @@ def test_a_client_has_its_port_at_once_if_the_server_closed_first() -> None:
         row = tables.begin(1, 0, one_port)
         tables.syn(row, 0)
         tables.table.establish_connection(row, 0)
-        tables.table.end_connection(row, S, by_server)
+        tables.table.end_connection(row, S, by_server=by_server)
         assert (tables.begin(1, 2 * S, one_port) >= 0) is expected
 
 
@@ -397,12 +397,12 @@ def test_a_syn_that_comes_again_after_its_back_end_is_removed_is_balanced_anew_a
     fixed = [
         "slots",
         "mask",
-        "packet",
+        "packet_id",
         "cursors",
         "cursor_mask",
-        "nodes",
-        "client_time_wait",
-        "scan_interval",
+        "last_node_id",
+        "client_time_wait_ps",
+        "scan_interval_ps",
     ]
     before = [getattr(tables.table.tables, name) for name in fixed]
     tables.table.schedule_change(tables.balancer, first, y.REMOVE, 0, S)

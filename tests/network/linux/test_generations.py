@@ -42,9 +42,9 @@ def test_work_takes_longer_and_waiting_does_not(generation: str, packets: int, s
 def busy(words: str) -> float:
     """Core seconds a second that the network alone takes on both nodes."""
     result = netsim.run(loads(TEXT.replace("WORDS", words)), runs=1, advice="none").to_dict()
-    cores = [one for name, one in result["stations"].items() if name.endswith("/cpu")]
+    cores = [one for name, one in result["resources"].items() if name.endswith("/cpu")]
     served = result["workloads"]["users"]["completed"] / 4
-    return sum(4 * one["utilisation"]["value"] for one in cores) - served * 100e-6
+    return sum(4 * one["utilization"]["value"] for one in cores) - served * 100e-6
 
 
 def test_a_board_is_busier_with_the_same_packets() -> None:

@@ -76,7 +76,7 @@ def passed(memory: Memory, way: int) -> list[tuple[int, int]]:
     table = memory.world.state.table.memory
     first = memory.run.ways[way].namespaces
     ids = [one for one in table[first : first + MAX_NAMESPACES].tolist() if one]
-    return [(namespace_at(table, one).node_id, namespace_at(table, one).sandbox) for one in ids]
+    return [(namespace_at(table, one).node_id, namespace_at(table, one).has_ipvs) for one in ids]
 
 
 @pytest.mark.parametrize("scenario_name", [*FILES, "mixed"])

@@ -15,7 +15,7 @@ from netsim.testing.ipvs_tables import Node
 from tests.network.linux.conformance import uml
 
 HERE = Path(__file__).parent
-DATA = HERE.parent / "data" / "ipvs"
+DATA = HERE.parents[2] / "data" / "ipvs"
 
 
 @pytest.mark.parametrize(

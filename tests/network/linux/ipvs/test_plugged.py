@@ -98,7 +98,7 @@ def found(tmp_path_factory: pytest.TempPathFactory) -> dict[tuple[str, str], dic
 
 
 def shares(found: dict[str, Any]) -> list[float]:
-    busy = [found["stations"][f"web.{k}/workers"]["utilisation"]["value"] for k in (1, 2, 3)]
+    busy = [found["resources"][f"web.{k}/workers"]["utilization"]["value"] for k in (1, 2, 3)]
     return [one / sum(busy) for one in busy]
 
 

@@ -64,7 +64,7 @@ def test_twos_draws_as_the_kernel_does() -> None:
         made.add(number, weight, number)
     rng = np.random.default_rng(5)
     draws = rng.integers(0, 1 << 32, (20_000, 2))
-    seen = [made.ipvs_stages(0, 0, 0, 0, (int(a), int(b))) for a, b in draws]
+    seen = [made.choose(0, 0, 0, 0, (int(a), int(b))) for a, b in draws]
     # The list is 4, 3, 2, 1; nobody has connections, so the first draw stands.
     expected = np.array([2, 2, 1]) / 5
     counts = np.array([seen.count(3), seen.count(2), seen.count(1)])
@@ -77,51 +77,47 @@ def test_twos_takes_the_less_loaded_of_its_two() -> None:
     made.add(1, 1, 1)
     made.add(2, 1, 2)
     made.bind(2)
-    assert made.ipvs_stages(0, 0, 0, 0, (0, 2)) == 1  # draws 2 (first in the list) and 1
-    assert made.ipvs_stages(0, 0, 0, 0, (0, 1)) == 2  # draws 2 twice
+    assert made.choose(0, 0, 0, 0, (0, 2)) == 1  # draws 2 (first in the list) and 1
+    assert made.choose(0, 0, 0, 0, (0, 1)) == 2  # draws 2 twice
 
 
 def test_lblc_remembers_for_a_day() -> None:
     made = Service("lblc", 3)
     for number in (1, 2):
         made.add(number, 1, number)
-    assert made.ipvs_stages(0, 0, 7, 0) == 2
+    assert made.choose(0, 0, 7, 0) == 2
     made.bind(2)
-    assert made.ipvs_stages(0, 0, 7, DAY - S) == 2  # not overloaded: 1 active is not above weight 1
-    assert (
-        made.ipvs_stages(0, 0, 7, 2 * DAY) == 1
-    )  # forgotten, and the least loaded is another one now
-    assert made.ipvs_stages(0, 0, 8, 2 * DAY) == 1  # another address has a place of its own
+    assert made.choose(0, 0, 7, DAY - S) == 2  # not overloaded: 1 active is not above weight 1
+    assert made.choose(0, 0, 7, 2 * DAY) == 1  # forgotten, and the least loaded is another one now
+    assert made.choose(0, 0, 8, 2 * DAY) == 1  # another address has a place of its own
 
 
 def test_lblc_gives_up_the_oldest_of_too_many_addresses() -> None:
     made = Service("lblc", 2)
     made.add(1, 1, 1)
-    assert {made.ipvs_stages(0, 0, address, address * S) for address in range(400)} == {1}
+    assert {made.choose(0, 0, address, address * S) for address in range(400)} == {1}
 
 
 def test_lblcr_shrinks_after_a_day_without_change() -> None:
     made = Service("lblcr", 3)
     for number in (1, 2, 3):
         made.add(number, 2, number)
-    assert made.ipvs_stages(0, 0, 7, 0) == 3
+    assert made.choose(0, 0, 7, 0) == 3
     for _ in range(3):
         made.bind(3)
-    assert (
-        made.ipvs_stages(0, 0, 7, S) == 2
-    )  # 3 active above weight 2 while others idle: the set grows
+    assert made.choose(0, 0, 7, S) == 2  # 3 active above weight 2 while others idle: the set grows
     made.turn(3, False)
     made.turn(3, False)
     made.turn(3, False)
-    assert made.ipvs_stages(0, 0, 7, 2 * S) == 2
+    assert made.choose(0, 0, 7, 2 * S) == 2
     half = DAY // 2
-    assert [made.ipvs_stages(0, 0, 7, t) for t in (half, DAY + 3 * S)] == [
+    assert [made.choose(0, 0, 7, t) for t in (half, DAY + 3 * S)] == [
         2,
         2,
     ]  # 3, the most loaded, left the set
     for _ in range(3):
         made.bind(2)
-    assert made.ipvs_stages(0, 0, 7, DAY + 4 * S) == 1  # wlc over all: 1 has no connections at all
+    assert made.choose(0, 0, 7, DAY + 4 * S) == 1  # wlc over all: 1 has no connections at all
 
 
 def test_thresholds_have_a_lower_end() -> None:
@@ -129,24 +125,24 @@ def test_thresholds_have_a_lower_end() -> None:
     made.add(1, 1, 1, upper=4, lower=2)
     for _ in range(4):
         made.bind(1)
-    assert made.ipvs_stages(0, 0, 0) is None
+    assert made.choose(0, 0, 0) is None
     made.unbind(1, True)
     made.unbind(1, True)
-    assert made.ipvs_stages(0, 0, 0) is None  # 2 are not below 2
+    assert made.choose(0, 0, 0) is None  # 2 are not below 2
     made.unbind(1, True)
-    assert made.ipvs_stages(0, 0, 0) == 1
+    assert made.choose(0, 0, 0) == 1
 
 
 @pytest.mark.parametrize("name", list(dispatch.SCHEDULER_NAMES))
 def test_nobody_and_only_drained_ones(name: str) -> None:
     made = Service(name, 2, FALLBACK)
-    assert made.ipvs_stages(1, 2, 3) is None
+    assert made.choose(1, 2, 3) is None
     made.add(1, 0, 1)
-    assert made.ipvs_stages(1, 2, 3) is None
+    assert made.choose(1, 2, 3) is None
     made.change(1, 1)
-    assert made.ipvs_stages(1, 2, 3) == 1
+    assert made.choose(1, 2, 3) == 1
     made.remove(1)
-    assert made.ipvs_stages(1, 2, 3) is None
+    assert made.choose(1, 2, 3) is None
 
 
 def test_schedulers_by_name() -> None:
