@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from netsim.analysis.advice.advise import LEVELS, Level, Simulated
+from netsim.analysis.advice.advise import LEVELS, CompletedRun, Level, summarize
 from netsim.analysis.loading import load
 from netsim.core.errors import EngineError
 from netsim.core.messages import message
@@ -20,7 +20,7 @@ from netsim.results.schema.manifest import RunCommand
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import prepare_runs, run_replications
+from netsim.simulation.runner.run import catch_interrupt, prepare_runs, run_replications
 from netsim.simulation.runner.stopping import rounds
 
 #: The fraction of the total time that the runs take if advice trials follow them.
@@ -135,7 +135,7 @@ def run(
     engine_used = work.engine.removesuffix("-swarm")
     result = build_result(model, records, engine_used, wall_s, baseline=baseline)
     summary, is_summary_complete = _summarize(
-        Simulated(scenario, model, records, work.engine, result.failovers),
+        CompletedRun(scenario, model, records, work.engine),
         "none" if interrupted else level,
         lambda trials: on_progress(1 - (1 - run_fraction) * _REMAINING_PER_TRIAL**trials),
     )
@@ -173,7 +173,12 @@ def run(
 
 
 def _summarize(
-    completed: Simulated, level: Level, on_trial: Callable[[int], None]
+    completed: CompletedRun, level: Level, on_trial: Callable[[int], None]
 ) -> tuple[Summary, bool]:
     """Return the summary and whether its trials finished. Ctrl-C discards the trials."""
-    return Summary(), True
+    with catch_interrupt() as flag:
+        summary = summarize(completed, level, flag.is_set, on_trial)
+        is_complete = not flag.is_set()
+    if not is_complete:
+        summary = summarize(completed, "none", lambda: False)
+    return summary, is_complete

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from netsim.analysis.advice.faults import REPLICATIONS
 
 import netsim
-from netsim.analysis.advice.faults import REPLICATIONS
 from netsim.analysis.loading import load
 
 SCENARIOS = Path(__file__).parents[3] / "scenarios"

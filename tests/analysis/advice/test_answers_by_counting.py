@@ -149,16 +149,16 @@ def test_nobody_is_told_to_replicate_a_global_service() -> None:
 
 def test_what_an_interrupted_search_has_tried_is_no_answer() -> None:
     """Ctrl-C while other loads are tried: the run stands, and nothing is said of capacity."""
-    from netsim.analysis.advice.advise import Simulated, answer
+    from netsim.analysis.advice.advise import CompletedRun, summarize
     from netsim.network.build import build_model
     from netsim.simulation.runner.run import get_simulator
 
     scenario = loads(SMALL)
     model = build_model(scenario)
-    run = Simulated(scenario, model, [get_simulator("fast")(scenario, model, 1, 0)], "fast", [])
+    run = CompletedRun(scenario, model, [get_simulator("fast")(scenario, model, 1, 0)], "fast", [])
     for trials in range(4):
         count = iter(range(100))
-        found = answer(run, "quick", lambda count=count, most=trials: next(count) >= most)
+        found = summarize(run, "quick", lambda count=count, most=trials: next(count) >= most)
         assert found.to_dict()["verdict"] in ("fits", "tight", "idle")
 
 

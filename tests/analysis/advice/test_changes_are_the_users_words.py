@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from netsim.analysis.advice.remedies import REMEDIES
-from netsim.analysis.advice.steady_state import steady
+from netsim.analysis.advice.steady_state import to_steady_state
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.loading import load
 from netsim.network.build import build_model
@@ -39,7 +39,7 @@ NAMES = (
 def test_changes_against_suspects(name: str) -> None:
     file = SCENARIOS / f"{name}.yaml"
     scenario = load(file)
-    short = steady(scenario).model_copy(
+    short = to_steady_state(scenario).model_copy(
         update={"duration": 10**12, "warmup": 10**11, "thresholds": ()}
     )
     model = build_model(short)

@@ -1,9 +1,18 @@
-"""What to do about a result: all of it tried by simulation, nothing extrapolated. `answer` leads a run through it:
+"""Finds the maximum load, its bottleneck and the changes that help, all by simulation.
 
-1. `normal_times` takes faults and operations away.
-2. `capacity` looks for the load that is no longer `carried`. `search` chooses the loads, `bench` simulates each as a `trial`, and `keep` says what has to hold.
-3. `causes` relieves each of the `suspects` alone, to see which holds the load back.
-4. `changes` tries what a person could change, and `guesses` what the answer hangs on.
-5. `faults` tries `remedies` for faults and operations; where there are none, `node_loss` lets a node die.
-6. `sentences` says it.
+Each simulation of a variant of the scenario is a *trial*. All trials use the seeds of the original
+runs, so that differences come from the change and not from sampling noise. The package produces
+only data (`netsim.results.schema.summary`); `netsim.report` turns it into text.
+
+Start with `advise`, which calls the other modules in this order:
+
+1. `steady_state` removes faults and operations and chooses the length of trials.
+2. `capacity` searches for the maximum load. `bisection` picks the loads, `trial_runner` simulates
+   each as a `trial`, and `sustainability` judges it against the `objectives` and for a growing
+   `backlog`.
+3. `root_cause` relieves the candidates from `bottlenecks` one at a time to find the bottleneck.
+4. `recommendations` simulates each `change` that the bottleneck suggests, and `assumption_ranges`
+   varies the inputs that a stack file does not give.
+5. `fault_impact` tries `remedies` for the scenario's faults and operations. If there are none,
+   `node_failure` crashes one node.
 """

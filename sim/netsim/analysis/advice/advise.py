@@ -1,345 +1,444 @@
-"""The answer of a run: does it fit, how much more would, what ends it, and what to change; all of it tried."""
+"""Builds the summary of a result: maximum load, bottleneck, recommendations and node failure."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Literal
+from functools import cached_property
+from typing import Any, Literal, NamedTuple
 
-from netsim.analysis.advice.assumption_ranges import Range, vary
-from netsim.analysis.advice.capacity import Capacity, Trials, expecting, find_capacity
-from netsim.analysis.advice.faults import Faulty, troubles
-from netsim.analysis.advice.node_loss import lose_a_node
-from netsim.analysis.advice.objectives import about, carrying, without
-from netsim.analysis.advice.recommendations import try_changes
-from netsim.analysis.advice.root_cause import Cause, find_cause, relieve
-from netsim.analysis.advice.sentences import (
-    Verdict,
-    anyway,
-    guessed_sentence,
-    sentence,
-    unsearched,
-    without_a_pause,
+from netsim.analysis.advice.assumption_ranges import list_assumed_inputs, vary_assumptions
+from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
+from netsim.analysis.advice.capacity import CapacitySearch, LoadTester, find_capacity
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.fault_impact import (
+    FaultExperiment,
+    find_harmful_events,
+    measure_performance,
 )
-from netsim.analysis.advice.steady_state import steady
-from netsim.analysis.advice.sustainability import carried, failing
+from netsim.analysis.advice.node_failure import simulate_node_failure
+from netsim.analysis.advice.objectives import (
+    is_threshold_of,
+    remove_workloads,
+    select_load_objectives,
+)
+from netsim.analysis.advice.recommendations import CapacityExperiment, SimulatedChange
+from netsim.analysis.advice.root_cause import RootCause, find_bottleneck, relieve_candidates
+from netsim.analysis.advice.steady_state import (
+    compute_load_rps,
+    get_peak_rates,
+    list_counted_workloads,
+    list_request_workloads,
+    measure_rps,
+    to_steady_state,
+)
+from netsim.analysis.advice.sustainability import (
+    evaluate_trial,
+    explain_failure,
+    list_failing_workloads,
+)
 from netsim.analysis.advice.trial import Trial
-from netsim.analysis.advice.trial_runner import Bench
-from netsim.core.old_formatting import requests as lost_requests
-from netsim.core.old_formatting import roughly
-from netsim.core.stats.intervals import round_for_output
-from netsim.core.time_units import PS_PER_S
-
-if TYPE_CHECKING:
-    from netsim.analysis.advice.bottlenecks import Change, Suspect
-    from netsim.network.model.entities import Model
-    from netsim.results.records.run_record import RunRecord
-    from netsim.scenario.schema.root import Scenario
+from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
+from netsim.core.messages import Message, message
+from netsim.network.model.entities import Model
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.summary import (
+    Capacity,
+    CurvePoint,
+    LoadStatus,
+    Performance,
+    Recommendation,
+    Summary,
+)
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.coupling.control_events import SameSwarm
 
 Level = Literal["none", "quick", "full"]
 LEVELS: tuple[Level, ...] = ("none", "quick", "full")
 
-#: With less than this much more load to spare a swarm is tight: at 70 % use queues are short, and a busy hour still fits.
-ROOMY = 1 / 0.7
-#: Curves are drawn through at least these shares of the capacity.
-DRAWN = (0.5, 0.8)
-#: How many suspects are relieved and how many changes are tried, by level.
-MAX_SUSPECTS = {"quick": 3, "full": 8}
-MAX_CHANGES = {"quick": 1, "full": 4}
-#: No trial begins after so many times the visits of the run; runs of less than some seconds count as that.
-BUDGET = {"none": 0.0, "quick": 3.0, "full": 30.0}
-MIN_BUDGET = 3e6
-#: How many remedies are tried against each cause of a lasting outage.
-MAX_REMEDIES = {"quick": 2, "full": 4}
+
+class _Effort(NamedTuple):
+    """The limits of one level of advice. The budget is a multiple of the original runs' events."""
+
+    event_budget: float
+    max_candidates: int
+    max_changes: int
+    max_remedies: int
 
 
-@dataclass(slots=True)
-class Answer:
-    """``answer`` of ``result.json`` in the making."""
-
-    verdict: Verdict
-    text: str
-    workload: str | None = None
-    capacity: Capacity | None = None
-    cause: Cause | None = None
-    causes: list[dict[str, str]] = field(default_factory=list)
-    advice: list[dict[str, Any]] = field(default_factory=list)
-    node_loss: dict[str, Any] | None = None
-    range: Range | None = None
-    load_guessed: bool = False
-    trials: int = 0
-
-    def to_dict(self) -> dict[str, Any]:
-        """As in ``result.json``."""
-        return {
-            "verdict": self.verdict,
-            "text": self.text,
-            "workload": self.workload,
-            "capacity": None
-            if self.capacity is None
-            else {
-                "factor": {
-                    "value": round_for_output(self.capacity.value),
-                    "low": round_for_output(self.capacity.low),
-                    "high": round_for_output(self.capacity.high),
-                },
-                "cause": None if self.cause is None else self.cause.to_dict(),
-            },
-            "causes": self.causes,
-            "advice": self.advice,
-            "curve": []
-            if self.capacity is None or self.workload is None
-            else curve(self.capacity, self.workload),
-            "node_loss": self.node_loss,
-            "range_per_s": None
-            if self.range is None
-            else {
-                "low": round_for_output(self.range.low),
-                "high": round_for_output(self.range.high),
-            },
-            "load_guessed": self.load_guessed,
-            "guesses": [] if self.range is None else [one.to_dict() for one in self.range.deciding],
-            "trials": self.trials,
-        }
+_EFFORTS = {"none": _Effort(0, 0, 0, 0), "quick": _Effort(3, 3, 1, 2), "full": _Effort(30, 8, 4, 4)}
+# For the budget, smaller simulations count as this many events, which take a few seconds.
+MIN_BUDGET_EVENTS = 3e6
+# The load is near capacity above 70% of the maximum. Below that, queues stay short and there is
+# headroom for a peak hour.
+MIN_COMFORTABLE_FACTOR = 1 / 0.7
+# The load curve gets a point near each of these fractions of the maximum load.
+CURVE_FRACTIONS = (0.5, 0.8)
+LOW_LOAD_CURVE_FRACTIONS = (0.25, 0.5)
+# Users without think time are limited by a resource that is at least this busy.
+CLOSED_LOOP_SATURATION = 0.9
 
 
-def curve(capacity: Capacity, workload: str) -> list[dict[str, float | None]]:
-    """Load, throughput, latency and errors of a workload at each factor that was tried."""
-    rows = []
-    for factor, outcome in sorted(capacity.outcomes.items()):
-        if outcome.trial is None:
-            continue
-        numbers = outcome.trial.numbers.workloads[workload]
-        rows.append(
-            {
-                "factor": round_for_output(factor),
-                "offered_per_s": round_for_output(numbers.offered_per_s.value),
-                "throughput_per_s": round_for_output(numbers.throughput_per_s.value),
-                "p50_s": round_for_output(numbers.latency_s["p50"].value),
-                "p99_s": round_for_output(numbers.latency_s["p99"].value),
-                "errors": round_for_output(numbers.error_rate.value),
-            }
-        )
-    return rows
-
-
-def leading(scenario: Scenario, records: Sequence[RunRecord]) -> str | None:
-    """The workload that curves and sentences are about: the first that something is expected of, else the one that asks most."""
-    asks = {
-        name: int(records[0].workloads[name].fates.sum())
-        for name, load in scenario.load.items()
-        if load.bulk is None
-    }
-    expected = [name for text in scenario.thresholds for name in asks if about(text, name)]
-    if expected:
-        return expected[0]
-    return max(asks, key=lambda name: asks[name]) if any(asks.values()) else None
-
-
-@dataclass(frozen=True, slots=True)
-class Simulated:
-    """A run that is over: the scenario with its model and complete replications, the engine that simulated them (as
-    `netsim.simulation.runner.run.get_simulator` knows it), and ``failovers`` of its result."""
+class CompletedRun(NamedTuple):
+    """The complete runs of a scenario, and the engine that simulated them."""
 
     scenario: Scenario
     model: Model
     records: Sequence[RunRecord]
     engine: str
-    failovers: Sequence[Mapping[str, Any]]
 
 
-def answer(
-    run: Simulated,
+def summarize(
+    run: CompletedRun,
     level: Level,
     stop: Callable[[], bool],
     on_trial: Callable[[int], None] | None = None,
-) -> Answer:
-    """What a run says to who has to decide: of normal times, and of what happened in it. ``stop()`` ends the trials; ``on_trial`` is
-    told after each how many there were."""
-    # Trials are compiled: they give what the reference engine gives, which takes a hundred times as long.
-    run = replace(run, engine=run.engine.replace("reference", "fast"))
-    workload = leading(run.scenario, run.records)
-    with Bench(
-        run.engine.removesuffix("-swarm"), run.records[0].seed, [1], 1, stop, on_trial
-    ) as bench:
-        bench.budget = BUDGET[level] * max(MIN_BUDGET, sum(record.visits for record in run.records))
+) -> Summary:
+    """Draw the conclusions from a scenario's runs, simulating variants of it as needed.
+
+    Args:
+        run: The original runs.
+        level: The effort to spend. With "none", nothing more is simulated.
+        stop: Returns True to interrupt the trials. The summary is then unreliable.
+        on_trial: Called after each trial with the number of trials so far.
+
+    Returns:
+        The `summary` section of the result.
+    """
+    # The compiled engine gives the same numbers as the reference engine, 100 times as fast.
+    run = run._replace(engine=run.engine.replace("reference", "fast"))
+    engine = run.engine.removesuffix("-swarm")
+    with TrialRunner(engine, run.records[0].seed, [1], 1, stop, on_trial) as runner:
+        events = sum(record.visits for record in run.records)
+        runner.event_budget = _EFFORTS[level].event_budget * max(MIN_BUDGET_EVENTS, events)
+        return _SummaryBuilder(run, level, runner).build()
+
+
+@dataclass
+class _SteadyStateFindings:
+    """The findings about a scenario's load while all nodes are up.
+
+    Attributes:
+        scenario: The scenario, without the workloads that fail at any load.
+        workload: Its main workload.
+        summary_fields: The fields of the `Summary` that are already known.
+        search: The capacity search, if there was one.
+        changes: The changes that helped, each with the load in req/s that its search refers to.
+    """
+
+    scenario: Scenario
+    workload: str | None
+    summary_fields: dict[str, Any]
+    search: CapacitySearch | None = None
+    changes: list[tuple[SimulatedChange, float]] = field(default_factory=list)
+
+
+class _SummaryBuilder:
+    """Runs the analyses in order of importance, since they share one budget of events."""
+
+    def __init__(self, run: CompletedRun, level: Level, runner: TrialRunner) -> None:
+        self.run, self.level, self.runner, self.effort = run, level, runner, _EFFORTS[level]
+
+    def build(self) -> Summary:
+        run, runner = self.run, self.runner
+        findings = self._analyze_steady_state(run.scenario)
+        fields = findings.summary_fields
+        recommendations: list[Recommendation] = []
+        if self.level != "none" and not runner.is_over_budget:
+            if run.records[0].failovers:
+                events = find_harmful_events(run.scenario, run.records)
+                fields["causes"] = (*fields.get("causes", ()), *events)
+                experiment = FaultExperiment(
+                    run.scenario, run.records, findings.workload, self._simulate
+                )
+                for cause, index in events.items():
+                    if remedy := experiment.find_remedy(cause, index, self.effort.max_remedies):
+                        recommendations.append(remedy)
+            elif findings.search is not None:
+                engine, cache = f"{runner.engine}-swarm", SameSwarm()
+                fields["node_failure"] = simulate_node_failure(
+                    run.model,
+                    run.records[0],
+                    lambda variant: runner.simulate(variant, engine, 0, cache),
+                )
+        recommendations += [
+            self._recommend(change, load_rps, findings.workload)
+            for change, load_rps in findings.changes
+        ]
+        fields["curve"] = tuple(self._build_curve(findings))
+        fields.setdefault("assumptions", list_assumed_inputs(run.scenario, {}))
+        nodes = run.model.nodes.items()
+        return Summary(
+            **fields,
+            workload=findings.workload,
+            is_load_assumed=any(each.path[0] == "load" for each in run.scenario.assumptions),
+            recommendations=tuple(recommendations),
+            hostnames={name: n.hostname for name, n in nodes if n.hostname and n.hostname != name},
+            trials=runner.runs,
+        )
+
+    def _simulate(self, scenario: Scenario, run_index: int) -> RunRecord | None:
+        """Simulate one run of a variant exactly as `netsim run` would."""
+        return self.runner.simulate(scenario, self.run.engine, run_index)
+
+    def _is_steady(self, scenario: Scenario) -> bool:
+        """Return whether the original runs show this scenario without faults or operations."""
+        return scenario is self.run.scenario and not scenario.changes
+
+    def _analyze_steady_state(self, scenario: Scenario) -> _SteadyStateFindings:
+        run, records = self.run, self.run.records
+        workload = _choose_main_workload(scenario, records[0])
         if workload is None:
-            what = _idle(run.scenario)
-            told = Answer("idle", f"{what}: how much more fits was not looked for.")
-        elif _tireless(run.scenario):
-            trial = Trial(run.scenario, run.model, run.records[:1])
-            told = Answer("fits", without_a_pause(trial, workload), workload)
-        else:
-            told = _in_normal_times(run, run.scenario, workload, level, bench)
-        if level != "none" and run.failovers and not bench.spent:
-            _with_faults(run, told, bench, MAX_REMEDIES[level])
-        elif level != "none" and told.capacity is not None and not bench.spent:
-            from netsim.simulation.coupling.control_events import SameSwarm
-
-            engine, same = f"{run.engine.removesuffix('-swarm')}-swarm", SameSwarm()
-            told.node_loss = lose_a_node(
-                run.scenario,
-                run.model,
-                run.records[0],
-                lambda variant: bench.replay(variant, engine, 0, same),
+            return _SteadyStateFindings(scenario, None, {"load_status": "idle"})
+        fields: dict[str, Any] = {
+            "load_rps": compute_load_rps(scenario, records),
+            "load_workloads": list_counted_workloads(scenario),
+        }
+        findings = _SteadyStateFindings(scenario, workload, fields)
+        if scenario is run.scenario and _has_only_users_without_think_time(scenario):
+            saturated = Trial(scenario, run.model, records[:1]).find_saturated(
+                CLOSED_LOOP_SATURATION
             )
-        told.trials = bench.replications
-    return told
+            resource = saturated.description if saturated else None
+            note = message("summary.no_think_time", workload=workload, resource=resource)
+            fields |= {"load_status": "ok", "notes": [note]}
+            return findings
+        objectives, steady = select_load_objectives(scenario), to_steady_state(scenario)
+        current = None
+        if self._is_steady(scenario):
+            current = Trial(
+                objectives.apply_to(steady), run.model, records[:1], has_ramp=_has_ramp(scenario)
+            )
+        if self.level != "none":
+            findings.search = find_capacity(self.runner, objectives, steady, len(records), current)
+        if findings.search is not None:
+            return self._analyze_capacity(findings, findings.search)
+        if current is not None and self.level == "none":
+            outcome = evaluate_trial(current, objectives)
+            fields["load_status"] = "failing" if outcome.status == "fail" else "ok"
+            fields["overload_reason"] = (
+                explain_failure(outcome) if outcome.status == "fail" else None
+            )
+        return findings
+
+    def _analyze_capacity(
+        self, findings: _SteadyStateFindings, search: CapacitySearch
+    ) -> _SteadyStateFindings:
+        """Find the bottleneck, the helpful changes and the effect of the assumed inputs."""
+        scenario, fields, records = findings.scenario, findings.summary_fields, self.run.records
+        objectives, steady = select_load_objectives(scenario), to_steady_state(scenario)
+        user_objectives = select_load_objectives(scenario, user_facing=True)
+        user_tester = LoadTester(self.runner, user_objectives, search.length)
+        bottleneck = find_bottleneck(user_tester, steady, search, self.effort.max_candidates)
+
+        # Users can suffer from something other than the resource that determines the maximum load.
+        current = user_tester.rejudge(search.outcomes[1.0])
+        current_cause = bottleneck if current.status == "fail" else None
+        if current.status == "fail" and not (bottleneck and bottleneck.affects_users):
+            current_cause = relieve_candidates(
+                user_tester, steady, 1.0, current, self.effort.max_candidates
+            )
+
+        load_rps = fields["load_rps"]
+        if scenario.assumptions:  # The ranges of assumed inputs refer to the measured rate.
+            load_rps = sum(measure_rps(records[0], name) for name in fields["load_workloads"])
+        fields |= {
+            "load_status": _classify_load(search, bottleneck),
+            "capacity": self._describe_capacity(scenario, search, bottleneck, load_rps),
+            "causes": [current_cause.candidate.to_cause()] if current_cause else [],
+            "notes": list(_list_capacity_conditions(scenario)),
+        }
+        if search.outcomes[1.0].status == "fail":
+            fields["overload_reason"] = explain_failure(search.outcomes[1.0])
+        if fields["load_status"] != "ok" or self.level == "full":
+            experiment = CapacityExperiment(steady, search, objectives, user_tester, len(records))
+            changes = _propose_changes(search, current_cause, bottleneck)
+            max_count = self.effort.max_changes + (current_cause is not None)
+            helpful = experiment.find_helpful(changes, max_count)
+            findings.changes = [(change, load_rps) for change in helpful]
+        if not search.factor.value:
+            if search.factor.value == 0 and not self.runner.is_over_budget:
+                outcome = search.outcomes[min(search.outcomes)]
+                failing = list_failing_workloads(outcome, user_objectives)
+                return self._analyze_other_workloads(findings, failing)
+            return findings
+        self._fill_curve(scenario, search, CURVE_FRACTIONS, min(search.outcomes))
+        tester = LoadTester(self.runner, objectives, search.length)
+        fields["range_per_s"], effects = vary_assumptions(
+            tester, steady, search.factor.value, load_rps
+        )
+        fields["assumptions"] = list_assumed_inputs(scenario, effects)
+        return findings
+
+    def _analyze_other_workloads(
+        self, findings: _SteadyStateFindings, failing: Sequence[str]
+    ) -> _SteadyStateFindings:
+        """Repeat the analysis without the workloads that fail at any load and hide the others."""
+        scenario = remove_workloads(findings.scenario, failing)
+        if not failing or _choose_main_workload(scenario, self.run.records[0]) is None:
+            return findings
+        others = self._analyze_steady_state(scenario)
+        old, new = findings.summary_fields, others.summary_fields
+        new |= {
+            "load_status": old["load_status"],
+            "overload_reason": old.get("overload_reason"),
+            "failing_workloads": [*failing, *new.get("failing_workloads", ())],
+            "causes": [*old["causes"], *new.get("causes", ())],
+        }
+        return replace(others, changes=findings.changes + others.changes)
+
+    def _get_baseline(self, scenario: Scenario, search: CapacitySearch) -> Trial | None:
+        """Return the best measurement of the current load: the original runs, if they apply."""
+        if self._is_steady(scenario) and not _has_ramp(scenario):
+            return self._all_runs
+        return search.outcomes[1.0].trial
+
+    @cached_property
+    def _all_runs(self) -> Trial:
+        return Trial(self.run.scenario, self.run.model, self.run.records)
+
+    def _describe_capacity(
+        self,
+        scenario: Scenario,
+        search: CapacitySearch,
+        bottleneck: RootCause | None,
+        load_rps: float,
+    ) -> Capacity:
+        cause = utilization = limit = None
+        if bottleneck is not None:
+            baseline = self._get_baseline(scenario, search)
+            now = bottleneck.candidate.find_match(baseline.candidates if baseline else ())
+            cause = (now or bottleneck.candidate).to_cause()
+            utilization = now.utilization if now and not now.is_error_source else None
+        if search.lowest_failing_factor is not None and search.calculated_limit is None:
+            limit = explain_failure(search.outcomes[search.lowest_failing_factor])
+        return Capacity(
+            factor=search.factor,
+            rps=search.convert_to_rps(load_rps),
+            cause=cause,
+            utilization=utilization,
+            limit=limit,
+        )
+
+    def _recommend(
+        self, simulated: SimulatedChange, load_rps: float, workload: str | None
+    ) -> Recommendation:
+        """Describe a change. Latency and errors are given only if all runs can be repeated."""
+        run, change = self.run, simulated.change
+        variant = change.apply_to(run.scenario)
+        before = after = Performance()
+        if self._is_steady(run.scenario) and is_cheap_to_repeat(run.records):
+            records = [self._simulate(variant, index) for index in range(len(run.records))]
+            if all(records):
+                before = measure_performance(run.scenario, run.records, workload)
+                after = measure_performance(variant, list(filter(None, records)), workload)
+        before, after = (
+            each.model_copy(update={"factor": found.factor, "rps": found.convert_to_rps(load_rps)})
+            for each, found in ((before, simulated.before), (after, simulated.after))
+        )
+        return Recommendation(
+            goal="capacity",
+            title=change.title,
+            notes=change.notes,
+            set=dict(change.overrides),
+            before=before,
+            after=after,
+            price_per_h=variant.price_per_h,
+        )
+
+    def _fill_curve(
+        self,
+        scenario: Scenario,
+        search: CapacitySearch,
+        fractions: Sequence[float],
+        min_factor: float,
+    ) -> None:
+        """Add short trials above `min_factor` where the search left gaps in the load curve."""
+        # Queues are short at these loads, so fewer requests are enough.
+        length = replace(search.length, requests=search.length.requests / 3)
+        tester = LoadTester(self.runner, select_load_objectives(scenario), length)
+        for fraction in fractions:
+            factor = (search.factor.value or 0.0) * fraction
+            is_gap = not any(0.8 < tried / factor < 1.25 for tried in search.outcomes)
+            # A calculated limit can lie far beyond any load that can be simulated in time.
+            if is_gap and min_factor < factor <= length.max_factor:
+                search.outcomes[factor] = tester.evaluate(to_steady_state(scenario), factor)
+
+    def _build_curve(self, findings: _SteadyStateFindings) -> Iterator[CurvePoint]:
+        scenario, search, workload = findings.scenario, findings.search, findings.workload
+        if search is None or workload is None:
+            return
+        if search.factor.value and not self.runner.is_over_budget:
+            # Points below the current load only serve the chart, so they get what budget is left.
+            self._fill_curve(scenario, search, LOW_LOAD_CURVE_FRACTIONS, 0.0)
+        for factor, outcome in sorted(search.outcomes.items()):
+            trial = self._get_baseline(scenario, search) if factor == 1 else outcome.trial
+            if trial is not None:
+                metrics = trial.metrics.workloads[workload]
+                yield CurvePoint(
+                    factor=factor,
+                    load_rps=compute_load_rps(trial.scenario, trial.records),
+                    offered_per_s=metrics.offered_per_s.value,
+                    throughput_per_s=metrics.throughput_per_s.value,
+                    p50_s=metrics.latency_s["p50"].value,
+                    p99_s=metrics.latency_s["p99"].value,
+                    error_rate=metrics.error_rate.value,
+                )
 
 
-def _idle(scenario: Scenario) -> str:
-    """Why there are no requests to speak of."""
-    if any(load.bulk is None for load in scenario.load.values()):
-        return "No request ended"
-    return "Only transfers ran" if scenario.load else "Nobody asked anything"
+def _choose_main_workload(scenario: Scenario, record: RunRecord) -> str | None:
+    """Return the first workload that has a threshold, or else the one with the most requests."""
+    rates = {name: measure_rps(record, name) for name in list_request_workloads(scenario)}
+    named = [name for text in scenario.thresholds for name in rates if is_threshold_of(text, name)]
+    if named:
+        return named[0]
+    return max(rates, key=rates.__getitem__) if any(rates.values()) else None
 
 
-def _tireless(scenario: Scenario) -> bool:
-    """Whether nobody asks but users without a pause, whose number is no load."""
-    asking = [load for load in scenario.load.values() if load.bulk is None]
-    return all(load.users is not None and not load.think_time.mean for load in asking)
+def _has_only_users_without_think_time(scenario: Scenario) -> bool:
+    """Return whether all clients send as fast as they can, so that there is no load to scale."""
+    loads = (scenario.load[name] for name in list_request_workloads(scenario))
+    return all(load.users is not None and not load.think_time.mean for load in loads)
 
 
-def _in_normal_times(
-    run: Simulated, scenario: Scenario, workload: str, level: Level, bench: Bench
-) -> Answer:
-    """Of the scenario that ran, or of a part of its load."""
-    kept, calm, count = carrying(scenario), steady(scenario), len(run.records)
-    # One replication without any faults: the same for whoever asks about the same swarm and load, whatever happens to it.
-    ran = scenario is run.scenario and not scenario.changes
-    lines = calm.load != {
-        name: load.model_copy(update={"start": 0}) for name, load in scenario.load.items()
-    }
-    usual = (
-        Trial(expecting(calm, kept), run.model, run.records[:1], on_lines=lines) if ran else None
-    )
-    if level == "none":
-        verdict, text = unsearched(None if usual is None else carried(usual, kept, False))
-        return Answer(verdict, text, workload)
-    capacity = find_capacity(bench, kept, calm, count, usual)
-    if capacity is None:
-        return Answer(*unsearched(None), workload)
-    felt = Trials(bench, carrying(scenario, felt=True), capacity.span)
-    told = Answer("fits", "", workload, capacity)
-    told.cause = find_cause(felt, calm, capacity, MAX_SUSPECTS[level])
-    told.verdict = _verdict(capacity, told.cause)
-    trouble = _trouble(felt, calm, capacity, told.cause, MAX_SUSPECTS[level])
-    told.causes = [] if trouble is None else [trouble.to_dict() | {"effect": trouble.effect}]
-    if told.verdict != "fits" or level == "full":
-        causes = {one.suspect.text: one for one in (trouble, told.cause) if one is not None}
-        changes = [
-            change for one in causes.values() for change in _large_enough(capacity, one.suspect)
-        ]
-        most = MAX_CHANGES[level] + (trouble is not None)
-        told.advice = [
-            one.to_dict()
-            for one in try_changes(felt, kept, calm, capacity, changes, workload, count, most)
-        ]
-    told.text = sentence(scenario, capacity, told.verdict, told.cause, trouble)
-    if capacity.value == 0 and not bench.spent:
-        _without_what_fails(run, told, felt, level)
-    _draw(Trials(bench, kept, capacity.span), calm, capacity)
-    if scenario.assumptions and capacity.value:
-        per_s = _users_per_s(scenario, run.records[0])
-        told.range = vary(Trials(bench, kept, capacity.span), calm, capacity, per_s)
-        told.load_guessed = any(one.path[0] == "load" for one in scenario.assumptions)
-        if told.load_guessed:
-            told.text = guessed_sentence(scenario, capacity.value * per_s, told.cause)
-        if told.range is not None and told.range.deciding:
-            told.text += f" That rests on guesses: it may be {roughly(told.range.low)} to {roughly(told.range.high)}."
-    return told
+def _has_ramp(scenario: Scenario) -> bool:
+    return any(load.rate and len(load.rate.points) > 1 for load in scenario.load.values())
 
 
-def _users_per_s(scenario: Scenario, record: RunRecord) -> float:
-    """Requests from outside (1/s), or all of them where services ask each other alone."""
-    asking = [name for name, load in scenario.load.items() if load.bulk is None]
-    users = [name for name in asking if scenario.load[name].from_ == "outside"]
-    return (
-        sum(float(record.workloads[name].fates.sum()) for name in users or asking)
-        * PS_PER_S
-        / record.duration_ps
-    )
+def _classify_load(search: CapacitySearch, bottleneck: RootCause | None) -> LoadStatus:
+    factor = search.factor.value
+    if factor is None:
+        return "failing" if search.outcomes[1.0].status == "fail" else "ok"
+    if factor < 1:
+        return "overloaded" if factor and bottleneck is not None else "failing"
+    return "ok" if factor >= MIN_COMFORTABLE_FACTOR else "near_capacity"
 
 
-def _without_what_fails(run: Simulated, told: Answer, felt: Trials, level: Level) -> None:
-    """A workload that fails at any load says nothing of the others: adds how much of these is carried without it."""
-    assert told.capacity is not None
-    gone = failing(told.capacity.outcomes[min(told.capacity.outcomes)], felt.kept)
-    rest = without(run.scenario, gone)
-    workload = leading(rest, run.records)
-    if not gone or workload is None:
-        return
-    others = _in_normal_times(run, rest, workload, level, felt.bench)
-    told.text = anyway(gone, told.text, others.text)
-    told.workload, told.capacity, told.cause = workload, others.capacity, others.cause
-    told.causes += others.causes
-    told.advice += others.advice
+def _propose_changes(
+    search: CapacitySearch, current_cause: RootCause | None, bottleneck: RootCause | None
+) -> list[ScenarioChange]:
+    """Return the changes that could help, sized so that they can sustain the current load."""
+    causes = filter(None, (current_cause, bottleneck))
+    candidates = list({each.candidate.description: each.candidate for each in causes}.values())
+    # More client connections only move the problem while the swarm has a bottleneck of its own.
+    candidates = [each for each in candidates if not each.is_load_generator] or candidates
+    current, factor = search.outcomes[1.0].trial, search.factor.value
+    scaled: Sequence[BottleneckCandidate] = ()
+    if current is not None and factor and factor < 1:
+        scaled = current.find_scaled_candidates(1 / factor)
+    return [
+        change
+        for candidate in candidates
+        for change in next(filter(candidate.has_same_cause, scaled), candidate).changes
+    ]
 
 
-def _large_enough(capacity: Capacity, suspect: Suspect) -> Sequence[Change]:
-    """What to do about a suspect, large enough for the present load where only a part of that is carried."""
-    present = capacity.outcomes[1.0].trial
-    if present is None or not capacity.value or capacity.value >= 1:
-        return suspect.changes
-    same = (suspect.code, suspect.where)
-    larger = present.falling_short(1 / capacity.value).suspects
-    return next((one.changes for one in larger if (one.code, one.where) == same), suspect.changes)
-
-
-def _with_faults(run: Simulated, told: Answer, bench: Bench, most: int) -> None:
-    """Adds what faults and operations did, and what helps against it."""
-    requests = sum(float(one.fates.sum()) for one in run.records[0].workloads.values())
-    events = troubles(run.failovers, requests, run.scenario)
-    faulty = Faulty(
-        run.scenario,
-        run.records,
-        told.workload,
-        lambda variant, number: bench.replay(variant, run.engine, number),
-    )
-    causes, advice = [], []
-    for trouble in events:
-        cause, changes = faulty.mend(trouble, most)
-        causes.append(cause)
-        advice += changes
-    told.causes += causes
-    told.advice = [*advice, *told.advice]
-    lasting = [one for one in events if one.cause.code not in ("undetected_node", "old_list")]
-    if lasting:
-        told.text += f" But after {lasting[0].event}, {lasting[0].cause.text}."
-    elif events:
-        worst = max(events, key=lambda one: float(run.failovers[one.number].get("lost", 0.0)))
-        cost = lost_requests(float(run.failovers[worst.number].get("lost", 0.0)))
-        told.text += f" {worst.event[0].upper()}{worst.event[1:]} cost {cost}."
-
-
-def _trouble(
-    felt: Trials, scenario: Scenario, capacity: Capacity, cause: Cause | None, most: int
-) -> Cause | None:
-    """What users feel of the present load, if it is too much, and why."""
-    present = capacity.outcomes.get(1.0)
-    if present is None or (now := felt.judged(present)).side != "bad":
-        return None
-    if cause is not None and (cause.effect or cause.suspect.counted):
-        return cause  # found by what users feel already
-    return relieve(felt, scenario, 1.0, now, most)
-
-
-def _verdict(capacity: Capacity, cause: Cause | None) -> Verdict:
-    present = capacity.outcomes.get(1.0)
-    if capacity.value is None:
-        return "fails" if present is not None and present.side == "bad" else "fits"
-    if capacity.value < 1:
-        return "full" if capacity.value and cause is not None else "fails"
-    return "fits" if capacity.value >= ROOMY else "tight"
-
-
-def _draw(trials: Trials, scenario: Scenario, capacity: Capacity) -> None:
-    """Points for the curve where the search left a gap between the least load that was tried and the capacity."""
-    if not capacity.value:
-        return
-    short = replace(trials.span, requests=trials.span.requests / 3)  # queues are short there
-    for at in (capacity.value * share for share in DRAWN):
-        gap = not any(0.8 < factor / at < 1.25 for factor in capacity.outcomes)
-        # What a table ends may be far beyond any load that a trial can take in reasonable time.
-        if gap and min(capacity.outcomes) < at <= short.highest:
-            capacity.outcomes[at] = replace(trials, span=short).outcome(scenario, at)
+def _list_capacity_conditions(scenario: Scenario) -> Iterator[Message]:
+    """Yield the moment that the capacity refers to, if the load or the replicas change."""
+    for name, peak_rps in get_peak_rates(scenario).items():
+        rate = scenario.load[name].rate
+        if rate and any(rps != peak_rps for _, rps in rate.points):
+            yield message("summary.at_peak", workload=name, peak_rps=peak_rps)
+    for operation in scenario.operations:
+        for name, replicas in (operation.scale or {}).items():
+            yield message("summary.before_scaling", service=name, replicas=replicas)

@@ -1,152 +1,132 @@
-"""What an answer hangs on: each value that was only guessed is set to both of its ends, and the capacity is looked for again.
+"""Measures how much the maximum load depends on the inputs that a stack file does not give.
 
-First one trial each tells which of them matter at all: dearer, and at most of the load that is carried. Only those are searched.
+One trial for each assumed input, at its worst value, shows whether it matters. The maximum load is
+then estimated at both ends of the range of those that do.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Literal
 
-from netsim.analysis.advice.capacity import MAX_FACTOR, Capacity, Trials
-from netsim.core.old_formatting import roughly
-from netsim.core.stats.intervals import round_for_output
+from netsim.analysis.advice.capacity import MAX_LOAD_FACTOR, LoadTester
 from netsim.importers.stack.assumption_comments import replace_assumptions
-from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
+from netsim.results.schema.summary import AssumedInput, CapacityRange
+from netsim.scenario.assumptions import Assumption
+from netsim.scenario.problems import ScenarioError, format_key_path
+from netsim.scenario.schema.root import Scenario
 
-if TYPE_CHECKING:
-    from netsim.scenario.assumptions import Assumption
-    from netsim.scenario.schema.root import Scenario
+# An input matters if its worst value leaves less than this fraction of the maximum load.
+MIN_REMAINING_CAPACITY = 0.8
+MAX_INFLUENTIAL_INPUTS = 3
+MAX_TRIALS_PER_ESTIMATE = 4
+# A passing trial is trusted to predict a maximum load of up to this multiple of its own load.
+MAX_EXTRAPOLATION = 5.0
 
-#: Each guess has to leave so much of the capacity, or it counts.
-SPARED = 0.8
-#: So many that count are searched, and told.
-MAX_DECIDING = 3
-MAX_TRIALS = 4
-#: A trial at the load tells an end that is up to so many times as far.
-NEAR = 5.0
-
-
-class Deciding(NamedTuple):
-    """A guess on which the capacity hangs: requests per second at its low and its high end."""
-
-    guess: Assumption
-    at_low: float
-    at_high: float
-
-    @property
-    def ratio(self) -> float:
-        """How many times the better end carries what the worse one does."""
-        return max(self.at_low, self.at_high) / max(min(self.at_low, self.at_high), 1e-9)
-
-    def to_dict(self) -> dict[str, Any]:
-        """As in ``result.json``."""
-        one = self.guess
-        return {
-            "path": format_key_path(one.path),
-            "value": one.value,
-            "low": one.low,
-            "high": one.high,
-            "why": one.reason,
-            "at_low_per_s": round_for_output(self.at_low),
-            "at_high_per_s": round_for_output(self.at_high),
-            "text": self.text,
-        }
-
-    @property
-    def text(self) -> str:
-        """What it does, and how to know it better."""
-        one = self.guess
-        if one.path[0] == "services":
-            what = f"a request takes {one.value} of processor time at {one.path[1]}"
-        else:
-            what = f"each {one.path[1]} has {one.value} cores"
-        ends = f"{roughly(self.at_low)} fit with {one.low}, {roughly(self.at_high)} with {one.high}"
-        return f"{what}: {ends}. {_measure(one.path)}"
+_KINDS: dict[object, Literal["cpu_time", "cores", "load"]] = {
+    "services": "cpu_time",
+    "nodes": "cores",
+    "load": "load",
+}
+#: The maximum load in req/s at the low and at the high value of each influential input.
+RpsByAssumption = dict[Assumption, tuple[float, float]]
 
 
-def _measure(path: PathTuple) -> str:
-    """How to replace a guess by what is."""
-    if path[:1] == ("services",):
-        return "Measure it: CPU % of a task (docker stats) / 100 / its requests per second"
-    return "docker node inspect tells which there are"
+def vary_assumptions(
+    tester: LoadTester, scenario: Scenario, capacity: float, load_rps: float
+) -> tuple[CapacityRange | None, RpsByAssumption]:
+    """Estimate the maximum load across the plausible ranges of the assumed inputs.
 
+    Args:
+        tester: Simulates the trials.
+        scenario: The scenario in steady state.
+        capacity: The maximum load with the assumed values, as a multiple of the current load.
+        load_rps: The current load.
 
-class Range(NamedTuple):
-    """How much is carried if all guesses that count are at their worse or better ends (1/s), and these, the most important first."""
+    Returns:
+        The overall range, which is None if no input has a range, and the effect of the most
+        influential inputs, the strongest first.
+    """
+    variable = [each for each in scenario.assumptions if each.low != each.high]
+    if not variable:
+        return None, {}
 
-    low: float
-    high: float
-    deciding: Sequence[Deciding]
+    def estimate(values: dict[Assumption, str], start: float) -> float:
+        return _estimate_capacity(tester, replace_assumptions(scenario, values), start)
 
-
-def vary(trials: Trials, scenario: Scenario, capacity: Capacity, per_s: float) -> Range | None:
-    """The range of a capacity. ``per_s``: requests at the present load. None where there is nothing to vary, or no capacity."""
-    guesses = [one for one in scenario.assumptions if one.low != one.high]
-    if not guesses or not capacity.value:
-        return None
-    base, deciding = capacity.value, []
-    for guess in guesses:
-        worse = replace_assumptions(scenario, {guess: _worse(guess)})
-        if worse is not None and not _carries(trials, worse, SPARED * base):
-            least = min(base, _capacity(trials, worse, SPARED * base))
-            most = max(
-                base,
-                _capacity(
-                    trials, replace_assumptions(scenario, {guess: _better(guess)}), SPARED * base
-                ),
-            )
-            ends = (least, most) if _worse(guess) == guess.low else (most, least)
-            deciding.append(Deciding(guess, ends[0] * per_s, ends[1] * per_s))
-        if len(deciding) == 2 * MAX_DECIDING or trials.bench.stop():
+    test_factor = MIN_REMAINING_CAPACITY * capacity
+    effects: RpsByAssumption = {}
+    for assumption in variable:
+        worst, best = _get_worst_and_best(assumption)
+        if _is_failing(tester, replace_assumptions(scenario, {assumption: worst}), test_factor):
+            min_rps = min(capacity, estimate({assumption: worst}, test_factor)) * load_rps
+            max_rps = max(capacity, estimate({assumption: best}, test_factor)) * load_rps
+            is_rising = worst == assumption.low
+            effects[assumption] = (min_rps, max_rps) if is_rising else (max_rps, min_rps)
+        if len(effects) == 2 * MAX_INFLUENTIAL_INPUTS or tester.runner.stop():
             break
-    deciding = sorted(deciding, key=lambda one: -one.ratio)[:MAX_DECIDING]
-    low = min((min(one.at_low, one.at_high) for one in deciding), default=base * per_s)
-    high = max((max(one.at_low, one.at_high) for one in deciding), default=base * per_s)
-    if len(deciding) > 1:
-        worst = replace_assumptions(scenario, {one.guess: _worse(one.guess) for one in deciding})
-        best = replace_assumptions(scenario, {one.guess: _better(one.guess) for one in deciding})
-        low = min(low, _capacity(trials, worst, low / per_s) * per_s)
-        high = max(high, _capacity(trials, best, high / per_s) * per_s)
-    return Range(low, high, deciding)
+    ranked = sorted(effects.items(), key=lambda item: -max(item[1]) / max(min(item[1]), 1e-9))
+    effects = dict(ranked[:MAX_INFLUENTIAL_INPUTS])
+    low = min(map(min, effects.values()), default=capacity * load_rps)
+    high = max(map(max, effects.values()), default=capacity * load_rps)
+    if len(effects) > 1:
+        all_worst = {each: _get_worst_and_best(each)[0] for each in effects}
+        all_best = {each: _get_worst_and_best(each)[1] for each in effects}
+        low = min(low, estimate(all_worst, low / load_rps) * load_rps)
+        high = max(high, estimate(all_best, high / load_rps) * load_rps)
+    return CapacityRange(low=low, high=high), effects
 
 
-def _worse(guess: Assumption) -> str:
-    """Dearer requests, but fewer cores."""
-    return guess.high if guess.path[0] == "services" else guess.low
+def list_assumed_inputs(scenario: Scenario, effects: RpsByAssumption) -> list[AssumedInput]:
+    """Return all assumed inputs of the scenario, starting with those in `effects`."""
+    return [
+        AssumedInput(
+            path=format_key_path(each.path),
+            kind=_KINDS.get(each.path[0], "other"),
+            name=str(each.path[1]),
+            value=each.value,
+            low=each.low,
+            high=each.high,
+            at_low_per_s=effects[each][0] if each in effects else None,
+            at_high_per_s=effects[each][1] if each in effects else None,
+        )
+        for each in dict.fromkeys((*effects, *scenario.assumptions))
+    ]
 
 
-def _better(guess: Assumption) -> str:
-    return guess.low if guess.path[0] == "services" else guess.high
+def _get_worst_and_best(assumption: Assumption) -> tuple[str, str]:
+    """Return the ends of a range. More CPU time is worse, but more CPUs are better."""
+    ends = assumption.low, assumption.high
+    return ends[::-1] if assumption.path[0] == "services" else ends
 
 
-def _carries(trials: Trials, scenario: Scenario, factor: float) -> bool:
+def _is_failing(tester: LoadTester, scenario: Scenario | None, factor: float) -> bool:
     try:
-        return trials.outcome(scenario, factor).look(factor).side != "bad"
+        return scenario is not None and tester.evaluate(scenario, factor).status == "fail"
     except ScenarioError:
-        return True
+        return False
 
 
-def _capacity(trials: Trials, scenario: Scenario | None, start: float) -> float:
-    """Times the present load that is carried, as a trial that carries its load sees it by how much of what is fullest is in use: that is near
-    enough for a range. ``start``: the load of the first."""
-    factor, seen_from_below = start, None
-    highest = min(MAX_FACTOR, max(trials.span.highest, start))
-    for _ in range(MAX_TRIALS if scenario is not None else 0):
-        assert scenario is not None
+def _estimate_capacity(tester: LoadTester, scenario: Scenario | None, factor: float) -> float:
+    """Estimate the maximum load roughly from the utilization in a few trials, starting at `factor`."""
+    if scenario is None:
+        return factor
+    estimate = None
+    max_factor = min(MAX_LOAD_FACTOR, max(tester.length.max_factor, factor))
+    for _ in range(MAX_TRIALS_PER_ESTIMATE):
         try:
-            seen = trials.outcome(scenario, factor).look(factor)
+            outcome = tester.evaluate(scenario, factor)
         except ScenarioError:
             break
-        if seen.side == "bad":
-            if seen_from_below is not None:
-                return min(seen_from_below, factor)
-            factor = max(0.5 * (seen.edge or factor / 2), 1 / MAX_FACTOR)
-        elif seen.edge is None and factor < highest:
-            factor = min(4 * factor, highest)
+        predicted = outcome.predict_capacity(factor)
+        if outcome.status == "fail":
+            if estimate is not None:
+                return min(estimate, factor)
+            factor = max(0.5 * (predicted or factor / 2), 1 / MAX_LOAD_FACTOR)
+        elif predicted is None and factor < max_factor:
+            factor = min(4 * factor, max_factor)
         else:
-            seen_from_below = seen.edge or factor
-            if seen_from_below < NEAR * factor or factor == highest:
-                return seen_from_below
-            factor = min(0.8 * seen_from_below, highest)
-    return seen_from_below or factor
+            estimate = predicted or factor
+            if estimate < MAX_EXTRAPOLATION * factor or factor == max_factor:
+                return estimate
+            factor = min(0.8 * estimate, max_factor)
+    return estimate or factor

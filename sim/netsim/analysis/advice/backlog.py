@@ -1,4 +1,4 @@
-"""Whether requests pile up: a load that is not carried for good, however short the run that shows it."""
+"""Detects a growing backlog of requests, which reveals overload even in a short run."""
 
 from __future__ import annotations
 
@@ -10,33 +10,54 @@ import numpy.typing as npt
 
 from netsim.results.records.run_record import WorkloadRecord
 
-Counts = npt.NDArray[np.floating]
-#: Requests in flight in a stable system are spread at least like a Poisson number; this many of its standard deviations are no chance.
-DEVIATIONS = 3.0
-#: Where something is full a backlog is what is to be expected, and less is enough to believe it.
-EXPECTED = 1.0
+# A backlog counts as growing if it gains more than this fraction of the arriving requests. A busy
+# but stable queue drifts by less.
+MAX_BACKLOG_GROWTH = 0.02
+# In a stable system, the number of requests in flight varies at least like a Poisson variable.
+# Growth must exceed this many standard deviations. Less is enough if a resource is saturated,
+# because growth is expected then.
+NOISE_DEVIATIONS = 3.0
+NOISE_DEVIATIONS_IF_SATURATED = 1.0
 
 
-def growth(parts: Sequence[WorkloadRecord], full: bool = False) -> float:
-    """By how much the requests in flight grow, as a share of those that come; 0 where they do not, or chance explains it.
+def measure_workload_growth(records: Sequence[WorkloadRecord], *, is_saturated: bool) -> float:
+    """Apply `measure_growth` to the records of one workload, one for each run."""
+    slices = min(min(len(record.fates), len(record.ended)) for record in records)
+    started = np.mean([record.fates[:slices].sum(axis=1) for record in records], axis=0)
+    ended = np.mean([record.ended[:slices, :2].sum(axis=1) for record in records], axis=0)
+    return measure_growth(started, ended, len(records), is_saturated=is_saturated)
 
-    ``parts``: one workload in all replications, which sends at an even rate. The measured time is cut into quarters: the first
-    one fills queues that are there at any load; after it the mean number in flight has to rise from one to the next.
+
+def measure_growth(
+    started: npt.NDArray[np.floating],
+    ended: npt.NDArray[np.floating],
+    runs: int,
+    *,
+    is_saturated: bool = False,
+) -> float:
+    """Measure how fast requests pile up in a workload with a constant rate.
+
+    The measured period is cut into quarters. The first is ignored, because queues fill at any
+    load. The mean number of requests in flight must rise from each of the others to the next.
+
+    Args:
+        started: Requests started in each of equal time slices, averaged over the runs.
+        ended: Requests that completed or failed in the same slices.
+        runs: The number of runs behind the averages.
+        is_saturated: Whether some resource is known to be saturated.
+
+    Returns:
+        The fraction of the arriving requests that is added to the backlog, or 0 if sampling noise
+        can explain the growth.
     """
-    slices = min(min(len(one.fates), len(one.ended)) for one in parts)
-    started = np.mean([one.fates[:slices].sum(axis=1) for one in parts], axis=0)
-    ended = np.mean([one.ended[:slices, :2].sum(axis=1) for one in parts], axis=0)
-    return growing(started, ended, len(parts), full)
-
-
-def growing(started: Counts, ended: Counts, replications: int, full: bool = False) -> float:
-    """The same of the requests that started and ended in each of equal slices of time, in the mean of the replications."""
     quarter = len(started) // 4
     if quarter == 0 or not started.any():
         return 0.0
-    flying = np.cumsum(started - ended)
-    second, third, last = (float(flying[k * quarter : (k + 1) * quarter].mean()) for k in (1, 2, 3))
-    chance = (EXPECTED if full else DEVIATIONS) * math.sqrt((second + 1) / replications)
-    if not second < third < last or last - second < chance:
+    in_flight = np.cumsum(started - ended)
+    second, third, last = (
+        float(in_flight[k * quarter : (k + 1) * quarter].mean()) for k in (1, 2, 3)
+    )
+    deviations = NOISE_DEVIATIONS_IF_SATURATED if is_saturated else NOISE_DEVIATIONS
+    if not second < third < last or last - second < deviations * math.sqrt((second + 1) / runs):
         return 0.0
     return (last - second) / (2 * quarter * float(started.mean()))

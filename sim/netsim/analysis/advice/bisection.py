@@ -1,257 +1,267 @@
-"""The search for the edge between what holds and what does not, when every look at a point is uncertain.
+"""Searches for the boundary between passing and failing points when each evaluation is noisy.
 
-A point is looked at with more and more replications until its whole interval is on one side of the limit or there
-are no more. The edge is then bracketed from both sides by points that are decided; where points between them stay
-undecided, the bracket stays as wide as the uncertainty. So its ends are the interval of the edge.
+The caller evaluates a point by adding runs until its confidence interval lies on one side of the
+limit, or gives up and calls it inconclusive. The search brackets the boundary with one passing and
+one failing point. Inconclusive points between them keep the bracket as wide as the uncertainty, so
+the bracket is a confidence interval of the boundary.
 
-One look is judged at the level `LEVEL_OF_A_LOOK`. Only the few points next to the edge can be decided wrongly, in at
-most `looks` looks each; by Bonferroni's inequality four looks on either side leave 95 % for the bracket
-(tests/sweep/test_search.py measures how often it holds the edge).
+Only the two points next to the boundary are likely to be misjudged, each at one of at most
+`MAX_CHECKPOINTS` checkpoints. By Bonferroni's inequality, judging each checkpoint at
+`CHECKPOINT_CONFIDENCE` leaves 95% for the bracket.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from collections.abc import Callable
+from itertools import pairwise
 from typing import Literal, NamedTuple
 
-#: 4 looks at each end, each one-sided: 1 - 2 * 4 * (1 - 0.9875) / 2 = 95 %.
-LEVEL_OF_A_LOOK = 0.9875
-LOOKS = 4
-#: So many steps from one side follow what points tell of the edge; then steps of two look for it.
-MAX_TOLD = 4
+from netsim.results.schema.thresholds import Status
 
-Side = Literal["good", "bad", "open"]
-Ending = Literal["found", "wide", "all good", "all bad", "stopped"]
+# 4 one-sided tests at each of 2 ends: 1 - 2 * 4 * (1 - 0.9875) / 2 = 95%.
+CHECKPOINT_CONFIDENCE = 0.9875
+MAX_CHECKPOINTS = 4
+# After this many steps in one direction, the search stops trusting predictions of the boundary.
+MAX_PREDICTED_STEPS = 4
+
+SearchEnding = Literal["found", "wide", "all_pass", "all_fail", "stopped"]
 
 
-class Look(NamedTuple):
-    """What is known of a point: its side, and how far it is from the limit (above 0: on the bad side), if known.
+class SearchSample(NamedTuple):
+    """The evaluation of one point.
 
-    ``edge``: where the edge is as seen from there, by how much of what limits it is in use; None if that tells nothing.
+    Attributes:
+        status: Whether the point passes.
+        distance: How far it is from the limit, positive on the failing side. None if unknown.
+        predicted_boundary: Where the utilization at this point suggests that the boundary is.
     """
 
-    side: Side
+    status: Status
     distance: float | None = None
-    edge: float | None = None
+    predicted_boundary: float | None = None
 
 
-class Space(NamedTuple):
-    """The points: numbers from ``low`` to ``high``, whole ones or all.
+class SearchSpace(NamedTuple):
+    """The positive numbers among which to search. Steps and tolerances are ratios.
 
-    ``rising``: larger is worse, as with load; else larger is better, as with nodes. ``tolerance`` (share): a bracket
-    this narrow is narrow enough to stop; the edge counts as found within as much to each side. ``stride``: the ratio of
-    steps where nothing tells how far the edge is. Whole numbers that are
-    next to each other are always near enough.
+    Attributes:
+        low: The smallest point.
+        high: The largest point.
+        larger_is_worse: True for a load, False for a number of nodes.
+        is_integer: Whether only integers are allowed.
+        tolerance: The search stops when the bracket's ends differ by this fraction.
+        stride: The ratio between steps while the boundary is not bracketed yet.
     """
 
     low: float
     high: float
-    rising: bool
-    whole: bool
+    larger_is_worse: bool
+    is_integer: bool
     tolerance: float
     stride: float = 2.0
 
-    def step(self, x: float, worse: bool) -> float | None:
-        """A stride up or down, towards the bad side or away from it; None where there is no more."""
-        up = worse == self.rising
-        to = self.cut(self.stride * x if up else x / self.stride, up)
-        return None if to == x else to
-
-    def cut(self, x: float, up: bool = False) -> float:
-        """The nearest point, or the next one up."""
-        if self.whole:
-            x = math.ceil(x) if up else math.floor(x)
+    def clamp(self, x: float, *, round_up: bool = False) -> float:
+        """Return the allowed point that is nearest to `x`."""
+        if self.is_integer:
+            x = math.ceil(x) if round_up else math.floor(x)
         return min(max(x, self.low), self.high)
 
-    def near(self, a: float, b: float, part: float = 1.0) -> bool:
-        """Whether two points are within ``part`` of the tolerance."""
-        if self.whole and abs(a - b) <= 1:
+    def is_better(self, a: float, b: float) -> bool:
+        """Return whether `a` lies on the passing side of `b`."""
+        return a < b if self.larger_is_worse else a > b
+
+    def is_close(self, a: float, b: float, tolerances: float = 1.0) -> bool:
+        """Return whether two points are adjacent integers or within a multiple of the tolerance."""
+        if self.is_integer and abs(a - b) <= 1:
             return True
-        return abs(math.log(b / a)) <= math.log1p(self.tolerance * part) * (1 + 1e-9)
+        return abs(math.log(b / a)) <= math.log1p(self.tolerance * tolerances) * (1 + 1e-9)
 
-    def between(self, a: float, b: float, share: float) -> float:
-        """The point at a share of the way from a to b, by ratio; inside for whole numbers that are not neighbours."""
-        x = float(a * (b / a) ** share)
-        if not self.whole:
-            return x
-        return float(min(max(round(x), min(a, b) + 1), max(a, b) - 1))
+    def interpolate(self, a: float, b: float, fraction: float) -> float:
+        """Interpolate geometrically from `a` to `b`. Integers stay strictly between the two."""
+        x = float(a * (b / a) ** fraction)
+        if self.is_integer:
+            return float(min(max(round(x), min(a, b) + 1), max(a, b) - 1))
+        return x
 
 
-@dataclass(slots=True)
-class Edge:
-    """Where the search ended.
+class SearchResult(NamedTuple):
+    """The bracket that a search ended with.
 
-    ``good`` and ``bad``: the decided points next to the edge, None where there is none. ``value``: the edge by the
-    points' own values between them. ``contradictions``: pairs (good, bad) in the wrong order.
+    Attributes:
+        ending: "found" if the bracket is within twice the tolerance, otherwise why it is not.
+        passing: The passing point next to the boundary, if there is one.
+        failing: The failing point next to the boundary, if there is one.
+        value: The best estimate of the boundary. None unless the bracket has both ends.
+        contradictions: Pairs of a passing and a failing point that are in the wrong order.
     """
 
-    ending: Ending
-    good: float | None
-    bad: float | None
+    ending: SearchEnding
+    passing: float | None
+    failing: float | None
     value: float | None
-    points: dict[float, Look] = field(default_factory=dict)
-    contradictions: list[tuple[float, float]] = field(default_factory=list)
-
-    @property
-    def ends(self) -> tuple[float | None, float | None]:
-        """The bracket, the smaller end first."""
-        known = [x for x in (self.good, self.bad) if x is not None]
-        if len(known) == 2:
-            return min(known), max(known)
-        return self.good, self.bad
+    contradictions: list[tuple[float, float]]
 
 
-class _Search:
-    def __init__(self, look: Callable[[float], Look], space: Space, most: int) -> None:
-        self.look_at, self.space, self.most = look, space, most
-        self.points: dict[float, Look] = {}
+class _BoundarySearch:
+    """The points evaluated so far, and the rules for choosing the next one."""
 
-    def look(self, x: float) -> Side:
-        if x not in self.points:
-            self.points[x] = self.look_at(x)
-        return self.points[x].side
+    def __init__(self, evaluate: Callable[[float], SearchSample], space: SearchSpace) -> None:
+        self._evaluate, self.space = evaluate, space
+        self.samples: dict[float, SearchSample] = {}
 
-    def of(self, side: Side) -> list[float]:
-        """Points of a side, from the best place to the worst."""
-        places = (x for x, look in self.points.items() if look.side == side)
-        return sorted(places, reverse=not self.space.rising)
+    def evaluate_once(self, x: float) -> None:
+        if x not in self.samples:
+            self.samples[x] = self._evaluate(x)
 
-    def bracket(self) -> tuple[float | None, float | None]:
-        """The last good point before the first bad one, and that; by place, whatever is between them."""
-        bad = next(iter(self.of("bad")), None)
-        good = [x for x in self.of("good") if bad is None or self._better(x, bad)]
-        return (good[-1] if good else None), bad
+    def list_points(self, status: Status) -> list[float]:
+        """Return the points with this status, from the best position to the worst."""
+        points = (x for x, sample in self.samples.items() if sample.status == status)
+        return sorted(points, reverse=not self.space.larger_is_worse)
 
-    def _better(self, a: float, b: float) -> bool:
-        return a < b if self.space.rising else a > b
+    def get_bracket(self) -> tuple[float | None, float | None]:
+        """Return the last passing point before the first failing point, and that failing point."""
+        failing = next(iter(self.list_points("fail")), None)
+        passing = [
+            x
+            for x in self.list_points("pass")
+            if failing is None or self.space.is_better(x, failing)
+        ]
+        return (passing[-1] if passing else None), failing
 
-    def walk(self, start: float) -> None:
-        """From the start until there is a good and a bad point, or no more to step to: just beyond the edge as the points
-        so far tell it, or by steps of two."""
-        self.look(start)
-        for worse in (True, False):
-            wanted: Side = "bad" if worse else "good"
-            x: float | None = start
-            steps = 0
-            while x is not None and not self.of(wanted) and len(self.points) < self.most:
-                told = self.told(x, worse, steps)
-                x = self.space.step(x, worse) if told is None else told
-                steps += 1
-                if x is not None:
-                    self.look(x)
+    def step_until(self, wanted: Status, x: float, max_points: int) -> None:
+        """Step away from `x` until a point has the wanted status or the space ends."""
+        is_upward = (wanted == "fail") == self.space.larger_is_worse
+        steps = 0
+        while not self.list_points(wanted) and len(self.samples) < max_points:
+            next_x = self._step_past_prediction(x, steps, is_upward=is_upward)
+            if next_x == x:
+                stride = self.space.stride
+                target = stride * x if is_upward else x / stride
+                next_x = self.space.clamp(target, round_up=is_upward)
+            if next_x == x:
+                return
+            x, steps = next_x, steps + 1
+            self.evaluate_once(x)
 
-    def told(self, x: float, worse: bool, steps: int) -> float | None:
-        """A little beyond the edge as it is seen from ``x``, and from the fourth time on each time further beyond ``x``; None where that
-        is no guide."""
-        edge = self.points[x].edge
-        if edge is None or self.space.whole or steps > MAX_TOLD:
-            return None
-        up = worse == self.space.rising
-        sign = 1.0 if up else -1.0
-        step = math.exp(sign * math.log1p(self.space.tolerance) * 2 ** max(0, steps - 2))
-        there = edge * math.exp(sign * 0.5 * math.log1p(self.space.tolerance))
-        guess = self.space.cut(max(there, x * step) if up else min(there, x * step))
-        return None if guess == x else guess
+    def _step_past_prediction(self, x: float, steps: int, *, is_upward: bool) -> float:
+        """Return a point just past the boundary that `x` predicts, or `x` without a prediction."""
+        boundary = self.samples[x].predicted_boundary
+        if boundary is None or self.space.is_integer or steps > MAX_PREDICTED_STEPS:
+            return x
+        sign = 1.0 if is_upward else -1.0
+        # The minimum step doubles from the fourth step on, in case the predictions fall short.
+        min_step = math.exp(sign * math.log1p(self.space.tolerance) * 2 ** max(0, steps - 2))
+        past = boundary * math.exp(sign * 0.5 * math.log1p(self.space.tolerance))
+        return self.space.clamp(max(past, x * min_step) if is_upward else min(past, x * min_step))
 
-    def narrow(self, good: float, bad: float) -> float | None:
-        """The next point to look at between the ends of the bracket; None where that is of no more use."""
-        lo, hi = sorted((good, bad))
-        open_ = sorted((x for x in self.of("open") if lo < x < hi), reverse=not self.space.rising)
-        if not open_:
-            return (
-                None
-                if self.space.near(good, bad)
-                else self.space.between(good, bad, self.guess(good, bad))
-            )
-        for a, b in ((good, open_[0]), (open_[-1], bad)):
-            if not self.space.near(a, b, 0.3):
-                return self.space.between(a, b, 0.5)
+    def choose_inner_point(self, passing: float, failing: float) -> float | None:
+        """Return the next point inside the bracket, or None if it cannot usefully be narrowed."""
+        low, high = sorted((passing, failing))
+        inconclusive = [x for x in self.list_points("inconclusive") if low < x < high]
+        if not inconclusive:
+            if self.space.is_close(passing, failing):
+                return None
+            return self.space.interpolate(passing, failing, self._choose_split(passing, failing))
+        for a, b in ((passing, inconclusive[0]), (inconclusive[-1], failing)):
+            if not self.space.is_close(a, b, 0.3):
+                return self.space.interpolate(a, b, 0.5)
         return None
 
-    def guess(self, good: float, bad: float) -> float:
-        """The share of the way at which to look: a little beyond the edge by the distances, seen from its nearer end,
-        so that the bracket closes from both sides. The middle every third time, in case the distances mislead."""
-        share = self.crossing(good, bad)
-        edge = self.points[good].edge
-        if edge is not None and not self._better(edge, good) and len(self.points) <= 2 * MAX_TOLD:
-            # The edge is a little short of where it seemed: back from the bad end, each time twice as far. And far enough from the
-            # good one that a bad point there closes the bracket.
-            whole = abs(math.log(bad / good))
+    def _choose_split(self, passing: float, failing: float) -> float:
+        """Return where to evaluate next, as a fraction of the way from `passing` to `failing`."""
+        width = abs(math.log(failing / passing))
+        boundary = self.samples[passing].predicted_boundary
+        if (
+            boundary is not None
+            and not self.space.is_better(boundary, passing)
+            and len(self.samples) <= 2 * MAX_PREDICTED_STEPS
+        ):
+            # Predictions tend to overshoot, so back off from the failing end, twice as far each
+            # time. Stay far enough from the passing end that a failure closes the bracket.
             step = 0.9 * math.log1p(self.space.tolerance)
-            least, most = step / whole, 1 - step * 2.0 ** max(0, len(self.of("bad")) - 2) / whole
-            seen = math.log(edge / good) / math.log(bad / good)
-            return max(0.1, min(max(seen, least), most)) if least < most else 0.5
-        if share is None or len(self.points) % 3 == 2:
+            lowest = step / width
+            highest = 1 - step * 2.0 ** max(0, len(self.list_points("fail")) - 2) / width
+            predicted = math.log(boundary / passing) / math.log(failing / passing)
+            return max(0.1, min(max(predicted, lowest), highest)) if lowest < highest else 0.5
+        crossing = self._find_zero_crossing(passing, failing)
+        # Every third point is the midpoint, in case the distances are misleading.
+        if crossing is None or len(self.samples) % 3 == 2:
             return 0.5
-        beyond = 0.4 * math.log1p(self.space.tolerance) / abs(math.log(bad / good))
-        return min(max(share + (beyond if share < 0.5 else -beyond), 0.1), 0.9)
+        # Aim slightly past the crossing, so that the bracket closes from both sides.
+        overshoot = 0.4 * math.log1p(self.space.tolerance) / width
+        return min(max(crossing + (overshoot if crossing < 0.5 else -overshoot), 0.1), 0.9)
 
-    def crossing(self, good: float, bad: float) -> float | None:
-        """Where between two decided points the distance is 0: a share of the way."""
-        a, b = self.points[good].distance, self.points[bad].distance
+    def _find_zero_crossing(self, better: float, worse: float) -> float | None:
+        """Return the fraction of the way between two points at which the distance is 0."""
+        a, b = self.samples[better].distance, self.samples[worse].distance
         return None if a is None or b is None or a > 0 or b <= 0 else a / (a - b)
 
-    def value(self, good: float, bad: float) -> float:
-        """The edge: where the distance changes its sign between the points of the bracket, else its middle; of whole
-        numbers the good end."""
-        if self.space.whole:
-            return good
-        inside = [x for x in sorted(self.points) if min(good, bad) <= x <= max(good, bad)]
-        if not self.space.rising:
-            inside.reverse()
-        for a, b in zip(inside, inside[1:], strict=False):
-            share = self.crossing(a, b)
-            if share is not None:
-                return float(a * (b / a) ** share)
-        return math.sqrt(good * bad)
+    def estimate_boundary(self, passing: float, failing: float) -> float:
+        """Interpolate where the distance changes sign, falling back to the bracket's midpoint."""
+        if self.space.is_integer:
+            return passing
+        inside = (x for x in self.samples if min(passing, failing) <= x <= max(passing, failing))
+        for a, b in pairwise(sorted(inside, reverse=not self.space.larger_is_worse)):
+            if (crossing := self._find_zero_crossing(a, b)) is not None:
+                return self.space.interpolate(a, b, crossing)
+        return math.sqrt(passing * failing)
 
-    def contradictions(self) -> list[tuple[float, float]]:
-        bads = self.of("bad")
-        return [(g, b) for g in self.of("good") for b in bads if self._better(b, g)]
-
-    def checks(self, good: float, bad: float) -> Iterator[float]:
-        """Points away from the bracket, at which it is checked that better is better and worse is worse."""
-        cut, up = self.space.cut, self.space.rising
-        yield cut(good * (0.5 if up else 2))
-        yield cut(bad * (1.5 if up else 0.67))
+    def list_contradictions(self) -> list[tuple[float, float]]:
+        return [
+            (passing, failing)
+            for passing in self.list_points("pass")
+            for failing in self.list_points("fail")
+            if self.space.is_better(failing, passing)
+        ]
 
 
-def find_edge(
-    look: Callable[[float], Look],
-    space: Space,
+def find_boundary(
+    evaluate: Callable[[float], SearchSample],
+    space: SearchSpace,
     start: float,
-    most: int = 40,
+    max_points: int = 40,
     stop: Callable[[], bool] = lambda: False,
-    check: bool = True,
-) -> Edge:
-    """The edge between good and bad points. ``look`` is asked once for each point, at most ``most`` of them (and two
-    more to ``check`` that better places are good and worse ones bad); ``stop()`` ends the search."""
-    search = _Search(look, space, most)
-    search.walk(space.cut(start))
-    good, bad = search.bracket()
-    if good is None or bad is None:
-        ending: Ending = "stopped" if stop() else "wide"
-        if not search.of("open") and not stop():
-            ending = "all good" if bad is None else "all bad"
-        if bad is None and search.of("good"):
-            good = search.of("good")[-1]
-        return Edge(ending, good, bad, None, search.points, search.contradictions())
-    while len(search.points) < most and not stop():
-        x = search.narrow(good, bad)
-        if x is None or x in search.points:
+    *,
+    check_monotonic: bool = True,
+) -> SearchResult:
+    """Find the boundary between the passing and the failing points of a search space.
+
+    Args:
+        evaluate: Evaluates one point. It is called at most once for each.
+        space: The points to search.
+        start: The first point to evaluate.
+        max_points: The maximum number of points, not counting those of `check_monotonic`.
+        stop: Returns True to end the search early.
+        check_monotonic: Whether to evaluate one more point well outside each end of the bracket,
+            to detect contradictions.
+
+    Returns:
+        The final bracket.
+    """
+    search = _BoundarySearch(evaluate, space)
+    start = space.clamp(start)
+    search.evaluate_once(start)
+    search.step_until("fail", start, max_points)
+    search.step_until("pass", start, max_points)
+    passing, failing = search.get_bracket()
+    if passing is None or failing is None:
+        ending: SearchEnding = "stopped" if stop() else "wide"
+        if ending == "wide" and not search.list_points("inconclusive"):
+            ending = "all_pass" if failing is None else "all_fail"
+        return SearchResult(ending, passing, failing, None, search.list_contradictions())
+    while len(search.samples) < max_points and not stop():
+        x = search.choose_inner_point(passing, failing)
+        if x is None or x in search.samples:
             break
-        search.look(x)
-        g, b = search.bracket()
-        assert b is not None
-        if g is None:
+        search.evaluate_once(x)
+        new_passing, new_failing = search.get_bracket()
+        if new_passing is None or new_failing is None:
             break
-        good, bad = g, b
-    if check and not stop():
-        for x in search.checks(good, bad):
-            search.look(x)
-    ending = "found" if space.near(good, bad, 2) else "wide"
-    if stop():
-        ending = "stopped"
-    return Edge(ending, good, bad, search.value(good, bad), search.points, search.contradictions())
+        passing, failing = new_passing, new_failing
+    if check_monotonic and not stop():
+        search.evaluate_once(space.clamp(passing * (0.5 if space.larger_is_worse else 2)))
+        search.evaluate_once(space.clamp(failing * (1.5 if space.larger_is_worse else 0.67)))
+    ending = "stopped" if stop() else "found" if space.is_close(passing, failing, 2) else "wide"
+    value = search.estimate_boundary(passing, failing)
+    return SearchResult(ending, passing, failing, value, search.list_contradictions())

@@ -1,164 +1,185 @@
-"""Capacity: the load at which an expectation fails, 1 % of the requests fail or a backlog grows, found by trying."""
+"""Searches for the maximum load: the point at which a threshold fails or a backlog grows."""
 
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, replace
 
-from netsim.analysis.advice.bisection import Edge, Look, Space, find_edge
-from netsim.analysis.advice.objectives import Kept
-from netsim.analysis.advice.steady_state import Span
-from netsim.analysis.advice.sustainability import ERRORS, WAITS, Outcome, carried
+from netsim.analysis.advice.bisection import SearchSample, SearchSpace, find_boundary
+from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
+from netsim.analysis.advice.objectives import Objectives
+from netsim.analysis.advice.steady_state import TrialLength, compute_load_rps
+from netsim.analysis.advice.sustainability import (
+    CI_STANDARD_ERRORS,
+    QUEUEING_UTILIZATION,
+    TrialOutcome,
+    evaluate_trial,
+)
 from netsim.analysis.advice.trial import Trial
+from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.core.stats.intervals import Estimate
 from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
 
-if TYPE_CHECKING:
-    from netsim.analysis.advice.bottlenecks import Suspect
-    from netsim.analysis.advice.trial_runner import Bench
-    from netsim.scenario.schema.root import Scenario
-
-#: The search goes so many times up and down from the present load.
-MAX_FACTOR = 1024.0
-#: How near the ends of the interval are, as a share.
-TOLERANCE = 0.08
-MAX_TRIALS = 9
-#: A table that ends so little after what trials showed is what ends it: a run that was long enough has met it.
-SOONER = 1.1
+# The search covers loads from 1 / MAX_LOAD_FACTOR to MAX_LOAD_FACTOR times the current load.
+MAX_LOAD_FACTOR = 1024.0
+SEARCH_TOLERANCE = 0.08
+MAX_SEARCH_TRIALS = 9
+# A calculated limit counts as the bottleneck unless trials fail this much earlier. A long trial
+# can run into that limit itself.
+CALCULATED_LIMIT_MARGIN = 1.1
 
 
 @dataclass(slots=True)
-class Capacity:
-    """How many times the present load is carried, with its 95 % interval: it holds the last load that was carried and the first that
-    was not, and what other random numbers would make of them.
+class CapacitySearch:
+    """The result of a search for the maximum load. Loads are multiples of the current load.
 
-    None where the search found no such load; ``low`` was carried then. ``counted``: a table that new connections fill over minutes, if that is what ends
-    first. ``outcomes``: by factor, all that was tried; ``span``: how long these trials were.
+    Attributes:
+        factor: The maximum load with its 95% confidence interval. The value is 0 if every load
+            failed. It is None if no load failed; `low` is then the highest load that was tried.
+        length: The length of the trials.
+        outcomes: The outcome of every trial, by load.
+        calculated_limit: The bottleneck, if it is a limit that takes minutes to reach.
     """
 
-    value: float | None
-    low: float | None
-    high: float | None
-    span: Span
-    counted: Suspect | None = None
-    outcomes: dict[float, Outcome] = field(default_factory=dict)
+    factor: Estimate
+    length: TrialLength
+    outcomes: dict[float, TrialOutcome]
+    calculated_limit: BottleneckCandidate | None = None
 
     @property
-    def least(self) -> float:
-        """What is surely carried where the end was not found."""
-        return self.value or self.low or 0.0
+    def sustained_factor(self) -> float:
+        """The maximum load or, if the search did not reach it, the highest load that passed."""
+        return self.factor.value or self.factor.low or 0.0
 
     @property
-    def full(self) -> float:
-        """How much of what is fullest is in use where it ends, as the largest load that was carried tells it; 1 where waiting tells
-        nothing."""
-        good = {factor: one.fullest for factor, one in self.outcomes.items() if one.side == "good"}
-        if not self.value or not good:
-            return 1.0
-        share = good[max(good)] * self.value / max(good)
-        return share if WAITS < share < 1 else 1.0
+    def lowest_failing_factor(self) -> float | None:
+        """The lowest load that was tried and failed."""
+        failing = (factor for factor, each in self.outcomes.items() if each.status == "fail")
+        return min(failing, default=None)
 
     @property
-    def beyond(self) -> float | None:
-        """The smallest load that was tried and not carried."""
-        return min((x for x, one in self.outcomes.items() if one.side == "bad"), default=None)
+    def utilization_at_capacity(self) -> float:
+        """The utilization of the busiest resource at the maximum load; 1 if it predicts nothing."""
+        factor, trial = self._get_highest_passing_trial()
+        utilization = trial.max_utilization * (self.factor.value or 0.0) / factor if trial else 0.0
+        return utilization if QUEUEING_UTILIZATION < utilization < 1 else 1.0
 
+    def convert_to_rps(self, load_rps: float) -> Estimate:
+        """Return the maximum load in req/s, given the current load in req/s."""
+        factor, trial = self._get_highest_passing_trial()
+        if trial and any(load.users is not None for load in trial.scenario.load.values()):
+            # Closed-loop users slow down under load, so the rate is not proportional to them.
+            load_rps = compute_load_rps(trial.scenario, trial.records) / factor
+        ends = (self.factor.value, self.factor.low, self.factor.high)
+        value, low, high = (None if end is None else end * load_rps for end in ends)
+        return Estimate(value, low, high)
 
-def expecting(scenario: Scenario, kept: Kept) -> Scenario:
-    """The scenario with other expectations."""
-    return scenario.model_copy(update={"thresholds": tuple(kept.texts)})
+    def _get_highest_passing_trial(self) -> tuple[float, Trial | None]:
+        passing = {x: each.trial for x, each in self.outcomes.items() if each.status == "pass"}
+        return (max(passing), passing[max(passing)]) if passing else (1.0, None)
 
 
 @dataclass(frozen=True, slots=True)
-class Trials:
-    """Tries loads on variants of one scenario, judged by what is ``kept``, all with the same random numbers."""
+class LoadTester:
+    """Simulates scenario variants at multiples of their load and judges them by `objectives`."""
 
-    bench: Bench
-    kept: Kept
-    span: Span
+    runner: TrialRunner
+    objectives: Objectives
+    length: TrialLength
 
-    def outcome(self, scenario: Scenario, factor: float) -> Outcome:
-        """What the scenario does at ``factor`` times its load."""
-        return self.bench.outcome(expecting(self.span.at(scenario, factor), self.kept), self.kept)
+    def evaluate(self, scenario: Scenario, factor: float) -> TrialOutcome:
+        """Simulate and judge the scenario at `factor` times its load."""
+        variant = self.objectives.apply_to(self.length.scale_load(scenario, factor))
+        return self.runner.evaluate(variant, self.objectives)
 
-    def judged(self, one: Outcome) -> Outcome:
-        """The same trial by what is kept here."""
-        if one.trial is None:
-            return one
-        return carried(
-            one.trial.expecting(expecting(one.trial.scenario, self.kept)), self.kept, False
-        )
+    def rejudge(self, outcome: TrialOutcome) -> TrialOutcome:
+        """Judge an earlier trial by this tester's objectives, without simulating it again."""
+        if outcome.trial is None:
+            return outcome
+        scenario = self.objectives.apply_to(outcome.trial.scenario)
+        return evaluate_trial(outcome.trial.with_thresholds_of(scenario), self.objectives)
 
 
 def find_capacity(
-    bench: Bench,
-    kept: Kept,
+    runner: TrialRunner,
+    objectives: Objectives,
     scenario: Scenario,
-    replications: int,
-    usual: Trial | None = None,
-    full: float = 1.0,
-) -> Capacity | None:
-    """The capacity of a scenario in normal times. ``replications``: of the run that asks, which trials are a part of; ``usual``: the
-    first of them, if it is known; ``full``: `Capacity.full` of the scenario without a change. None if the scenario cannot be set up, or the search was stopped at once."""
-    if usual is None:
-        usual = bench.outcome(expecting(scenario, kept), kept).trial
-    if usual is None:
-        return None
-    trials = Trials(bench, kept, Span.like(scenario, usual.records[0], replications))
-    outcomes = {1.0: carried(usual, kept, False)}
+    runs: int,
+    current: Trial | None = None,
+    max_utilization: float = 1.0,
+) -> CapacitySearch | None:
+    """Search for the highest load at which a scenario meets the objectives.
 
-    def look(factor: float) -> Look:
+    Args:
+        runner: Simulates the trials.
+        objectives: The thresholds to meet.
+        scenario: A scenario in steady state.
+        runs: The number of original runs. The length of trials is proportional to it.
+        current: The first run at the current load, if it was already simulated.
+        max_utilization: The expected utilization at the maximum load, which guides the search.
+
+    Returns:
+        The search, or None if the scenario is invalid or the first trial was interrupted.
+    """
+    current = current or runner.evaluate(objectives.apply_to(scenario), objectives).trial
+    if current is None:
+        return None
+    length = TrialLength.from_record(scenario, current.records[0], runs)
+    tester = LoadTester(runner, objectives, length)
+    outcomes = {1.0: evaluate_trial(current, objectives)}
+
+    def evaluate(factor: float) -> SearchSample:
         if factor not in outcomes:
             try:
-                outcomes[factor] = trials.outcome(scenario, factor)
-            except ScenarioError:  # more than the language allows
-                return Look("good")
-        return outcomes[factor].look(factor, full)
+                outcomes[factor] = tester.evaluate(scenario, factor)
+            except ScenarioError:  # The load is higher than a scenario allows.
+                return SearchSample("pass")
+        outcome = outcomes[factor]
+        return outcome.to_sample(outcome.predict_capacity(factor, max_utilization))
 
-    # What a table ends is known without trials beyond it, in which each new connection would look in vain for a place.
-    table = _fullest_table(usual)
-    ends = MAX_FACTOR if table is None else max(1.0, SOONER / table.share)
-    highest = min(MAX_FACTOR, trials.span.highest, ends)
-    space = Space(1 / MAX_FACTOR, highest, True, False, TOLERANCE, 4.0)
-    edge = find_edge(look, space, 1.0, MAX_TRIALS, lambda: bench.stop() or bench.spent, check=False)
-    value = _told(edge, outcomes)
-    low, high = edge.good, edge.bad
-    if value and low is not None and high is not None:
-        chance = ERRORS * usual.spread * _shorter(usual, outcomes[low].trial, low)
-        low, high = min(low, value / (1 + chance)), max(high, value * (1 + chance))
-    return _with_tables(Capacity(value, low, high, trials.span, None, outcomes), usual)
-
-
-def _shorter(usual: Trial, other: Trial | None, factor: float) -> float:
-    """How many times as far chance moves a trial at ``factor`` times the load as it moves the usual one: by the root of the requests."""
-    seconds = usual.seconds() if other is None else other.seconds()
-    return math.sqrt(usual.seconds() / (seconds * factor))
-
-
-def _told(edge: Edge, outcomes: dict[float, Outcome]) -> float | None:
-    """The edge as the last good point sees it, if that is between the ends: its use of what is full next is known better than
-    where between two trials it crossed the line."""
-    if edge.good is None or edge.bad is None:
-        return 0.0 if edge.ending == "all bad" else None
-    told = outcomes[edge.good].look(edge.good).edge if edge.good in outcomes else None
-    return told if told is not None and edge.good < told < edge.bad else edge.value
-
-
-def _with_tables(capacity: Capacity, present: Trial) -> Capacity:
-    """What new connections use up over minutes counts as well: it grows with the load."""
-    fullest = _fullest_table(present)
-    if fullest is None or capacity.value == 0:
-        return capacity
-    edge = 1 / fullest.share
-    later = edge > MAX_FACTOR if capacity.value is None else capacity.value * SOONER <= edge
-    return (
-        capacity
-        if later
-        else Capacity(edge, edge / 1.02, edge * 1.02, capacity.span, fullest, capacity.outcomes)
+    # Trials beyond a calculated limit are slow, because each connection searches a full table.
+    limit = next((each for each in current.candidates if each.is_calculated), None)
+    limit_usage = limit.utilization if limit else 0.0
+    highest = min(MAX_LOAD_FACTOR, length.max_factor)
+    if limit_usage:
+        highest = min(highest, max(1.0, CALCULATED_LIMIT_MARGIN / limit_usage))
+    space = SearchSpace(
+        1 / MAX_LOAD_FACTOR,
+        highest,
+        larger_is_worse=True,
+        is_integer=False,
+        tolerance=SEARCH_TOLERANCE,
+        stride=4.0,
     )
+    bracket = find_boundary(
+        evaluate,
+        space,
+        1.0,
+        MAX_SEARCH_TRIALS,
+        lambda: runner.stop() or runner.is_over_budget,
+        check_monotonic=False,
+    )
+    low, high = bracket.passing, bracket.failing
+    value = 0.0 if bracket.ending == "all_fail" else bracket.value
+    if value and low is not None and high is not None:
+        # The utilization of the last passing trial is less noisy than interpolating two trials.
+        predicted = outcomes[low].predict_capacity(low)
+        if predicted is not None and low < predicted < high:
+            value = predicted
+        # Widen the bracket by the sampling noise, which falls with the root of the requests.
+        duration_s = (outcomes[low].trial or current).duration_s
+        noise = CI_STANDARD_ERRORS * current.relative_standard_error
+        noise *= math.sqrt(current.duration_s / (duration_s * low))
+        low, high = min(low, value / (1 + noise)), max(high, value * (1 + noise))
+    search = CapacitySearch(Estimate(value, low, high), length, outcomes)
+    return _apply_calculated_limit(search, limit) if limit and limit_usage else search
 
 
-def _fullest_table(present: Trial) -> Suspect | None:
-    """Of those that new connections fill over minutes; None if there is none."""
-    tables = [one for one in present.suspects if one.counted and one.share > 0]
-    return max(tables, key=lambda one: one.share, default=None)
+def _apply_calculated_limit(search: CapacitySearch, limit: BottleneckCandidate) -> CapacitySearch:
+    """Lower the maximum load to a limit that trials are too short to reach, if it comes first."""
+    factor, found = 1 / limit.utilization, search.factor.value
+    if factor > MAX_LOAD_FACTOR if found is None else found * CALCULATED_LIMIT_MARGIN <= factor:
+        return search
+    estimate = Estimate(factor, factor / 1.02, factor * 1.02)
+    return replace(search, factor=estimate, calculated_limit=limit)

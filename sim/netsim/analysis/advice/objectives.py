@@ -1,14 +1,15 @@
-"""What a plan has to keep: expectations of a scenario, or short forms of them, and what they say of one point."""
+"""The thresholds that a load must meet to count as sustained, and how close a trial comes."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Sequence
+from typing import NamedTuple
 
-from netsim.analysis.advice.bisection import LEVEL_OF_A_LOOK, Side
+from netsim.analysis.advice.bisection import CHECKPOINT_CONFIDENCE
 from netsim.core.errors import EngineError
-from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
+from netsim.core.stats.intervals import LEVEL, Estimate, t_quantile
+from netsim.results.schema.thresholds import Status
 from netsim.results.thresholds.verdict import (
     ExpectationError,
     compare_with_limit,
@@ -18,141 +19,172 @@ from netsim.results.thresholds.verdict import (
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import LATENCIES, WORKLOAD_METRICS, Threshold
 
-#: Kept as well, unless something is said of errors: latency is that of completed requests only.
-IMPLIED_ERRORS = "1%"
-#: The same of all workloads.
-IMPLIED = f"*.errors < {IMPLIED_ERRORS}"
-#: Limits from above on these are no matter of too much load, and outages are one of faults.
-CARRIED = ("throughput", "goodput", "completed", "outage", "headroom")
-#: Distances beyond e^3 say no more than this.
-FAR = 3.0
+# Latency covers only successful requests, so a limit on errors applies even if none is given.
+IMPLIED_ERROR_THRESHOLD = "errors < 1%"
+# An upper limit on these metrics is not violated by adding load.
+LOAD_INDEPENDENT_METRICS = ("throughput", "goodput", "completed", "outage", "headroom")
+# Distances from a limit are logarithms of ratios, and are clipped to this magnitude.
+MAX_DISTANCE = 3.0
 
 
-class Kept(NamedTuple):
-    """Expectations that have to hold; the last ``implied`` of them were not asked for."""
+class Objectives(NamedTuple):
+    """Thresholds that a trial must meet. The last `implied_count` were added by netsim."""
 
-    expectations: tuple[Threshold, ...]
-    implied: int
+    thresholds: tuple[Threshold, ...]
+    implied_count: int
 
     @property
     def texts(self) -> list[str]:
-        """As the scenario's ``expect`` says them."""
-        return [expectation.text for expectation in self.expectations]
+        """The thresholds as they are written in a scenario."""
+        return [threshold.text for threshold in self.thresholds]
+
+    def apply_to(self, scenario: Scenario) -> Scenario:
+        """Return a copy of the scenario with these thresholds instead of its own."""
+        return scenario.model_copy(update={"thresholds": tuple(self.texts)})
+
+    def list_violated(self, estimates: Sequence[Estimate]) -> list[Threshold]:
+        """Return the thresholds whose measured value is known and beyond the limit."""
+        return [
+            threshold
+            for threshold, estimate in zip(self.thresholds, estimates, strict=True)
+            if estimate.value is not None
+            and not meets_limit(estimate.value, threshold.op, threshold.limit)
+        ]
+
+    def judge_intervals(self, estimates: Sequence[Estimate], runs: int) -> Status:
+        """Judge all thresholds together by their confidence intervals, widened for a checkpoint."""
+        statuses = {
+            compare_with_limit(_widen_for_checkpoint(estimate, runs), threshold.op, threshold.limit)
+            for threshold, estimate in zip(self.thresholds, estimates, strict=True)
+        }
+        if "fail" in statuses:
+            return "fail"
+        return "inconclusive" if "inconclusive" in statuses else "pass"
+
+    def find_worst(self, estimates: Sequence[Estimate]) -> tuple[float | None, int | None]:
+        """Return the distance and the index of the threshold that is closest to failing.
+
+        The distance is the logarithm of the ratio between value and limit, and is positive for a
+        violated threshold. Both are None if no value is known.
+        """
+        distances = []
+        for index, (threshold, estimate) in enumerate(zip(self.thresholds, estimates, strict=True)):
+            value = estimate.value
+            if value is not None and threshold.limit > 0:
+                log_ratio = math.log(value / threshold.limit) if value > 0 else -MAX_DISTANCE
+                distance = log_ratio if threshold.op in ("<", "<=") else -log_ratio
+                distances.append((max(-MAX_DISTANCE, min(distance, MAX_DISTANCE)), index))
+        return max(distances, key=lambda pair: pair[0], default=(None, None))
 
 
-def kept(scenario: Scenario, asked: Sequence[str], load: str | None) -> Kept:
-    """What has to hold: ``asked``, in full or short for the workload ``load`` (``p99 < 50ms``), or without any the
-    scenario's own expectations; and errors below 1 %. Raises `EngineError` with the column of what is wrong."""
-    texts = list(asked) or list(scenario.thresholds)
-    if not texts:
+def parse_objectives(scenario: Scenario, texts: Sequence[str], workload: str | None) -> Objectives:
+    """Parse the thresholds for a plan, and add a limit on errors if they have none.
+
+    Args:
+        scenario: The scenario to plan for.
+        texts: Thresholds in full or in short form, such as `p99 < 50ms`. If there are none, the
+            scenario's own thresholds are used.
+        workload: The workload that short forms refer to. None means all workloads.
+
+    Returns:
+        The parsed thresholds.
+
+    Raises:
+        EngineError: There is no threshold, or one is invalid or refers to a baseline.
+    """
+    if not texts and not scenario.thresholds:
         raise EngineError(
-            'nothing to keep: say --keep "p99 < 50ms", or give the scenario expectations'
+            'no threshold to plan for: pass --threshold "p99 < 50ms" or add "thresholds" to the '
+            "scenario"
         )
-    about = load or (next(iter(scenario.load)) if len(scenario.load) == 1 else "*")
-    keeps = []
-    for text in texts:
-        short = _prefix(text, scenario, about)
+    subject = workload or (next(iter(scenario.load)) if len(scenario.load) == 1 else "*")
+    thresholds = []
+    for text in texts or scenario.thresholds:
+        prefix = _infer_prefix(text, scenario, subject)
         try:
-            one = parse(short + text, scenario.load, scenario.node_names())
+            threshold = parse_threshold(scenario, prefix + text)
         except ExpectationError as error:
-            column = max(1, error.column - len(short))
+            column = max(1, error.column - len(prefix))
             hint = f" ({error.help})" if error.help else ""
             raise EngineError(
-                f"--keep '{text}': column {column}: expected {error.expected}, got {error.found}{hint}"
+                f"invalid threshold '{text}' at column {column}: expected {error.expected}, "
+                f"got {error.found}{hint}"
             ) from None
-        if one.relative:
+        if threshold.relative:
             raise EngineError(
-                f"--keep '{text}': expected a limit of its own, got one against a baseline"
+                f"threshold '{text}' refers to a baseline, but a plan has none: give an absolute "
+                'limit, such as "p99 < 50ms"'
             )
-        keeps.append(one)
-    if any(one.metric in ("errors", "failed") for one in keeps) or not scenario.load:
-        return Kept(tuple(keeps), 0)
-    implied = parse(f"{about}.errors < {IMPLIED_ERRORS}", scenario.load, scenario.node_names())
-    return Kept((*keeps, implied), 1)
+        thresholds.append(threshold)
+    return _add_error_threshold(scenario, thresholds, subject)
 
 
-def carrying(scenario: Scenario, felt: bool = False) -> Kept:
-    """What a load that is carried keeps: the scenario's expectations that more load can break, and errors below 1 %. ``felt``: only
-    what users feel, and not how busy anything is."""
-    parsed = [parse(text, scenario.load, scenario.node_names()) for text in scenario.thresholds]
-    kept = [one for one in parsed if _broken_by_load(one) and (one.kind == "workload" or not felt)]
-    if any(one.metric in ("errors", "failed") for one in kept) or not scenario.load:
-        return Kept(tuple(kept), 0)
-    return Kept((*kept, parse(IMPLIED, scenario.load, scenario.node_names())), 1)
+def select_load_objectives(scenario: Scenario, *, user_facing: bool = False) -> Objectives:
+    """Return the scenario's thresholds that more load can violate, with a limit on errors.
+
+    Args:
+        scenario: The scenario whose thresholds are used.
+        user_facing: Whether to leave out the thresholds on utilization, which users do not notice.
+    """
+    thresholds = [
+        threshold
+        for threshold in (parse_threshold(scenario, text) for text in scenario.thresholds)
+        if not threshold.relative
+        and threshold.kind not in ("failover", "baseline")
+        and threshold.metric not in LOAD_INDEPENDENT_METRICS
+        and threshold.op in ("<", "<=")
+        and (threshold.kind == "workload" or not user_facing)
+    ]
+    return _add_error_threshold(scenario, thresholds, "*")
 
 
-def about(text: str, workload: str) -> bool:
-    """Whether an expectation names this workload."""
+def parse_threshold(scenario: Scenario, text: str) -> Threshold:
+    """Parse a threshold that refers to the workloads and nodes of the scenario."""
+    return parse(text, scenario.load, scenario.node_names())
+
+
+def is_threshold_of(text: str, workload: str) -> bool:
+    """Return whether a threshold refers to the workload by name, not through a pattern."""
     return text.replace('"', "").strip().startswith(f"{workload}.")
 
 
-def without(scenario: Scenario, gone: Sequence[str]) -> Scenario:
-    """The scenario without some workloads, and without what is expected of them."""
-    expect = tuple(
-        text for text in scenario.thresholds if not any(about(text, name) for name in gone)
+def remove_workloads(scenario: Scenario, names: Sequence[str]) -> Scenario:
+    """Return a copy of the scenario without the named workloads and their thresholds."""
+    thresholds = tuple(
+        text
+        for text in scenario.thresholds
+        if not any(is_threshold_of(text, name) for name in names)
     )
-    load = {name: one for name, one in scenario.load.items() if name not in gone}
-    return scenario.model_copy(update={"load": load, "thresholds": expect})
+    load = {name: workload for name, workload in scenario.load.items() if name not in names}
+    return scenario.model_copy(update={"load": load, "thresholds": thresholds})
 
 
-def _broken_by_load(one: Threshold) -> bool:
-    return (
-        not one.relative
-        and one.kind not in ("failover", "baseline")
-        and one.metric not in CARRIED
-        and one.op in ("<", "<=")
-    )
+def _add_error_threshold(
+    scenario: Scenario, thresholds: Sequence[Threshold], subject: str
+) -> Objectives:
+    if not scenario.load or any(each.metric in ("errors", "failed") for each in thresholds):
+        return Objectives(tuple(thresholds), 0)
+    implied = parse_threshold(scenario, f"{subject}.{IMPLIED_ERROR_THRESHOLD}")
+    return Objectives((*thresholds, implied), 1)
 
 
-def _prefix(text: str, scenario: Scenario, about: str) -> str:
-    """What a short form leaves out."""
+def _infer_prefix(text: str, scenario: Scenario, subject: str) -> str:
+    """Return the text that completes a short threshold: `users.latency.` for `p99 < 50ms`."""
     first = text.strip().partition(".")[0].split("<")[0].split(">")[0].strip()
     if first in scenario.load:
         return ""
     if first in LATENCIES:
-        return f"{about}.latency."
-    return f"{about}." if first in WORKLOAD_METRICS else ""
+        return f"{subject}.latency."
+    return f"{subject}." if first in WORKLOAD_METRICS else ""
 
 
-def side(
-    expectations: Sequence[Mapping[str, Any]], kept: Kept, replications: int, surely: bool = True
-) -> Side:
-    """What the expectations of a result say together at the level of one look: bad if one surely fails. Not ``surely``: by their
-    values alone; what is not known does not count."""
-    sides = set()
-    for one, told in zip(kept.expectations, expectations, strict=True):
-        if not surely:
-            sides.add(
-                "pass"
-                if told["value"] is None or meets_limit(told["value"], one.op, one.limit)
-                else "fail"
-            )
-            continue
-        wide = _widened(Estimate(told["value"], told["low"], told["high"]), replications)
-        sides.add(compare_with_limit(wide, one.op, one.limit))
-    if "fail" in sides:
-        return "bad"
-    return "open" if "inconclusive" in sides else "good"
-
-
-def _widened(estimate: Estimate, replications: int) -> Estimate:
-    """The interval at the level of a look, for numbers that are close to normal."""
+def _widen_for_checkpoint(estimate: Estimate, runs: int) -> Estimate:
+    """Widen a 95% t interval to `CHECKPOINT_CONFIDENCE`."""
     value, low, high = estimate.value, estimate.low, estimate.high
     if value is None or low is None or high is None:
         return estimate
-    degrees = replications - 1
-    factor = t_quantile((1 + LEVEL_OF_A_LOOK) / 2, degrees) / t_quantile(
-        (1 + CONFIDENCE_LEVEL) / 2, degrees
+    wide, narrow = (
+        t_quantile((1 + level) / 2, runs - 1) for level in (CHECKPOINT_CONFIDENCE, LEVEL)
     )
+    factor = wide / narrow
     return Estimate(value, value - factor * (value - low), value + factor * (high - value))
-
-
-def distance(expectations: Sequence[Mapping[str, Any]], kept: Kept) -> tuple[float, int] | None:
-    """How far the worst expectation is from its limit (log of the ratio, above 0: violated) and its number."""
-    gaps = []
-    for k, (one, told) in enumerate(zip(kept.expectations, expectations, strict=True)):
-        value = told["value"]
-        if value is not None and one.limit > 0:
-            far = math.log(value / one.limit) if value > 0 else -FAR
-            gaps.append((max(-FAR, min(far if one.op in ("<", "<=") else -far, FAR)), k))
-    return max(gaps, key=lambda item: item[0]) if gaps else None

@@ -1,141 +1,109 @@
-"""What to change: each proposal has been tried, and stands with what was before and after."""
+"""Simulates changes that could raise the maximum load, and keeps those that do."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
-from dataclasses import replace
-from typing import TYPE_CHECKING, Any, NamedTuple
+from dataclasses import dataclass, replace
+from typing import NamedTuple
 
-from netsim.analysis.advice.capacity import Capacity, Trials, find_capacity
-from netsim.analysis.advice.objectives import Kept
-from netsim.analysis.advice.root_cause import find_cause
-from netsim.core.old_formatting import quantity, times
-from netsim.core.stats.intervals import round_for_output
-from netsim.scenario.replace import replace_values
+from netsim.analysis.advice.capacity import CapacitySearch, LoadTester, find_capacity
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.objectives import Objectives
+from netsim.analysis.advice.root_cause import find_bottleneck
+from netsim.core.messages import message
+from netsim.scenario.schema.root import Scenario
 
-if TYPE_CHECKING:
-    from netsim.analysis.advice.bottlenecks import Change
-    from netsim.scenario.schema.root import Scenario
-
-#: A change has to carry so much more than before to be advised.
-WORTH = 1.1
-#: So many further changes go on top of one that is not enough, and so many suspects are relieved for each.
-MAX_ON_TOP, SUSPECTS_ON_TOP = 3, 2
+# A change must multiply the maximum load by this much to be recommended.
+MIN_CAPACITY_GAIN = 1.1
+# If a change is not enough for the current load, up to this many others are added to it.
+MAX_FOLLOW_UPS = 3
+MAX_FOLLOW_UP_CANDIDATES = 2
 
 
-class Tried(NamedTuple):
-    """A change, and the capacity without and with it; ``workload``: whose latency and errors at the present load are told."""
+class SimulatedChange(NamedTuple):
+    """A change with the capacity searches before and after it."""
 
-    change: Change
-    before: Capacity
-    after: Capacity
-    workload: str
-    price_per_h: float | None
+    change: ScenarioChange
+    before: CapacitySearch
+    after: CapacitySearch
 
     @property
     def gain(self) -> float:
-        """How many times as much is carried."""
-        if not self.before.least:
-            return float("inf") if self.after.least else 1.0
-        return self.after.least / self.before.least
-
-    def to_dict(self) -> dict[str, Any]:
-        """As in ``result.json``."""
-        before, after = _state(self.before, self.workload), _state(self.after, self.workload)
-        told = []
-        if self.gain >= WORTH:
-            now = _carries(self.before).removeprefix("carries ").removesuffix(" the present load")
-            told.append(f"{_carries(self.after)} (now {now})")
-        if before["p99_s"] is not None and after["p99_s"] is not None:
-            told.append(
-                f"p99 {quantity(after['p99_s'], 's')} (now {quantity(before['p99_s'], 's')})"
-            )
-        if self.gain < WORTH and before["errors"]:
-            told.append(
-                f"{quantity(after['errors'], 'share')} fail (now {quantity(before['errors'], 'share')})"
-            )
-        text = f"{self.change.text}: {', '.join(told)}"
-        return {
-            "set": dict(self.change.words),
-            "text": text,
-            "before": before,
-            "after": after,
-            "price_per_h": round_for_output(self.price_per_h),
-        }
+        """The ratio between the maximum loads after and before the change."""
+        if not self.before.sustained_factor:
+            return math.inf if self.after.sustained_factor else 1.0
+        return self.after.sustained_factor / self.before.sustained_factor
 
 
-def _carries(capacity: Capacity) -> str:
-    """``carries 2.2 times the present load``."""
-    if capacity.value == 0:
-        return "fails at any load"
-    return f"carries {'' if capacity.value else 'at least '}{times(capacity.least)} times the present load"
+@dataclass(frozen=True, slots=True)
+class CapacityExperiment:
+    """Tries changes on a scenario whose maximum load is known.
 
+    Attributes:
+        scenario: The scenario in steady state.
+        before: Its capacity search.
+        objectives: The thresholds that define the maximum load.
+        user_tester: Judges trials by the user-facing thresholds only.
+        runs: The number of original runs.
+    """
 
-def _state(capacity: Capacity, workload: str) -> dict[str, Any]:
-    """Latency and errors at the present load, and the capacity, with the ends of their intervals."""
-    present = capacity.outcomes.get(1.0)
-    numbers = (
-        None
-        if present is None or present.trial is None
-        else present.trial.numbers.workloads.get(workload)
-    )
-    p99 = None if numbers is None else numbers.latency_s["p99"]
-    return {
-        "p99_s": None if p99 is None else round_for_output(p99.value),
-        "p99_low_s": None if p99 is None else round_for_output(p99.low),
-        "p99_high_s": None if p99 is None else round_for_output(p99.high),
-        "errors": None if numbers is None else round_for_output(numbers.error_rate.value),
-        "factor": round_for_output(capacity.value),
-        "factor_low": round_for_output(capacity.low),
-        "factor_high": round_for_output(capacity.high),
-    }
+    scenario: Scenario
+    before: CapacitySearch
+    objectives: Objectives
+    user_tester: LoadTester
+    runs: int
 
+    def find_helpful(
+        self, changes: Sequence[ScenarioChange], max_count: int
+    ) -> list[SimulatedChange]:
+        """Return the first `max_count` changes that help, by decreasing gain.
 
-def try_changes(
-    felt: Trials,
-    kept: Kept,
-    scenario: Scenario,
-    before: Capacity,
-    changes: Sequence[Change],
-    workload: str,
-    replications: int,
-    most: int,
-) -> list[Tried]:
-    """The first ``most`` changes that help, the best first: those with which more is carried, or that end what users feel of the
-    present load. Each is asked what a run of the changed scenario asks, so it gives the same numbers."""
-    helpful: list[Tried] = []
-    suffers = felt.judged(before.outcomes[1.0]).side == "bad"
-    for change in changes:
-        if len(helpful) == most or felt.bench.spent:
-            break
-        variant = replace_values(scenario, change.values)
-        after = find_capacity(felt.bench, kept, variant, replications, full=before.full)
-        if after is None:
-            continue  # it does not fit, like one task more than a constraint allows
-        tried = Tried(change, before, after, workload, variant.price_per_h)
-        cured = suffers and felt.judged(after.outcomes[1.0]).side == "good"
-        if tried.gain >= WORTH or cured:
-            helpful.append(_topped_up(felt, kept, scenario, tried, replications))
-    return sorted(helpful, key=lambda one: -one.gain)
+        A change helps if it raises the maximum load or ends the problems that users see now.
+        """
+        helpful: list[SimulatedChange] = []
+        users_suffer = self.user_tester.rejudge(self.before.outcomes[1.0]).status == "fail"
+        for change in changes:
+            if len(helpful) == max_count or self.user_tester.runner.is_over_budget:
+                break
+            after = self._search_with(change, self.before)
+            if after is None:  # For example, the additional tasks cannot be placed.
+                continue
+            simulated = SimulatedChange(change, self.before, after)
+            if simulated.gain >= MIN_CAPACITY_GAIN or (
+                users_suffer and self.user_tester.rejudge(after.outcomes[1.0]).status == "pass"
+            ):
+                helpful.append(self._add_follow_ups(change, after))
+        return sorted(helpful, key=lambda simulated: -simulated.gain)
 
-
-def _topped_up(
-    felt: Trials, kept: Kept, scenario: Scenario, tried: Tried, replications: int
-) -> Tried:
-    """The change with others on top against what is full next, until the present load is carried: half of a remedy is none."""
-    for _ in range(MAX_ON_TOP):
-        if tried.after.least >= 1 or felt.bench.spent:
-            break
-        variant = replace_values(scenario, tried.change.values)
-        cause = find_cause(
-            replace(felt, span=tried.after.span), variant, tried.after, SUSPECTS_ON_TOP
+    def _search_with(self, change: ScenarioChange, guide: CapacitySearch) -> CapacitySearch | None:
+        """Search for the maximum load after a change, starting from what `guide` found."""
+        return find_capacity(
+            self.user_tester.runner,
+            self.objectives,
+            change.apply_to(self.scenario),
+            self.runs,
+            max_utilization=guide.utilization_at_capacity,
         )
-        if cause is None or not cause.suspect.changes:
-            break
-        both = tried.change.plus(cause.suspect.changes[0])
-        more = replace_values(scenario, both.values)
-        after = find_capacity(felt.bench, kept, more, replications, full=tried.after.full)
-        if after is None or after.least < WORTH * tried.after.least:
-            break
-        tried = Tried(both, tried.before, after, tried.workload, more.price_per_h)
-    return tried
+
+    def _add_follow_ups(self, change: ScenarioChange, after: CapacitySearch) -> SimulatedChange:
+        """Also relieve the next bottlenecks, until the current load is sustained."""
+        for _ in range(MAX_FOLLOW_UPS):
+            if after.sustained_factor >= 1 or self.user_tester.runner.is_over_budget:
+                break
+            tester = replace(self.user_tester, length=after.length)
+            variant = change.apply_to(self.scenario)
+            cause = find_bottleneck(tester, variant, after, MAX_FOLLOW_UP_CANDIDATES)
+            if cause is None or not cause.candidate.changes:
+                break
+            if cause.candidate.is_load_generator:
+                # Changing the clients is no part of fixing the swarm.
+                note = message("change.next_limit", resource=cause.candidate.description)
+                change = change._replace(notes=(*change.notes, note))
+                break
+            combined = change.combine(cause.candidate.changes[0])
+            search = self._search_with(combined, after)
+            if not search or search.sustained_factor < MIN_CAPACITY_GAIN * after.sustained_factor:
+                break
+            change, after = combined, search
+        return SimulatedChange(change, self.before, after)

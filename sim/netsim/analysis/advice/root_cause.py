@@ -1,30 +1,27 @@
-"""What holds a load back: each suspect is relieved alone, and the same load simulated again with the same random numbers."""
+"""Identifies the bottleneck by relieving one candidate at a time and simulating the load again."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from typing import NamedTuple
 
-from netsim.analysis.advice.capacity import Capacity, Trials
-from netsim.analysis.advice.sustainability import HARDWARE
-from netsim.core.old_formatting import quantity
+from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
+from netsim.analysis.advice.capacity import CapacitySearch, LoadTester
+from netsim.analysis.advice.sustainability import TrialOutcome
+from netsim.analysis.advice.trial import Trial
 from netsim.scenario.replace import replace_values
+from netsim.scenario.schema.root import Scenario
 
-if TYPE_CHECKING:
-    from netsim.analysis.advice.bottlenecks import Suspect
-    from netsim.analysis.advice.sustainability import Outcome
-    from netsim.analysis.advice.trial import Trial
-    from netsim.scenario.schema.root import Scenario
-
-#: The experiment is made so much beyond the capacity, where the cause shows and what would be next does not yet.
-BEYOND = 1.2
-BEYOND_ENOUGH, BEYOND_TOO_FAR = 1.05, 1.4
-#: A suspect that is relieved has to leave what is expected so far behind (log of the ratio) that chance does not explain it.
-CLEARLY = 0.1
-#: What is full comes before what is only busy; and suspects that are less full than this share of the fullest are left out.
-FULL, NEARLY = 0.97, 0.85
-#: What fills because something behind it is full comes later: a core holds the workers, and workers hold connections.
-DEPTH = (
+# Candidates are tested at this multiple of the maximum load, where the bottleneck shows but the
+# next one does not yet. An earlier trial in the range below is reused.
+TEST_OVERLOAD = 1.2
+MIN_TEST_OVERLOAD, MAX_TEST_OVERLOAD = 1.05, 1.4
+# A relieved trial that passes by this distance (the logarithm of a ratio) ends the search.
+CLEAR_PASS_DISTANCE = 0.1
+SATURATED_UTILIZATION = 0.97
+# Candidates below this fraction of the highest utilization are not tested.
+MIN_RELATIVE_UTILIZATION = 0.85
+# Causes before symptoms: a busy CPU ties up workers, and busy workers tie up connections.
+CAUSAL_ORDER = (
     "cpu",
     "cpu_limit",
     "memory",
@@ -38,130 +35,107 @@ DEPTH = (
     "dns",
     "timeout",
 )
-#: What goes wrong at any load comes behind what is full, and before what is only busy.
-ANY_LOAD = ("backlog", "timeout", "dns", "mtu")
 
 
-@dataclass(frozen=True, slots=True)
-class Cause:
-    """The suspect that changes most when it alone is relieved, and what that changes in words; ``sure``: with it relieved the load
-    is carried."""
+class RootCause(NamedTuple):
+    """The candidate that limits the load.
 
-    suspect: Suspect
-    effect: str
-    sure: bool
+    Attributes:
+        candidate: The bottleneck.
+        affects_users: False if it only violates a threshold on utilization.
+    """
 
-    def to_dict(self) -> dict[str, str]:
-        """``code``, ``where`` and ``text`` as in ``result.json``."""
-        return {"code": self.suspect.code, "where": self.suspect.where, "text": self.suspect.full}
+    candidate: BottleneckCandidate
+    affects_users: bool = True
 
 
-def find_cause(felt: Trials, scenario: Scenario, capacity: Capacity, most: int) -> Cause | None:
-    """What ends a capacity. ``felt``: judges by what users feel; at most ``most`` suspects are tried. None where nothing that was
-    tried helps."""
-    if capacity.counted is not None:
-        return Cause(capacity.counted, "", True)
-    if capacity.value is None or capacity.beyond is None:
+def find_bottleneck(
+    tester: LoadTester, scenario: Scenario, search: CapacitySearch, max_candidates: int
+) -> RootCause | None:
+    """Find the resource that determines the maximum load.
+
+    Args:
+        tester: Judges trials by the user-facing thresholds.
+        scenario: The scenario in steady state.
+        search: Its capacity search. A trial beyond the maximum load may be added to it.
+        max_candidates: The maximum number of candidates to test.
+
+    Returns:
+        The bottleneck, or None if no load failed or relieving the candidates did not help.
+    """
+    if search.calculated_limit is not None:
+        return RootCause(search.calculated_limit)
+    capacity, failing_factor = search.factor.value, search.lowest_failing_factor
+    if capacity is None or failing_factor is None:
         return None
-    if not capacity.value:
-        return relieve(felt, scenario, 1.0, felt.judged(capacity.outcomes[1.0]), most)
-    ends = felt.judged(capacity.outcomes[capacity.beyond])
-    if (
-        ends.side == "good" and ends.trial is not None
-    ):  # nobody feels it: something is busier than it is to be
-        return Cause(next(one for one in ends.trial.suspects if one.code in HARDWARE), "", True)
-    cause = relieve(felt, scenario, *_beyond(felt, scenario, capacity), most)
-    return None if cause is None else replace(cause, suspect=_at_the_end(cause.suspect, capacity))
+    factor = 1.0
+    if capacity:
+        failing = tester.rejudge(search.outcomes[failing_factor])
+        if failing.status == "pass" and failing.trial is not None:
+            busiest = next(each for each in failing.trial.candidates if each.is_hardware)
+            return RootCause(busiest, affects_users=False)
+        reusable = [
+            load
+            for load, outcome in search.outcomes.items()
+            if outcome.status == "fail"
+            and outcome.trial is not None
+            and MIN_TEST_OVERLOAD <= load / capacity <= MAX_TEST_OVERLOAD
+        ]
+        factor = min(reusable, default=capacity * TEST_OVERLOAD)
+        if not reusable:
+            search.outcomes[factor] = tester.evaluate(scenario, factor)
+    before = tester.rejudge(search.outcomes[factor])
+    return relieve_candidates(tester, scenario, factor, before, max_candidates)
 
 
-def _at_the_end(suspect: Suspect, capacity: Capacity) -> Suspect:
-    """As full as it is where the capacity ends, by the largest load that was carried; the trial beyond it overloads it."""
-    good = [
-        (factor, one.trial)
-        for factor, one in capacity.outcomes.items()
-        if one.side == "good" and one.trial
-    ]
-    if not good or not capacity.value or suspect.counted:
-        return suspect
-    factor, trial = max(good, key=lambda one: one[0])
-    shares = [
-        one.share
-        for one in trial.suspects
-        if (one.code, one.where) == (suspect.code, suspect.where)
-    ]
-    return (
-        replace(suspect, share=min(1.0, max(shares) * capacity.value / factor))
-        if shares
-        else suspect
-    )
+def relieve_candidates(
+    tester: LoadTester, scenario: Scenario, factor: float, before: TrialOutcome, max_candidates: int
+) -> RootCause | None:
+    """Return the candidate whose relief improves a failed trial most, or None if none does.
 
-
-def relieve(
-    felt: Trials, scenario: Scenario, at: float, before: Outcome, most: int
-) -> Cause | None:
-    """The suspect that changes most of what goes wrong at ``at`` times the load."""
-    tried = []
-    for suspect in [] if before.trial is None else _likely(before.trial, most):
-        after = felt.outcome(replace_values(scenario, suspect.relief), at)
-        tried.append((after, suspect))
-        if after.side == "good" and (after.distance or 0.0) <= -CLEARLY:
+    Args:
+        tester: Judges trials by the user-facing thresholds.
+        scenario: The scenario in steady state.
+        factor: The load of the failed trial, as a multiple of the current load.
+        before: The failed trial.
+        max_candidates: The maximum number of candidates to test.
+    """
+    tested = []
+    for candidate in _rank_candidates(before.trial)[:max_candidates] if before.trial else ():
+        after = tester.evaluate(replace_values(scenario, candidate.relief), factor)
+        tested.append((after, candidate))
+        if after.status == "pass" and (after.distance or 0.0) <= -CLEAR_PASS_DISTANCE:
             break
-    if not tried:
+    if not tested:
         return None
-    after, suspect = min(tried, key=lambda one: _badness(one[0]))
-    if after.side != "good" and _badness(after) >= _badness(before):
-        return None
-    return Cause(suspect, effect(at, before, after), after.side == "good")
+    after, candidate = min(tested, key=lambda pair: _rate_severity(pair[0]))
+    has_improved = after.status == "pass" or _rate_severity(after) < _rate_severity(before)
+    return RootCause(candidate) if has_improved else None
 
 
-def _beyond(felt: Trials, scenario: Scenario, capacity: Capacity) -> tuple[float, Outcome]:
-    """A load that is surely too much, and what it does."""
-    assert capacity.value is not None
-    for factor, one in sorted(capacity.outcomes.items()):
-        near = BEYOND_ENOUGH <= factor / capacity.value <= BEYOND_TOO_FAR
-        if one.side == "bad" and near and one.trial is not None:
-            return factor, felt.judged(one)
-    at = capacity.value * BEYOND
-    capacity.outcomes[at] = felt.outcome(scenario, at)
-    return at, capacity.outcomes[at]
+def _rank_candidates(trial: Trial) -> list[BottleneckCandidate]:
+    """Return the candidates that are worth testing, the most likely first."""
 
+    def estimate_demand(candidate: BottleneckCandidate) -> float:
+        # Hardware can look idle only because something else holds the requests back.
+        if candidate.is_hardware:
+            return min(1.0, candidate.utilization / trial.served_fraction)
+        return candidate.utilization
 
-def _likely(trial: Trial, most: int) -> list[Suspect]:
-    """Those that are about as full as the fullest, what others wait for first. What hardware would have to do for the requests
-    that were not served counts as well: it is not full only because something else holds them."""
-    served = trial.served
+    def rank(candidate: BottleneckCandidate) -> tuple[int, int, float]:
+        would_saturate = estimate_demand(candidate) >= SATURATED_UTILIZATION
+        cutoff = MIN_RELATIVE_UTILIZATION if would_saturate else SATURATED_UTILIZATION
+        tiers = (candidate.utilization >= cutoff, candidate.is_error_source, would_saturate, True)
+        return tiers.index(True), CAUSAL_ORDER.index(candidate.code), -candidate.utilization
 
-    def asked(one: Suspect) -> float:
-        return min(1.0, one.share / served) if one.code in HARDWARE else one.share
-
-    def order(one: Suspect) -> tuple[int, int, float]:
-        held = asked(one) >= FULL  # all of it would be in use, if all were served
-        full = (one.share >= (NEARLY if held else FULL), one.code in ANY_LOAD, held, True)
-        return full.index(True), DEPTH.index(one.code), -one.share
-
-    able = [one for one in trial.suspects if not one.counted]
-    fullest = max((asked(one) for one in able), default=0.0)
-    near = [one for one in able if asked(one) >= NEARLY * fullest or one.code in ANY_LOAD]
-    return sorted(near, key=order)[:most]
-
-
-def _badness(one: Outcome) -> tuple[int, float]:
-    sides = {"good": 0, "open": 1, "bad": 2}
-    return sides[one.side], 0.0 if one.distance is None else one.distance
-
-
-def effect(at: float, before: Outcome, after: Outcome) -> str:
-    """What relieving a suspect changed, in words."""
-    load = "this load" if at == 1 else f"{at:.3g} times the load"
-    return f"with far more of it, at {load} {_did(after)} (without {_did(before)})"
-
-
-def _did(one: Outcome) -> str:
-    """``0.3 % fail, p99 57 ms`` of the workload that fares worst."""
-    if one.trial is None or not one.trial.numbers.workloads:
-        return one.reason or "nothing ran"
-    worst = max(
-        one.trial.numbers.workloads.values(),
-        key=lambda w: (w.error_rate.value or 0.0, w.latency_s["p99"].value or 0.0),
+    measured = [candidate for candidate in trial.candidates if not candidate.is_calculated]
+    min_demand = MIN_RELATIVE_UTILIZATION * max(map(estimate_demand, measured), default=0.0)
+    return sorted(
+        (each for each in measured if estimate_demand(each) >= min_demand or each.is_error_source),
+        key=rank,
     )
-    return f"{quantity(worst.error_rate.value or 0.0, 'share')} fail, p99 {quantity(worst.latency_s['p99'].value, 's')}"
+
+
+def _rate_severity(outcome: TrialOutcome) -> tuple[int, float]:
+    """Return a sort key that puts better outcomes first."""
+    return ("pass", "inconclusive", "fail").index(outcome.status), outcome.distance or 0.0

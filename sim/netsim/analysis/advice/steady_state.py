@@ -1,115 +1,163 @@
-"""The scenario as it is on a usual day: nothing fails, nobody changes anything, and the load is as high as it gets."""
+"""The steady state of a scenario (peak load, no faults or operations) and the length of trials."""
 
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from statistics import fmean
 
 from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import OUTSIDE
 from netsim.results.metrics.latency import compute_mean_latency_ps
+from netsim.results.records.run_record import RunRecord
 from netsim.scenario.load_factor import scale_load
+from netsim.scenario.schema.root import Scenario
 
-if TYPE_CHECKING:
-    from netsim.results.records.run_record import RunRecord
-    from netsim.scenario.schema.root import Scenario
-
-#: What a trial measures at least (ps), and in mean latencies: shorter ones begin and end with the same few requests.
-SHORTEST_PS = PS_PER_S // 4
-LATENCIES = 20
-#: Visits of the longest trial that is made to find an end, which takes some seconds.
-LONGEST_VISITS = 4e6
-LONGEST_PS = 3600 * PS_PER_S
-#: Time before the measured period, as a share of it.
-WARM_UP = 0.25
-#: A trial is so much of a run, and has so many requests of each workload at least, and so many visits at stations (which take about a
-#: microsecond each).
-SHARE_OF_RUN = 0.1
-MIN_REQUESTS = 150.0
-MIN_IN_ALL = 2500.0
-MIN_VISITS, MAX_VISITS = 1e5, 2e6
-#: A request of so many visits moves many megabytes; a trial has fewer of them, which take so many visits together.
-HEAVY, HEAVY_VISITS = 1e3, 5e5
+MIN_DURATION_PS = PS_PER_S // 4
+MAX_DURATION_PS = 3600 * PS_PER_S
+# A trial must outlast many requests, or it starts and ends with the same few.
+MIN_DURATION_IN_LATENCIES = 20
+WARMUP_FRACTION = 0.25
+# A trial simulates this fraction of the events of the original runs, within the limits below. An
+# event takes about a microsecond.
+TRIAL_EVENT_FRACTION = 0.1
+MIN_TRIAL_EVENTS, MAX_TRIAL_EVENTS = 1e5, 2e6
+# The search does not try a load at which even the shortest trial would have more events.
+MAX_EVENTS_AT_HIGHEST_LOAD = 4e6
+MIN_TRIAL_REQUESTS = 2500.0
+MIN_REQUESTS_PER_WORKLOAD = 150.0
+# A request with this many events moves many megabytes. Trials have fewer such requests.
+HEAVY_REQUEST_EVENTS = 1e3
+MIN_HEAVY_TRIAL_EVENTS = 5e5
 
 
-def steady(scenario: Scenario) -> Scenario:
-    """Without faults and operations; a line of rates stays at its highest, and a rule that scales a service has done so."""
+def to_steady_state(scenario: Scenario) -> Scenario:
+    """Return a copy without faults and operations, at peak load and fully scaled out."""
     load = {}
-    for name, old in scenario.load.items():
-        new: dict[str, object] = {"start": 0}
-        if old.rate is not None and len(old.rate.points) > 1:
-            highest = max(rate for _, rate in old.rate.points)
-            new["rate"] = replace(old.rate, points=((0, highest),))
-        load[name] = old.model_copy(update=new)
-    services = {
-        name: one
-        if one.autoscale is None
-        else one.model_copy(update={"replicas": one.autoscale.max, "autoscale": None})
-        for name, one in scenario.services.items()
-    }
+    for name, workload in scenario.load.items():
+        update: dict[str, object] = {"start": 0}
+        if workload.rate is not None and len(workload.rate.points) > 1:
+            peak = max(rate for _, rate in workload.rate.points)
+            update["rate"] = replace(workload.rate, points=((0, peak),))
+        load[name] = workload.model_copy(update=update)
+    services = dict(scenario.services)
+    for name, service in scenario.services.items():
+        if service.autoscale is not None:
+            update = {"replicas": service.autoscale.max, "autoscale": None}
+            services[name] = service.model_copy(update=update)
     return scenario.model_copy(
         update={"load": load, "services": services, "faults": (), "operations": ()}
     )
 
 
+def list_request_workloads(scenario: Scenario) -> list[str]:
+    """Return the names of the workloads that send requests or datagrams, not bulk transfers."""
+    return [name for name, workload in scenario.load.items() if workload.bulk is None]
+
+
+def list_counted_workloads(scenario: Scenario) -> list[str]:
+    """Return the workloads that make up the load in req/s: those from outside, or else all."""
+    names = list_request_workloads(scenario)
+    return [name for name in names if scenario.load[name].from_ == OUTSIDE] or names
+
+
+def get_peak_rates(scenario: Scenario) -> dict[str, float]:
+    """Return the highest configured rate in req/s of each workload that has one."""
+    return {
+        name: max(rate for _, rate in workload.rate.points)
+        for name, workload in scenario.load.items()
+        if workload.rate is not None
+    }
+
+
+def count_requests(record: RunRecord) -> int:
+    """Return the number of requests that all workloads started in one run."""
+    return sum(int(workload.fates.sum()) for workload in record.workloads.values())
+
+
+def measure_rps(record: RunRecord, workload: str) -> float:
+    """Return the requests per second that a workload started in one run."""
+    return float(record.workloads[workload].fates.sum()) / (record.duration_ps / PS_PER_S)
+
+
+def compute_load_rps(scenario: Scenario, records: Sequence[RunRecord]) -> float:
+    """Return the load in req/s: the configured peak rates, or measured rates for closed loops."""
+    peaks = get_peak_rates(scenario)
+    return sum(
+        peaks[name] if name in peaks else fmean(measure_rps(record, name) for record in records)
+        for name in list_counted_workloads(scenario)
+    )
+
+
 @dataclass(frozen=True, slots=True)
-class Span:
-    """How long trials are: ``requests`` in all, and ``least`` of each workload, at the present rates ``per_s`` (1/s, by
-    workload). ``shortest_ps``: the least measured time; ``highest``: the most times the load that a trial can take in reasonable
-    time."""
+class TrialLength:
+    """Sizes trials by their number of requests, so that all loads are measured equally well.
 
-    per_s: dict[str, float]
+    Attributes:
+        rps_by_workload: The request rates at the current load.
+        requests: The number of requests in a trial.
+        min_requests_per_workload: A trial is up to four times as long to have this many requests
+            of its rarest workload.
+        min_duration_ps: The shortest measured period.
+        max_factor: The highest multiple of the current load that takes reasonable time.
+    """
+
+    rps_by_workload: dict[str, float]
     requests: float
-    least: float = 0.0
-    shortest_ps: int = SHORTEST_PS
-    highest: float = math.inf
+    min_requests_per_workload: float = 0.0
+    min_duration_ps: int = MIN_DURATION_PS
+    max_factor: float = math.inf
 
     @classmethod
-    def of(cls, scenario: Scenario, least: float) -> Span:
-        """As many requests as the scenario's own measured time has by its rates of arrivals, and at least so many."""
-        per_s = {
-            name: max(r for _, r in load.rate.points)
-            for name, load in scenario.load.items()
-            if load.rate is not None
-        }
-        return cls(per_s, max(least, sum(per_s.values()) * scenario.duration / PS_PER_S))
+    def from_rates(cls, scenario: Scenario, min_requests: float) -> TrialLength:
+        """Give trials as many requests as one run of the scenario, but at least `min_requests`."""
+        rates = get_peak_rates(scenario)
+        return cls(rates, max(min_requests, sum(rates.values()) * scenario.duration / PS_PER_S))
 
     @classmethod
-    def like(cls, scenario: Scenario, record: RunRecord, replications: int) -> Span:
-        """A part of what so many replications take, each of which is like ``record``."""
-        asked = {
-            name: float(record.workloads[name].fates.sum())
-            for name, load in scenario.load.items()
-            if load.bulk is None
-        }
-        each = record.visits / max(1.0, sum(asked.values()))
-        visits = min(max(replications * record.visits * SHARE_OF_RUN, MIN_VISITS), MAX_VISITS)
-        per_s = {name: count / (record.duration_ps / PS_PER_S) for name, count in asked.items()}
+    def from_record(cls, scenario: Scenario, record: RunRecord, runs: int) -> TrialLength:
+        """Give trials a fraction of the cost of `runs` runs like `record`."""
+        names = list_request_workloads(scenario)
+        sent = sum(float(record.workloads[name].fates.sum()) for name in names)
+        events_per_request = record.visits / max(1.0, sent)
+        events = runs * record.visits * TRIAL_EVENT_FRACTION
+        events = min(max(events, MIN_TRIAL_EVENTS), MAX_TRIAL_EVENTS)
+        rates = {name: measure_rps(record, name) for name in names}
         latency_ps = max(
-            (compute_mean_latency_ps(record.workloads[name]) or 0.0 for name in asked), default=0.0
+            (compute_mean_latency_ps(record.workloads[name]) or 0.0 for name in names), default=0.0
         )
-        # Where a backlog grows, latencies tell how long the run was, and no trial has to be longer.
-        shortest = round(
-            min(max(LATENCIES * latency_ps, SHORTEST_PS), max(record.duration_ps, SHORTEST_PS))
+        # With a growing backlog, latency grows with the run. No trial needs to be longer than that.
+        useful_ps = min(MIN_DURATION_IN_LATENCIES * latency_ps, record.duration_ps)
+        min_duration_ps = round(max(useful_ps, MIN_DURATION_PS))
+        events_per_s = events_per_request * sum(rates.values())
+        min_events = events_per_s * (1 + WARMUP_FRACTION) * min_duration_ps / PS_PER_S
+        max_factor = max(2.0, MAX_EVENTS_AT_HIGHEST_LOAD / max(1.0, min_events))
+        is_heavy = events_per_request >= HEAVY_REQUEST_EVENTS
+        requests = max(
+            events / max(events_per_request, 1.0),
+            MIN_HEAVY_TRIAL_EVENTS / events_per_request if is_heavy else MIN_TRIAL_REQUESTS,
         )
-        visits_per_s = each * sum(per_s.values())
-        highest = LONGEST_VISITS / max(1.0, visits_per_s * (1 + WARM_UP) * shortest / PS_PER_S)
-        requests = max(visits / max(each, 1.0), MIN_IN_ALL if each < HEAVY else HEAVY_VISITS / each)
-        return cls(per_s, requests, MIN_REQUESTS, shortest, max(2.0, highest))
+        return cls(rates, requests, MIN_REQUESTS_PER_WORKLOAD, min_duration_ps, max_factor)
 
-    def at(self, scenario: Scenario, factor: float) -> Scenario:
-        """The scenario at ``factor`` times its load, as long as it takes; at its own load as long as it says, so that a change which
-        is tried gives the very numbers of a run with it."""
-        asking = [name for name, load in scenario.load.items() if load.bulk is None]
-        return scenario if factor == 1 else self.cut(scale_load(scenario, factor, asking), factor)
+    def scale_load(self, scenario: Scenario, factor: float) -> Scenario:
+        """Return the scenario with `factor` times its load and the duration of a trial.
 
-    def cut(self, scenario: Scenario, factor: float) -> Scenario:
-        """The scenario as long as it takes with ``factor`` times the present load, which it has already."""
-        total = sum(self.per_s.values()) * factor
-        wanted_s = self.requests / total if total else 0.0
-        rarest = min((rate for rate in self.per_s.values() if rate), default=0.0) * factor
-        if rarest:
-            wanted_s = max(wanted_s, min(self.least / rarest, 4 * wanted_s))
-        duration = round(min(max(wanted_s * PS_PER_S, self.shortest_ps), LONGEST_PS))
-        warmup = max(SHORTEST_PS, round(WARM_UP * duration))
-        return scenario.model_copy(update={"duration": duration, "warmup": warmup})
+        At factor 1 the duration is unchanged, so that the trial equals the scenario's first run.
+        """
+        if factor == 1:
+            return scenario
+        scaled = scale_load(scenario, factor, list_request_workloads(scenario))
+        return self.set_duration(scaled, factor)
+
+    def set_duration(self, scenario: Scenario, factor: float) -> Scenario:
+        """Return the scenario, whose load is already scaled by `factor`, with a trial's duration."""
+        total_rps = sum(self.rps_by_workload.values()) * factor
+        duration_s = self.requests / total_rps if total_rps else 0.0
+        rarest_rps = min(filter(None, self.rps_by_workload.values()), default=0.0) * factor
+        if rarest_rps:
+            needed_s = self.min_requests_per_workload / rarest_rps
+            duration_s = max(duration_s, min(needed_s, 4 * duration_s))
+        duration_ps = round(min(max(duration_s * PS_PER_S, self.min_duration_ps), MAX_DURATION_PS))
+        warmup_ps = max(MIN_DURATION_PS, round(WARMUP_FRACTION * duration_ps))
+        return scenario.model_copy(update={"duration": duration_ps, "warmup": warmup_ps})

@@ -1,232 +1,287 @@
-"""Whether a load is carried: expectations hold, few requests fail, and no backlog grows."""
+"""Decides whether a load is sustained: thresholds are met, few requests fail, no backlog grows."""
 
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, field
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass
 from fnmatch import fnmatchcase
-from typing import TYPE_CHECKING, Any
+from typing import NamedTuple
 
-from netsim.analysis.advice.backlog import growth
-from netsim.analysis.advice.bisection import Look, Side
-from netsim.analysis.advice.objectives import FAR, Kept, distance, side
+from netsim.analysis.advice.backlog import MAX_BACKLOG_GROWTH, measure_workload_growth
+from netsim.analysis.advice.bisection import SearchSample
+from netsim.analysis.advice.objectives import MAX_DISTANCE, Objectives, parse_threshold
+from netsim.analysis.advice.trial import Trial
+from netsim.core.messages import Message, message
+from netsim.core.stats.intervals import Estimate, rounded
 from netsim.core.time_units import PS_PER_S
+from netsim.network.limits import connections, dns, max_connections
 from netsim.results.build import expectation_row
+from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.baseline import Against
 from netsim.results.thresholds.evaluate import evaluate_thresholds
-from netsim.results.thresholds.verdict import meets_limit, parse
 from netsim.scenario.call_graph import RequestFanOut, list_consumers, list_route_handlers
 
-if TYPE_CHECKING:
-    from netsim.analysis.advice.trial import Trial
-
-#: Requests in flight that grow by more than this share of what comes are a backlog; less is what chance makes of a busy queue.
-GROWS = 0.02
-#: Standard errors to each side in an interval of 95 %.
-ERRORS = 2.0
-#: Users who wait for their answers never pile up: more of them only wait longer once something is this full.
-FULL = 0.98
-#: Processors, links and memory that are so full in a run are overloaded in a longer one: requests leave some of it idle by chance alone.
-OVER = 0.985
-HARDWARE = ("cpu", "cpu_limit", "link", "memory")
-#: A workload fails that loses this share of its requests.
-FAILS = 0.01
-#: Above this use latency is mostly waiting, so that it tells where a limit on latency will be met.
-WAITS = 0.6
-#: Answers as a share of requests that tell how much is carried where it is too much: above, it is the latency that fails, and below
-#: time-outs have made of a full swarm one that works for nobody.
-MIN_SERVED, SERVED = 0.02, 0.97
+# Half the width of a 95% confidence interval, in standard errors.
+CI_STANDARD_ERRORS = 2.0
+SATURATED_UTILIZATION = 0.98
+# Hardware that is this busy in a short run is overloaded in a long one. Random arrivals always
+# leave a little of it idle.
+OVERLOADED_UTILIZATION = 0.985
+FAILING_ERROR_RATE = 0.01
+# Above this utilization, latency is mostly queueing, so it predicts when a threshold will fail.
+QUEUEING_UTILIZATION = 0.6
+# In this range, the served fraction of an overload predicts the capacity. Above it, only latency
+# fails. Below it, timeouts have caused a congestion collapse.
+MIN_SERVED_FRACTION, MAX_SERVED_FRACTION = 0.02, 0.97
+# The hard limits that can explain an error. Utilization does not show them.
+LIMIT_RULES_BY_ERROR = {
+    "ports_exhausted": (connections.check_client_ports,),
+    "snat_exhausted": (connections.check_masquerade_ports, connections.check_snat_ports),
+    "dns": (dns.check_dns_lookups,),
+    "refused": (max_connections.enforced_connection_limits,),
+}
 
 
 @dataclass(slots=True)
-class Outcome:
-    """What one scenario said.
+class TrialOutcome:
+    """The verdict on one scenario variant.
 
-    ``expectations``: as in ``result.json``; ``worst``: the number of the one that is nearest to failing, or fails
-    most; ``reason``: why it is bad without a run, or cannot be decided. ``gone``: the nodes that were taken away. ``fullest``: how
-    much of what is fullest is in use (1: all of it).
+    Attributes:
+        status: Whether the load is sustained.
+        trial: The measurements. None if the variant could not be simulated.
+        thresholds: The result of each threshold of the objectives.
+        worst_index: The index of the threshold that is closest to failing, or fails by most.
+        distance: The logarithm of the ratio between the worst value and its limit.
+        reason: Why the trial failed or is inconclusive, unless the worst threshold explains it.
     """
 
-    side: Side
-    replications: int = 0
-    expectations: list[dict[str, Any]] = field(default_factory=list)
-    worst: int | None = None
-    distance: float | None = None
-    bottleneck: dict[str, Any] | None = None
-    errors: dict[str, int] = field(default_factory=dict)
-    reason: str | None = None
-    gone: str = ""
-    fullest: float = 0.0
+    status: Status
     trial: Trial | None = None
+    thresholds: Sequence[ThresholdResult] = ()
+    worst_index: int | None = None
+    distance: float | None = None
+    reason: Message | None = None
 
-    def look(self, at: float | None = None, full: float = 1.0) -> Look:
-        """What the search needs of it; ``at``: the load, where that is what it varies. ``full``: how much of what is fullest may be in
-        use, where that is known from something alike."""
-        return Look(self.side, self.distance, None if at is None else self._edge(at, full))
+    @property
+    def runs(self) -> int:
+        """The number of runs behind the verdict."""
+        return 0 if self.trial is None else len(self.trial.records)
 
-    def _edge(self, at: float, full: float) -> float | None:
-        """The load at which something is full or the worst expectation fails: queues grow as 1 / (1 - use)."""
-        if self.side == "bad":
-            served = 1.0 if self.trial is None else self.trial.served
-            return at * served if MIN_SERVED < served < SERVED and self.fullest > WAITS else None
-        if not 0 < self.fullest < 1:
+    @property
+    def estimates(self) -> list[Estimate]:
+        """The measured value of each threshold, rounded as in a result."""
+        return [
+            Estimate(rounded(threshold.value), rounded(threshold.low), rounded(threshold.high))
+            for threshold in self.thresholds
+        ]
+
+    def to_sample(self, predicted_boundary: float | None = None) -> SearchSample:
+        """Return the outcome in the form that `find_boundary` reads."""
+        return SearchSample(self.status, self.distance, predicted_boundary)
+
+    def predict_capacity(self, factor: float, max_utilization: float = 1.0) -> float | None:
+        """Predict the maximum load from this trial alone. Queues grow as 1 / (1 - utilization).
+
+        Args:
+            factor: The load of this trial, as a multiple of the current load.
+            max_utilization: The utilization at the maximum load, if a similar scenario showed it.
+
+        Returns:
+            The maximum load as a multiple of the current load, or None if the trial gives no hint.
+        """
+        if self.trial is None:
             return None
-        waits = self.distance is not None and self.fullest > WAITS
-        left = 1 - math.exp(min(self.distance or 0.0, 0.0)) * (1 - self.fullest) if waits else full
-        return at / self.fullest * left
+        utilization = self.trial.max_utilization
+        is_queueing = utilization > QUEUEING_UTILIZATION
+        if self.status == "fail":
+            served_fraction = self.trial.served_fraction
+            is_informative = MIN_SERVED_FRACTION < served_fraction < MAX_SERVED_FRACTION
+            return factor * served_fraction if is_informative and is_queueing else None
+        if not 0 < utilization < 1:
+            return None
+        if self.distance is not None and is_queueing:
+            max_utilization = 1 - math.exp(min(self.distance, 0.0)) * (1 - utilization)
+        return factor / utilization * max_utilization
 
 
-def carried(trial: Trial, kept: Kept, surely: bool) -> Outcome:
-    """The outcome of a trial of a scenario that expects what is ``kept``. ``surely``: by whole intervals, so that it may be open;
-    else by the values alone."""
-    scenario, numbers = trial.scenario, trial.numbers
-    judged = evaluate_thresholds(scenario, numbers, Against.of({}, 0, None), len(trial.records))
-    told = [expectation_row(one, scenario, k) for k, one in enumerate(judged)]
-    outcome = Outcome(
-        "good",
-        len(trial.records),
-        told,
-        bottleneck=numbers.bottleneck.to_dict(),
-        fullest=trial.fullest,
-        trial=trial,
-    )
-    if told:
-        outcome.side = side(told, kept, len(trial.records), surely)
-    far = distance(told, kept)
-    if far is not None:
-        outcome.distance, outcome.worst = far
-    # What is planned has to hold in a longer run with other random numbers, too.
-    chance = ERRORS * trial.spread / math.sqrt(len(trial.records)) if surely else 0.0
-    for name, workload in numbers.workloads.items():
-        for cause, count in workload.errors.items():
-            outcome.errors[cause] = outcome.errors.get(cause, 0) + count
-        if (fault := _not_carried(trial, name, chance)) is not None:
-            reason, beyond = fault
-            if outcome.side != "bad":
-                outcome.side, outcome.reason = "bad", reason
-            outcome.distance = beyond if outcome.distance is None else max(outcome.distance, beyond)
-    if outcome.side == "open":
-        unknown = [one for one in told if one["value"] is None]
-        if unknown:
-            outcome.reason = f"{unknown[0]['text']}: {unknown[0]['reason']}"
+class _Overload(NamedTuple):
+    """A sign of overload, with a distance as in `TrialOutcome`."""
+
+    reason: Message
+    distance: float
+
+
+def evaluate_trial(
+    trial: Trial, objectives: Objectives, *, use_intervals: bool = False
+) -> TrialOutcome:
+    """Judge whether a trial sustained its load.
+
+    Args:
+        trial: A trial whose scenario has the thresholds of `objectives`.
+        objectives: The thresholds to meet.
+        use_intervals: Whether to judge by confidence intervals, which can be inconclusive, instead
+            of by the measured values.
+    """
+    runs = len(trial.records)
+    verdicts = evaluate_thresholds(trial.scenario, trial.metrics, Against.of({}, 0, None), runs)
+    thresholds = [expectation_row(each, trial.scenario, k) for k, each in enumerate(verdicts)]
+    outcome = TrialOutcome("pass", trial, thresholds)
+    margin = 0.0
+    if use_intervals:
+        outcome.status = objectives.judge_intervals(outcome.estimates, runs)
+        # A plan must also hold in a longer run with another seed.
+        margin = CI_STANDARD_ERRORS * trial.relative_standard_error / math.sqrt(runs)
+    elif objectives.list_violated(outcome.estimates):
+        outcome.status = "fail"
+    outcome.distance, outcome.worst_index = objectives.find_worst(outcome.estimates)
+    for workload in trial.metrics.workloads:
+        if overload := _detect_overload(trial, workload, margin):
+            if outcome.status != "fail":
+                outcome.status, outcome.reason = "fail", overload.reason
+            if outcome.distance is None or outcome.distance < overload.distance:
+                outcome.distance = overload.distance
+    unknown = next((threshold for threshold in thresholds if threshold.value is None), None)
+    if outcome.status == "inconclusive" and unknown is not None:
+        outcome.reason = message("overload.no_value", threshold=unknown.text, reason=unknown.reason)
     return outcome
 
 
-def _not_carried(trial: Trial, name: str, chance: float = 0.0) -> tuple[str, float] | None:
-    """Why a workload is not carried whatever the expectations say, and how far it is from that (as the log of a ratio): clients
-    without a time-out wait for ever, and nothing fails. ``chance``: by how much more, as a share, hardware may be in use with other random numbers."""
-    numbers, load = trial.numbers.workloads[name], trial.scenario.load[name]
-    if load.bulk is not None:
-        return None
-    if numbers.sent and not numbers.completed:
-        return f"no request of {name} was completed", FAR
-    full = next((one for one in trial.suspects if one.share >= FULL and not one.counted), None)
-    if load.users is not None:
-        if full is None or _latency_expected(trial, name):
-            return None
-        return f"{full.full}: more users of {name} only wait longer", math.log(
-            full.share / FULL
-        ) + 0.01
-    more = growth([record.workloads[name] for record in trial.records], full is not None)
-    if more > GROWS:
-        text = f"{name} falls behind: of 100 requests that come, {100 * more:.2g} are added to those that wait"
-        return text, math.log1p(more / GROWS)
-    behind = _messages_behind(trial, name)
-    if behind is not None:
-        return behind
-    over = next(
-        (
-            one
-            for one in trial.suspects
-            if one.code in HARDWARE and one.share * (1 + chance) >= OVER
-        ),
-        None,
+def explain_failure(outcome: TrialOutcome) -> Message | None:
+    """Return why a trial did not sustain its load, or None if that is unknown."""
+    if outcome.reason is not None or outcome.worst_index is None or outcome.trial is None:
+        return outcome.reason
+    name, worst = max(
+        outcome.trial.metrics.workloads.items(), key=lambda item: item[1].error_rate.value or 0.0
     )
-    if over is None or _fills_by_itself(trial):
-        return None
-    return f"{over.full}, and more load only waits", math.log(
-        over.share * (1 + chance) / OVER
-    ) + 0.01
+    if (worst.error_rate.value or 0.0) < FAILING_ERROR_RATE:
+        return message("overload.threshold", threshold=outcome.thresholds[outcome.worst_index].text)
+    errors = [error for error, _ in Counter(worst.errors).most_common(2)]
+    exceeded = [
+        limit
+        for rule in LIMIT_RULES_BY_ERROR.get(errors[0], ())
+        for limit in rule(outcome.trial.model)
+        if limit.max and limit.used > limit.max
+    ]
+    if not exceeded:
+        return message("overload.errors", workload=name, errors=errors)
+    limit = max(exceeded, key=lambda limit: limit.used / (limit.max or 1))
+    return message(
+        "overload.hard_limit",
+        workload=name,
+        errors=errors,
+        limit=limit.id,
+        where=limit.where,
+        used=limit.used,
+        maximum=limit.max,
+    )
 
 
-def _messages_behind(trial: Trial, name: str) -> tuple[str, float] | None:
-    """Whether consumers can do less than comes of the messages that a workload leads to. A short trial has too few messages to see a queue
-    grow, so what comes is held against what workers do in the mean."""
-    scenario, comes = trial.scenario, dict[str, float]()
-    for load in (
-        (name, *(other for other in scenario.load if other != name)) if scenario.queues else ()
-    ):
-        spec, offered = (
-            scenario.load[load],
-            trial.numbers.workloads[load].offered_per_s.value or 0.0,
-        )
-        for made in RequestFanOut(scenario, spec.to, spec.from_, spec.route).made():
-            if (
-                made.times
-                and made.call.publish is not None
-                and (load == name or made.call.publish in comes)
-            ):
-                comes[made.call.publish] = comes.get(made.call.publish, 0.0) + offered * made.times
-    for queue, per_s in comes.items():
-        done_per_s = sum(
-            _max_per_s(trial, consumer) for consumer in list_consumers(scenario, queue)
-        )
-        more = 1 - done_per_s / per_s if per_s else 0.0
-        if more > 0:
-            text = f"{queue} grows: of 100 messages that come, {100 * more:.2g} are added to those that wait"
-            return text, math.log1p(more / GROWS)
-    return None
-
-
-def _max_per_s(trial: Trial, service: str) -> float:
-    """What all workers of a service can do: by their work as it is written, or, where they wait for others, as it was."""
-    spec, tasks = trial.scenario.services[service], trial.model.tasks_of(service)
-    works = list_route_handlers(spec)
-    held_s = sum(one.share * (one.cpu.mean + one.wait.mean) for one in works) / PS_PER_S
-    if any(call.wait for one in works for call in one.calls):
-        stations = [
-            record.stations[f"{task.name}/workers"] for record in trial.records for task in tasks
-        ]
-        held_s = (
-            sum(one.busy_ps for one in stations)
-            / PS_PER_S
-            / max(1, sum(one.waits for one in stations))
-        )
-    return spec.work.workers * len(tasks) / held_s if held_s else math.inf
-
-
-def failing(one: Outcome, kept: Kept) -> list[str]:
-    """The workloads that are not carried in a trial, or not as expected."""
-    if one.trial is None:
+def list_failing_workloads(outcome: TrialOutcome, objectives: Objectives) -> list[str]:
+    """Return the workloads that have errors, violate a threshold or are overloaded in a trial."""
+    if outcome.trial is None:
         return []
-    broken = [
-        expectation.name
-        for expectation, told in zip(kept.expectations, one.expectations, strict=False)
-        if expectation.kind == "workload"
-        and told["value"] is not None
-        and not meets_limit(told["value"], expectation.op, expectation.limit)
+    violated = [
+        threshold.name
+        for threshold, estimate in zip(objectives.thresholds, outcome.estimates, strict=False)
+        if threshold.kind == "workload" and Objectives((threshold,), 0).list_violated([estimate])
     ]
     return [
         name
-        for name, numbers in one.trial.numbers.workloads.items()
-        if (numbers.error_rate.value or 0.0) >= FAILS
-        or name in broken
-        or _not_carried(one.trial, name) is not None
+        for name, workload in outcome.trial.metrics.workloads.items()
+        if (workload.error_rate.value or 0.0) >= FAILING_ERROR_RATE
+        or name in violated
+        or _detect_overload(outcome.trial, name)
     ]
 
 
-def _latency_expected(trial: Trial, name: str) -> bool:
-    """Whether the scenario says how long users may wait."""
-    parsed = (
-        parse(text, trial.scenario.load, trial.scenario.node_names())
-        for text in trial.scenario.thresholds
-    )
-    return any(one.metric == "latency" and fnmatchcase(name, one.name) for one in parsed)
+def _detect_overload(trial: Trial, workload: str, margin: float = 0.0) -> _Overload | None:
+    """Detect overload that thresholds miss, because clients without a timeout never fail.
+
+    Args:
+        trial: The trial to examine.
+        workload: The name of the workload.
+        margin: The fraction by which utilization could be higher with another seed.
+    """
+    metrics, spec = trial.metrics.workloads[workload], trial.scenario.load[workload]
+    if spec.bulk is not None:
+        return None
+    if metrics.sent and not metrics.completed:
+        errors = [error for error, _ in Counter(metrics.errors).most_common(2)]
+        reason = message("overload.nothing_completed", workload=workload, errors=errors)
+        return _Overload(reason, MAX_DISTANCE)
+    saturated = trial.find_saturated(SATURATED_UTILIZATION)
+    if spec.users is not None:
+        # A closed loop builds no backlog. Once a resource is saturated, more users only wait.
+        if saturated is None or _has_latency_threshold(trial, workload):
+            return None
+        reason = message("overload.saturated", resource=saturated.description)
+        return _Overload(reason, math.log(saturated.utilization / SATURATED_UTILIZATION) + 0.01)
+    records = [record.workloads[workload] for record in trial.records]
+    growth = measure_workload_growth(records, is_saturated=saturated is not None)
+    if growth > MAX_BACKLOG_GROWTH:
+        reason = message("overload.backlog", workload=workload, growth=growth)
+        return _Overload(reason, math.log1p(growth / MAX_BACKLOG_GROWTH))
+    return _detect_queue_growth(trial, workload) or _detect_hardware_overload(trial, margin)
 
 
-def _fills_by_itself(trial: Trial) -> bool:
-    """Whether something takes all that requests leave: threads that compute, or transfers."""
-    services = trial.scenario.services.values()
-    return any(
-        one.work.background_threads or one.image.job_duration is not None for one in services
-    ) or any(load.bulk is not None for load in trial.scenario.load.values())
+def _detect_hardware_overload(trial: Trial, margin: float) -> _Overload | None:
+    scenario = trial.scenario
+    # Background threads, jobs and bulk transfers saturate hardware at any request rate.
+    if any(workload.bulk is not None for workload in scenario.load.values()) or any(
+        service.work.background_threads or service.image.job_duration is not None
+        for service in scenario.services.values()
+    ):
+        return None
+    for candidate in trial.candidates:
+        utilization = candidate.utilization * (1 + margin)
+        if candidate.is_hardware and utilization >= OVERLOADED_UTILIZATION:
+            reason = message("overload.saturated", resource=candidate.description)
+            return _Overload(reason, math.log(utilization / OVERLOADED_UTILIZATION) + 0.01)
+    return None
+
+
+def _detect_queue_growth(trial: Trial, workload: str) -> _Overload | None:
+    """Detect a message queue that the workload publishes to and whose consumers cannot keep up.
+
+    A short trial has too few messages to show growth, so this compares mean rates instead.
+    """
+    scenario = trial.scenario
+    if not scenario.queues:
+        return None
+    published_per_s: dict[str, float] = {}
+    for name in dict.fromkeys((workload, *scenario.load)):
+        spec = scenario.load[name]
+        offered_rps = trial.metrics.workloads[name].offered_per_s.value or 0.0
+        for made in RequestFanOut(scenario, spec.to, spec.from_, spec.route).made():
+            queue = made.call.publish
+            if made.times and queue is not None and (name == workload or queue in published_per_s):
+                published_per_s[queue] = published_per_s.get(queue, 0.0) + offered_rps * made.times
+    for queue, rate in published_per_s.items():
+        max_rate = sum(_estimate_max_rate(trial, name) for name in list_consumers(scenario, queue))
+        growth = 1 - max_rate / rate if rate else 0.0
+        if growth > 0:
+            reason = message("overload.queue", queue=queue, growth=growth)
+            return _Overload(reason, math.log1p(growth / MAX_BACKLOG_GROWTH))
+    return None
+
+
+def _estimate_max_rate(trial: Trial, service: str) -> float:
+    """Return the messages per second that all workers of a consumer service can process."""
+    spec, tasks = trial.scenario.services[service], trial.model.party_tasks(service)
+    handlers = list_route_handlers(spec)
+    time_s = sum(each.share * (each.cpu.mean + each.wait.mean) for each in handlers) / PS_PER_S
+    if any(call.wait for handler in handlers for call in handler.calls):
+        # The time spent waiting for other services is only known from the simulation.
+        pools = [
+            record.stations[f"{task.name}/workers"] for record in trial.records for task in tasks
+        ]
+        busy_s = sum(pool.busy_ps for pool in pools) / PS_PER_S
+        time_s = busy_s / max(1, sum(pool.waits for pool in pools))
+    return spec.work.workers * len(tasks) / time_s if time_s else math.inf
+
+
+def _has_latency_threshold(trial: Trial, workload: str) -> bool:
+    thresholds = (parse_threshold(trial.scenario, text) for text in trial.scenario.thresholds)
+    return any(each.metric == "latency" and fnmatchcase(workload, each.name) for each in thresholds)

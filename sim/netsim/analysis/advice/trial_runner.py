@@ -1,115 +1,145 @@
-"""Simulates variants of a scenario, in this process or in several: replications until each is decided."""
+"""Simulates variants of a scenario and keeps count of what they cost."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
 
-from netsim.analysis.advice.bisection import LOOKS
-from netsim.analysis.advice.objectives import Kept
-from netsim.analysis.advice.sustainability import Outcome, carried
+from netsim.analysis.advice.bisection import MAX_CHECKPOINTS
+from netsim.analysis.advice.objectives import Objectives
+from netsim.analysis.advice.sustainability import TrialOutcome, evaluate_trial
 from netsim.analysis.advice.trial import Trial
+from netsim.core.messages import message
+from netsim.network.build import build_model
+from netsim.results.records.run_record import RunRecord
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.coupling.control_events import SameSwarm
 from netsim.simulation.runner.executor import WorkerPool
-from netsim.simulation.runner.run import SimulationJob, simulate_batch
+from netsim.simulation.runner.run import SimulationJob, check_engine, get_simulator, simulate_batch
 
-if TYPE_CHECKING:
-    from netsim.network.model.entities import Model
-    from netsim.results.records.run_record import RunRecord
-    from netsim.scenario.schema.root import Scenario
-    from netsim.simulation.coupling.control_events import SameSwarm
-
-FIRST = 5
+# The number of runs at the first checkpoint of a plan.
+MIN_RUNS = 5
+# All runs of a scenario are repeated for a recommendation only if that takes a few seconds.
+MAX_REPEATED_RUNS = 10
+MAX_REPEATED_EVENTS = 2.5e6
 
 
-def schedule(first: int, most: int) -> list[int]:
-    """How many replications there are at each look: at most `LOOKS` looks, growing by ratio from first to most."""
-    first = min(first, most)
-    ratio = (most / first) ** (1 / (LOOKS - 1))
-    return sorted({max(first, round(first * ratio**k)) for k in range(LOOKS)})
+def plan_checkpoints(min_runs: int, max_runs: int) -> list[int]:
+    """Return up to `MAX_CHECKPOINTS` run counts, growing geometrically from minimum to maximum."""
+    min_runs = min(min_runs, max_runs)
+    ratio = (max_runs / min_runs) ** (1 / (MAX_CHECKPOINTS - 1))
+    return sorted({max(min_runs, round(min_runs * ratio**k)) for k in range(MAX_CHECKPOINTS)})
 
 
-class Bench:
-    """Runs replications; the same for any number of processes, which live as long as the bench.
+def is_cheap_to_repeat(records: Sequence[RunRecord]) -> bool:
+    """Return whether simulating the same runs for a variant takes only a few seconds."""
+    events = sum(record.visits for record in records)
+    return len(records) <= MAX_REPEATED_RUNS and events <= MAX_REPEATED_EVENTS
 
-    ``looks``: after how many replications a variant is judged; a single replication decides by the values alone,
-    several by whole intervals, and what stays undecided is open.
+
+class TrialRunner:
+    """A context manager that simulates trials. Results do not depend on the number of processes.
+
+    Attributes:
+        runs: The number of runs simulated so far.
+        events: The number of events simulated so far.
+        event_budget: The number of events after which callers should not start optional trials.
     """
 
     def __init__(
         self,
         engine: str,
         seed: int,
-        looks: Sequence[int],
+        checkpoints: Sequence[int],
         jobs: int,
         stop: Callable[[], bool],
         on_trial: Callable[[int], None] | None = None,
     ) -> None:
-        self.on_trial = on_trial
-        self.engine, self.seed, self.looks, self.stop = engine, seed, looks, stop
-        self.budget = math.inf
-        self.replications = 0
-        self.visits = 0
-        self.pool = WorkerPool(jobs)
+        """Create a runner.
 
-    def __enter__(self) -> Bench:
+        Args:
+            engine: The simulation engine.
+            seed: The seed that all variants share.
+            checkpoints: The increasing run counts after which a variant is judged. With `[1]`, it
+                is judged by the values of one run, otherwise by confidence intervals.
+            jobs: The number of worker processes.
+            stop: Returns True to interrupt the simulation.
+            on_trial: Called after each batch of runs with the number of runs so far.
+        """
+        self.engine, self.seed, self.checkpoints, self.stop = engine, seed, checkpoints, stop
+        self.runs = self.events = 0
+        self.event_budget = math.inf
+        self._on_trial, self._pool = on_trial, WorkerPool(jobs)
+
+    def __enter__(self) -> TrialRunner:
+        """Return the runner itself."""
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.pool.close()
+        """Shut down the worker processes."""
+        self._pool.close()
 
-    def outcome(self, scenario: Scenario, kept: Kept) -> Outcome:
-        """Replicate until every expectation is decided. What cannot be set up is bad, with the reason."""
-        from netsim.network.build import build_model
-        from netsim.scenario.problems import ScenarioError
-        from netsim.simulation.runner.run import check_engine
+    @property
+    def is_over_budget(self) -> bool:
+        """Whether the trials have used up `event_budget`."""
+        return self.events > self.event_budget
 
+    def evaluate(self, scenario: Scenario, objectives: Objectives) -> TrialOutcome:
+        """Add runs of a scenario without faults until it passes, fails or reaches the maximum.
+
+        Args:
+            scenario: The variant, with the thresholds of `objectives`.
+            objectives: The thresholds to meet.
+
+        Returns:
+            The outcome. An invalid variant fails, and an interrupted one is inconclusive.
+        """
         try:
             model = build_model(scenario)
         except ScenarioError as error:
-            first = error.problems[0]
-            return Outcome("bad", reason=first.summary)
-        engine = check_engine(self.engine, scenario)
+            reason = message("overload.invalid", problem=error.problems[0].summary)
+            return TrialOutcome("fail", reason=reason)
+        job = SimulationJob(model, check_engine(self.engine, scenario), self.seed)
+        use_intervals = self.checkpoints[-1] > 1
         records: list[RunRecord] = []
-        judged = Outcome("open")
-        for total in self.looks:
-            records += self._run(model, engine, range(len(records), total))
-            if len(records) < total:
-                break  # stopped
-            alone = self.looks[-1] == 1
-            judged = carried(Trial(scenario, model, records, alone), kept, not alone)
-            if judged.side != "open" or judged.reason is not None:
+        outcome = TrialOutcome("inconclusive")
+        for total in self.checkpoints:
+            batch = simulate_batch(job, range(len(records), total), self._pool, self.stop)
+            self._count_runs(batch)
+            records = [*records, *batch]
+            if len(records) < total:  # The batch was interrupted.
                 break
-        return judged
+            trial = Trial(scenario, model, records, brief=not use_intervals)
+            outcome = evaluate_trial(trial, objectives, use_intervals=use_intervals)
+            if outcome.status != "inconclusive" or outcome.reason is not None:
+                break
+        return outcome
 
-    def replay(
-        self, scenario: Scenario, engine: str, number: int = 0, same: SameSwarm | None = None
+    def simulate(
+        self, scenario: Scenario, engine: str, run_index: int, cache: SameSwarm | None = None
     ) -> RunRecord | None:
-        """A replication with all that happens in it; None if it was stopped. ``same``: see `netsim.simulation.coupling.fixed_point.simulate`. Raises
-        `ScenarioError`."""
-        from netsim.network.build import build_model
-        from netsim.simulation.runner.run import get_simulator
+        """Simulate one run, including its faults and operations.
 
-        record = get_simulator(engine, same)(
-            scenario, build_model(scenario), self.seed, number, None, self.stop
-        )
-        self._count([record])
+        Args:
+            scenario: The variant.
+            engine: An engine name that `get_simulator` accepts.
+            run_index: Selects the random streams, as in the original runs.
+            cache: Shares the control plane's events between variants that differ only in calls.
+
+        Returns:
+            The record, or None if the run was interrupted.
+
+        Raises:
+            ScenarioError: The variant is invalid.
+        """
+        simulate = get_simulator(engine, cache)
+        record = simulate(scenario, build_model(scenario), self.seed, run_index, None, self.stop)
+        self._count_runs([record])
         return record if record.complete else None
 
-    def _run(self, model: Model, engine: str, numbers: range) -> list[RunRecord]:
-        """The replications of these numbers; fewer when stopped."""
-        job = SimulationJob(model, engine, self.seed)
-        records = simulate_batch(job, numbers, self.pool, self.stop)
-        self._count(records)
-        return records
-
-    @property
-    def spent(self) -> bool:
-        """Whether the trials have taken as many visits as they may (``budget``): what is known then is the answer."""
-        return self.visits > self.budget
-
-    def _count(self, records: Sequence[RunRecord]) -> None:
-        self.replications += len(records)
-        self.visits += sum(record.visits for record in records)
-        if self.on_trial is not None:
-            self.on_trial(self.replications)
+    def _count_runs(self, records: Sequence[RunRecord]) -> None:
+        self.runs += len(records)
+        self.events += sum(record.visits for record in records)
+        if self._on_trial is not None:
+            self._on_trial(self.runs)

@@ -26,20 +26,20 @@ class StrandedTasks(NamedTuple):
     scheduler_error: str
 
 
-def find_irreplaceable_nodes(model: Model) -> set[str]:
+def find_irreplaceable_nodes(model: Model) -> dict[str, list[str]]:
     """Find nodes that run all tasks of a service while no other node could take any of them.
 
     Args:
         model: The model to check.
 
     Returns:
-        Node names. Only the first of several equivalent nodes is included.
+        The names of those services by node. Only the first of several equivalent nodes is included.
     """
-    return {
-        nodes[0].name
-        for nodes, tasks in _find_stranded_tasks(model)
-        if tasks.stranded_count == len(model.services[tasks.service])
-    }
+    services_by_node: dict[str, list[str]] = {}
+    for nodes, tasks in _find_stranded_tasks(model):
+        if tasks.stranded_count == len(model.services[tasks.service]):
+            services_by_node.setdefault(nodes[0].name, []).append(tasks.service)
+    return services_by_node
 
 
 @limit_rule

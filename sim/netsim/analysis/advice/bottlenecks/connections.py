@@ -1,155 +1,140 @@
-"""Connections: pools of clients, the ports and tables that connections take, and time-outs."""
+"""Bottleneck candidates: connection pools, ephemeral ports and conntrack tables."""
 
 from __future__ import annotations
 
 import dataclasses
 import math
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
-from netsim.analysis.advice.bottlenecks.base import Change, Suspect, suspects
-from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE, TARGET
+from netsim.analysis.advice.bottlenecks.base import (
+    RELIEF_FACTOR,
+    TARGET_UTILIZATION,
+    BottleneckCandidate,
+    TrialMeasurements,
+)
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration
 from netsim.network.limits.connections import check_client_ports, check_conntrack, check_snat_ports
+from netsim.network.model.entities import Task
 from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.scenario.call_graph import count_calls_per_request, iter_calls, resolve_endpoint
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import iter_values_along
 from netsim.scenario.schema.work import ConnectionPolicy
 
-if TYPE_CHECKING:
-    from netsim.analysis.advice.trial import Trial
-
-MAX_POOL = 1_000_000
-#: Connections that are kept instead of new ones.
-KEPT = 200
-RULES = (
-    (check_snat_ports, "ports", "the source ports from {}"),
-    (check_client_ports, "ports", "the ports of clients from {}"),
-    (check_conntrack, "conntrack", "the conntrack table of {}"),
-)
+MAX_POOL_SIZE = 1_000_000
+# The size of the pool that is proposed instead of a new connection for each request.
+PROPOSED_POOL_SIZE = 200
 
 
-def _larger(path: PathTuple, now: ConnectionPolicy, share: float, whose: str) -> Change:
-    more = dataclasses.replace(now, pool=math.ceil(now.pool * max(share / TARGET, 2.0)))
-    text = f"a pool of {more.pool} connections for {whose} (now {now.pool})"
-    return Change.to(path, more, text, _words(more))
-
-
-def _relieved(now: ConnectionPolicy) -> ConnectionPolicy:
-    return dataclasses.replace(now, pool=min(MAX_POOL, max(1000, now.pool * FAR_MORE)))
-
-
-@suspects
-def pools_of_clients(trial: Trial) -> Iterator[Suspect]:
-    """By Little's law: connections in use are requests a second times how long each has one."""
+def find_workload_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the connection pool of each workload, with its utilization by Little's law."""
     for name, load in trial.scenario.load.items():
         if load.connection.kind != "pool" or load.bulk is not None or load.datagram is not None:
             continue
-        held_ps = 0.0
+        in_use_ps = 0.0
         for record in trial.records:
-            counted = record.workloads[name]
-            seconds, rest = (int(x) for x in counted.latency[:, :2].sum(axis=0))
-            held_ps += (
-                seconds * PS_PER_S
-                + rest
-                - float(counted.parts[:, COMPONENT_INDEX["queue:connection"]].sum())
-            )
-            held_ps += int(counted.fates[:, 1:-1].sum()) * (
-                load.timeout or 0
-            )  # who fails had one until then, or waited for one
-        share = held_ps / len(trial.records) / trial.records[0].duration_ps / load.connection.pool
-        path: PathTuple = ("load", name, "connection")
-        yield Suspect(
-            "client_pool",
-            name,
-            f"the connection pool of {name}",
-            min(1.0, share),
-            {path: _relieved(load.connection)},
-            (_larger(path, load.connection, share, name),),
-            plural=False,
-        )
+            workload = record.workloads[name]
+            latency_s, remainder_ps = (int(x) for x in workload.latency[:, :2].sum(axis=0))
+            queued_ps = float(workload.parts[:, COMPONENT_INDEX["queue:connection"]].sum())
+            in_use_ps += latency_s * PS_PER_S + remainder_ps - queued_ps
+            # A failed request used a connection, or waited for one, until its timeout.
+            in_use_ps += int(workload.fates[:, 1:-1].sum()) * (load.timeout or 0)
+        pool = load.connection
+        demand = in_use_ps / len(trial.records) / trial.records[0].duration_ps / pool.pool
+        description = message("bottleneck.workload_pool", workload=name, size=pool.pool)
+        candidate = _describe_pool(("load", name, "connection"), pool, description, demand, None)
+        yield dataclasses.replace(candidate, is_load_generator=True)
 
 
-@suspects
-def pools_of_callers(trial: Trial) -> Iterator[Suspect]:
-    """The same for the connections that a task keeps to a service that it calls."""
-    stations = trial.numbers.stations
+def find_service_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the connection pool of each call between services, for the busiest calling task."""
     for name, service in trial.scenario.services.items():
         tasks = trial.model.services.get(name, [])
-        for way, call in iter_calls(service) if tasks else ():
+        for call_path, call in iter_calls(service) if tasks else ():
             if call.connection.kind != "pool":
                 continue
-            rate = max(trial.rate_per_s(task.name) for task in tasks) * count_calls_per_request(
-                service, call
+            task_rps = max(trial.get_task_rps(task.name) for task in tasks)
+            call_rps = task_rps * count_calls_per_request(service, call)
+            callee = resolve_endpoint(trial.scenario, call.to)
+            response_s = max(
+                (_measure_response_s(trial, task) for task in trial.model.party_tasks(callee)),
+                default=0.0,
             )
-            asked = [
-                stations.get(f"{one.name}/workers")
-                for one in trial.model.tasks_of(resolve_endpoint(trial.scenario, call.to))
-            ]
-            took_s = max(
-                (_residence_s(trial, one.name) for one in asked if one is not None), default=0.0
-            )
-            share = min(1.0, rate * took_s / call.connection.pool)
-            path: PathTuple = ("services", name, *way, "connection")
-            whose = f"{name} to {resolve_endpoint(trial.scenario, call.to)}"
-            yield Suspect(
-                "client_pool",
-                name,
-                f"the connections from {whose}",
-                share,
-                {path: _relieved(call.connection)},
-                (_larger(path, call.connection, share, whose),),
+            yield _describe_pool(
+                ("services", name, *call_path, "connection"),
+                call.connection,
+                message("bottleneck.service_pool", service=name, callee=callee),
+                min(1.0, call_rps * response_s / call.connection.pool),
+                callee,
             )
 
 
-def _words(pool: ConnectionPolicy) -> str:
-    """A pool as the scenario's language has it."""
-    words = [f"pool: {pool.pool}"]
-    if pool.requests is not None:
-        words.append(f"requests: {pool.requests}")
-    if pool.idle is not None:
-        words.append(f"idle: {format_exact_duration(pool.idle)}")
-    if pool.tls:
-        words.append("tls: true")
-    if pool.congestion != "cubic":
-        words.append(f"congestion: {pool.congestion}")
-    return "{" + ", ".join(words) + "}"
-
-
-def _residence_s(trial: Trial, station: str) -> float:
-    """How long a request is at a task, waiting for a worker included (s)."""
-    records = [record.stations[station] for record in trial.records if station in record.stations]
-    count = sum(one.waits for one in records)
-    return (
-        (sum(one.busy_ps + one.wait_sum_ps for one in records) / count / PS_PER_S) if count else 0.0
+def _describe_pool(
+    path: PathTuple, pool: ConnectionPolicy, description: Message, demand: float, callee: str | None
+) -> BottleneckCandidate:
+    """Build the candidate for a pool. `demand` is the connections needed divided by its size."""
+    client = str(path[1])
+    relief_size = min(MAX_POOL_SIZE, max(1000, pool.pool * RELIEF_FACTOR))
+    size = math.ceil(pool.pool * max(demand / TARGET_UTILIZATION, 2.0))
+    larger = dataclasses.replace(pool, pool=size)
+    step = message("change.pool", client=client, callee=callee, old=pool.pool, new=size)
+    return BottleneckCandidate(
+        "client_pool",
+        client,
+        description,
+        min(1.0, demand),
+        {path: dataclasses.replace(pool, pool=relief_size)},
+        [ScenarioChange.set_keys([path], larger, step, _format_pool_as_yaml(larger))],
     )
 
 
-@suspects
-def ports_and_tables(trial: Trial) -> Iterator[Suspect]:
-    """Ports and conntrack entries that new connections keep for a minute or two after they are closed: counted, since a short
-    run does not fill them."""
-    for rule, code, what in RULES:
+def _format_pool_as_yaml(pool: ConnectionPolicy) -> str:
+    entries = [f"pool: {pool.pool}"]
+    if pool.requests is not None:
+        entries.append(f"requests: {pool.requests}")
+    if pool.idle is not None:
+        entries.append(f"idle: {format_exact_duration(pool.idle)}")
+    if pool.tls:
+        entries.append("tls: true")
+    if pool.congestion != "cubic":
+        entries.append(f"congestion: {pool.congestion}")
+    return "{" + ", ".join(entries) + "}"
+
+
+def _measure_response_s(trial: TrialMeasurements, task: Task) -> float:
+    """Return the mean time that a request spends at a task, including the wait for a worker."""
+    name = f"{task.name}/workers"
+    pools = [record.stations[name] for record in trial.records if name in record.stations]
+    requests = sum(pool.waits for pool in pools)
+    total_ps = sum(pool.busy_ps + pool.wait_sum_ps for pool in pools)
+    return total_ps / requests / PS_PER_S if requests else 0.0
+
+
+def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the ports and conntrack tables that closed connections occupy for a minute or two."""
+    for rule in (check_snat_ports, check_client_ports, check_conntrack):
         for limit in rule(trial.model):
             if not limit.max:
                 continue
-            *_, whose = iter_values_along(trial.scenario, limit.key_path)
-            now: ConnectionPolicy = whose.connection
-            kept = dataclasses.replace(now, kind="pool", pool=max(now.pool, KEPT), requests=None)
+            *_, caller = iter_values_along(trial.scenario, limit.key_path)
+            size = max(caller.connection.pool, PROPOSED_POOL_SIZE)
+            pool = dataclasses.replace(caller.connection, kind="pool", pool=size, requests=None)
             path: PathTuple = (*limit.key_path, "connection")
-            who = str(limit.key_path[1])
-            text = f"{kept.pool} connections that {who} keeps instead of new ones"
-            change = Change.to(path, kept, text, _words(kept))
-            share = limit.used / limit.max
-            yield Suspect(
-                code,
-                who,
-                what.format(limit.where),
-                share,
-                {path: kept},
-                (change,),
-                True,
-                code == "ports",
+            client = str(limit.key_path[1])
+            step = message("change.keep_alive", client=client, size=size)
+            yield BottleneckCandidate(
+                "conntrack" if rule is tracked else "ports",
+                client,
+                message("bottleneck.conntrack", node=limit.where)
+                if rule is check_conntrack
+                else message(
+                    "bottleneck.ports", path=limit.where, is_snat=rule is check_snat_ports
+                ),
+                limit.used / limit.max,
+                {path: pool},
+                [ScenarioChange.set_keys([path], pool, step, _format_pool_as_yaml(pool))],
+                is_calculated=True,
             )

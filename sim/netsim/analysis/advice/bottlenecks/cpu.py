@@ -1,190 +1,189 @@
-"""Processors: the cores of nodes, and what a task may use of them."""
+"""Bottleneck candidates: the CPUs of nodes and the CPU limits of services."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from netsim.analysis.advice.bottlenecks.base import Change, Suspect, a_node, odd, suspects
+from netsim.analysis.advice.bottlenecks.base import (
+    RELIEF_FACTOR,
+    TARGET_UTILIZATION,
+    BottleneckCandidate,
+    TrialMeasurements,
+)
+from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
+from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.cpu_speed import compute_smt_throughput
-from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.network.linux.cpu_speed import threads_give
+from netsim.network.model.entities import SwarmNode, Task
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.root import Scenario
 
-if TYPE_CHECKING:
-    from netsim.analysis.advice.trial import Trial
-    from netsim.network.model.entities import SwarmNode, Task
-
-#: How much more of something its relief gives: far more than any load of an experiment asks for.
-FAR_MORE = 8
-#: What is bought is to be this full at the present load, so that queues stay short when load varies.
-TARGET = 0.7
-#: Nodes with more cores than this are seldom for sale, and one of them is much to lose.
-LARGEST = 64
-#: Smaller limits of processor time are not advised.
-MIN_CPUS = 0.01
-#: The scenario's language has no larger machine.
-MAX_CORES = 4096
+# Larger nodes are rarely sold, and losing one costs too much capacity.
+MAX_RECOMMENDED_CORES = 64
+MAX_NODE_CORES = 1024
+MAX_HYPERVISOR_CORES = 4096
+CPU_LIMIT_STEP = 0.01
 
 
-@suspects
-def cores(trial: Trial) -> Iterator[Suspect]:
-    """All cores of a node together: the fullest node stands for its group."""
-    fullest: dict[PathTuple, tuple[float, SwarmNode]] = {}
+def find_node_cpus(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the CPUs of the busiest node of each node group, and those of each hypervisor."""
+    busiest: dict[tuple[bool, str], tuple[float, SwarmNode]] = {}
     for node in trial.model.nodes.values():
-        use = trial.numbers.stations.use(node.cpu_resource)
-        kind = (node.machine_cores, node.smt_speed or 1.0)
-        share = (
-            compute_smt_throughput(use, *kind) / compute_smt_throughput(1, *kind)
-            if use < 1
-            else 1.0
-        )
-        path: PathTuple = ("hypervisors", node.machine) if node.is_guest else ("nodes", node.group)
-        if share > fullest.get(path, (0.0, node))[0]:
-            fullest[path] = share, node
-    for path, (share, node) in fullest.items():
-        yield _cores(trial, path, share, node)
+        busy = trial.metrics.stations.use(node.cpu_station)
+        # With SMT, the second half of the hardware threads adds less than the first.
+        machine = (node.machine_cores, node.smt or 1.0)
+        utilization = threads_give(busy, *machine) / threads_give(1, *machine) if busy < 1 else 1.0
+        key = (True, node.machine) if node.shared else (False, node.group)
+        if utilization > busiest.get(key, (0.0, node))[0]:
+            busiest[key] = utilization, node
+    for utilization, node in busiest.values():
+        describe = _describe_hypervisor if node.shared else _describe_node
+        yield describe(trial, node, utilization)
 
 
-def _cores(trial: Trial, path: PathTuple, share: float, node: SwarmNode) -> Suspect:
-    scenario, group = trial.scenario, str(path[1])
-    if path[0] == "hypervisors":
-        have = scenario.hypervisors[group].cores
-        relief: dict[PathTuple, Any] = {(*path, "cores"): min(MAX_CORES, have * FAR_MORE)}
-        more = min(MAX_CORES, _larger(have, share * trial.short / TARGET))
-        change = Change.to(
-            (*path, "cores"), more, f"{more} cores on the machine {group} (now {have})"
-        )
-        return Suspect("cpu", group, f"the cores of {group}", share, relief, (change,))
-    spec = scenario.nodes[group]
-    relief = {
-        (*path, "cores"): min(1024, spec.cores * FAR_MORE),
-        (*path, "nic", "rx_queues"): spec.rx_queues(),  # more cores would bring more of them
-    }
-    asked, computes = _max_work(trial, node)
-    most = asked if computes is None else computes
-    service = (
-        f"service {most}" if most in scenario.nodes else most
-    )  # a node group may have the same name
-    whose = f"threads of {service} that always compute" if computes else service
-    text = f"the cores of {node.name}" + (f" (mostly {whose})" if most else "")
-    changes = [*_limited(trial, node, computes), *_nodes(trial, group, asked, share)]
-    return Suspect("cpu", group, text, share, relief, tuple(changes))
-
-
-def _max_work(trial: Trial, node: SwarmNode) -> tuple[str | None, str | None]:
-    """The service whose requests take most of a node's processors, and the one whose threads always compute there if they take more; None if
-    none does."""
-    work, computing = dict[str, float](), dict[str, float]()
-    for name, service in trial.scenario.services.items():
-        here = _tasks(trial, name, node)
-        work[name] = (
-            math.fsum(trial.rate_per_s(task.name) for task in here)
-            * service.work.cpu.mean
-            / PS_PER_S
-        )
-        computing[name] = len(here) * min(
-            service.work.background_threads, service.resources.limits.cpus or math.inf
-        )
-    asked, computes = (max(some, key=some.__getitem__, default="") for some in (work, computing))
-    wanted = computing.get(computes, 0.0)
-    return (
-        asked if work.get(asked) else None,
-        computes if wanted and wanted > math.fsum(work.values()) else None,
+def _describe_hypervisor(
+    trial: TrialMeasurements, node: SwarmNode, utilization: float
+) -> BottleneckCandidate:
+    name = node.machine
+    path, cores = ("hypervisors", name, "cores"), trial.scenario.hypervisors[name].cores
+    new = min(MAX_HYPERVISOR_CORES, _scale_cores(cores, trial.compute_scale_up(utilization)))
+    step = message("change.hypervisor_cores", hypervisor=name, old=cores, new=new)
+    return BottleneckCandidate(
+        "cpu",
+        name,
+        message("bottleneck.hypervisor_cpu", hypervisor=name),
+        utilization,
+        {path: min(MAX_HYPERVISOR_CORES, cores * RELIEF_FACTOR)},
+        [ScenarioChange.set_keys([path], new, step)],
     )
 
 
-def _tasks(trial: Trial, service: str, node: SwarmNode) -> list[Task]:
+def _describe_node(
+    trial: TrialMeasurements, node: SwarmNode, utilization: float
+) -> BottleneckCandidate:
+    spec = trial.scenario.nodes[node.group]
+    relief: dict[PathTuple, Any] = {
+        ("nodes", node.group, "cores"): min(MAX_NODE_CORES, spec.cores * RELIEF_FACTOR),
+        # By default, more CPUs would also bring more receive queues.
+        ("nodes", node.group, "nic", "rx_queues"): spec.rx_queues(),
+    }
+    top_service, background_service = _find_top_cpu_consumers(trial, node)
+    description = message(
+        "bottleneck.node_cpu",
+        node=node.name,
+        service=background_service or top_service,
+        is_background=background_service is not None,
+    )
+    changes = [
+        *(_limit_background_cpu(trial, node, background_service) if background_service else ()),
+        *_scale_nodes(trial.scenario, node.group, top_service, trial.compute_scale_up(utilization)),
+    ]
+    return BottleneckCandidate("cpu", node.group, description, utilization, relief, changes)
+
+
+def _find_top_cpu_consumers(
+    trial: TrialMeasurements, node: SwarmNode
+) -> tuple[str | None, str | None]:
+    """Return the services that use most of a node's CPU for requests and for background threads.
+
+    The second is None unless its background threads want more CPU than all requests together.
+    """
+    request_cpus: dict[str, float] = {}
+    background_cpus: dict[str, float] = {}
+    for name, service in trial.scenario.services.items():
+        tasks = _list_tasks_on(trial, name, node)
+        rps = math.fsum(trial.get_task_rps(task.name) for task in tasks)
+        request_cpus[name] = rps * service.work.cpu.mean / PS_PER_S
+        limit_cpus = service.resources.limits.cpus or math.inf
+        background_cpus[name] = len(tasks) * min(service.work.background_threads, limit_cpus)
+    top = max(request_cpus, key=request_cpus.__getitem__, default="")
+    top_background = max(background_cpus, key=background_cpus.__getitem__, default="")
+    dominates = background_cpus.get(top_background, 0.0) > math.fsum(request_cpus.values())
+    return top if request_cpus.get(top) else None, top_background if dominates else None
+
+
+def _list_tasks_on(trial: TrialMeasurements, service: str, node: SwarmNode) -> list[Task]:
     return [task for task in trial.model.services.get(service, ()) if task.node.name == node.name]
 
 
-def _limited(trial: Trial, node: SwarmNode, computes: str | None) -> Iterator[Change]:
-    """A limit for a service whose threads always compute, so that requests have the cores that they need."""
-    if computes is None:
-        return
-    asked = math.fsum(
-        trial.rate_per_s(task.name) * task.spec.work.cpu.mean / PS_PER_S
+def _limit_background_cpu(
+    trial: TrialMeasurements, node: SwarmNode, service: str
+) -> Iterator[ScenarioChange]:
+    """Propose a CPU limit for a service with background threads that leaves enough for requests."""
+    request_cpus = math.fsum(
+        trial.get_task_rps(task.name) * task.spec.work.cpu.mean / PS_PER_S
         for task in trial.model.tasks.values()
         if task.node.name == node.name
     )
-    each = (node.cores - asked / TARGET) / len(_tasks(trial, computes, node))
-    if each >= MIN_CPUS:
-        each = math.floor(each / MIN_CPUS) * MIN_CPUS
-        path = ("services", computes, "resources", "limits", "cpus")
-        yield Change.to(
-            path,
-            round(each, 2),
-            f"a limit of {each:.3g} cpus for each task of {computes}",
-            f'"{each:.3g}"',
-        )
+    spare_cpus = node.cores - request_cpus / TARGET_UTILIZATION
+    cpus = spare_cpus / len(_list_tasks_on(trial, service, node))
+    if cpus >= CPU_LIMIT_STEP:
+        cpus = round(math.floor(cpus / CPU_LIMIT_STEP) * CPU_LIMIT_STEP, 2)
+        path = ("services", service, "resources", "limits", "cpus")
+        step = message("change.add_cpu_limit", service=service, cpus=cpus)
+        yield ScenarioChange.set_keys([path], cpus, step, f'"{cpus:g}"')
 
 
-def _nodes(trial: Trial, group: str, most: str | None, share: float) -> Iterator[Change]:
-    """Larger nodes; or more tasks of the service that keeps them busy, on nodes that have none yet or are bought for them."""
-    scenario = trial.scenario
+def _scale_nodes(
+    scenario: Scenario, group: str, top_service: str | None, scale: float
+) -> Iterator[ScenarioChange]:
+    """Propose larger nodes, then more replicas of the busiest service on enough nodes."""
     spec = scenario.nodes[group]
-    times = share * trial.short / TARGET
-    larger = _larger(spec.cores, times)
-    if spec.machine is None and larger <= max(LARGEST, 1.5 * spec.cores):
-        text = f"{larger} cores on each {a_node(group)} (now {spec.cores})"
-        yield Change.to(("nodes", group, "cores"), larger, text)
-    service = None if most is None else scenario.services[most]
-    if service is None or any("node.hostname" in text for text in service.placement.constraints):
+    cores = _scale_cores(spec.cores, scale)
+    if spec.machine is None and cores <= max(MAX_RECOMMENDED_CORES, 1.5 * spec.cores):
+        step = message("change.cores", group=group, old=spec.cores, new=cores)
+        yield ScenarioChange.set_keys([("nodes", group, "cores")], cores, step)
+    if top_service is None:
         return
-    everywhere = service.mode == "global"
-    used = spec.count if everywhere else max(1, min(spec.count, service.replicas))
-    wanted = used + max(1, math.ceil(used * (times - 1)))
-    values: dict[PathTuple, Any] = {}
-    texts = []
-    if spec.role == "manager" and wanted > spec.count:
-        others = (
-            sum(one.count for one in scenario.nodes.values() if one.role == "manager") - spec.count
-        )
-        wanted = odd(others + wanted) - others
-    if wanted > spec.count:
-        values["nodes", group, "count"] = wanted
-        texts.append(f"{wanted} {a_node(group)}s (now {spec.count})")
-    if not everywhere:
-        more = math.ceil(service.replicas * wanted / used)
-        values["services", str(most), "replicas"] = more
-        texts.append(f"{more} replicas of {most} (now {service.replicas})")
-    yield Change(
-        values,
-        {format_key_path(path): str(value) for path, value in values.items()},
-        " and ".join(texts),
-    )
+    service = scenario.services[top_service]
+    if any("node.hostname" in text for text in service.placement.constraints):
+        return
+    is_global = service.mode == "global"
+    used_nodes = spec.count if is_global else max(1, min(spec.count, service.replicas))
+    count = used_nodes + max(1, math.ceil(used_nodes * (scale - 1)))
+    change = ScenarioChange({}, {}, ())
+    if count > spec.count:
+        if spec.role == "manager":
+            managers = sum(each.count for each in scenario.nodes.values() if each.role == "manager")
+            count = round_up_to_odd(managers - spec.count + count) - (managers - spec.count)
+        step = message("change.nodes", group=group, old=spec.count, new=count)
+        change = ScenarioChange.set_keys([("nodes", group, "count")], count, step)
+    if not is_global:
+        replicas = math.ceil(service.replicas * count / used_nodes)
+        step = message("change.replicas", service=top_service, old=service.replicas, new=replicas)
+        path = ("services", top_service, "replicas")
+        change = change.combine(ScenarioChange.set_keys([path], replicas, step))
+    yield change
 
 
-def _larger(cores: int, times: float) -> int:
-    """So many times as many cores, and at least a quarter more; machines are sold with even numbers."""
-    count = math.ceil(cores * max(times, 1.25))
+def _scale_cores(cores: int, scale: float) -> int:
+    """Scale a CPU count by at least 1.25 and round it up to an even number, as machines are sold."""
+    count = math.ceil(cores * max(scale, 1.25))
     return count + count % 2
 
 
-@suspects
-def processor_limits(trial: Trial) -> Iterator[Suspect]:
-    """``resources.limits.cpus`` of a service: what its requests ask of it."""
+def find_cpu_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the CPU limit (`resources.limits.cpus`) of each service, for its busiest task."""
     for name, service in trial.scenario.services.items():
         cpus, tasks = service.resources.limits.cpus, trial.model.services.get(name, [])
         if cpus is None or not tasks:
             continue
-        rates = [trial.rate_per_s(task.name) for task in tasks]
-        chance = 2 * math.sqrt(
-            max(rates) / trial.seconds() / len(trial.records)
-        )  # the luckiest of many tasks has no more to do
-        rate = max(math.fsum(rates) / len(rates), max(rates) - chance)
-        share = (rate * service.work.cpu.mean / PS_PER_S + service.work.background_threads) / cpus
-        times = min(share, 1.0) * trial.short / TARGET if trial.short > 1 else share / TARGET
+        rates = [trial.get_task_rps(task.name) for task in tasks]
+        # The highest of many equal rates is too high by about two standard errors.
+        noise_rps = 2 * math.sqrt(max(rates) / trial.duration_s / len(trial.records))
+        rps = max(math.fsum(rates) / len(rates), max(rates) - noise_rps)
+        demand = (rps * service.work.cpu.mean / PS_PER_S + service.work.background_threads) / cpus
+        scale = trial.compute_scale_up(min(demand, 1.0) if trial.overload > 1 else demand)
+        new = math.ceil(10 * cpus * max(scale, 1.5)) / 10
         path = ("services", name, "resources", "limits", "cpus")
-        more = math.ceil(10 * cpus * max(times, 1.5)) / 10
-        text = f"a limit of {more:g} cpus for {name} (now {cpus:g})"
-        change = Change.to(path, more, text, f'"{more:g}"')
-        yield Suspect(
+        step = message("change.cpu_limit", service=name, old=cpus, new=new)
+        yield BottleneckCandidate(
             "cpu_limit",
             name,
-            f"the processor limit of {name}",
-            share,
+            message("bottleneck.cpu_limit", service=name, replicas=len(tasks), cpus=cpus),
+            demand,
             {path: None},
-            (change,),
-            plural=False,
+            [ScenarioChange.set_keys([path], new, step, f'"{new:g}"')],
         )

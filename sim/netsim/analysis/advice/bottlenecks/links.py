@@ -1,156 +1,157 @@
-"""The network: links of nodes and between switches, their burst credit, and receive queues."""
+"""Bottleneck candidates: NICs, switch links, burst credit and receive queues."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from netsim.analysis.advice.bottlenecks.base import Change, Suspect, a_node, suspects
-from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE, TARGET
+from netsim.analysis.advice.bottlenecks.base import (
+    RELIEF_FACTOR,
+    BottleneckCandidate,
+    TrialMeasurements,
+)
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.messages import Message, message
 from netsim.network.model.entities import SwarmNode, Task
 from netsim.results.metrics.burst_credit import compute_burst_credit
 from netsim.scenario.problems import PathTuple
 
-if TYPE_CHECKING:
-    from netsim.analysis.advice.trial import Trial
-
-GBIT = 10**9
-#: Rates that are sold (bit/s).
-RATES = tuple(round(g * GBIT) for g in (0.1, 1, 2.5, 5, 10, 25, 40, 50, 100, 200, 400, 800))
-#: A core that is so many times as busy as the others of its node serves a receive queue that nobody else helps with.
-ALONE = 4.0
+GBIT_BPS = 10**9
+STANDARD_RATES_BPS = tuple(
+    round(gbit * GBIT_BPS) for gbit in (0.1, 1, 2.5, 5, 10, 25, 40, 50, 100, 200, 400, 800)
+)
+# A CPU that is this many times as busy as the node's other CPUs serves a receive queue alone.
+MIN_SOFTIRQ_IMBALANCE = 4.0
 
 
-@suspects
-def links(trial: Trial) -> Iterator[Suspect]:
-    """Cards and the switch ports towards them, by node group: the fullest stands for its group."""
-    stations, fullest = trial.numbers.stations, dict[str, tuple[float, str, SwarmNode]]()
+def _change_rate(path: PathTuple, rate_bps: int, step: Message) -> ScenarioChange:
+    return ScenarioChange.set_keys([path], rate_bps, step, f"{rate_bps / GBIT_BPS:g}Gbit")
+
+
+def find_node_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the busiest link between a node and its switch, for each node group."""
+    busiest: dict[str, tuple[float, str, SwarmNode]] = {}
     for node in trial.model.nodes.values():
-        for name in (*node.tx_resources, *node.switch_resources):
-            share = stations.use(name)
-            if share > (fullest[node.group][0] if node.group in fullest else 0.0):
-                fullest[node.group] = share, name, node
-    for group, (share, name, node) in fullest.items():
-        yield _link(trial, group, share, name, node)
+        for resource in (*node.tx_stations, *node.switch_stations):
+            utilization = trial.metrics.stations.use(resource)
+            if utilization > busiest.get(node.group, (0.0, resource, node))[0]:
+                busiest[node.group] = utilization, resource, node
+    for group, (utilization, resource, node) in busiest.items():
+        path: PathTuple = ("nodes", group, "nic", "rate")
+        old_bps = node.nic.rate
+        needed_bps = old_bps * max(trial.compute_scale_up(utilization), 1.5)
+        new_bps = next((r for r in STANDARD_RATES_BPS if r >= needed_bps), STANDARD_RATES_BPS[-1])
+        step = message("change.nic_rate", group=group, old_bps=old_bps, new_bps=new_bps)
+        relief: dict[PathTuple, Any] = {path: old_bps * RELIEF_FACTOR}
+        if node.nic.pps is not None:
+            relief["nodes", group, "nic", "pps"] = None
+        is_outgoing = resource in node.tx_stations
+        description = message("bottleneck.node_link", node=node.name, is_outgoing=is_outgoing)
+        changes = [_change_rate(path, new_bps, step)]
+        yield BottleneckCandidate("link", group, description, utilization, relief, changes)
 
 
-def _link(trial: Trial, group: str, share: float, name: str, node: SwarmNode) -> Suspect:
-    path: PathTuple = ("nodes", group, "nic", "rate")
-    wanted = node.nic.rate * max(share * trial.short / TARGET, 1.5)
-    more = next((rate for rate in RATES if rate >= wanted), RATES[-1])
-    change = _rate(path, more, f"{{}} for each {a_node(group)} (now {node.nic.rate / GBIT:g})")
-    relief: dict[PathTuple, Any] = {path: node.nic.rate * FAR_MORE}
-    if node.nic.pps is not None:
-        relief["nodes", group, "nic", "pps"] = None
-    text = name
-    return Suspect("link", group, text, share, relief, (change,), plural=False)
-
-
-def _rate(path: PathTuple, rate: int, text: str) -> Change:
-    """Of a rate (bit/s), which stands in the text for ``{}``."""
-    return Change.to(path, rate, text.format(f"{rate / GBIT:g} Gbit/s"), f"{rate / GBIT:g}Gbit")
-
-
-@suspects
-def fabric(trial: Trial) -> Iterator[Suspect]:
-    """Links between switches and sites, and what a switch forwards."""
-    spec = trial.scenario.fabric
-    own = {name for node in trial.model.nodes.values() for name in node.switch_resources}
-    stations = trial.numbers.stations
-    busiest = next((name for name in stations.of_kind("switch") if name not in own), None)
+def find_fabric_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the busiest of the switch backplanes and the links between switches or sites."""
+    fabric, resources = trial.scenario.fabric, trial.metrics.stations
+    node_ports = {name for node in trial.model.nodes.values() for name in node.switch_stations}
+    busiest = next((name for name in resources.of_kind("switch") if name not in node_ports), None)
     if busiest is None:
         return
-    worst = stations[busiest]
-    paths: list[tuple[PathTuple, int]] = []
-    if spec.rate is not None:
-        paths.append((("fabric", "rate"), spec.rate))
-    if spec.leaf_spine is not None:
-        paths.append((("fabric", "leaf_spine", "uplink"), spec.leaf_spine.uplink))
-    if spec.wan is not None:
-        paths.append((("fabric", "wan", "rate"), spec.wan.rate))
-    changes = tuple(
-        _rate(path, 2 * rate, f"{{}} there (now {rate / GBIT:g})") for path, rate in paths
-    )
-    text = worst.name
-    yield Suspect(
+    rates_bps: dict[PathTuple, int] = {}
+    if fabric.rate is not None:
+        rates_bps["fabric", "rate"] = fabric.rate
+    if fabric.leaf_spine is not None:
+        rates_bps["fabric", "leaf_spine", "uplink"] = fabric.leaf_spine.uplink
+    if fabric.wan is not None:
+        rates_bps["fabric", "wan", "rate"] = fabric.wan.rate
+    changes = [
+        _change_rate(
+            path, 2 * bps, message("change.fabric_rate", part=path[1], old_bps=bps, new_bps=2 * bps)
+        )
+        for path, bps in rates_bps.items()
+    ]
+    yield BottleneckCandidate(
         "link",
         "fabric",
-        text,
-        worst.utilisation.value or 0.0,
-        {path: rate * FAR_MORE for path, rate in paths},
+        message("bottleneck.fabric", resource=busiest),
+        resources[busiest].utilization.value or 0.0,
+        {path: bps * RELIEF_FACTOR for path, bps in rates_bps.items()},
         changes,
-        plural=False,
     )
 
 
-@suspects
-def burst_credit(trial: Trial) -> Iterator[Suspect]:
-    """What is sent over the baseline is not carried for good, however long the credit lasts."""
-    groups: dict[str, tuple[float, str]] = {}
-    for row in compute_burst_credit(trial.model, trial.records):
-        share, node = row["sustained"]["value"] or 0.0, trial.model.nodes.get(row["node"])
-        if node is not None and share > groups.get(node.group, (0.0, ""))[0]:
-            groups[node.group] = share, node.name
-    for group, (share, name) in groups.items():
-        burst = trial.scenario.nodes[group].nic.burst
-        if burst is None:
+def find_burst_baselines(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the baseline bandwidth of cloud instances. Burst credit only postpones this limit."""
+    busiest: dict[str, tuple[float, str]] = {}
+    for credit in compute_burst_credit(trial.model, trial.records):
+        ratio, node = credit.baseline_ratio.value or 0.0, trial.model.nodes.get(credit.node)
+        if node is not None and ratio > busiest.get(node.group, (0.0, ""))[0]:
+            busiest[node.group] = ratio, node.name
+    for group, (ratio, name) in busiest.items():
+        if (burst := trial.scenario.nodes[group].nic.burst) is None:
             continue
-        path: PathTuple = ("nodes", group, "nic", "burst", "baseline")
-        more = math.ceil(burst.baseline * max(share * trial.short / TARGET, 1.5) / 1e8) * 10**8
-        text = f"a baseline of {{}} for {a_node(group)}s, a larger instance (now {burst.baseline / GBIT:g})"
-        yield Suspect(
+        needed_bps = burst.baseline * max(trial.compute_scale_up(ratio), 1.5)
+        new_bps = math.ceil(needed_bps / 1e8) * 10**8
+        step = message("change.baseline", group=group, old_bps=burst.baseline, new_bps=new_bps)
+        yield BottleneckCandidate(
             "burst_credit",
             group,
-            f"the network baseline of {name}",
-            share,
+            message("bottleneck.burst_baseline", node=name),
+            ratio,
             {("nodes", group, "nic", "burst"): None},
-            (_rate(path, more, text),),
-            True,
-            False,
+            [_change_rate(("nodes", group, "nic", "burst", "baseline"), new_bps, step)],
+            is_calculated=True,
         )
 
 
-@suspects
-def receive_queues(trial: Trial) -> Iterator[Suspect]:
-    """A node's receive work on few cores while the others rest, or a ring that overflowed."""
-    tasks: dict[str, list[Task]] = {}
+def find_receive_queues(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the receive queues of each node group in which they overflow or load a single CPU."""
+    tasks_by_node: dict[str, list[Task]] = {}
     for task in trial.model.tasks.values():
-        tasks.setdefault(task.node.name, []).append(task)
+        tasks_by_node.setdefault(task.node.name, []).append(task)
     for group, spec in trial.scenario.nodes.items():
-        nodes = [node for node in trial.model.nodes.values() if node.group == group]
-        busiest = ((_receiving(trial, node, tasks.get(node.name, ())), node) for node in nodes)
-        share, node = max(busiest, key=lambda one: one[0])
-        if not share:
+        utilizations = {
+            name: _measure_receive_utilization(trial, node, tasks_by_node.get(name, ()))
+            for name, node in trial.model.nodes.items()
+            if node.group == group
+        }
+        name, utilization = max(utilizations.items(), key=lambda item: item[1])
+        if not utilization:
             continue
-        queues = min(256, spec.cores)
+        old, new = spec.rx_queues(), min(256, spec.cores)
         path: PathTuple = ("nodes", group, "nic", "rx_queues")
-        offloads = tuple(dict.fromkeys((*spec.nic.offloads, "rps")))
         relief: dict[PathTuple, Any] = {
-            path: queues,
-            ("nodes", group, "nic", "offloads"): offloads,
+            path: new,
+            ("nodes", group, "nic", "offloads"): tuple(dict.fromkeys((*spec.nic.offloads, "rps"))),
             ("nodes", group, "nic", "ring"): 65_536,
         }
-        text = f"{queues} receive queues on {a_node(group)}s (now {spec.rx_queues()})"
-        changes = (Change.to(path, queues, text),) if queues > spec.rx_queues() else ()
-        yield Suspect(
-            "receive_queue", group, f"the receive queues of {node.name}", share, relief, changes
-        )
+        step = message("change.rx_queues", group=group, old=old, new=new)
+        changes = [ScenarioChange.set_keys([path], new, step)] if new > old else []
+        description = message("bottleneck.receive_queues", node=name)
+        yield BottleneckCandidate("receive_queue", group, description, utilization, relief, changes)
 
 
-def _receiving(trial: Trial, node: SwarmNode, tasks: Sequence[Task]) -> float:
-    """How busy the busiest core that serves a receive queue is, if the node's others rest and no thread on it explains that; 0
-    where receive work is no matter. 1 where a queue overflowed."""
-    stations = trial.numbers.stations
-    if any(
-        stations.drops(f"{node.name}/{node.nic.name}.rx{queue}") for queue in range(node.rx_queues)
-    ):
+def _measure_receive_utilization(
+    trial: TrialMeasurements, node: SwarmNode, tasks: Sequence[Task]
+) -> float:
+    """Return the utilization of the busiest CPU that serves a receive queue.
+
+    It is 1 if a queue overflowed, and 0 if the other CPUs are busy too or a task explains the load.
+    """
+    resources = trial.metrics.stations
+    queues = (f"{node.name}/{node.nic.name}.rx{queue}" for queue in range(node.rx_queues))
+    if any(map(resources.drops, queues)):
         return 1.0
-    busy = [stations.use(f"{node.machine}/cpu{core}") for core in range(node.machine_cores)]
-    most = max(busy[: node.rx_queues], default=0.0)
-    if len(busy) < 2 or most < ALONE * (math.fsum(busy) - most) / (len(busy) - 1):
+    busy = [resources.use(f"{node.machine}/cpu{core}") for core in range(node.machine_cores)]
+    highest = max(busy[: node.rx_queues], default=0.0)
+    if len(busy) < 2:
         return 0.0
-    for task in tasks:
-        if task.spec.work.workers < len(busy) and stations.use(f"{task.name}/workers") > most / 2:
-            return 0.0  # a task with few threads keeps a core busy
-    return most
+    is_balanced = highest < MIN_SOFTIRQ_IMBALANCE * (math.fsum(busy) - highest) / (len(busy) - 1)
+    if is_balanced or any(
+        task.spec.work.workers < len(busy) and resources.use(f"{task.name}/workers") > highest / 2
+        for task in tasks
+    ):
+        return 0.0
+    return highest

@@ -1,55 +1,49 @@
-"""Memory that requests take of what a container may have: beyond its limit the kernel kills its process."""
+"""Bottleneck candidates: memory limits, above which the kernel kills a container's process."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
-from netsim.analysis.advice.bottlenecks.base import Change, Suspect, suspects
-from netsim.analysis.advice.bottlenecks.cpu import TARGET
-from netsim.core.units import format_memory
-from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.messages import message
 
-if TYPE_CHECKING:
-    from netsim.analysis.advice.trial import Trial
-
-MIB = 2**20
+MIB_BYTES = 2**20
 
 
-@suspects
-def memory_limits(trial: Trial) -> Iterator[Suspect]:
-    """The task with most requests at a time stands for its service's."""
+def find_memory_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the memory limit of each service whose requests use memory, for its busiest task."""
     for name, service in trial.scenario.services.items():
-        limit, takes = service.resources.limits.memory, service.memory
-        if limit is None or not takes.per_request:
+        limit_bytes, memory = service.resources.limits.memory, service.memory
+        if limit_bytes is None or not memory.per_request:
             continue
-        share = (takes.base + takes.per_request * _at_once(trial, name)) / limit
-        path: PathTuple = ("services", name, "resources", "limits", "memory")
-        more = MIB * math.ceil(max(1.25, share * trial.short / TARGET) * limit / MIB)
-        change = Change(
-            {path: more},
-            {format_key_path(path): f"{more // MIB}MiB"},
-            f"a memory limit of {format_memory(more)} for {name} (now {format_memory(limit)})",
+        used_bytes = memory.base + memory.per_request * _measure_concurrency(trial, name)
+        utilization = used_bytes / limit_bytes
+        scale = max(1.25, trial.compute_scale_up(utilization))
+        new_mib = math.ceil(scale * limit_bytes / MIB_BYTES)
+        new_bytes = new_mib * MIB_BYTES
+        path = ("services", name, "resources", "limits", "memory")
+        step = message(
+            "change.memory_limit", service=name, old_bytes=limit_bytes, new_bytes=new_bytes
         )
-        yield Suspect(
+        yield BottleneckCandidate(
             "memory",
             name,
-            f"the memory limit of {name}",
-            share,
+            message("bottleneck.memory_limit", service=name, limit_bytes=limit_bytes),
+            utilization,
             {path: None},
-            (change,),
-            plural=False,
+            [ScenarioChange.set_keys([path], new_bytes, step, f"{new_mib}MiB")],
         )
 
 
-def _at_once(trial: Trial, service: str) -> float:
-    """Requests that a task works on at the same time, in the mean."""
-    names = [f"{task.name}/workers" for task in trial.model.services.get(service, ())]
-    counts = [
-        record.stations[name].busy_ps / record.duration_ps
+def _measure_concurrency(trial: TrialMeasurements, service: str) -> float:
+    """Return the mean number of requests in progress at the service's busiest task."""
+    pools = [f"{task.name}/workers" for task in trial.model.services.get(service, ())]
+    means = [
+        record.stations[pool].busy_ps / record.duration_ps
         for record in trial.records
-        for name in names
-        if name in record.stations
+        for pool in pools
+        if pool in record.stations
     ]
-    return max(counts, default=0.0)
+    return max(means, default=0.0)

@@ -1,133 +1,124 @@
-"""What keeps answers from coming though nothing is full: time-outs, look-ups that get lost, packets that are too large."""
+"""Causes of errors without saturation: short timeouts, lost DNS queries and oversized packets."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from netsim.analysis.advice.bottlenecks.base import Change, Suspect, suspects
-from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE
-from netsim.core.old_formatting import duration
+from netsim.analysis.advice.bottlenecks.base import (
+    RELIEF_FACTOR,
+    BottleneckCandidate,
+    TrialMeasurements,
+)
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.mtu_checks import largest_fitting_mtu, largest_packets
 from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.scenario.call_graph import iter_calls
-from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.work import DnsSpec
 
-if TYPE_CHECKING:
-    from netsim.analysis.advice.trial import Trial
-
-#: Below this share of failures a time-out is chance, not a limit.
-FEW = 0.01
-#: How full such a suspect counts: it has no size of its own, and comes behind what is full.
-NO_SIZE = 0.5
-#: So many times as long are time-outs that are tried, until one is long enough.
-LONGER = (4, 16, 64)
+MIN_ERROR_RATE = 0.01
+# These candidates have no utilization. This value ranks them behind saturated resources.
+NOMINAL_UTILIZATION = 0.5
+# The factors by which a timeout is raised, until one is enough.
+TIMEOUT_FACTORS = (4, 16, 64)
 
 
-def _failed(trial: Trial, name: str, *causes: str) -> float:
-    """The share of a workload's requests that ended so."""
-    numbers = trial.numbers.workloads[name]
-    ended = numbers.completed + numbers.failed
-    return sum(numbers.errors.get(cause, 0) for cause in causes) / ended if ended else 0.0
+def _compute_error_rate(trial: TrialMeasurements, workload: str, *errors: str) -> float:
+    """Return the fraction of a workload's finished requests that ended with one of the errors."""
+    metrics = trial.metrics.workloads[workload]
+    finished = metrics.completed + metrics.failed
+    return sum(metrics.errors.get(error, 0) for error in errors) / finished if finished else 0.0
 
 
-@suspects
-def time_outs(trial: Trial) -> Iterator[Suspect]:
-    """A client or a caller that gives up before answers come."""
+def _has_errors(trial: TrialMeasurements, *errors: str) -> bool:
+    rates = (_compute_error_rate(trial, name, *errors) for name in trial.scenario.load)
+    return any(rate > MIN_ERROR_RATE for rate in rates)
+
+
+def find_short_timeouts(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the timeouts of workloads and calls, if requests fail in a way that they can cause."""
     for name, load in trial.scenario.load.items():
-        if load.timeout is not None and _failed(trial, name, "timeout") > FEW:
-            yield _time_out(
-                name, ("load", name, "timeout"), load.timeout, f"the time-out of {name}"
-            )
-    if any(
-        _failed(trial, name, "timeout", "refused", "reset") > FEW for name in trial.scenario.load
-    ):
+        if (
+            load.timeout is not None
+            and _compute_error_rate(trial, name, "timeout") > MIN_ERROR_RATE
+        ):
+            yield _describe_timeout(("load", name, "timeout"), load.timeout, None)
+    if _has_errors(trial, "timeout", "refused", "reset"):
         for name, service in trial.scenario.services.items():
-            for way, call in iter_calls(service):
+            for call_path, call in iter_calls(service):
                 if call.timeout is not None:
-                    text = f"the time-out of {name} for {call.to}"
-                    yield _time_out(name, ("services", name, *way, "timeout"), call.timeout, text)
+                    path = ("services", name, *call_path, "timeout")
+                    yield _describe_timeout(path, call.timeout, call.to)
 
 
-def _time_out(where: str, path: PathTuple, now_ps: int, text: str) -> Suspect:
-    changes = [
-        Change.to(
-            path,
-            times * now_ps,
-            f"{duration(times * now_ps / PS_PER_S)} as {text} (now {duration(now_ps / PS_PER_S)})",
-            f"{times * now_ps / PS_PER_S:g}s",
-        )
-        for times in LONGER
-    ]
-    return Suspect(
-        "timeout",
-        where,
-        text,
-        NO_SIZE,
-        {path: now_ps * FAR_MORE * FAR_MORE},
-        tuple(changes),
-        plural=False,
-        short=True,
-    )
+def _describe_timeout(path: PathTuple, timeout_ps: int, callee: str | None) -> BottleneckCandidate:
+    client, old_s = str(path[1]), timeout_ps / PS_PER_S
+    changes = []
+    for factor in TIMEOUT_FACTORS:
+        new_s = factor * timeout_ps / PS_PER_S
+        step = message("change.timeout", client=client, callee=callee, old_s=old_s, new_s=new_s)
+        changes.append(ScenarioChange.set_keys([path], factor * timeout_ps, step, f"{new_s:g}s"))
+    description = message("bottleneck.timeout", client=client, callee=callee, timeout_s=old_s)
+    relief = {path: timeout_ps * RELIEF_FACTOR**2}
+    return BottleneckCandidate("timeout", client, description, NOMINAL_UTILIZATION, relief, changes)
 
 
-@suspects
-def lookups(trial: Trial) -> Iterator[Suspect]:
-    """Queries that get lost, and are sent again after seconds (`insert_race`); who keeps answers asks seldom."""
-    races = any(node.profile.kernel["insert_race"] for node in trial.model.nodes.values())
-    lost_ps = sum(
-        float(record.workloads[name].parts[:, COMPONENT_INDEX["dns.retry"]].sum())
+def find_lost_dns_queries(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the calls without a DNS cache, if queries can get lost and are retried after seconds."""
+    has_race = any(node.profile.kernel["insert_race"] for node in trial.model.nodes.values())
+    has_retries = any(
+        workload.parts[:, COMPONENT_INDEX["dns.retry"]].any()
         for record in trial.records
-        for name in trial.scenario.load
+        for workload in record.workloads.values()
     )
-    if (
-        not lost_ps
-        and not races
-        and not any(_failed(trial, name, "dns") > FEW for name in trial.scenario.load)
-    ):
+    if not (has_race or has_retries or _has_errors(trial, "dns")):
         return
-    asking: dict[PathTuple, str] = {
-        ("services", name, *way, "dns"): name
+    paths: list[PathTuple] = [
+        ("services", name, *call_path, "dns")
         for name, service in trial.scenario.services.items()
-        for way, call in iter_calls(service)
+        for call_path, call in iter_calls(service)
         if not call.dns.cache
-    }
-    values: dict[PathTuple, Any] = dict.fromkeys(asking, DnsSpec(cache=True))
-    if values:
-        names = list(dict.fromkeys(asking.values()))
-        words = {format_key_path(path): "{cache: true}" for path in values}
-        change = Change(values, words, f"{' and '.join(names)} keep answers of DNS")
-        yield Suspect(
-            "dns",
-            names[0],
-            f"the look-ups of {' and '.join(names)}",
-            NO_SIZE,
-            values,
-            (change,),
-            lost=True,
+    ]
+    if paths:
+        services = list(dict.fromkeys(str(path[1]) for path in paths))
+        step = message("change.dns_cache", services=services)
+        change = ScenarioChange.set_keys(paths, DnsSpec(cache=True), step, "{cache: true}")
+        description = message("bottleneck.dns", services=services)
+        yield BottleneckCandidate(
+            "dns", services[0], description, NOMINAL_UTILIZATION, change.values, [change]
         )
 
 
-@suspects
-def packets(trial: Trial) -> Iterator[Suspect]:
-    """Full packets that a card or the fabric between does not take."""
+def find_oversized_packets(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the networks whose full-size packets exceed the MTU of a NIC or of the fabric."""
     scenario = trial.scenario
-    for sent in largest_packets(trial.model):
-        if not sent.is_oversize:
+    for packet in largest_packets(trial.model):
+        if not packet.oversize:
             continue
-        takes, name = sent.node.effective_mtu_bytes, sent.plan.name
-        most = max(spec.nic.mtu for spec in scenario.nodes.values())
+        network = packet.plan.name
+        max_mtu = max(spec.nic.mtu for spec in scenario.nodes.values())
         relief: dict[PathTuple, Any] = {
-            ("nodes", group, "nic", "mtu"): most for group in scenario.nodes
+            ("nodes", group, "nic", "mtu"): max_mtu for group in scenario.nodes
         }
         relief["fabric", "mtu"] = None
         changes = []
-        if name in scenario.networks:
-            fits = largest_fitting_mtu(sent)
-            path: PathTuple = ("networks", name, "mtu")
-            changes.append(Change.to(path, fits, f"an MTU of {fits} for the network {name}"))
-        whose = max(scenario.load, key=lambda load: _failed(trial, load, "mtu", "timeout"))
-        text = f"packets of {whose} with {sent.size_bytes} B on the network {name}, of which {sent.node.name} takes {takes},"
-        yield Suspect("mtu", whose, text, NO_SIZE, relief, tuple(changes), lost=True)
+        if network in scenario.networks:
+            mtu = largest_fitting_mtu(packet)
+            step = message("change.mtu", network=network, mtu=mtu)
+            changes.append(ScenarioChange.set_keys([("networks", network, "mtu")], mtu, step))
+        workload = max(
+            scenario.load, key=lambda name: _compute_error_rate(trial, name, "mtu", "timeout")
+        )
+        description = message(
+            "bottleneck.mtu",
+            network=network,
+            packet_bytes=packet.bytes,
+            node=packet.node.name,
+            max_bytes=packet.node.takes_bytes,
+        )
+        yield BottleneckCandidate(
+            "mtu", workload, description, NOMINAL_UTILIZATION, relief, changes
+        )

@@ -1,75 +1,74 @@
-"""Worker pools: how many requests a task serves at once, and how many connections wait before they do."""
+"""Bottleneck candidates: the worker pools and listen backlogs of services."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
-from netsim.analysis.advice.bottlenecks.base import Change, Suspect, suspects
-from netsim.analysis.advice.bottlenecks.cpu import FAR_MORE, TARGET
+from netsim.analysis.advice.bottlenecks.base import (
+    RELIEF_FACTOR,
+    BottleneckCandidate,
+    TrialMeasurements,
+)
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.messages import message
 from netsim.scenario.call_graph import get_endpoint_spec
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
-
-if TYPE_CHECKING:
-    from netsim.analysis.advice.trial import Trial
 
 MAX_WORKERS = 100_000
 MAX_BACKLOG = 65_535
 
 
-@suspects
-def workers(trial: Trial) -> Iterator[Suspect]:
-    """The busiest task's workers stand for the service's."""
+def find_worker_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the worker pool of each service and standalone container, for its busiest task."""
     scenario = trial.scenario
-    for room, names in (("services", scenario.services), ("containers", scenario.containers)):
+    for section, names in (("services", scenario.services), ("containers", scenario.containers)):
         for name in names:
             spec = get_endpoint_spec(scenario, name)
-            tasks = trial.model.tasks_of(name)
-            share = max(
-                (trial.numbers.stations.use(f"{task.name}/workers") for task in tasks), default=0.0
-            )
-            if spec is None or not share or spec.work.workers >= UNLIMITED_WORKERS:
+            pools = (f"{task.name}/workers" for task in trial.model.party_tasks(name))
+            utilization = max(map(trial.metrics.stations.use, pools), default=0.0)
+            if spec is None or not utilization or spec.work.workers >= UNLIMITED_WORKERS:
                 continue
-            path: PathTuple = (room, name, "work", "workers")
-            now = spec.work.workers
-            yield Suspect(
+            path, workers = (section, name, "work", "workers"), spec.work.workers
+            yield BottleneckCandidate(
                 "workers",
                 name,
-                f"the workers of {name}",
-                share,
-                {path: min(MAX_WORKERS, max(1000, now * FAR_MORE))},
-                tuple(_changes(trial, name, path, now, share * trial.short / TARGET)),
+                message("bottleneck.workers", service=name, workers=workers),
+                utilization,
+                {path: min(MAX_WORKERS, max(1000, workers * RELIEF_FACTOR))},
+                list(_scale_workers(trial, path, workers, trial.compute_scale_up(utilization))),
             )
 
 
-def _changes(trial: Trial, name: str, path: PathTuple, now: int, times: float) -> Iterator[Change]:
-    """More workers in each task, or more tasks."""
-    more = min(MAX_WORKERS, math.ceil(now * max(times, 2.0)))
-    yield Change.to(path, more, f"{more} workers in each task of {name} (now {now})")
+def _scale_workers(
+    trial: TrialMeasurements, path: PathTuple, workers: int, scale: float
+) -> Iterator[ScenarioChange]:
+    """Propose more workers in each task, then more replicas."""
+    name = str(path[1])
+    new = min(MAX_WORKERS, math.ceil(workers * max(scale, 2.0)))
+    step = message("change.workers", service=name, old=workers, new=new)
+    yield ScenarioChange.set_keys([path], new, step)
     service = trial.scenario.services.get(name)
     if service is not None and service.mode != "global":
-        count = max(service.replicas + 1, math.ceil(service.replicas * times))
-        text = f"{count} replicas of {name} (now {service.replicas})"
-        yield Change.to(("services", name, "replicas"), count, text)
+        replicas = max(service.replicas + 1, math.ceil(service.replicas * scale))
+        step = message("change.replicas", service=name, old=service.replicas, new=replicas)
+        yield ScenarioChange.set_keys([("services", name, "replicas")], replicas, step)
 
 
-@suspects
-def backlogs(trial: Trial) -> Iterator[Suspect]:
-    """Connections that wait to be accepted: full where SYNs were dropped for it."""
-    if not any(numbers.errors.get("backlog_full") for numbers in trial.numbers.workloads.values()):
+def find_listen_backlogs(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the listen backlog of every service, if a full one made requests fail."""
+    if not any(metrics.errors.get("backlog_full") for metrics in trial.metrics.workloads.values()):
         return
     for name, service in trial.scenario.services.items():
-        path: PathTuple = ("services", name, "work", "backlog")
-        more = min(MAX_BACKLOG, service.work.backlog * FAR_MORE)
-        text = f"a listen backlog of {more} for {name} (now {service.work.backlog})"
-        yield Suspect(
+        path, old = ("services", name, "work", "backlog"), service.work.backlog
+        new = min(MAX_BACKLOG, old * RELIEF_FACTOR)
+        step = message("change.backlog", service=name, old=old, new=new)
+        yield BottleneckCandidate(
             "backlog",
             name,
-            f"the listen backlog of {name}",
+            message("bottleneck.backlog", service=name),
             1.0,
             {path: MAX_BACKLOG},
-            (Change.to(path, more, text),),
-            plural=False,
+            [ScenarioChange.set_keys([path], new, step)],
         )

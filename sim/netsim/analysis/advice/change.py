@@ -1,0 +1,72 @@
+"""A change to a scenario that can be simulated and then recommended."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from netsim.core.messages import Message, message
+from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.replace import replace_values
+from netsim.scenario.schema.root import Scenario
+
+
+class ScenarioChange(NamedTuple):
+    """New values for one or more scenario keys.
+
+    Attributes:
+        values: The new values as the scenario model stores them, by key path.
+        overrides: The same values as text for `--set`, by dotted key path.
+        steps: Instructions that describe the change to the user.
+        notes: Reasons for the change, and caveats.
+    """
+
+    values: Mapping[PathTuple, Any]
+    overrides: Mapping[str, str]
+    steps: tuple[Message, ...]
+    notes: tuple[Message, ...] = ()
+
+    @classmethod
+    def set_keys(
+        cls,
+        paths: list[PathTuple],
+        value: Any,
+        step: Message,
+        yaml_value: str | None = None,
+        note: Message | None = None,
+    ) -> ScenarioChange:
+        """Create a change that gives all of `paths` the same value.
+
+        Args:
+            paths: The key paths to change.
+            value: The new value as the scenario model stores it.
+            step: The instruction for the user.
+            yaml_value: The value as `--set` takes it. Defaults to `str(value)`.
+            note: A reason or caveat.
+        """
+        overrides = {format_key_path(path): yaml_value or str(value) for path in paths}
+        return cls(dict.fromkeys(paths, value), overrides, (step,), (note,) if note else ())
+
+    @property
+    def title(self) -> Message:
+        """All steps as one instruction."""
+        return message("change.all", steps=self.steps) if self.steps[1:] else self.steps[0]
+
+    def apply_to(self, scenario: Scenario) -> Scenario:
+        """Return a copy of the scenario with the new values."""
+        return replace_values(scenario, self.values)
+
+    def combine(self, other: ScenarioChange) -> ScenarioChange:
+        """Return both changes as one. If both set the same key, `other` wins."""
+        is_superseded = self.values.keys() <= other.values.keys()
+        return ScenarioChange(
+            {**self.values, **other.values},
+            {**self.overrides, **other.overrides},
+            other.steps if is_superseded else self.steps + other.steps,
+            self.notes + other.notes,
+        )
+
+
+def round_up_to_odd(managers: int) -> int:
+    """Round a number of managers up to an odd one, since an even one tolerates no more failures."""
+    return managers + (managers + 1) % 2

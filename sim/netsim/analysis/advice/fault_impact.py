@@ -1,0 +1,203 @@
+"""Finds the faults and operations that hurt, and simulates remedies with the same seeds."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.remedies import REMEDIES, add_call_timeouts, find_polled_services
+from netsim.analysis.advice.steady_state import count_requests
+from netsim.analysis.advice.trial_runner import is_cheap_to_repeat
+from netsim.core.cause import Cause
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import OUTSIDE
+from netsim.results.metrics.failovers import compute_failover_metrics
+from netsim.results.metrics.workloads import compute_workload_metrics
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.summary import Performance, Recommendation
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
+
+# An event needs a remedy if more than this fraction of a run's requests fail because of it.
+MIN_FAILED_FRACTION = 0.01
+# A remedy helps if it leaves less than this fraction of the failed requests.
+MAX_REMAINING_FAILURES = 0.5
+# Timeouts on top of a remedy can save less, because nothing is served until the tasks are back.
+MAX_REMAINING_FAILURES_WITH_TIMEOUTS = 0.75
+# The time to detect a failure is random, so figures are averaged over at least this many runs.
+MIN_REPORTED_RUNS = 3
+# Runs are extended by this much if recovery is still in progress at their end.
+EXTENSION_PS = 60 * PS_PER_S
+OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
+
+
+def find_harmful_events(scenario: Scenario, records: Sequence[RunRecord]) -> dict[Cause, int]:
+    """Find the faults and operations that the swarm did not recover from or that failed requests.
+
+    Returns:
+        For each distinct cause, the index of the first event that it explains.
+    """
+    events: dict[Cause, int] = {}
+    for index, event in enumerate(compute_failover_metrics(records)):
+        cause = event.cause if event.outcome in ("not_recovered", "degraded") else None
+        if not cause and event.failed_requests > MIN_FAILED_FRACTION * count_requests(records[0]):
+            cause = _explain_failed_requests(scenario, event)
+        if cause:
+            events.setdefault(cause, index)
+    return events
+
+
+def _explain_failed_requests(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
+    """Return why requests went to dead tasks during an event that the swarm recovered from."""
+    if polled := find_polled_services(scenario):
+        targets = re.findall(r"[\w.-]+", event.fault)
+        service = next((name for name in polled if name in targets), next(iter(polled)))
+        caller, interval_ps = polled[service]
+        stale = message(
+            "impact.stale_task_list",
+            caller=caller,
+            service=service,
+            interval_s=interval_ps / PS_PER_S,
+        )
+        return Cause(code="old_list", where=service, message=stale)
+    if event.gossip_removed_s.value is None:
+        return None
+    node, balancer = event.fault.rpartition(" ")[2], scenario.outside.load_balancer
+    is_behind_balancer = (
+        balancer.vrrp is None
+        and (balancer.nodes == "all" or node in balancer.nodes)
+        and (node == "leader" or node.rpartition("-")[0] in scenario.nodes)
+        and any(load.from_ == OUTSIDE for load in scenario.load.values())
+    )
+    undetected = message(
+        "impact.undetected_node",
+        node=node,
+        # Rounded, so that events which differ only by noise share one cause.
+        gossip_s=float(f"{event.gossip_removed_s.value:.3g}"),
+        is_behind_balancer=is_behind_balancer,
+        healthcheck_s=balancer.healthcheck.notices_ps / PS_PER_S if balancer.healthcheck else None,
+    )
+    return Cause(code="undetected_node", where=node, message=undetected)
+
+
+@dataclass(frozen=True, slots=True)
+class FaultExperiment:
+    """Runs of a scenario with faults or operations, on which remedies can be tried.
+
+    Attributes:
+        scenario: The scenario.
+        records: Its first runs.
+        workload: The workload whose latency and errors are reported, if there is one.
+        simulate: Simulates the run with a given index. Returns None if it is interrupted.
+    """
+
+    scenario: Scenario
+    records: Sequence[RunRecord]
+    workload: str | None
+    simulate: Callable[[Scenario, int], RunRecord | None]
+
+    def find_remedy(self, cause: Cause, event_index: int, max_tries: int) -> Recommendation | None:
+        """Return the first of up to `max_tries` remedies for the cause that helps, if any does."""
+        propose = REMEDIES.get(cause.code)
+        changes = list(propose(self.scenario, cause.where))[:max_tries] if propose else []
+        tries = (self._try_remedy(change, cause, event_index) for change in changes)
+        return next(filter(None, tries), None)
+
+    def _try_remedy(
+        self, change: ScenarioChange, cause: Cause, event_index: int
+    ) -> Recommendation | None:
+        before: FaultExperiment | None = self
+        after = self._run_variant(change.apply_to(self.scenario))
+        if after is not None and after._is_recovering(event_index):
+            duration_ps = self.scenario.duration + EXTENSION_PS
+            before = self._run_variant(self.scenario.model_copy(update={"duration": duration_ps}))
+            after = before and before._run_variant(change.apply_to(before.scenario))
+        if before is None or after is None:
+            return None
+        runs = min(MIN_REPORTED_RUNS, len(self.records))
+        # The age of a polled task list at the time of the event is random, so one run is too few.
+        deciding_runs = runs if cause.code == "old_list" else 1
+        before, after = before._extend_to(deciding_runs), after._extend_to(deciding_runs)
+        old, new = (each._measure(event_index, deciding_runs) for each in (before, after))
+        if not _is_improvement(old, new):
+            return None
+        failed = new.failed_requests or 0.0
+        if failed >= MAX_REMAINING_FAILURES * (old.failed_requests or 0.0) > 0:
+            # The tasks are back, but callers may still hang on the dead ones.
+            for timeouts in add_call_timeouts(after.scenario):
+                both = after._run_variant(timeouts.apply_to(after.scenario))
+                limit = MAX_REMAINING_FAILURES_WITH_TIMEOUTS * failed
+                if both and (both._measure(event_index, 1).failed_requests or 0.0) < limit:
+                    change, after = change.combine(timeouts), both
+        is_extended = before.scenario is not self.scenario
+        if not is_extended and is_cheap_to_repeat(self.records):
+            runs = len(self.records)  # Then the figures before the change are those of the result.
+        before, after = before._extend_to(runs), after._extend_to(runs)
+        return Recommendation(
+            goal="fault",
+            title=change.title,
+            notes=change.notes,
+            set=dict(change.overrides),
+            before=before._measure(event_index, runs),
+            after=after._measure(event_index, runs),
+            price_per_h=after.scenario.price_per_h,
+            failover_index=event_index,
+            runs=runs if runs < len(self.records) else None,
+            duration_s=after.scenario.duration / PS_PER_S if is_extended else None,
+        )
+
+    def _run_variant(self, scenario: Scenario) -> FaultExperiment | None:
+        """Simulate the first run of another scenario. Return None if it is invalid or stopped."""
+        try:
+            record = self.simulate(scenario, 0)
+        except ScenarioError:
+            return None
+        return None if record is None else replace(self, scenario=scenario, records=[record])
+
+    def _extend_to(self, runs: int) -> FaultExperiment:
+        """Return the experiment with at least this many runs, unless it is interrupted."""
+        records = list(self.records)
+        while len(records) < runs and (record := self.simulate(self.scenario, len(records))):
+            records.append(record)
+        return replace(self, records=records)
+
+    def _is_recovering(self, event_index: int) -> bool:
+        """Return whether recovery from an event was still in progress when the first run ended."""
+        outcomes = self.records[0].outcomes
+        return event_index < len(outcomes) and outcomes[event_index].state is None
+
+    def _measure(self, event_index: int, runs: int) -> Performance:
+        """Return the impact of an event, averaged over the first `runs` runs."""
+        records = self.records[:runs]
+        performance = measure_performance(self.scenario, records, self.workload)
+        for event in compute_failover_metrics(records)[event_index : event_index + 1]:
+            impact = {
+                "outcome": event.outcome,
+                "recovered_s": event.recovered_s.value,
+                "failed_requests": event.failed_requests,
+            }
+            return performance.model_copy(update=impact)
+        return performance
+
+
+def measure_performance(
+    scenario: Scenario, records: Sequence[RunRecord], workload: str | None
+) -> Performance:
+    """Return the p99 latency and the error rate of a workload, as a result would report them."""
+    if workload is None:
+        return Performance()
+    metrics = compute_workload_metrics(workload, scenario.load[workload], records, brief=True)
+    return Performance(p99_s=metrics.latency_s["p99"].value, error_rate=metrics.error_rate.value)
+
+
+def _is_improvement(old: Performance, new: Performance) -> bool:
+    # A run that ends during recovery says nothing about the final outcome.
+    if new.outcome not in (old.outcome, None):
+        return OUTCOMES_WORST_FIRST.index(new.outcome) > OUTCOMES_WORST_FIRST.index(old.outcome)
+    if old.failed_requests is None or new.failed_requests is None:
+        return (new.error_rate or 0.0) < MAX_REMAINING_FAILURES * (old.error_rate or 0.0)
+    return new.failed_requests < MAX_REMAINING_FAILURES * old.failed_requests

@@ -1,0 +1,23 @@
+# Names of bottlenecks. Each is a noun phrase that can stand alone or inside a sentence.
+node_cpu: >-
+  CPU on {{ node }}{% if service %} (mostly {{ "background threads of " if is_background }}{{ service }}){% endif %}
+hypervisor_cpu: CPU on hypervisor {{ hypervisor }}
+cpu_limit: >-
+  CPU limit of {{ service }} ({{ replicas | plural("replica") }} x {{ cpus | number }} {{ "CPU" if cpus == 1 else "CPUs" }})
+memory_limit: memory limit of {{ service }} ({{ limit_bytes | bytes }})
+workers: worker pool of {{ service }} ({{ workers | plural("worker") }} per task)
+backlog: listen backlog of {{ service }}
+workload_pool: >-
+  connection pool of load generator "{{ workload }}" ({{ size | plural("connection") }})
+service_pool: connection pool from {{ service }} to {{ callee }}
+ports: "{{ 'SNAT' if is_snat else 'ephemeral' }} ports ({{ path }})"
+conntrack: conntrack table of {{ node }}
+node_link: "{{ 'outgoing' if is_outgoing else 'incoming' }} network bandwidth of {{ node }}"
+fabric: network bandwidth of {{ resource }}
+burst_baseline: baseline network bandwidth of {{ node }} (without burst credit)
+receive_queues: NIC receive queues of {{ node }}
+timeout: >-
+  {{ timeout_s | duration }} timeout {% if callee %}from {{ client }} to {{ callee }}{% else %}of workload "{{ client }}"{% endif %}
+dns: lost DNS queries of {{ services | listed }}
+mtu: >-
+  MTU of network {{ network }} ({{ packet_bytes }}-byte packets, but {{ node }} accepts only {{ max_bytes }})

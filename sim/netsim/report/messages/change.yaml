@@ -1,0 +1,51 @@
+# Titles of recommendations: instructions that start in lower case and have no final period.
+all: "{{ steps | listed }}"
+cores: >-
+  give each {{ group ~ " " if group not in ("node", "nodes") }}node {{ new }} CPUs instead of {{ old }}
+hypervisor_cores: give hypervisor {{ hypervisor }} {{ new }} CPUs instead of {{ old }}
+nodes: >-
+  run {{ new }} {{ group ~ " " if group not in ("node", "nodes") }}nodes instead of {{ old }}
+managers: run {{ new }} managers instead of {{ old }}
+replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
+workers: raise the workers per task of {{ service }} from {{ old }} to {{ new }}
+backlog: raise the listen backlog of {{ service }} from {{ old }} to {{ new }}
+cpu_limit: raise the CPU limit of {{ service }} from {{ old | number }} to {{ new | number }}
+add_cpu_limit: set the CPU limit of {{ service }} to {{ cpus | number }}
+memory_limit: >-
+  raise the memory limit of {{ service }} from {{ old_bytes | bytes }} to {{ new_bytes | bytes }}
+pool: >-
+  raise the connection pool {% if callee %}from {{ client }} to {{ callee }}{% else %}of load generator "{{ client }}"{% endif %}
+  to {{ new | number }} connections instead of {{ old | number }}
+keep_alive: let {{ client }} reuse connections (a keep-alive pool of {{ size }})
+timeout: >-
+  raise the timeout of {% if callee %}calls from {{ client }} to {{ callee }}{% else %}workload "{{ client }}"{% endif %}
+  to {{ new_s | duration }} instead of {{ old_s | duration }}
+call_timeouts: add a {{ timeout_s | duration }} timeout to the calls made by {{ callers | listed }}
+retries: >-
+  let the clients of {{ "workloads" if workloads[1:] else "workload" }} "{{ workloads | join('", "') }}" retry up to {{ retries }} times
+dns_cache: cache DNS responses in {{ services | listed }}
+mtu: set the MTU of network {{ network }} to {{ mtu }}
+subnet: enlarge network {{ network }} from /{{ old }} to /{{ new }}
+nic_rate: >-
+  upgrade the NIC of each {{ group ~ " " if group not in ("node", "nodes") }}node from {{ old_bps | bit_rate }} to {{ new_bps | bit_rate }}
+fabric_rate: >-
+  upgrade the {{ {"rate": "switch", "leaf_spine": "spine uplinks", "wan": "WAN links"}[part] }}
+  from {{ old_bps | bit_rate }} to {{ new_bps | bit_rate }}
+baseline: >-
+  use larger instances for node group {{ group }}, with a baseline bandwidth of {{ new_bps | bit_rate }}
+  instead of {{ old_bps | bit_rate }}
+rx_queues: >-
+  give each {{ group ~ " " if group not in ("node", "nodes") }}node {{ new }} NIC receive queues instead of {{ old }}
+remove_constraints: remove the placement constraint {{ constraints | listed }} from {{ service }}
+stop_first: change the update order of {{ service }} to stop-first
+start_period: set the health check start_period of {{ service }} to {{ period_s | duration }}
+grace_period: set the stop_grace_period of {{ service }} to {{ period_s | duration }}
+serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }} after SIGTERM
+poll_faster: let {{ caller }} refresh its task list every second
+
+# Notes on recommendations: complete sentences.
+callers_hang: Without it, they hang on dead tasks.
+must_be_idempotent: Requests must be safe to repeat.
+move_data_first: Move its data to shared storage first, or it starts empty on another node.
+traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.
+next_limit: The next limit is the {{ resource }}, which is outside the swarm.
