@@ -1,0 +1,56 @@
+"""Words the result of a run once, so that the terminal, Markdown and HTML say the same thing.
+
+`present` returns a `RunView`, which `view` defines. The other modules each word one part of it:
+`verdict`, `capacity`, `events`, `recommendations` and `findings`. `phrases` has shared helpers.
+"""
+
+from __future__ import annotations
+
+from netsim.core.formatting import format_count, format_duration, format_rps
+from netsim.report.hostnames import with_hostnames
+from netsim.report.presentation import capacity
+from netsim.report.presentation.events import describe_events
+from netsim.report.presentation.findings import list_findings
+from netsim.report.presentation.recommendations import list_recommendations
+from netsim.report.presentation.verdict import describe_measurement, describe_verdict
+from netsim.report.presentation.view import KeyFigure, RunView, ThresholdRow
+from netsim.results.result import Result
+
+
+def present(result: Result) -> RunView:
+    """Word a result for people.
+
+    Args:
+        result: The result of a run.
+
+    Returns:
+        Plain text, not escaped for any format, in which nodes have the user's own hostnames.
+    """
+    result = with_hostnames(result)
+    setup, summary = result.setup, result.summary
+    size = [format_count(sum(group.count for group in setup.nodes), "node")]
+    if setup.services:
+        size.append(format_count(len(setup.services), "service"))
+    load = format_rps(summary.load_rps)
+    if summary.load_rps is not None and not summary.is_load_assumed:
+        size.append(load)
+    load_label = "Assumed load" if summary.is_load_assumed else "Current load"
+    return RunView(
+        name=result.name,
+        header=", ".join(size),
+        runs=f"{format_count(result.manifest.runs, 'run')} of {format_duration(setup.duration_s)}",
+        verdict=describe_verdict(result),
+        thresholds=[
+            ThresholdRow(each.status.upper(), each.text, describe_measurement(each))
+            for each in result.thresholds
+        ],
+        current_load=None if summary.load_rps is None else KeyFigure(load_label, load),
+        max_load=capacity.describe_max_load(result),
+        bottleneck=capacity.describe_bottleneck(result),
+        capacity_notes=list(capacity.list_capacity_notes(result)),
+        events=describe_events(result),
+        recommendations=list_recommendations(result),
+        assumptions=[capacity.describe_assumption(each) for each in summary.assumptions],
+        next_step=capacity.describe_next_step(summary),
+        findings=list_findings(result),
+    )

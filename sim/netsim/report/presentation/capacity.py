@@ -1,0 +1,121 @@
+"""Words the maximum load, the bottleneck and the assumptions that they depend on."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from netsim.core.formatting import format_list, format_number, format_percent, format_rps
+from netsim.network.model.resource_labels import resource_label
+from netsim.report.messages import render
+from netsim.report.presentation.phrases import format_max_load, format_rps_range
+from netsim.report.presentation.view import AssumptionRow, KeyFigure
+from netsim.results.result import Result
+from netsim.results.schema.summary import AssumedInput, Summary
+
+
+def count_capacity_digits(summary: Summary) -> int:
+    """Return the significant digits of a maximum load: fewer if it rests on assumptions."""
+    return 2 if summary.assumptions else 3
+
+
+def describe_max_load(result: Result) -> KeyFigure | None:
+    """Return the maximum load with its headroom and uncertainty, or None without requests."""
+    summary, command = result.summary, result.manifest.command
+    if summary.load_rps is None:
+        return None
+    if summary.capacity is None:
+        is_skipped = command is not None and command.advice == "none"
+        return KeyFigure("Max load", "not searched", "(--advice none)" if is_skipped else "")
+    factor, rps, spread = summary.capacity.factor.value, summary.capacity.rps, summary.range_per_s
+    value = format_max_load(rps, count_capacity_digits(summary))
+    if factor is None:
+        return KeyFigure("Max load", value, "the search ended without reaching the limit")
+    if factor == 0:
+        return KeyFigure("Max load", value, "even the lowest load fails")
+    if summary.is_load_assumed:
+        headroom = ""
+    elif factor < 1:
+        headroom = f"exceeded by {format_percent(1 / factor - 1, 2)} "
+    elif factor < 2:
+        headroom = f"{format_percent(factor - 1, 2)} headroom "
+    else:
+        headroom = f"{format_number(factor, 2)}x the current load "
+    uncertainty = ""
+    if spread is not None and spread.low != spread.high:
+        uncertainty = f"({format_rps_range(spread.low, spread.high, 2)} across the assumptions)"
+    elif rps.low is not None and rps.high is not None:
+        uncertainty = f"(95% CI {format_rps_range(rps.low, rps.high)})"
+    prefix = "about " if summary.assumptions else ""
+    return KeyFigure("Max load", prefix + value, (headroom + uncertainty).strip())
+
+
+def describe_bottleneck(result: Result) -> KeyFigure | None:
+    """Return the bottleneck or, if the search found none, the busiest resource of the runs."""
+    summary, busiest = result.summary, result.bottleneck
+    load = "the assumed load" if summary.is_load_assumed else "the current load"
+    if summary.capacity is not None and summary.capacity.cause is not None:
+        utilization = summary.capacity.utilization
+        detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
+        return KeyFigure("Bottleneck", render(summary.capacity.cause.message), detail)
+    if busiest.resource is None or not result.workload_metrics:
+        return None
+    detail = f"{format_percent(busiest.utilization.value, 2)} utilized"
+    return KeyFigure("Busiest resource", render(resource_label(busiest.resource)), detail)
+
+
+def list_capacity_notes(result: Result) -> Iterator[str]:
+    """Yield sentences that explain an overload or say what the maximum load refers to."""
+    summary, capacity = result.summary, result.summary.capacity
+    if summary.overload_reason is not None:
+        yield f"At the current load, {render(summary.overload_reason)}."
+    if capacity is not None:
+        if capacity.factor.value and capacity.limit not in (None, summary.overload_reason):
+            yield f"Above the max load, {render(capacity.limit)}."
+        bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
+        for cause in summary.causes:
+            is_resource = cause.message.code.startswith("bottleneck.")
+            if is_resource and (cause.code, cause.where) != bottleneck:
+                yield f"The current load is also limited by the {render(cause.message)}."
+    if summary.failing_workloads:
+        names = format_list(f'"{name}"' for name in summary.failing_workloads)
+        yield f"These figures leave out {names}, whose requests fail at any load."
+    elif summary.load_workloads and len(result.workload_metrics) > 1:
+        names = format_list((f'"{name}"' for name in summary.load_workloads), limit=4)
+        yield f"These loads count the requests of {names}. All request rates scale together."
+    yield from map(render, summary.notes)
+
+
+def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
+    """Return the table row of an assumed input."""
+    labels = {
+        "cpu_time": f"{assumed.name} CPU time",
+        "cores": "CPUs per node" if assumed.name == "node" else f"CPUs per {assumed.name} node",
+        "load": f"Load ({assumed.name})",
+    }
+    effect = ""
+    if assumed.at_low_per_s is not None:
+        at_low, at_high = (
+            format_rps(rps, 2).removesuffix(" req/s")
+            for rps in (assumed.at_low_per_s, assumed.at_high_per_s)
+        )
+        effect = f"{at_low} at {assumed.low}, {at_high} at {assumed.high}"
+    return AssumptionRow(
+        labels.get(assumed.kind, assumed.path),
+        assumed.value.replace("/s", " req/s") if assumed.kind == "load" else assumed.value,
+        effect,
+        re.sub(r"\.(exponential|lognormal)\.mean$", "", assumed.path),
+        is_prominent=bool(effect) or assumed.kind != "cpu_time",
+    )
+
+
+def describe_next_step(summary: Summary) -> str:
+    """Return how to replace the most influential assumption, or an empty string."""
+    for assumed in summary.assumptions[:1]:
+        if assumed.at_low_per_s and assumed.at_high_per_s:
+            low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
+            effect = f"It changes the max load by up to {format_number(high / low, 2)}x."
+            if assumed.kind == "cpu_time":
+                return f"Measure the CPU time per request of {assumed.name}. {effect}"
+            return f"Set the real number of CPUs per node. {effect}"
+    return ""

@@ -1,0 +1,126 @@
+"""Words the impact of faults, operations and the simulated node failure."""
+
+from __future__ import annotations
+
+import shlex
+
+from netsim.core.formatting import MISSING, format_count, format_duration, format_list
+from netsim.report.messages import render
+from netsim.report.presentation.phrases import format_seconds
+from netsim.report.presentation.view import EventRow, EventsView, Tone
+from netsim.results.docker_versions import list_newer_engine_fixes
+from netsim.results.result import Result
+from netsim.results.schema.failovers import FailoverMetrics, RecoveryState
+from netsim.results.schema.summary import NodeFailure
+
+# Errors that last until this close to the end of a run probably continue after it.
+END_MARGIN_S = 1.0
+# A suggested duration that is long enough for most swarms to recover from a node failure.
+RECOVERY_DURATION_S = 90
+# The wording and tone of each outcome, the worst first.
+OUTCOMES: dict[RecoveryState | None, tuple[str, Tone]] = {
+    "not_recovered": ("did not recover", "bad"),
+    "degraded": ("degraded at the end", "warning"),
+    None: ("still recovering at the end", "warning"),
+    "recovered": ("recovered", "good"),
+}
+
+
+def format_event(event: FailoverMetrics) -> str:
+    """Return the name of a fault or operation for use in a sentence: `"crash worker-3" at 5 s`."""
+    return f'"{event.fault}" at {format_duration(event.at_s)}'
+
+
+def format_outcome(outcome: RecoveryState | None, recovered_s: float | None) -> str:
+    """Return how an event ended, such as `recovered after 19 s`."""
+    if outcome == "recovered" and recovered_s is not None:
+        return f"recovered after {format_seconds(recovered_s)}"
+    return OUTCOMES[outcome][0]
+
+
+def describe_node_outage(failure: NodeFailure) -> str:
+    """Return how long the simulated node failure caused errors."""
+    return _format_outage(failure.errors_for_s, failure.observed_s)
+
+
+def _format_outage(errors_for_s: float | None, observed_s: float) -> str:
+    is_ongoing = errors_for_s and errors_for_s >= observed_s - END_MARGIN_S
+    return ("at least " if is_ongoing else "") + format_seconds(errors_for_s)
+
+
+def describe_events(result: Result) -> EventsView | None:
+    """Return the scenario's faults and operations, or else the simulated node failure."""
+    if not result.failovers:
+        failure = result.summary.node_failure
+        return None if failure is None else _describe_node_failure(result, failure)
+    events = sorted(
+        result.failovers,
+        key=lambda event: (list(OUTCOMES).index(event.outcome), -event.failed_requests),
+    )
+    notes = [
+        f"Requests failed because {render(cause.message)}."
+        for cause in result.summary.causes
+        if cause.code in ("undetected_node", "old_list")
+    ]
+    notes += map(render, list_newer_engine_fixes(result.setup.docker))
+    runs = result.manifest.runs
+    scope = f"mean of {runs} runs" if runs > 1 else "1 run"
+    rows = [_describe_event(result, event) for event in events]
+    return EventsView("Faults and operations", scope, rows, notes)
+
+
+def _describe_event(result: Result, event: FailoverMetrics) -> EventRow:
+    text = format_outcome(event.outcome, event.recovered_s.value)
+    samples = event.recovered_s.samples
+    if event.outcome == "recovered" and event.recovered_s.value is not None and None in samples:
+        text += f" in {len(samples) - samples.count(None)} of {len(samples)} runs"
+    return EventRow(
+        f"{event.fault} at {format_duration(event.at_s)}",
+        text,
+        _format_outage(event.outage_s.value, result.setup.duration_s - event.at_s),
+        f"{event.failed_requests:,.0f}" if result.workload_metrics else MISSING,
+        f"After {format_event(event)}, {render(event.cause.message)}." if event.cause else "",
+        OUTCOMES[event.outcome][1],
+    )
+
+
+def _describe_node_failure(result: Result, failure: NodeFailure) -> EventsView:
+    node, observed = failure.node, format_duration(failure.observed_s)
+    text, tone = format_outcome(failure.outcome, failure.recovered_s), OUTCOMES[failure.outcome][1]
+    cause = f"After the crash, {render(failure.cause.message)}." if failure.cause else ""
+    notes, flags = [], ""
+    if failure.stranded_services:
+        text, tone = "down until the node returns", "bad"
+        cause = f"No other node can run {format_list(failure.stranded_services)}."
+    elif failure.outcome is None or (failure.cause and failure.cause.code == "unserved"):
+        # The observation is too short to tell whether the swarm recovers.
+        text, cause = "tasks not replaced yet", ""
+        if failure.replaced_s is not None:
+            text = f"tasks replaced after {format_seconds(failure.replaced_s)}"
+        notes.append(
+            f"Recovery was not complete when the observation ended after {observed}. "
+            "To observe longer:"
+        )
+        crash = f"faults=[{{at: {failure.at_s:g}s, crash: {node}}}]"
+        flags = f"--set duration={RECOVERY_DURATION_S}s --set {shlex.quote(crash)}"
+    has_local_data = {
+        finding.detail.params.get("service")
+        for finding in result.findings
+        if finding.code == "LOCAL_DATA"
+    }
+    moved = (name for name in failure.services if name not in failure.stranded_services)
+    if emptied := [name for name in moved if name in has_local_data]:
+        tone = "bad"
+        notes.insert(0, f"Data loss: the new tasks of {format_list(emptied)} start with no data.")
+    services = failure.services
+    tasks = ", ".join(services) if len(services) <= 3 else format_count(len(services), "service")
+    row = EventRow(
+        f"{node} ({tasks})",
+        text,
+        describe_node_outage(failure),
+        f"{failure.failed_requests:,.0f}",
+        cause,
+        tone,
+    )
+    scope = f"one simulated crash, observed for {observed}"
+    return EventsView("Node failure", scope, [row], notes, flags)

@@ -1,0 +1,30 @@
+"""Small phrases that several parts of a run's report use."""
+
+from __future__ import annotations
+
+from netsim.core.formatting import format_duration, format_number, format_rps
+from netsim.core.stats.intervals import Estimate
+
+
+def to_sentence(clause: str) -> str:
+    """Capitalize a clause that starts with an ordinary word, and end it with a period."""
+    return f"{clause[:1].upper()}{clause[1:]}."
+
+
+def format_rps_range(low: float, high: float, digits: int = 3) -> str:
+    """Format a range of request rates, such as `263-315 req/s`."""
+    return f"{format_rps(low, digits).removesuffix(' req/s')}-{format_rps(high, digits)}"
+
+
+def format_max_load(rps: Estimate, digits: int = 3) -> str:
+    """Format a maximum load, or the bound on it if the search did not reach it."""
+    if rps.value is not None:
+        return format_rps(rps.value, digits)
+    if rps.low is not None:
+        return f"more than {format_rps(rps.low, digits)}"
+    return f"less than {format_rps(rps.high, digits)}"
+
+
+def format_seconds(seconds: float | None) -> str:
+    """Format the time that a recovery takes, which is not known to more than two digits."""
+    return format_duration(seconds and float(format_number(seconds, 2).replace(",", "")))

@@ -1,0 +1,71 @@
+"""Words recommendations: what to change, its simulated effect and how to apply it."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator
+
+from netsim.core.formatting import format_count, format_duration, format_number, format_percent
+from netsim.report.messages import render
+from netsim.report.presentation.capacity import count_capacity_digits
+from netsim.report.presentation.events import format_event, format_outcome
+from netsim.report.presentation.phrases import format_max_load, to_sentence
+from netsim.report.presentation.view import Effect, RecommendationView
+from netsim.results.result import Result
+from netsim.results.schema.summary import Recommendation
+
+HOURS_PER_MONTH = 730
+# A remedy for a fault mentions latency only if it multiplies the p99 by this much.
+NOTABLE_SLOWDOWN = 1.5
+
+
+def list_recommendations(result: Result) -> list[RecommendationView]:
+    """Return all recommendations, including the one against the simulated node failure."""
+    failure = result.summary.node_failure
+    recommendations = (failure and failure.recommendation, *result.summary.recommendations)
+    return [describe_recommendation(result, each) for each in recommendations if each]
+
+
+def describe_recommendation(result: Result, recommendation: Recommendation) -> RecommendationView:
+    """Word one of a result's recommendations."""
+    notes = [render(note) for note in recommendation.notes]
+    if recommendation.duration_s is not None:
+        duration = format_duration(recommendation.duration_s)
+        notes.append(f"Both figures come from runs extended to {duration}.")
+    if recommendation.runs is not None:
+        notes.append(f"Both figures are based on {format_count(recommendation.runs, 'run')}.")
+    overrides = recommendation.set
+    flags = " ".join(f"--set {shlex.quote(f'{key}={value}')}" for key, value in overrides.items())
+    command, shell_line = result.manifest.command, flags
+    if command is not None and command.file:
+        shell_line = command.model_copy(update={"set": command.set | overrides}).format_for_shell()
+    effects = [each for each in _list_effects(result, recommendation) if each.before != each.after]
+    title = to_sentence(render(recommendation.title))
+    return RecommendationView(title, " ".join(notes), effects, flags, shell_line)
+
+
+def _list_effects(result: Result, recommendation: Recommendation) -> Iterator[Effect]:
+    before, after, failure = recommendation.before, recommendation.after, result.summary.node_failure
+    if before.rps is not None and after.rps is not None:
+        digits = count_capacity_digits(result.summary)
+        yield Effect("Max load", *(format_max_load(rps, digits) for rps in (before.rps, after.rps)))
+        yield Effect("Error rate", *map(format_percent, (before.error_rate, after.error_rate)))
+    label = "Failed requests"
+    if recommendation.failover_index is not None:
+        event = format_event(result.failovers[recommendation.failover_index])
+        if before.outcome != after.outcome:
+            outcomes = (format_outcome(each.outcome, each.recovered_s) for each in (before, after))
+            yield Effect(f"After {event}", *outcomes)
+        else:
+            label += f" after {event}"
+    elif recommendation.goal == "node_failure" and failure is not None:
+        label += f" in the first {format_duration(failure.observed_s)} without {failure.node}"
+    if before.failed_requests is not None and after.failed_requests is not None:
+        yield Effect(label, f"{before.failed_requests:,.0f}", f"{after.failed_requests:,.0f}")
+    if before.p99_s and after.p99_s:
+        is_slower = after.p99_s >= NOTABLE_SLOWDOWN * before.p99_s
+        if is_slower or recommendation.goal == "capacity":
+            yield Effect("p99", format_duration(before.p99_s), format_duration(after.p99_s))
+    if result.price_per_h is not None and recommendation.price_per_h is not None:
+        prices = (result.price_per_h, recommendation.price_per_h)
+        yield Effect("Cost per month", *(format_number(each * HOURS_PER_MONTH) for each in prices))

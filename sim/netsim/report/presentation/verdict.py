@@ -1,0 +1,108 @@
+"""Words the thresholds and the overall verdict."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from netsim.core.formatting import (
+    format_change,
+    format_count,
+    format_list,
+    format_percent,
+    format_quantity,
+)
+from netsim.report.messages import render
+from netsim.report.presentation.events import describe_node_outage, format_event
+from netsim.report.presentation.view import Verdict
+from netsim.results.result import Result
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.scenario.findings import WILL_NOT_DEPLOY
+
+# A workload with at least this error rate is mentioned in the verdict.
+NOTABLE_ERROR_RATE = 0.01
+_RUN_QUANTILES = {0.5: "median run", 0.95: "95th percentile of runs", 1.0: "worst run"}
+
+
+def describe_measurement(threshold: ThresholdResult) -> str:
+    """Return what was measured for a threshold, such as `325 ms (95% CI 305 ms to 345 ms)`."""
+    reason = render(threshold.reason) if threshold.reason else ""
+    if threshold.value is None:
+        return reason or "not measured"
+    value, low, high = (
+        format_change(number) if threshold.relative else format_quantity(number, threshold.unit)
+        for number in (threshold.value, threshold.low, threshold.high)
+    )
+    has_interval = threshold.low is not None and threshold.high is not None
+    details = [
+        threshold.worst_match,
+        _RUN_QUANTILES.get(threshold.run_quantile or 0.0),
+        f"95% CI {low} to {high}" if has_interval and low != high else None,
+    ]
+    text = f"{value} ({', '.join(filter(None, details))})" if any(details) else value
+    if threshold.status != "inconclusive":
+        return text
+    if threshold.more_runs:
+        return f"{text}; about {format_count(threshold.more_runs, 'more run')} would decide it"
+    return f"{text}; {reason}" if reason else text
+
+
+def describe_verdict(result: Result) -> Verdict:
+    """Return the verdict that matches the exit code, with the most important warning."""
+    if result.interrupted:
+        runs = format_count(result.manifest.runs, "complete run")
+        return Verdict("INTERRUPTED", f"The figures are based on {runs}.", "warning")
+    counts = Counter(threshold.status for threshold in result.thresholds)
+    total = format_count(len(result.thresholds), "threshold")
+    problem = next(_list_problems(result), None)
+    if result.status == "fail":
+        sentence = f"{counts['fail']} of {total} failed."
+        return Verdict("FAIL", f"{sentence} {problem}" if problem else sentence, "bad")
+    warning = problem or _describe_node_risk(result)
+    suffix = f" {warning}" if warning else ""
+    if result.status == "inconclusive":
+        sentence = f"{counts['inconclusive']} of {total} could not be decided.{suffix}"
+        return Verdict("INCONCLUSIVE", sentence, "warning")
+    if result.thresholds:
+        sentence = f"{counts['pass']} of {total} met.{suffix}"
+        return Verdict("PASS", sentence, "warning" if problem else "good")
+    if result.summary.is_load_assumed:
+        sentence = f"The load is assumed and no thresholds are set.{suffix}"
+        return Verdict("ESTIMATE", sentence, "warning" if problem else "neutral")
+    if problem:
+        return Verdict("PASS", f"Only because no thresholds are set.{suffix}", "warning")
+    return Verdict("PASS", f"No thresholds are set, so nothing was checked.{suffix}", "neutral")
+
+
+def _list_problems(result: Result) -> Iterator[str]:
+    """Yield a sentence for each thing that went wrong in the runs, the most serious first."""
+    summary = result.summary
+    if any(finding.code == WILL_NOT_DEPLOY for finding in result.findings):
+        yield "Docker would reject this stack file."
+    for event in result.failovers:
+        if event.outcome == "not_recovered":
+            yield f"The swarm did not recover from {format_event(event)}."
+    rates = {name: each.error_rate.value or 0.0 for name, each in result.workload_metrics.items()}
+    worst = max(rates, key=rates.__getitem__, default="")
+    if rates.get(worst, 0.0) >= NOTABLE_ERROR_RATE:
+        of_workload = f' of "{worst}"' if len(rates) > 1 else ""
+        yield f"{format_percent(rates[worst])} of the requests{of_workload} failed."
+    if summary.load_status == "overloaded":
+        yield "The load is above the max load."
+    if summary.load_status == "failing":
+        yield "The load is not sustained."
+    for event in result.failovers:
+        if event.outcome == "degraded":
+            yield f"The swarm is degraded after {format_event(event)}."
+
+
+def _describe_node_risk(result: Result) -> str | None:
+    failure = result.summary.node_failure
+    if failure is None:
+        return None
+    if failure.stranded_services:
+        services = format_list(failure.stranded_services, limit=3)
+        return f"Losing {failure.node} takes down {services}."
+    if failure.errors_for_s and round(failure.failed_requests):
+        return f"Losing {failure.node} causes {describe_node_outage(failure)} of errors."
+    return None

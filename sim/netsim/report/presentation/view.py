@@ -1,0 +1,177 @@
+"""The worded content of a run's report, independent of the output format."""
+
+from __future__ import annotations
+
+from typing import Literal, NamedTuple
+
+from netsim.scenario.findings import Severity
+
+Tone = Literal["good", "warning", "bad", "neutral"]
+
+
+class Verdict(NamedTuple):
+    """The overall result, which matches the exit code.
+
+    Attributes:
+        word: PASS, FAIL, INCONCLUSIVE, ESTIMATE or INTERRUPTED.
+        sentence: The reason for it, followed by the most important warning, if there is one.
+        tone: How to color it. A PASS in spite of failing requests is not "good".
+    """
+
+    word: str
+    sentence: str
+    tone: Tone
+
+
+class KeyFigure(NamedTuple):
+    """A headline number, such as "Max load", "288 req/s" and "20% headroom". Detail is optional."""
+
+    label: str
+    value: str
+    detail: str = ""
+
+
+class ThresholdRow(NamedTuple):
+    """A threshold with its status word and the measured value."""
+
+    status: str
+    threshold: str
+    measured: str
+
+
+class EventRow(NamedTuple):
+    """The impact of a fault, an operation or the simulated node failure.
+
+    Attributes:
+        event: What happened, such as "crash worker-3 at 5 s".
+        result: How it ended, such as "recovered after 19 s".
+        errors_for: How long clients saw errors.
+        failed_requests: The number of failed requests per run.
+        cause: A sentence that explains the result, or an empty string.
+        tone: How to color the result.
+    """
+
+    event: str
+    result: str
+    errors_for: str
+    failed_requests: str
+    cause: str
+    tone: Tone
+
+
+class EventsView(NamedTuple):
+    """The scenario's faults and operations or, if it has none, the simulated node failure.
+
+    Attributes:
+        title: "Node failure" or "Faults and operations".
+        scope: What was simulated, to be shown next to the title.
+        rows: The events, the worst first.
+        notes: Sentences to show below the rows.
+        flags: Options of `netsim run` that the last note refers to, or an empty string.
+    """
+
+    title: str
+    scope: str
+    rows: list[EventRow]
+    notes: list[str]
+    flags: str = ""
+
+
+class Effect(NamedTuple):
+    """One figure before and after a recommended change."""
+
+    label: str
+    before: str
+    after: str
+
+
+class RecommendationView(NamedTuple):
+    """A simulated change.
+
+    Attributes:
+        title: An imperative sentence.
+        note: Reasons and caveats, or an empty string.
+        effects: The figures that change, including the cost.
+        flags: The `--set` options that apply the change, quoted for a shell.
+        command: The complete command with these options; only `flags` without a scenario file.
+    """
+
+    title: str
+    note: str
+    effects: list[Effect]
+    flags: str
+    command: str
+
+
+class AssumptionRow(NamedTuple):
+    """An input that the stack file does not give.
+
+    Attributes:
+        input: What it is, such as "web CPU time".
+        assumed: The value that was used.
+        effect: The maximum load in req/s at both ends of its range. Empty if it matters little.
+        key: The scenario key with which `--set` replaces it.
+        is_prominent: Whether a short report should show it.
+    """
+
+    input: str
+    assumed: str
+    effect: str
+    key: str
+    is_prominent: bool
+
+
+class FindingRow(NamedTuple):
+    """A problem in a stack file, a limit that is at risk, or a warning about the simulation.
+
+    Attributes:
+        severity: error, warning or note.
+        code: Identifies the kind of problem, such as "local-data".
+        location: "FILE:LINE", or an empty string.
+        problem: One or two sentences.
+        fix: An imperative sentence, or an empty string.
+        is_prominent: Whether a short report should show it.
+    """
+
+    severity: Severity
+    code: str
+    location: str
+    problem: str
+    fix: str
+    is_prominent: bool
+
+
+class RunView(NamedTuple):
+    """Everything that the terminal, Markdown and HTML reports of a run have in common.
+
+    Attributes:
+        name: The name of the scenario.
+        header: Its size, such as "11 nodes, 3 services, 240 req/s".
+        runs: The number and length of the runs, such as "5 runs of 25 s".
+        verdict: The overall result.
+        thresholds: The thresholds in scenario order.
+        current_load: The load in req/s. None if there are no requests.
+        max_load: The maximum load with its headroom. None if there are no requests.
+        bottleneck: The resource that determines it, with its utilization. None if it is unknown.
+        capacity_notes: Sentences that qualify the maximum load or explain an overload.
+        events: Faults and operations, or the node failure. None if neither was simulated.
+        recommendations: The simulated changes, those against failures first.
+        assumptions: The assumed inputs, the most influential first.
+        next_step: How to replace the most influential assumption, or an empty string.
+        findings: The findings by decreasing severity.
+    """
+
+    name: str
+    header: str
+    runs: str
+    verdict: Verdict
+    thresholds: list[ThresholdRow]
+    current_load: KeyFigure | None
+    max_load: KeyFigure | None
+    bottleneck: KeyFigure | None
+    capacity_notes: list[str]
+    events: EventsView | None
+    recommendations: list[RecommendationView]
+    assumptions: list[AssumptionRow]
+    next_step: str
+    findings: list[FindingRow]

@@ -1,0 +1,296 @@
+"""The sections of a run's text report, which the terminal and Markdown renderers lay out."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
+from typing import NamedTuple
+
+from netsim.core.formatting import (
+    MISSING,
+    format_bit_rate,
+    format_count,
+    format_duration,
+    format_number,
+    format_percent,
+)
+from netsim.report.messages import render
+from netsim.report.presentation.phrases import format_seconds
+from netsim.report.presentation.view import EventsView, FindingRow, RunView
+from netsim.results.result import Result
+from netsim.results.schema.base import SampledEstimate
+from netsim.results.schema.services import JobMetrics
+from netsim.results.schema.workloads import WorkloadMetrics
+
+# Without `verbose`, longer lists are cut off.
+MAX_ROWS = 8
+MAX_RECOMMENDATIONS = 3
+MAX_FINDINGS = 4
+# Unfinished requests get a column if they are at least this fraction of a workload.
+NOTABLE_UNFINISHED = 0.005
+HEADLINE_LATENCIES = ("p50", "p95", "p99")
+MILESTONES = {
+    "exit_detected_s": "Exit detected",
+    "gossip_removed_s": "Removed from LB",
+    "node_down_s": "Node marked Down",
+    "leader_elected_s": "Leader elected",
+    "replaced_s": "Tasks replaced",
+    "recovered_s": "Recovered",
+    "node_back_s": "Node Ready again",
+    "takeover_s": "VRRP takeover",
+}
+
+
+class TextTable(NamedTuple):
+    """Rows of cells. `right` has the indexes of the right-aligned columns."""
+
+    header: Sequence[str]
+    rows: Sequence[Sequence[str]]
+    right: Collection[int] = ()
+
+
+class ShellText(NamedTuple):
+    """Command-line text, which is never wrapped."""
+
+    text: str
+
+
+class ListEntry(NamedTuple):
+    """A line that starts with a marker such as `1.`, with details indented below it."""
+
+    marker: str
+    text: str
+    details: Sequence[str | ShellText]
+
+
+Block = str | TextTable | ShellText | ListEntry
+
+
+class TextSection(NamedTuple):
+    """A heading, an optional qualifier for it, and the content. Strings are paragraphs."""
+
+    title: str
+    scope: str
+    blocks: list[Block]
+
+
+def build_sections(result: Result, view: RunView, *, verbose: bool) -> list[TextSection]:
+    """Return the non-empty sections between the header line and the verdict.
+
+    Args:
+        result: The result, with the user's hostnames.
+        view: Its wording.
+        verbose: Whether to include all rows and details.
+    """
+    has_events = bool(result.failovers)
+    limit = None if verbose else MAX_ROWS
+    workloads = list(_list_workloads(result, limit))
+    main = result.workload_metrics.get(result.summary.workload or "")
+    is_single = len(result.workload_metrics) == 1
+    if main and is_single and _is_unremarkable(main) and not (has_events or verbose):
+        workloads = []  # The line with the current load says it all.
+    assumptions = [row for row in view.assumptions if verbose or row.is_prominent]
+    thresholds = view.thresholds
+    if limit and len(thresholds) > limit:
+        thresholds = sorted(thresholds, key=lambda row: row.status)  # FAIL comes first.
+    sections = [
+        TextSection(
+            "Assumptions",
+            "not in the stack file; change them with --set KEY=VALUE",
+            _cut_table(
+                ("Input", "Assumed", "Max load in req/s if different", "Key"),
+                [row[:4] for row in assumptions],
+                hidden=len(view.assumptions) - len(assumptions),
+            ),
+        ),
+        TextSection(
+            "Thresholds",
+            "including faults and operations" if has_events else "all nodes up",
+            _cut_table((), thresholds, limit),
+        ),
+        TextSection(
+            "Capacity",
+            "all nodes up" if has_events else "estimate" if view.assumptions else "",
+            list(_list_capacity(view, None if workloads else main)),
+        ),
+        TextSection("Workloads", "including faults and operations" if has_events else "", workloads),
+        TextSection("Jobs, autoscaling and queues", "per run", list(_list_services(result))),
+        *([_build_events_section(view.events, limit)] if view.events else []),
+        TextSection(
+            "Recovery timeline",
+            "time after the event",
+            list(_list_milestones(result, limit)) if verbose or not result.workload_metrics else [],
+        ),
+        TextSection("Recommendations", "simulated", list(_list_recommendations(view, verbose=verbose))),
+        TextSection("Findings", "", list(_list_findings(view.findings, verbose=verbose))),
+        TextSection("Simulation", "", list(_list_run_details(result, verbose=verbose))),
+    ]
+    return [section for section in sections if section.blocks]
+
+
+def _is_unremarkable(workload: WorkloadMetrics) -> bool:
+    """Return whether all requests succeeded and there are no routes to list."""
+    return not (workload.failed or _has_unfinished(workload) or len(workload.routes) > 1)
+
+
+def _has_unfinished(workload: WorkloadMetrics) -> bool:
+    return workload.sent - workload.completed - workload.failed > NOTABLE_UNFINISHED * workload.sent
+
+
+def _cut_table(
+    header: Sequence[str],
+    rows: Sequence[Sequence[str]],
+    limit: int | None = None,
+    right: Collection[int] = (),
+    hidden: int = 0,
+) -> list[Block]:
+    """Return a table of the first `limit` rows, followed by a count of the others."""
+    hidden += len(rows) - len(rows[:limit])
+    blocks: list[Block] = [TextTable(header, rows[:limit], right)] if rows else []
+    return [*blocks, f"{hidden} more not shown (-v lists all)."] if hidden else blocks
+
+
+def _list_capacity(view: RunView, workload: WorkloadMetrics | None) -> Iterator[Block]:
+    figures = [view.current_load, view.max_load]
+    if view.current_load and workload:
+        latencies = (f"{p} {format_duration(workload.latency_s[p].value)}" for p in HEADLINE_LATENCIES if workload.latency_s[p].value is not None)
+        figures[0] = view.current_load._replace(detail="   ".join(latencies))
+    width = max((len(each.value) for each in figures if each), default=0)
+    rows = [(each.label, f"{each.value:{width}}   {each.detail}") for each in figures if each]
+    if view.bottleneck:
+        rows.append((view.bottleneck.label, ", ".join(filter(None, view.bottleneck[1:]))))
+    yield from _cut_table((), rows)
+    yield from view.capacity_notes
+
+
+def _list_workloads(result: Result, limit: int | None) -> Iterator[Block]:
+    """Yield tables of requests and transfers. Request rates count by start, so that they add up."""
+    measured_s = result.manifest.runs * result.setup.duration_s
+    requests: list[tuple[str, WorkloadMetrics]] = []
+    transfers = []
+    for name, workload in result.workload_metrics.items():
+        if workload.speed_bps is None or workload.transfer_time_s is None:
+            requests.append((name, workload))
+            if len(workload.routes) > 1:
+                requests += [(f"  {route}", each) for route, each in workload.routes.items()]
+        else:
+            time_s = workload.transfer_time_s.value
+            duration = "not finished" if time_s is None else format_duration(time_s)
+            transfers.append((name, format_bit_rate(workload.speed_bps.value), duration))
+    has_unfinished = any(_has_unfinished(each) for _, each in requests)
+    rate_titles = ("Offered", "Succeeded", "Failed", "Unfinished")[: 4 if has_unfinished else 3]
+    rows = []
+    for name, each in requests:
+        counts = (each.sent, each.completed, each.failed, each.sent - each.completed - each.failed)
+        rates = [f"{format_number(count / measured_s)} req/s" for count in counts]
+        latencies = (format_duration(each.latency_s[p].value) for p in ("p50", "p99"))
+        error_rate = format_percent(each.error_rate.value)
+        rows.append((name, *rates[: len(rate_titles)], error_rate, *latencies))
+    header = ("Workload", *rate_titles, "Error rate", "p50", "p99")
+    yield from _cut_table(header, rows, limit, range(1, len(header)))
+    yield from _cut_table(("Transfer", "Speed", "Duration"), transfers, limit, (1, 2))
+    for name, workload in list(result.workload_metrics.items())[:limit]:
+        if workload.errors:
+            errors = Counter(workload.errors).most_common(3)
+            shares = (f"{error} ({format_percent(n / workload.failed, 2)})" for error, n in errors)
+            yield f'Errors of "{name}": {", ".join(shares) if errors[1:] else errors[0][0]}.'
+        reason = result.null_reasons.get(f"workloads.{name}.latency_s.p99")
+        if reason and workload.completed and workload.speed_bps is None:
+            yield f'No p99 for "{name}": {render(reason)}.'
+
+
+def _list_services(result: Result) -> Iterator[Block]:
+    jobs, scaled = [], []
+    for name, service in result.services.items():
+        if isinstance(service, JobMetrics):
+            finished = _format_milestone(service.finished_at_s)
+            counts = (format_number(each.value) for each in (service.completed, service.failed))
+            jobs.append((name, *counts, "not finished" if finished == MISSING else finished))
+        else:
+            figures = (service.replicas_mean, service.replicas_max, service.decisions)
+            scaled.append((name, *(format_number(each.value) for each in figures)))
+    yield from _cut_table(("Job", "Completed tasks", "Failed tasks", "Finished at"), jobs, None, (1, 2))
+    header = ("Autoscaled service", "Mean replicas", "Max replicas", "Scaling steps")
+    yield from _cut_table(header, scaled, None, (1, 2, 3))
+    queues = []
+    for name, queue in result.queues.items():
+        lost = sum(each.value or 0.0 for each in (queue.rejected, queue.dropped, queue.lost))
+        figures_of_queue = (queue.published, queue.failed, queue.depth["mean"], queue.depth["max"])
+        published, failed, *depths = (format_number(each.value) for each in figures_of_queue)
+        wait = format_duration(queue.oldest_s.value)
+        queues.append((name, published, failed, format_number(lost), *depths, wait))
+    queue_header = ("Queue", "Published", "Failed", "Lost", "Mean depth", "Max depth", "Longest wait")
+    yield from _cut_table(queue_header, queues, None, range(1, 7))
+
+
+def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
+    subject = "Node (services)" if events.title == "Node failure" else "Event"
+    rows = [(row.event, row.errors_for, row.failed_requests, row.result) for row in events.rows]
+    blocks = _cut_table((subject, "Errors for", "Failed requests", "Result"), rows, limit, (1, 2))
+    blocks += [row.cause for row in events.rows[:limit] if row.cause]
+    blocks += events.notes
+    if events.flags:
+        blocks.append(ShellText(events.flags))
+    return TextSection(events.title, events.scope, blocks)
+
+
+def _list_milestones(result: Result, limit: int | None) -> Iterator[Block]:
+    for event in result.failovers[:limit]:
+        times = ((label, getattr(event, field)) for field, label in MILESTONES.items())
+        reached = sorted(
+            ((label, time) for label, time in times if time and time.value is not None),
+            key=lambda milestone: milestone[1].value,
+        )
+        if reached:
+            rows = [(label, _format_milestone(time)) for label, time in reached]
+            yield TextTable((f"{event.fault} at {format_duration(event.at_s)}", ""), rows)
+
+
+def _format_milestone(time_s: SampledEstimate) -> str:
+    """Format a mean time with its range, and the number of runs if not all of them reached it."""
+    reached = [sample for sample in time_s.samples if sample is not None]
+    text = format_seconds(time_s.value)
+    if len(ends := dict.fromkeys(map(format_seconds, sorted(reached)))) > 1:
+        text += f" ({next(iter(ends))} to {next(reversed(ends))})"
+    if 0 < len(reached) < len(time_s.samples):
+        text += f", occurred in {len(reached)} of {len(time_s.samples)} runs"
+    return text
+
+
+def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[Block]:
+    shown = view.recommendations[: None if verbose else MAX_RECOMMENDATIONS]
+    for number, each in enumerate(shown, 1):
+        effects = [f"{label}: {before} -> {after}" for label, before, after in each.effects]
+        details = [*effects, ShellText(each.flags)]
+        yield ListEntry(f"{number}.", f"{each.title} {each.note}".strip(), details)
+    yield from _cut_table((), [], hidden=len(view.recommendations) - len(shown))
+
+
+def _list_findings(findings: Sequence[FindingRow], *, verbose: bool) -> Iterator[Block]:
+    """Yield all findings or, without `verbose`, the first of each of the most important kinds."""
+    first_by_code = {row.code: row for row in reversed(findings) if row.is_prominent}
+    shown = [row for row in findings if verbose or first_by_code.get(row.code) is row]
+    shown = shown[: None if verbose else MAX_FINDINGS]
+    for row in shown:
+        details = [row.problem, *([f"Fix: {row.fix}"] if row.fix else [])]
+        yield ListEntry("", f"{row.severity}[{row.code}] {row.location}".strip(), details)
+    yield from _cut_table((), [], hidden=len(findings) - len(shown) if shown else 0)
+
+
+def _list_run_details(result: Result, *, verbose: bool) -> Iterator[Block]:
+    manifest = result.manifest
+    if (precision := manifest.precision) is not None:
+        target, achieved = format_percent(precision.target), format_percent(precision.achieved, 2)
+        worst = f"The least precise metric is {precision.metric}, at ±{achieved}."
+        yield {
+            "precision": f"The target precision of ±{target} was reached. {worst}",
+            "max_runs": f"The maximum number of runs did not reach ±{target}. {worst}",
+            "max_time": f"The time limit ended the runs before they reached ±{target}. {worst}",
+            "no_data": f"The precision of ±{target} cannot be checked: a run measured nothing.",
+        }[precision.stopped_by]
+    if verbose:
+        yield (
+            f"Seed {manifest.seed}, {manifest.engine} engine, "
+            f"{format_count(manifest.events, 'event')} in {format_duration(manifest.wall_s)}, "
+            f"{format_count(result.summary.trials, 'additional trial')}."
+        )
