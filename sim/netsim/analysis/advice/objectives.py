@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from netsim.analysis.advice.bisection import CHECKPOINT_CONFIDENCE
 from netsim.core.errors import EngineError
-from netsim.core.stats.intervals import LEVEL, Estimate, t_quantile
+from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
 from netsim.results.schema.thresholds import Status
 from netsim.results.thresholds.verdict import (
     ExpectationError,
@@ -184,7 +184,7 @@ def _widen_for_checkpoint(estimate: Estimate, runs: int) -> Estimate:
     if value is None or low is None or high is None:
         return estimate
     wide, narrow = (
-        t_quantile((1 + level) / 2, runs - 1) for level in (CHECKPOINT_CONFIDENCE, LEVEL)
+        t_quantile((1 + level) / 2, runs - 1) for level in (CHECKPOINT_CONFIDENCE, CONFIDENCE_LEVEL)
     )
     factor = wide / narrow
     return Estimate(value, value - factor * (value - low), value + factor * (high - value))

@@ -14,7 +14,7 @@ from netsim.analysis.advice.bisection import SearchSample
 from netsim.analysis.advice.objectives import MAX_DISTANCE, Objectives, parse_threshold
 from netsim.analysis.advice.trial import Trial
 from netsim.core.messages import Message, message
-from netsim.core.stats.intervals import Estimate, rounded
+from netsim.core.stats.intervals import Estimate, round_for_output
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import connections, dns, max_connections
 from netsim.results.build import expectation_row
@@ -73,7 +73,11 @@ class TrialOutcome:
     def estimates(self) -> list[Estimate]:
         """The measured value of each threshold, rounded as in a result."""
         return [
-            Estimate(rounded(threshold.value), rounded(threshold.low), rounded(threshold.high))
+            Estimate(
+                round_for_output(threshold.value),
+                round_for_output(threshold.low),
+                round_for_output(threshold.high),
+            )
             for threshold in self.thresholds
         ]
 

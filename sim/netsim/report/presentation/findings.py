@@ -50,7 +50,9 @@ def _describe_finding(finding: Finding) -> FindingRow:
 
 
 def _describe_limit(limit: Limit) -> FindingRow:
-    is_prominent = limit.status == "exceeded" or (limit.status == "risk" and limit.id in HIDDEN_RISKS)
+    is_prominent = limit.status == "exceeded" or (
+        limit.status == "risk" and limit.id in HIDDEN_RISKS
+    )
     severity: Severity = "warning" if is_prominent or limit.status == "near" else "note"
     return FindingRow(
         "error" if limit.status == "exceeded" else severity,

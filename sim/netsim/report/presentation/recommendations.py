@@ -45,7 +45,11 @@ def describe_recommendation(result: Result, recommendation: Recommendation) -> R
 
 
 def _list_effects(result: Result, recommendation: Recommendation) -> Iterator[Effect]:
-    before, after, failure = recommendation.before, recommendation.after, result.summary.node_failure
+    before, after, failure = (
+        recommendation.before,
+        recommendation.after,
+        result.summary.node_failure,
+    )
     if before.rps is not None and after.rps is not None:
         digits = count_capacity_digits(result.summary)
         yield Effect("Max load", *(format_max_load(rps, digits) for rps in (before.rps, after.rps)))

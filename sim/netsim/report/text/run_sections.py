@@ -113,7 +113,9 @@ def build_sections(result: Result, view: RunView, *, verbose: bool) -> list[Text
             "all nodes up" if has_events else "estimate" if view.assumptions else "",
             list(_list_capacity(view, None if workloads else main)),
         ),
-        TextSection("Workloads", "including faults and operations" if has_events else "", workloads),
+        TextSection(
+            "Workloads", "including faults and operations" if has_events else "", workloads
+        ),
         TextSection("Jobs, autoscaling and queues", "per run", list(_list_services(result))),
         *([_build_events_section(view.events, limit)] if view.events else []),
         TextSection(
@@ -121,7 +123,9 @@ def build_sections(result: Result, view: RunView, *, verbose: bool) -> list[Text
             "time after the event",
             list(_list_milestones(result, limit)) if verbose or not result.workload_metrics else [],
         ),
-        TextSection("Recommendations", "simulated", list(_list_recommendations(view, verbose=verbose))),
+        TextSection(
+            "Recommendations", "simulated", list(_list_recommendations(view, verbose=verbose))
+        ),
         TextSection("Findings", "", list(_list_findings(view.findings, verbose=verbose))),
         TextSection("Simulation", "", list(_list_run_details(result, verbose=verbose))),
     ]
@@ -153,7 +157,11 @@ def _cut_table(
 def _list_capacity(view: RunView, workload: WorkloadMetrics | None) -> Iterator[Block]:
     figures = [view.current_load, view.max_load]
     if view.current_load and workload:
-        latencies = (f"{p} {format_duration(workload.latency_s[p].value)}" for p in HEADLINE_LATENCIES if workload.latency_s[p].value is not None)
+        latencies = (
+            f"{p} {format_duration(workload.latency_s[p].value)}"
+            for p in HEADLINE_LATENCIES
+            if workload.latency_s[p].value is not None
+        )
         figures[0] = view.current_load._replace(detail="   ".join(latencies))
     width = max((len(each.value) for each in figures if each), default=0)
     rows = [(each.label, f"{each.value:{width}}   {each.detail}") for each in figures if each]
@@ -209,7 +217,9 @@ def _list_services(result: Result) -> Iterator[Block]:
         else:
             figures = (service.replicas_mean, service.replicas_max, service.decisions)
             scaled.append((name, *(format_number(each.value) for each in figures)))
-    yield from _cut_table(("Job", "Completed tasks", "Failed tasks", "Finished at"), jobs, None, (1, 2))
+    yield from _cut_table(
+        ("Job", "Completed tasks", "Failed tasks", "Finished at"), jobs, None, (1, 2)
+    )
     header = ("Autoscaled service", "Mean replicas", "Max replicas", "Scaling steps")
     yield from _cut_table(header, scaled, None, (1, 2, 3))
     queues = []
@@ -219,7 +229,15 @@ def _list_services(result: Result) -> Iterator[Block]:
         published, failed, *depths = (format_number(each.value) for each in figures_of_queue)
         wait = format_duration(queue.oldest_s.value)
         queues.append((name, published, failed, format_number(lost), *depths, wait))
-    queue_header = ("Queue", "Published", "Failed", "Lost", "Mean depth", "Max depth", "Longest wait")
+    queue_header = (
+        "Queue",
+        "Published",
+        "Failed",
+        "Lost",
+        "Mean depth",
+        "Max depth",
+        "Longest wait",
+    )
     yield from _cut_table(queue_header, queues, None, range(1, 7))
 
 
