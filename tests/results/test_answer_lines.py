@@ -5,7 +5,6 @@ from __future__ import annotations
 import shlex
 from typing import Any
 
-from netsim.report.text.terminal import summary
 from netsim.report.text.verdict import answer_lines, expectation_lines
 from netsim.results.result import Result
 from tests.results.fake_results import result

@@ -12,7 +12,7 @@ import pytest
 import netsim
 from netsim.analysis.sweep.worker import metrics
 from netsim.report.html.context import page
-from netsim.report.text.terminal import summary
+from netsim.report.text.terminal import render_run
 from netsim.results.result import Result
 from tests.helpers import scenario_from
 
@@ -48,7 +48,7 @@ def test_a_job_that_is_over(tmp_path: Path) -> None:
     assert found["completed"]["samples"] == [4, 4, 4]
     assert found["failed"]["samples"] == [1, 1, 1]
     assert all(20 < at < 23 for at in found["over_s"]["samples"])
-    text = summary(result)
+    text = render_run(result)
     assert "job: 4 tasks completed, 1 failed; the job was over at 2" in text
     assert metrics(result.to_dict())["services.job.completed"] == found["completed"]["value"]
     (line,) = page(result)["services"]
@@ -60,7 +60,7 @@ def test_a_job_that_is_not_over(tmp_path: Path) -> None:
     result = ran(JOB.replace("RUN", "40s"), tmp_path)
     found = result.to_dict()["services"]["job"]
     assert found["over_s"] == {"value": None, "low": None, "high": None, "samples": [None] * 3}
-    assert "the job is not over at the end" in summary(result)
+    assert "the job is not over at the end" in render_run(result)
 
 
 def test_what_a_rule_keeps_running(tmp_path: Path) -> None:
@@ -74,7 +74,7 @@ def test_what_a_rule_keeps_running(tmp_path: Path) -> None:
         1,
         1,
     ]
-    assert "web: 5 replicas wanted in the mean, at most 6; 1 decisions of its rule." in summary(
+    assert "web: 5 replicas wanted in the mean, at most 6; 1 decisions of its rule." in render_run(
         result
     )
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.report.text.terminal import summary
+from netsim.report.text.terminal import render_run
 from tests.helpers import scenario_from
 
 TEXT = """netsim: 1
@@ -37,7 +37,7 @@ def test_a_transfer_has_a_speed_whether_it_is_over_or_not(tmp_path: Path) -> Non
     assert long["speed_bps"]["value"] == pytest.approx(1e9 * PAYLOAD, rel=0.03)
     assert long["took_s"]["value"] is None
     assert [e["status"] for e in result.data["expectations"]] == ["pass", "fail"]
-    text = summary(result)
+    text = render_run(result)
     assert "transfer" in text
     assert "Mbit/s" in text
     assert "not over at the end" in text

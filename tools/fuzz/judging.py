@@ -185,9 +185,9 @@ def result(text: str, folder: Path) -> Verdict:
 
 def result_read(text: str, folder: Path) -> Verdict:
     """The same, in the terminal alone."""
-    from netsim.report.text.terminal import summary
+    from netsim.report.text.terminal import render_run
 
-    summary(_result(text))
+    render_run(_result(text))
     return Verdict("answered")
 
 
@@ -203,14 +203,13 @@ KINDS: Mapping[str, Callable[[str, Path], Verdict]] = {
 
 def _shown(value: Any) -> None:
     """All texts and pages of a result."""
-    from netsim.report.ci.junit import junit_xml
+    from netsim.report.ci.annotations import render_sarif
+    from netsim.report.ci.junit import render_junit
     from netsim.report.html.pages import render
     from netsim.report.html.svg import latency_svg
-    from netsim.report.text.markdown import result_markdown
-    from netsim.report.text.terminal import summary
-    from netsim.results.source_locations import sarif_text
+    from netsim.report.text.markdown import render_run_markdown
 
-    for show in (summary, render, latency_svg, result_markdown, sarif_text, junit_xml):
+    for show in (summary, render, latency_svg, render_run_markdown, render_sarif, render_junit):
         show(value)
 
 

@@ -49,14 +49,14 @@ def result_to_json(result: Result) -> str:
 def save_result(result: Result, directory: str | os.PathLike[str]) -> list[str]:
     """Write all files of a result. `netsim.Result.save` documents the details."""
     # The renderers are slow to import, and most callers of this module only need JSON.
-    from netsim.report.ci.junit import junit_xml
+    from netsim.report.ci.junit import render_junit
     from netsim.report.html.pages import render as render_run
 
     texts = {
         RESULT_FILE: result_to_json(result),
         TIMESERIES_FILE: format_csv(SeriesRow._fields, result.series),
         RESOURCES_FILE: format_resources_csv(result),
-        **({JUNIT_FILE: junit_xml(result)} if result.thresholds else {}),
+        **({JUNIT_FILE: render_junit(result)} if result.thresholds else {}),
         REPORT_FILE: render_run(result),
     }
     paths = write_texts(directory, texts)

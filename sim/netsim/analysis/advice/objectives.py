@@ -10,14 +10,13 @@ from netsim.analysis.advice.bisection import CHECKPOINT_CONFIDENCE
 from netsim.core.errors import EngineError
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
 from netsim.results.schema.thresholds import Status
-from netsim.results.thresholds.verdict import (
-    ExpectationError,
+from netsim.results.thresholds.verdict import
     compare_with_limit,
     meets_limit,
     parse,
 )
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.thresholds import LATENCIES, WORKLOAD_METRICS, Threshold
+from netsim.scenario.thresholds import ThresholdError, parse_threshold, LATENCIES, WORKLOAD_METRICS, Threshold
 
 # Latency covers only successful requests, so a limit on errors applies even if none is given.
 IMPLIED_ERROR_THRESHOLD = "errors < 1%"
@@ -102,8 +101,8 @@ def parse_objectives(scenario: Scenario, texts: Sequence[str], workload: str | N
     for text in texts or scenario.thresholds:
         prefix = _infer_prefix(text, scenario, subject)
         try:
-            threshold = parse_threshold(scenario, prefix + text)
-        except ExpectationError as error:
+            threshold = parse_in_scenario(scenario, prefix + text)
+        except ThresholdError as error:
             column = max(1, error.column - len(prefix))
             hint = f" ({error.help})" if error.help else ""
             raise EngineError(
@@ -128,7 +127,7 @@ def select_load_objectives(scenario: Scenario, *, user_facing: bool = False) -> 
     """
     thresholds = [
         threshold
-        for threshold in (parse_threshold(scenario, text) for text in scenario.thresholds)
+        for threshold in (parse_in_scenario(scenario, text) for text in scenario.thresholds)
         if not threshold.relative
         and threshold.kind not in ("failover", "baseline")
         and threshold.metric not in LOAD_INDEPENDENT_METRICS
@@ -138,9 +137,9 @@ def select_load_objectives(scenario: Scenario, *, user_facing: bool = False) -> 
     return _add_error_threshold(scenario, thresholds, "*")
 
 
-def parse_threshold(scenario: Scenario, text: str) -> Threshold:
+def parse_in_scenario(scenario: Scenario, text: str) -> Threshold:
     """Parse a threshold that refers to the workloads and nodes of the scenario."""
-    return parse(text, scenario.load, scenario.node_names())
+    return parse_threshold(text, scenario.load, scenario.node_names())
 
 
 def is_threshold_of(text: str, workload: str) -> bool:
@@ -164,7 +163,7 @@ def _add_error_threshold(
 ) -> Objectives:
     if not scenario.load or any(each.metric in ("errors", "failed") for each in thresholds):
         return Objectives(tuple(thresholds), 0)
-    implied = parse_threshold(scenario, f"{subject}.{IMPLIED_ERROR_THRESHOLD}")
+    implied = parse_in_scenario(scenario, f"{subject}.{IMPLIED_ERROR_THRESHOLD}")
     return Objectives((*thresholds, implied), 1)
 
 

@@ -11,15 +11,13 @@ from typing import NamedTuple
 
 from netsim.analysis.advice.backlog import MAX_BACKLOG_GROWTH, measure_workload_growth
 from netsim.analysis.advice.bisection import SearchSample
-from netsim.analysis.advice.objectives import MAX_DISTANCE, Objectives, parse_threshold
+from netsim.analysis.advice.objectives import MAX_DISTANCE, Objectives, parse_in_scenario
 from netsim.analysis.advice.trial import Trial
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate, round_for_output
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import connections, dns, max_connections
-from netsim.results.build import expectation_row
 from netsim.results.schema.thresholds import Status, ThresholdResult
-from netsim.results.thresholds.baseline import Against
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.scenario.call_graph import RequestFanOut, list_consumers, list_route_handlers
 
@@ -129,8 +127,7 @@ def evaluate_trial(
             of by the measured values.
     """
     runs = len(trial.records)
-    verdicts = evaluate_thresholds(trial.scenario, trial.metrics, Against.of({}, 0, None), runs)
-    thresholds = [expectation_row(each, trial.scenario, k) for k, each in enumerate(verdicts)]
+    thresholds = evaluate_thresholds(trial.scenario, trial.metrics)
     outcome = TrialOutcome("pass", trial, thresholds)
     margin = 0.0
     if use_intervals:
@@ -287,5 +284,5 @@ def _estimate_max_rate(trial: Trial, service: str) -> float:
 
 
 def _has_latency_threshold(trial: Trial, workload: str) -> bool:
-    thresholds = (parse_threshold(trial.scenario, text) for text in trial.scenario.thresholds)
+    thresholds = (parse_in_scenario(trial.scenario, text) for text in trial.scenario.thresholds)
     return any(each.metric == "latency" and fnmatchcase(workload, each.name) for each in thresholds)

@@ -1,1 +1,1 @@
-"""The ci package."""
+"""Output for CI servers: `junit` for test views, `annotations` for SARIF and GitHub Actions."""

@@ -1,7 +1,153 @@
-"""SARIF and GitHub annotations."""
+"""Annotates the lines of a scenario with failed thresholds, the bottleneck and findings."""
 
-from netsim.results.source_locations import github_command, github_commands, sarif_text
+from __future__ import annotations
 
-format_github_command = github_command
-render_github_annotations = github_commands
-render_sarif = sarif_text
+import json
+import os
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, NamedTuple
+from urllib.parse import quote
+
+from netsim.core.formatting import format_percent
+from netsim.network.model.resource_labels import resource_label
+from netsim.report.hostnames import with_hostnames
+from netsim.report.messages import render
+from netsim.report.presentation.verdict import describe_measurement
+from netsim.results.result import Result
+from netsim.scenario.findings import Severity
+
+RULE_DESCRIPTIONS = {
+    "threshold-failed": "The entire 95% confidence interval violates the threshold.",
+    "threshold-inconclusive": "The runs cannot decide whether the threshold is met.",
+    "bottleneck": "The busiest of the resources that can limit the load.",
+    "stack-file": "A problem in a stack file.",
+}
+# SARIF reads this as the start of an embedded link (SARIF 2.1.0, section 3.11.6).
+_LINK_START = re.compile(r"\[(?=[^\]]*\]\()")
+
+
+class SourceAnnotation(NamedTuple):
+    """A remark about a place in a file. `line` and `column` count from 1; 0 means unknown."""
+
+    rule: str
+    severity: Severity
+    text: str
+    file: str | None
+    line: int
+    column: int = 0
+
+
+def _list_annotations(result: Result) -> Iterator[SourceAnnotation]:
+    result = with_hostnames(result)
+    for threshold in result.thresholds:
+        text = f"{threshold.text}: {describe_measurement(threshold)}"
+        place = result.source, threshold.line, threshold.column
+        if threshold.status == "fail":
+            yield SourceAnnotation("threshold-failed", "error", text, *place)
+        elif threshold.status == "inconclusive":
+            yield SourceAnnotation("threshold-inconclusive", "warning", text, *place)
+    busiest = result.bottleneck
+    if busiest.resource is not None:
+        label = render(resource_label(busiest.resource))
+        text = f"Busiest resource: {label}, {format_percent(busiest.utilization.value, 2)} utilized"
+        yield SourceAnnotation(
+            "bottleneck", "note", text, result.source, busiest.line, busiest.column
+        )
+    for finding in result.findings:
+        text = " ".join(render(part) for part in (finding.detail, finding.fix) if part)
+        yield SourceAnnotation("stack-file", finding.severity, text, finding.file, finding.line)
+
+
+def render_github_annotations(result: Result) -> list[str]:
+    """Return the GitHub Actions workflow commands that annotate a result's source files."""
+    return [
+        format_github_command(
+            "notice" if each.severity == "note" else each.severity,
+            each.text,
+            f"netsim {each.rule}",
+            each.file,
+            each.line,
+            each.column,
+        )
+        for each in _list_annotations(result)
+    ]
+
+
+def format_github_command(
+    command: str, text: str, title: str, file: str | None, line: int = 0, column: int = 0
+) -> str:
+    """Format a GitHub Actions workflow command, escaped as GitHub's toolkit does it.
+
+    Args:
+        command: "error", "warning" or "notice".
+        text: The message.
+        title: The heading of the annotation.
+        file: The file to annotate, if any.
+        line: The line, counted from 1, or 0 for none.
+        column: The column, counted from 1, or 0 for none.
+
+    Returns:
+        A line such as `::error file=F,line=L,col=C,title=T::text`.
+    """
+    properties = {
+        "file": file and to_relative_path(file),
+        "line": line,
+        "col": column,
+        "title": title,
+    }
+    pairs = (
+        f"{key}={_escape_data(str(value)).replace(':', '%3A').replace(',', '%2C')}"
+        for key, value in properties.items()
+        if value
+    )
+    return f"::{command} {','.join(pairs)}::{_escape_data(text)}"
+
+
+def _escape_data(text: str) -> str:
+    return text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")
+
+
+def to_relative_path(file: str) -> str:
+    """Return a path with slashes, relative to the working directory if it lies below it."""
+    path = Path(file)
+    try:
+        return path.resolve().relative_to(Path.cwd()).as_posix()
+    except ValueError:
+        return path.as_posix()
+
+
+def render_sarif(result: Result) -> str:
+    """Return a result's annotations as a SARIF 2.1.0 log, which code scanning views can show."""
+    rules = [
+        {"id": rule, "shortDescription": {"text": text}} for rule, text in RULE_DESCRIPTIONS.items()
+    ]
+    driver = {"name": "netsim", "version": result.manifest.versions["netsim"], "rules": rules}
+    results = [_to_sarif_result(annotation) for annotation in _list_annotations(result)]
+    log = {
+        "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
+        "version": "2.1.0",
+        "runs": [
+            {"tool": {"driver": driver}, "columnKind": "unicodeCodePoints", "results": results}
+        ],
+    }
+    return json.dumps(log, indent=1, ensure_ascii=False) + "\n"
+
+
+def _to_sarif_result(annotation: SourceAnnotation) -> dict[str, Any]:
+    entry: dict[str, Any] = {
+        "ruleId": annotation.rule,
+        "ruleIndex": list(RULE_DESCRIPTIONS).index(annotation.rule),
+        "level": annotation.severity,
+        "message": {"text": _LINK_START.sub(r"\\[", annotation.text)},
+    }
+    if annotation.file is not None:
+        path = to_relative_path(annotation.file)
+        uri = Path(path).as_uri() if os.path.isabs(path) else quote(path)
+        location: dict[str, Any] = {"artifactLocation": {"uri": uri}}
+        if annotation.line:
+            column = max(annotation.column, 1)
+            location["region"] = {"startLine": annotation.line, "startColumn": column}
+        entry["locations"] = [{"physicalLocation": location}]
+    return entry

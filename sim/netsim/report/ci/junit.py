@@ -1,56 +1,49 @@
-"""``junit.xml``: one test case per expectation, for the test view of a build server."""
+"""Renders `junit.xml`, with one test case for each threshold."""
 
 from __future__ import annotations
 
 import re
+from collections import Counter
 from xml.etree import ElementTree
 
-from netsim.core.old_formatting import found_text
+from netsim.report.ci.annotations import to_relative_path
+from netsim.report.hostnames import with_hostnames
+from netsim.report.presentation.verdict import describe_measurement
 from netsim.results.result import Result
-from netsim.results.source_locations import relative
 
-_NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_INVALID_IN_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 
-def junit_xml(result: Result) -> str:
-    """A violated expectation is a failure; one that cannot be decided is a skipped test that says so."""
-    verdicts = result.data["expectations"]
-    count = {
-        status: sum(e["status"] == status for e in verdicts) for status in ("fail", "inconclusive")
-    }
+def render_junit(result: Result) -> str:
+    """Return a JUnit XML report. An inconclusive threshold is a skipped test."""
+    result = with_hostnames(result)
+    counts = Counter(threshold.status for threshold in result.thresholds)
     suite = ElementTree.Element(
         "testsuite",
-        name=_clean(result.name),
-        tests=str(len(verdicts)),
-        failures=str(count["fail"]),
+        name=result.name,
+        tests=str(len(result.thresholds)),
+        failures=str(counts["fail"]),
         errors="0",
-        skipped=str(count["inconclusive"]),
-        time=f"{result.data['manifest']['wall_s'] or 0:.3f}",
+        skipped=str(counts["inconclusive"]),
+        time=f"{result.manifest.wall_s:.3f}",
     )
-    for expectation in verdicts:
+    for threshold in result.thresholds:
         case = ElementTree.SubElement(
-            suite,
-            "testcase",
-            classname=_clean(f"netsim.{result.name}"),
-            name=_clean(expectation["text"]),
+            suite, "testcase", classname=f"netsim.{result.name}", name=threshold.text
         )
-        if result.source is not None and expectation.get("line"):
-            case.set("file", _clean(relative(result.source)))
-            case.set("line", str(expectation["line"]))
+        if result.source is not None and threshold.line:
+            # Some CI servers read the attributes, others the properties.
+            location = {"file": to_relative_path(result.source), "line": str(threshold.line)}
+            case.attrib.update(location)
             properties = ElementTree.SubElement(case, "properties")
-            for key in ("file", "line"):
-                ElementTree.SubElement(properties, "property", name=key, value=case.get(key, ""))
-        message = _clean(found_text(expectation))
-        if expectation["status"] == "fail":
-            failure = ElementTree.SubElement(case, "failure", message=message, type="expectation")
-            failure.text = f"{_clean(expectation['text'])}: {message}"
-        elif expectation["status"] == "inconclusive":
-            ElementTree.SubElement(case, "skipped", message=f"inconclusive: {message}")
+            for name, value in location.items():
+                ElementTree.SubElement(properties, "property", name=name, value=value)
+        measured = describe_measurement(threshold)
+        if threshold.status == "fail":
+            failure = ElementTree.SubElement(case, "failure", message=measured, type="threshold")
+            failure.text = f"{threshold.text}: {measured}"
+        elif threshold.status == "inconclusive":
+            ElementTree.SubElement(case, "skipped", message=f"inconclusive: {measured}")
     ElementTree.indent(suite)
-    text = ElementTree.tostring(suite, encoding="unicode")
+    text = _INVALID_IN_XML.sub("\ufffd", ElementTree.tostring(suite, encoding="unicode"))
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n'
-
-
-def _clean(text: str) -> str:
-    """Without the characters that XML cannot hold."""
-    return _NOT_XML.sub("\ufffd", text)

@@ -8,7 +8,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from netsim.analysis.advice.node_loss import DIES_S, WATCHED_S
 from netsim.core.old_formatting import duration, quantity, requests, times
 from netsim.report.text.verdict import (
     comes_back_empty,
@@ -45,7 +44,7 @@ _WORST = list(OUTCOMES)
 UNSEARCHED = "Nothing was searched for this result: how much more fits, what limits it and what to change are unknown."
 #: What users feel from a fault until so shortly before the end of the measured time was not over then.
 _AT_THE_END_S = 1.0
-_LOSS_ENDS_S = DIES_S + WATCHED_S
+_LOSS_ENDS_S = 26
 #: So many of them fit the first screen; the rest stand in a closed box below it.
 MAX_SHOWN = 3
 

@@ -12,8 +12,6 @@ workload_pool: >-
 service_pool: connection pool from {{ service }} to {{ callee }}
 ports: "{{ 'SNAT' if is_snat else 'ephemeral' }} ports ({{ path }})"
 conntrack: conntrack table of {{ node }}
-node_link: "{{ 'outgoing' if is_outgoing else 'incoming' }} network bandwidth of {{ node }}"
-fabric: network bandwidth of {{ resource }}
 burst_baseline: baseline network bandwidth of {{ node }} (without burst credit)
 receive_queues: NIC receive queues of {{ node }}
 timeout: >-

@@ -74,7 +74,7 @@ def list_capacity_notes(result: Result) -> Iterator[str]:
             yield f"Above the max load, {render(capacity.limit)}."
         bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
         for cause in summary.causes:
-            is_resource = cause.message.code.startswith("bottleneck.")
+            is_resource = cause.message.code.startswith(("bottleneck.", "resource."))
             if is_resource and (cause.code, cause.where) != bottleneck:
                 yield f"The current load is also limited by the {render(cause.message)}."
     if summary.failing_workloads:

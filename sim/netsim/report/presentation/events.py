@@ -8,7 +8,7 @@ from netsim.core.formatting import MISSING, format_count, format_duration, forma
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.view import EventRow, EventsView, Tone
-from netsim.results.docker_versions import list_newer_engine_fixes
+from netsim.results.docker_releases import list_later_fixes
 from netsim.results.result import Result
 from netsim.results.schema.failovers import FailoverMetrics, RecoveryState
 from netsim.results.schema.summary import NodeFailure
@@ -62,7 +62,7 @@ def describe_events(result: Result) -> EventsView | None:
         for cause in result.summary.causes
         if cause.code in ("undetected_node", "old_list")
     ]
-    notes += map(render, list_newer_engine_fixes(result.setup.docker))
+    notes += map(render, list_later_fixes(result.setup.docker))
     runs = result.manifest.runs
     scope = f"mean of {runs} runs" if runs > 1 else "1 run"
     rows = [_describe_event(result, event) for event in events]

@@ -31,7 +31,7 @@ def find_node_cpus(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield the CPUs of the busiest node of each node group, and those of each hypervisor."""
     busiest: dict[tuple[bool, str], tuple[float, SwarmNode]] = {}
     for node in trial.model.nodes.values():
-        busy = trial.metrics.stations.use(node.cpu_station)
+        busy = trial.metrics.resources.get_utilization(node.cpu_station)
         # With SMT, the second half of the hardware threads adds less than the first.
         machine = (node.machine_cores, node.smt or 1.0)
         utilization = threads_give(busy, *machine) / threads_give(1, *machine) if busy < 1 else 1.0

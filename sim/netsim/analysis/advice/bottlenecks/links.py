@@ -14,6 +14,7 @@ from netsim.analysis.advice.bottlenecks.base import (
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import SwarmNode, Task
+from netsim.network.model.resource_labels import resource_label
 from netsim.results.metrics.burst_credit import compute_burst_credit
 from netsim.scenario.problems import PathTuple
 
@@ -34,7 +35,7 @@ def find_node_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     busiest: dict[str, tuple[float, str, SwarmNode]] = {}
     for node in trial.model.nodes.values():
         for resource in (*node.tx_stations, *node.switch_stations):
-            utilization = trial.metrics.stations.use(resource)
+            utilization = trial.metrics.resources.get_utilization(resource)
             if utilization > busiest.get(node.group, (0.0, resource, node))[0]:
                 busiest[node.group] = utilization, resource, node
     for group, (utilization, resource, node) in busiest.items():
@@ -46,17 +47,18 @@ def find_node_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
         relief: dict[PathTuple, Any] = {path: old_bps * RELIEF_FACTOR}
         if node.nic.pps is not None:
             relief["nodes", group, "nic", "pps"] = None
-        is_outgoing = resource in node.tx_stations
-        description = message("bottleneck.node_link", node=node.name, is_outgoing=is_outgoing)
+        description = resource_label(resource)
         changes = [_change_rate(path, new_bps, step)]
         yield BottleneckCandidate("link", group, description, utilization, relief, changes)
 
 
 def find_fabric_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield the busiest of the switch backplanes and the links between switches or sites."""
-    fabric, resources = trial.scenario.fabric, trial.metrics.stations
+    fabric, resources = trial.scenario.fabric, trial.metrics.resources
     node_ports = {name for node in trial.model.nodes.values() for name in node.switch_stations}
-    busiest = next((name for name in resources.of_kind("switch") if name not in node_ports), None)
+    busiest = next(
+        (name for name in resources.list_by_kind("switch") if name not in node_ports), None
+    )
     if busiest is None:
         return
     rates_bps: dict[PathTuple, int] = {}
@@ -75,7 +77,7 @@ def find_fabric_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]
     yield BottleneckCandidate(
         "link",
         "fabric",
-        message("bottleneck.fabric", resource=busiest),
+        resource_label(busiest),
         resources[busiest].utilization.value or 0.0,
         {path: bps * RELIEF_FACTOR for path, bps in rates_bps.items()},
         changes,
@@ -140,17 +142,20 @@ def _measure_receive_utilization(
 
     It is 1 if a queue overflowed, and 0 if the other CPUs are busy too or a task explains the load.
     """
-    resources = trial.metrics.stations
+    resources = trial.metrics.resources
     queues = (f"{node.name}/{node.nic.name}.rx{queue}" for queue in range(node.rx_queues))
-    if any(map(resources.drops, queues)):
+    if any(map(resources.count_drops, queues)):
         return 1.0
-    busy = [resources.use(f"{node.machine}/cpu{core}") for core in range(node.machine_cores)]
+    busy = [
+        resources.get_utilization(f"{node.machine}/cpu{core}") for core in range(node.machine_cores)
+    ]
     highest = max(busy[: node.rx_queues], default=0.0)
     if len(busy) < 2:
         return 0.0
     is_balanced = highest < MIN_SOFTIRQ_IMBALANCE * (math.fsum(busy) - highest) / (len(busy) - 1)
     if is_balanced or any(
-        task.spec.work.workers < len(busy) and resources.use(f"{task.name}/workers") > highest / 2
+        task.spec.work.workers < len(busy)
+        and resources.get_utilization(f"{task.name}/workers") > highest / 2
         for task in tasks
     ):
         return 0.0

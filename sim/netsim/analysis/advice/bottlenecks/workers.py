@@ -27,7 +27,7 @@ def find_worker_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]
         for name in names:
             spec = get_endpoint_spec(scenario, name)
             pools = (f"{task.name}/workers" for task in trial.model.party_tasks(name))
-            utilization = max(map(trial.metrics.stations.use, pools), default=0.0)
+            utilization = max(map(trial.metrics.resources.get_utilization, pools), default=0.0)
             if spec is None or not utilization or spec.work.workers >= UNLIMITED_WORKERS:
                 continue
             path, workers = (section, name, "work", "workers"), spec.work.workers

@@ -1,0 +1,46 @@
+"""Replaces netsim's node names (GROUP-NUMBER) by the hostnames that the scenario gives.
+
+The simulation keeps its own names, because they key the random streams.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any, TypeVar
+
+from pydantic import BaseModel
+
+from netsim.results.metrics.resource_columns import ResourceColumns
+from netsim.results.result import Result
+from netsim.results.schema.manifest import RunCommand, ScenarioIdentity
+
+ResultT = TypeVar("ResultT", bound=Result)
+
+
+def with_hostnames(result: ResultT) -> ResultT:
+    """Return a copy of a result in which every node has its hostname, for display only.
+
+    Names are also replaced in keys, in resource names such as `worker-1/cpu` and in messages. The
+    command and the `--set` options of recommendations are left as they are.
+    """
+    hostnames = result.summary.hostnames
+    if not hostnames:
+        return result
+    pattern = re.compile(rf"(?<![\w-])(?:{'|'.join(map(re.escape, hostnames))})(?![\w-])")
+
+    def rename(value: Any) -> Any:
+        if isinstance(value, str):
+            return pattern.sub(lambda match: hostnames[match[0]], value)
+        if isinstance(value, BaseModel) and not isinstance(value, (RunCommand, ScenarioIdentity)):
+            return value.model_copy(update={k: rename(v) for k, v in value if k != "set"})
+        if isinstance(value, dict):
+            return {rename(key): rename(item) for key, item in value.items()}
+        if isinstance(value, (list, tuple)):
+            return getattr(value, "_make", type(value))(map(rename, value))
+        return value
+
+    # Without the mapping, a second call returns at once.
+    summary = result.summary.model_copy(update={"hostnames": {}})
+    renamed: ResultT = rename(result.model_copy(update={"summary": summary}))
+    resources = ResourceColumns(lambda: rename(result.all_resources.columns))
+    return renamed.with_tables(resources, result.series, result.source)
