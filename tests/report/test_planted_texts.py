@@ -10,6 +10,7 @@ from xml.etree import ElementTree
 
 import pytest
 from markdown_it import MarkdownIt
+from netsim.results.source_locations import github_commands, sarif_text
 
 from netsim.analysis.compare.diff import compare_results
 from netsim.api.compare import Comparison
@@ -25,7 +26,6 @@ from netsim.report.text.markdown import result_markdown
 from netsim.report.text.terminal import summary
 from netsim.results.io import load_result, stations_text, timeseries_text
 from netsim.results.result import Result
-from netsim.results.source_locations import github_commands, sarif_text
 from tests.analysis.sample_results import make_plan, make_sweep
 from tests.helpers import ROOT
 from tests.report.planted import ORDERS, PLANT, READ, Reader, planted

@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from netsim.analysis.advice.faults import REPLICATIONS
 
 import netsim
 from netsim.analysis.loading import load
@@ -65,6 +64,6 @@ def against_a_fault(file: Path, one: dict[str, Any], workload: str) -> None:
     data = netsim.run(scenario, advice="none").data
     assert any(row["outcome"] == after["outcome"] for row in data["failovers"]), one["text"]
     errors = data["workloads"][workload]["error_rate"]
-    first = data["samples"][f"workloads.{workload}.error_rate"][:REPLICATIONS]
+    first = data["samples"][f"workloads.{workload}.error_rate"][:3]
     assert after["errors"] == pytest.approx(sum(first) / len(first), abs=1e-6), one["text"]
     assert after["errors_low"] <= errors["value"] <= after["errors_high"], one["text"]

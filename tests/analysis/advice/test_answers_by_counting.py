@@ -13,7 +13,6 @@ import pytest
 import netsim
 from netsim.analysis.advice import advise as answers
 from netsim.analysis.advice import steady_state as normal_times
-from netsim.analysis.advice.advise import Answer
 from netsim.analysis.loading import loads
 from netsim.report.text.verdict import answer_lines
 
@@ -35,16 +34,16 @@ NORMAL_TIMES = answers._in_normal_times
 
 
 @pytest.fixture(scope="module")
-def searched() -> list[Answer]:
+def searched() -> list:
     """What was found of normal times; see `usual`."""
     return []
 
 
 @pytest.fixture(scope="module")
-def usual(searched: list[Answer]) -> dict[str, Any]:
+def usual(searched: list) -> dict[str, Any]:
     """Without faults."""
 
-    def noted(*words: Any) -> Answer:
+    def noted(*words: Any):
         searched.append(copy.deepcopy(NORMAL_TIMES(*words)))
         return copy.deepcopy(searched[0])
 
@@ -53,7 +52,7 @@ def usual(searched: list[Answer]) -> dict[str, Any]:
 
 
 @pytest.fixture
-def known(usual: dict[str, Any], searched: list[Answer], monkeypatch: pytest.MonkeyPatch) -> None:
+def known(usual: dict[str, Any], searched: list, monkeypatch: pytest.MonkeyPatch) -> None:
     """Normal times are those of `usual` whatever happens in a run: they are not searched again."""
     monkeypatch.setattr(answers, "_in_normal_times", lambda *_: copy.deepcopy(searched[0]))
 

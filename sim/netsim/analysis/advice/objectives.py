@@ -10,13 +10,15 @@ from netsim.analysis.advice.bisection import CHECKPOINT_CONFIDENCE
 from netsim.core.errors import EngineError
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
 from netsim.results.schema.thresholds import Status
-from netsim.results.thresholds.verdict import
-    compare_with_limit,
-    meets_limit,
-    parse,
-)
+from netsim.results.thresholds.verdict import compare_with_limit, meets_limit
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.thresholds import ThresholdError, parse_threshold, LATENCIES, WORKLOAD_METRICS, Threshold
+from netsim.scenario.thresholds import (
+    LATENCIES,
+    WORKLOAD_METRICS,
+    Threshold,
+    ThresholdError,
+    parse_threshold,
+)
 
 # Latency covers only successful requests, so a limit on errors applies even if none is given.
 IMPLIED_ERROR_THRESHOLD = "errors < 1%"

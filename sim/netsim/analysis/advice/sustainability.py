@@ -270,7 +270,7 @@ def _detect_queue_growth(trial: Trial, workload: str) -> _Overload | None:
 
 def _estimate_max_rate(trial: Trial, service: str) -> float:
     """Return the messages per second that all workers of a consumer service can process."""
-    spec, tasks = trial.scenario.services[service], trial.model.party_tasks(service)
+    spec, tasks = trial.scenario.services[service], trial.model.tasks_of(service)
     handlers = list_route_handlers(spec)
     time_s = sum(each.share * (each.cpu.mean + each.wait.mean) for each in handlers) / PS_PER_S
     if any(call.wait for handler in handlers for call in handler.calls):

@@ -9,11 +9,11 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from netsim.analysis.advice.bisection import Edge, Look, Space, find_edge
-from netsim.analysis.advice.objectives import Kept, kept
-from netsim.analysis.advice.steady_state import Span, steady
-from netsim.analysis.advice.sustainability import Outcome
-from netsim.analysis.advice.trial_runner import FIRST, Bench, schedule
+from netsim.analysis.advice.bisection import SearchResult, SearchSample, SearchSpace, find_boundary
+from netsim.analysis.advice.objectives import Objectives, parse_objectives
+from netsim.analysis.advice.steady_state import TrialLength, to_steady_state
+from netsim.analysis.advice.sustainability import TrialOutcome
+from netsim.analysis.advice.trial_runner import MIN_RUNS, TrialRunner, plan_checkpoints
 from netsim.analysis.document import describe_invalid_scenario, find_blocking_limit, get_hostnames
 from netsim.analysis.loading import load
 from netsim.analysis.plan.result import (
@@ -89,16 +89,16 @@ def plan(
         raise EngineError("--growth requires --max-load WORKLOAD")
     engine, base = resolve_engine(search.engine), Overrides.of(overrides)
     original = load(file, base)
-    objectives = kept(original, thresholds, question.max_load)
+    objectives = parse_objectives(original, thresholds, question.max_load)
     base = base.but({"thresholds": objectives.texts})
     scenario = objectives.apply_to(original)
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
     seed = scenario.seed if search.seed is None else search.seed
-    run_counts, started_at_s = schedule(FIRST, search.max_runs), time.perf_counter()
+    run_counts, started_at_s = plan_checkpoints(MIN_RUNS, search.max_runs), time.perf_counter()
     with (
         catch_interrupt() as interrupt,
-        Bench(engine, seed, run_counts, execution.jobs, interrupt.is_set) as runner,
+        TrialRunner(engine, seed, run_counts, execution.jobs, interrupt.is_set) as runner,
     ):
         planner = _Planner(runner, objectives, question.n_plus, search)
         if question.max_load is not None:
@@ -143,8 +143,8 @@ def plan(
 class _Planner:
     """Runs one search and collects its points and conclusions."""
 
-    runner: Bench
-    objectives: Kept
+    runner: TrialRunner
+    objectives: Objectives
     n_plus: int
     options: SearchOptions
     status: PlanStatus = "inconclusive"
@@ -158,11 +158,11 @@ class _Planner:
         if name not in scenario.load:
             raise _name_error("workload", name, list(scenario.load))
         workload, tolerance = scenario.load[name], self.options.tolerance
-        steady_scenario, length = steady(scenario), None
+        steady_scenario, length = to_steady_state(scenario), None
         if workload.rate is not None:
             current = max(rate for _, rate in workload.rate.points)
             low, high = current / MAX_LOAD_FACTOR, min(current * MAX_LOAD_FACTOR, 1e9)
-            length = Span.from_rates(steady_scenario, MIN_REQUESTS_PER_RUN)
+            length = TrialLength.from_rates(steady_scenario, MIN_REQUESTS_PER_RUN)
         elif workload.users is not None:
             current, low, high = workload.users, 1.0, 1e6
         else:
@@ -170,7 +170,7 @@ class _Planner:
                 f'--max-load needs a workload with "rate" or "users", but {name} is a bulk transfer'
             )
 
-        def evaluate(value: float) -> Look:
+        def evaluate(value: float) -> SearchSample:
             variant = scale_load(steady_scenario, value / current, {name})
             variant = variant if length is None else length.set_duration(variant, value / current)
             outcome = self._evaluate(value, lambda: variant)
@@ -179,7 +179,9 @@ class _Planner:
         is_closed_loop = workload.rate is None
         edge = self._bisect(
             evaluate,
-            Space(low, high, larger_is_worse=True, is_integer=is_closed_loop, tolerance=tolerance),
+            SearchSpace(
+                low, high, larger_is_worse=True, is_integer=is_closed_loop, tolerance=tolerance
+            ),
             current,
         )
         if edge.ending == "all_pass":
@@ -201,11 +203,11 @@ class _Planner:
             raise _name_error("node group", group, list(scenario.nodes))
         current = scenario.nodes[group].count
 
-        def evaluate(count: float) -> Look:
+        def evaluate(count: float) -> SearchSample:
             override = {f"nodes.{group}.count": round(count)}
             return self._evaluate(count, lambda: reload(override)).to_sample()
 
-        space = Space(
+        space = SearchSpace(
             1,
             min(current * MAX_NODE_FACTOR, 10_000),
             larger_is_worse=False,
@@ -232,9 +234,11 @@ class _Planner:
         self.status = self.limited_by.status
         return PlanSummary(unit="nodes")
 
-    def _bisect(self, evaluate: Callable[[float], Look], space: Space, start: float) -> Edge:
+    def _bisect(
+        self, evaluate: Callable[[float], SearchSample], space: SearchSpace, start: float
+    ) -> SearchResult:
         """Find the boundary between passing and failing points, and set the status."""
-        edge = find_edge(evaluate, space, start, MAX_SEARCH_POINTS, self.runner.stop)
+        edge = find_boundary(evaluate, space, start, MAX_SEARCH_POINTS, self.runner.stop)
         self.contradictions = edge.contradictions
         self.limited_by = next((point for point in self.points if point.at == edge.failing), None)
         if edge.ending == "all_fail":
@@ -251,7 +255,7 @@ class _Planner:
             self.notes.append(message("analysis.undecided_point", reason=reason))
         return edge
 
-    def _evaluate(self, at: float | None, build_variant: Callable[[], Scenario]) -> Outcome:
+    def _evaluate(self, at: float | None, build_variant: Callable[[], Scenario]) -> TrialOutcome:
         """Evaluate one point and record its worst outcome across the sets of failed nodes."""
         outcomes = []
         for nodes_down, outcome in self._simulate_failures(build_variant):
@@ -282,33 +286,33 @@ class _Planner:
 
     def _simulate_failures(
         self, build_variant: Callable[[], Scenario]
-    ) -> Iterator[tuple[tuple[str, ...], Outcome]]:
+    ) -> Iterator[tuple[tuple[str, ...], TrialOutcome]]:
         """Yield the outcome with all nodes up, and then with each set of `n_plus` nodes down."""
         try:
             scenario = build_variant()
         except ScenarioError as error:
-            yield (), Outcome("fail", reason=describe_invalid_scenario(error))
+            yield (), TrialOutcome("fail", reason=describe_invalid_scenario(error))
             return
         for nodes_down in [(), *(list_failure_sets(scenario, self.n_plus) if self.n_plus else ())]:
             yield nodes_down, self._simulate_without(scenario, nodes_down)
 
-    def _simulate_without(self, scenario: Scenario, nodes_down: tuple[str, ...]) -> Outcome:
+    def _simulate_without(self, scenario: Scenario, nodes_down: tuple[str, ...]) -> TrialOutcome:
         if nodes_down:
             if reason := find_fatal_loss(scenario, nodes_down):
-                return Outcome("fail", reason=reason)
+                return TrialOutcome("fail", reason=reason)
             scenario = remove_nodes(scenario, nodes_down)
         try:
             reason = find_blocking_limit(scenario)
         except ScenarioError as error:
             reason = describe_invalid_scenario(error)
         return (
-            Outcome("fail", reason=reason)
+            TrialOutcome("fail", reason=reason)
             if reason
             else self.runner.evaluate(scenario, self.objectives)
         )
 
 
-def _rank_severity(outcome: Outcome) -> tuple[int, float]:
+def _rank_severity(outcome: TrialOutcome) -> tuple[int, float]:
     distance = -math.inf if outcome.distance is None else outcome.distance
     return _STATUS_ORDER.index(outcome.status), distance
 

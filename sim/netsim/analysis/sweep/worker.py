@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 import numpy as np
 
-from netsim.analysis.advice.backlog import growing
+from netsim.analysis.advice.backlog import measure_growth
 from netsim.analysis.advice.sustainability import FAILS, GROWS
 from netsim.analysis.document import find_blocking_limit
 from netsim.analysis.run import run
@@ -74,7 +74,7 @@ def _has_growing_backlog(scenario: Scenario, workload: str, result: Result) -> b
     slice_s = rows[1].t_s - rows[0].t_s
     started = np.array([row.started_per_s for row in rows]) * slice_s
     ended = np.array([row.completed_per_s + row.failed_per_s for row in rows]) * slice_s
-    return growing(started, ended, result.manifest.runs) > GROWS
+    return measure_growth(started, ended, result.manifest.runs) > GROWS
 
 
 def _collect_metrics(result: Result) -> MetricValues:

@@ -279,7 +279,7 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[Block]:
     shown = view.recommendations[: None if verbose else MAX_RECOMMENDATIONS]
     for number, each in enumerate(shown, 1):
         effects = [f"{label}: {before} -> {after}" for label, before, after in each.effects]
-        details = [*effects, ShellText(each.flags)]
+        details: list[str | ShellText] = [*effects, ShellText(each.flags)]
         yield ListEntry(f"{number}.", f"{each.title} {each.note}".strip(), details)
     yield from _cut_table((), [], hidden=len(view.recommendations) - len(shown))
 

@@ -96,7 +96,7 @@ class TrialMeasurements:
     @cached_property
     def metrics(self) -> RunMetrics:
         """The metrics of the workloads and resources."""
-        return compute_run_metrics(self.model, self.records, self.brief)
+        return compute_run_metrics(self.model, self.records, brief=self.brief)
 
     @property
     def duration_s(self) -> float:

@@ -60,7 +60,7 @@ def find_service_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate
             call_rps = task_rps * count_calls_per_request(service, call)
             callee = resolve_endpoint(trial.scenario, call.to)
             response_s = max(
-                (_measure_response_s(trial, task) for task in trial.model.party_tasks(callee)),
+                (_measure_response_s(trial, task) for task in trial.model.tasks_of(callee)),
                 default=0.0,
             )
             yield _describe_pool(
@@ -126,7 +126,7 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
             client = str(limit.key_path[1])
             step = message("change.keep_alive", client=client, size=size)
             yield BottleneckCandidate(
-                "conntrack" if rule is tracked else "ports",
+                "conntrack" if rule is check_conntrack else "ports",
                 client,
                 message("bottleneck.conntrack", node=limit.where)
                 if rule is check_conntrack

@@ -31,15 +31,15 @@ def find_node_cpus(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield the CPUs of the busiest node of each node group, and those of each hypervisor."""
     busiest: dict[tuple[bool, str], tuple[float, SwarmNode]] = {}
     for node in trial.model.nodes.values():
-        busy = trial.metrics.resources.get_utilization(node.cpu_station)
+        busy = trial.metrics.resources.get_utilization(node.cpu_resource)
         # With SMT, the second half of the hardware threads adds less than the first.
-        machine = (node.machine_cores, node.smt or 1.0)
+        machine = (node.machine_cores, node.smt_speed or 1.0)
         utilization = threads_give(busy, *machine) / threads_give(1, *machine) if busy < 1 else 1.0
-        key = (True, node.machine) if node.shared else (False, node.group)
+        key = (True, node.machine) if node.is_guest else (False, node.group)
         if utilization > busiest.get(key, (0.0, node))[0]:
             busiest[key] = utilization, node
     for utilization, node in busiest.values():
-        describe = _describe_hypervisor if node.shared else _describe_node
+        describe = _describe_hypervisor if node.is_guest else _describe_node
         yield describe(trial, node, utilization)
 
 

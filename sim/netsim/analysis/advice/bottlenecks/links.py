@@ -34,7 +34,7 @@ def find_node_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield the busiest link between a node and its switch, for each node group."""
     busiest: dict[str, tuple[float, str, SwarmNode]] = {}
     for node in trial.model.nodes.values():
-        for resource in (*node.tx_stations, *node.switch_stations):
+        for resource in (*node.tx_resources, *node.switch_resources):
             utilization = trial.metrics.resources.get_utilization(resource)
             if utilization > busiest.get(node.group, (0.0, resource, node))[0]:
                 busiest[node.group] = utilization, resource, node
@@ -55,7 +55,7 @@ def find_node_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
 def find_fabric_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield the busiest of the switch backplanes and the links between switches or sites."""
     fabric, resources = trial.scenario.fabric, trial.metrics.resources
-    node_ports = {name for node in trial.model.nodes.values() for name in node.switch_stations}
+    node_ports = {name for node in trial.model.nodes.values() for name in node.switch_resources}
     busiest = next(
         (name for name in resources.list_by_kind("switch") if name not in node_ports), None
     )

@@ -96,7 +96,7 @@ def find_oversized_packets(trial: TrialMeasurements) -> Iterator[BottleneckCandi
     """Yield the networks whose full-size packets exceed the MTU of a NIC or of the fabric."""
     scenario = trial.scenario
     for packet in largest_packets(trial.model):
-        if not packet.oversize:
+        if not packet.is_oversize:
             continue
         network = packet.plan.name
         max_mtu = max(spec.nic.mtu for spec in scenario.nodes.values())
@@ -115,9 +115,9 @@ def find_oversized_packets(trial: TrialMeasurements) -> Iterator[BottleneckCandi
         description = message(
             "bottleneck.mtu",
             network=network,
-            packet_bytes=packet.bytes,
+            packet_bytes=packet.size_bytes,
             node=packet.node.name,
-            max_bytes=packet.node.takes_bytes,
+            max_bytes=packet.node.effective_mtu_bytes,
         )
         yield BottleneckCandidate(
             "mtu", workload, description, NOMINAL_UTILIZATION, relief, changes

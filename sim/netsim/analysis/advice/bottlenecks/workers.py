@@ -26,7 +26,7 @@ def find_worker_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]
     for section, names in (("services", scenario.services), ("containers", scenario.containers)):
         for name in names:
             spec = get_endpoint_spec(scenario, name)
-            pools = (f"{task.name}/workers" for task in trial.model.party_tasks(name))
+            pools = (f"{task.name}/workers" for task in trial.model.tasks_of(name))
             utilization = max(map(trial.metrics.resources.get_utilization, pools), default=0.0)
             if spec is None or not utilization or spec.work.workers >= UNLIMITED_WORKERS:
                 continue
