@@ -10,11 +10,11 @@ from xml.etree import ElementTree
 
 import pytest
 from markdown_it import MarkdownIt
-from netsim.results.source_locations import github_commands, sarif_text
 
 from netsim.analysis.compare.diff import compare_results
 from netsim.api.compare import Comparison
-from netsim.report.ci.junit import junit_xml
+from netsim.report.ci.annotations import render_github_annotations, render_sarif
+from netsim.report.ci.junit import render_junit
 from netsim.report.html import compare_page as comparisons
 from netsim.report.html import pages
 from netsim.report.html import plan_page as plans
@@ -22,8 +22,8 @@ from netsim.report.html import sweep_page as sweeps
 from netsim.report.html.notebook import html
 from netsim.report.html.svg import latency_svg
 from netsim.report.text.compare import render_comparison_markdown, render_comparison_text
-from netsim.report.text.markdown import result_markdown
-from netsim.report.text.terminal import summary
+from netsim.report.text.markdown import render_run_markdown
+from netsim.report.text.terminal import render_run
 from netsim.results.io import load_result, stations_text, timeseries_text
 from netsim.results.result import Result
 from tests.analysis.sample_results import make_plan, make_sweep
@@ -83,22 +83,22 @@ def test_pictures_and_cells_of_notebooks(hostile: Result, harmless: Result) -> N
 
 
 def test_what_build_servers_read(hostile: Result) -> None:
-    cases = ElementTree.fromstring(junit_xml(hostile)).findall("testcase")
+    cases = ElementTree.fromstring(render_junit(hostile)).findall("testcase")
     assert cases
     assert all(READ in case.get("name", "") for case in cases)
     texts = [
-        one["message"]["text"] for one in json.loads(sarif_text(hostile))["runs"][0]["results"]
+        one["message"]["text"] for one in json.loads(render_sarif(hostile))["runs"][0]["results"]
     ]
     assert texts
     assert not any("![p](" in text for text in texts)
-    for line in github_commands(hostile):
+    for line in render_github_annotations(hostile):
         assert line.startswith("::")
         assert "\n" not in line
 
 
 def test_markdown(hostile: Result, both: Comparison) -> None:
     reader = MarkdownIt("commonmark", {"html": True}).enable("table")
-    for text in (result_markdown(hostile), render_comparison_markdown(both)):
+    for text in (render_run_markdown(hostile), render_comparison_markdown(both)):
         page = Reader(reader.render(text))
         wanted = {
             "h2",
@@ -124,7 +124,7 @@ def test_tables_and_the_terminal(hostile: Result, both: Comparison) -> None:
     for text in (stations_text(hostile), timeseries_text(hostile)):
         assert READ in text
         assert formulas(text) == []
-    for text in (summary(hostile, []), render_comparison_text(both), stations_text(hostile)):
+    for text in (render_run(hostile, []), render_comparison_text(both), stations_text(hostile)):
         assert READ in text
         assert not set(ORDERS) & set(text)
     assert PLANT not in str(hostile.data)

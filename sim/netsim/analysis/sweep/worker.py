@@ -6,8 +6,8 @@ from collections.abc import Mapping
 
 import numpy as np
 
-from netsim.analysis.advice.backlog import measure_growth
-from netsim.analysis.advice.sustainability import FAILS, GROWS
+from netsim.analysis.advice.backlog import MAX_BACKLOG_GROWTH, measure_growth
+from netsim.analysis.advice.sustainability import FAILING_ERROR_RATE
 from netsim.analysis.document import find_blocking_limit
 from netsim.analysis.run import run
 from netsim.analysis.sweep.result import PRICE_METRIC, MetricValues, SweepPoint
@@ -58,7 +58,7 @@ def _is_load_sustained(scenario: Scenario, result: Result) -> bool | None:
         return None
     limits_errors = any(".errors" in text or ".failed" in text for text in scenario.thresholds)
     return not any(
-        (not limits_errors and (workload.error_rate.value or 0.0) >= FAILS)
+        (not limits_errors and (workload.error_rate.value or 0.0) >= FAILING_ERROR_RATE)
         or (scenario.load[name].bulk is None and workload.sent and not workload.completed)
         or _has_growing_backlog(scenario, name, result)
         for name, workload in result.workload_metrics.items()
@@ -74,7 +74,7 @@ def _has_growing_backlog(scenario: Scenario, workload: str, result: Result) -> b
     slice_s = rows[1].t_s - rows[0].t_s
     started = np.array([row.started_per_s for row in rows]) * slice_s
     ended = np.array([row.completed_per_s + row.failed_per_s for row in rows]) * slice_s
-    return measure_growth(started, ended, result.manifest.runs) > GROWS
+    return measure_growth(started, ended, result.manifest.runs) > MAX_BACKLOG_GROWTH
 
 
 def _collect_metrics(result: Result) -> MetricValues:
