@@ -252,6 +252,10 @@ class _SummaryBuilder:
             fields["overload_reason"] = explain_failure(search.outcomes[1.0])
         if fields["load_status"] != "ok" or self.level == "full":
             experiment = CapacityExperiment(steady, search, objectives, user_tester, len(records))
+            if current_cause and current_cause.candidate.is_load_generator:
+                # More client connections are no fix while the swarm has a bottleneck of its own.
+                is_swarm_limited = bottleneck and not bottleneck.candidate.is_load_generator
+                current_cause = None if is_swarm_limited else current_cause
             changes = _propose_changes(search, current_cause, bottleneck)
             max_count = self.effort.max_changes + (current_cause is not None)
             helpful = experiment.find_helpful(changes, max_count)
@@ -420,8 +424,7 @@ def _propose_changes(
     """Return the changes that could help, sized so that they can sustain the current load."""
     causes = filter(None, (current_cause, bottleneck))
     candidates = list({each.candidate.description: each.candidate for each in causes}.values())
-    # More client connections only move the problem while the swarm has a bottleneck of its own.
-    candidates = [each for each in candidates if not each.is_load_generator] or candidates
+
     current, factor = search.outcomes[1.0].trial, search.factor.value
     scaled: Sequence[BottleneckCandidate] = ()
     if current is not None and factor and factor < 1:

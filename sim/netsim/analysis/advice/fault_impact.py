@@ -135,14 +135,14 @@ class FaultExperiment:
                     change, after = change.combine(timeouts), both
         is_extended = before.scenario is not self.scenario
         if not is_extended and is_cheap_to_repeat(self.records):
-            runs = len(self.records)  # Then the figures before the change are those of the result.
+            runs = len(self.records)
         before, after = before._extend_to(runs), after._extend_to(runs)
         return Recommendation(
             goal="fault",
             title=change.title,
             notes=change.notes,
             set=dict(change.overrides),
-            before=before._measure(event_index, runs),
+            before=before._measure(event_index, len(before.records)),
             after=after._measure(event_index, runs),
             price_per_h=after.scenario.price_per_h,
             failover_index=event_index,

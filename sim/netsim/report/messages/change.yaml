@@ -16,7 +16,7 @@ memory_limit: >-
 pool: >-
   raise the connection pool {% if callee %}from {{ client }} to {{ callee }}{% else %}of load generator "{{ client }}"{% endif %}
   to {{ new | number }} connections instead of {{ old | number }}
-keep_alive: let {{ client }} reuse connections (a keep-alive pool of {{ size }})
+keep_alive: let "{{ client }}" reuse connections (a keep-alive pool of {{ size }})
 timeout: >-
   raise the timeout of {% if callee %}calls from {{ client }} to {{ callee }}{% else %}workload "{{ client }}"{% endif %}
   to {{ new_s | duration }} instead of {{ old_s | duration }}
@@ -44,8 +44,10 @@ serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }
 poll_faster: let {{ caller }} refresh its task list every second
 
 # Notes on recommendations: complete sentences.
-callers_hang: Without it, they hang on dead tasks.
+callers_hang: Without a timeout, they hang on dead tasks.
 must_be_idempotent: Requests must be safe to repeat.
 move_data_first: Move its data to shared storage first, or it starts empty on another node.
 traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.
-next_limit: The next limit is the {{ resource }}, which is outside the swarm.
+next_limit: >-
+  The swarm is then no longer the limit, but the {{ resource }} is. Enlarge that pool only if your
+  real clients open more connections.

@@ -13,6 +13,8 @@ from netsim.report.presentation.view import AssumptionRow, KeyFigure
 from netsim.results.result import Result
 from netsim.results.schema.summary import AssumedInput, Summary
 
+MEASURED_REASONS = ("overload.threshold", "overload.errors")
+
 
 def count_capacity_digits(summary: Summary) -> int:
     """Return the significant digits of a maximum load: fewer if it rests on assumptions."""
@@ -36,7 +38,7 @@ def describe_max_load(result: Result) -> KeyFigure | None:
     if summary.is_load_assumed:
         headroom = ""
     elif factor < 1:
-        headroom = f"exceeded by {format_percent(1 / factor - 1, 2)} "
+        headroom = f"the current load is {format_percent(1 / factor - 1, 2)} higher "
     elif factor < 2:
         headroom = f"{format_percent(factor - 1, 2)} headroom "
     else:
@@ -56,7 +58,8 @@ def describe_bottleneck(result: Result) -> KeyFigure | None:
     load = "the assumed load" if summary.is_load_assumed else "the current load"
     if summary.capacity is not None and summary.capacity.cause is not None:
         utilization = summary.capacity.utilization
-        detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
+        state = "needed" if utilization and utilization > 1 else "utilized"
+        detail = f"{format_percent(utilization, 2)} {state} at {load}" if utilization else ""
         return KeyFigure("Bottleneck", render(summary.capacity.cause.message), detail)
     if busiest.resource is None or not result.workload_metrics:
         return None
@@ -67,10 +70,12 @@ def describe_bottleneck(result: Result) -> KeyFigure | None:
 def list_capacity_notes(result: Result) -> Iterator[str]:
     """Yield sentences that explain an overload or say what the maximum load refers to."""
     summary, capacity = result.summary, result.summary.capacity
-    if summary.overload_reason is not None:
-        yield f"At the current load, {render(summary.overload_reason)}."
+    reason = summary.overload_reason
+    # Without faults, the tables of thresholds and workloads already show these two reasons.
+    if reason and (result.failovers or reason.code not in MEASURED_REASONS):
+        yield f"At the current load, {render(reason)}."
     if capacity is not None:
-        if capacity.factor.value and capacity.limit not in (None, summary.overload_reason):
+        if capacity.factor.value and capacity.limit and capacity.limit.code in MEASURED_REASONS:
             yield f"Above the max load, {render(capacity.limit)}."
         bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
         for cause in summary.causes:

@@ -97,10 +97,7 @@ def _describe_node_failure(result: Result, failure: NodeFailure) -> EventsView:
         text, cause = "tasks not replaced yet", ""
         if failure.replaced_s is not None:
             text = f"tasks replaced after {format_seconds(failure.replaced_s)}"
-        notes.append(
-            f"Recovery was not complete when the observation ended after {observed}. "
-            "To observe longer:"
-        )
+        notes.append("The observation ended before recovery was complete. To see the rest, add:")
         crash = f"faults=[{{at: {failure.at_s:g}s, crash: {node}}}]"
         flags = f"--set duration={RECOVERY_DURATION_S}s --set {shlex.quote(crash)}"
     has_local_data = {

@@ -31,9 +31,9 @@ def describe_recommendation(result: Result, recommendation: Recommendation) -> R
     notes = [render(note) for note in recommendation.notes]
     if recommendation.duration_s is not None:
         duration = format_duration(recommendation.duration_s)
-        notes.append(f"Both figures come from runs extended to {duration}.")
+        notes.append(f"Runs were extended to {duration}, before and after, to see the recovery.")
     if recommendation.runs is not None:
-        notes.append(f"Both figures are based on {format_count(recommendation.runs, 'run')}.")
+        notes.append(f"The effect is estimated from {format_count(recommendation.runs, 'run')}.")
     overrides = recommendation.set
     flags = " ".join(f"--set {shlex.quote(f'{key}={value}')}" for key, value in overrides.items())
     command, shell_line = result.manifest.command, flags

@@ -67,7 +67,7 @@ def describe_verdict(result: Result) -> Verdict:
         sentence = f"{counts['pass']} of {total} met.{suffix}"
         return Verdict("PASS", sentence, "warning" if problem else "good")
     if result.summary.is_load_assumed:
-        sentence = f"The load is assumed and no thresholds are set.{suffix}"
+        sentence = f"No thresholds are set.{suffix}"
         return Verdict("ESTIMATE", sentence, "warning" if problem else "neutral")
     if problem:
         return Verdict("PASS", f"Only because no thresholds are set.{suffix}", "warning")

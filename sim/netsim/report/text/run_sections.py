@@ -20,6 +20,7 @@ from netsim.report.presentation.view import EventsView, FindingRow, RunView
 from netsim.results.result import Result
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.services import JobMetrics
+from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import WorkloadMetrics
 
 # Without `verbose`, longer lists are cut off.
@@ -124,7 +125,9 @@ def build_sections(result: Result, view: RunView, *, verbose: bool) -> list[Text
             list(_list_milestones(result, limit)) if verbose or not result.workload_metrics else [],
         ),
         TextSection(
-            "Recommendations", "simulated", list(_list_recommendations(view, verbose=verbose))
+            "Recommendations",
+            "simulated",
+            list(_list_recommendations(view, result.summary, verbose=verbose)),
         ),
         TextSection("Findings", "", list(_list_findings(view.findings, verbose=verbose))),
         TextSection("Simulation", "", list(_list_run_details(result, verbose=verbose))),
@@ -201,7 +204,7 @@ def _list_workloads(result: Result, limit: int | None) -> Iterator[Block]:
         if workload.errors:
             errors = Counter(workload.errors).most_common(3)
             shares = (f"{error} ({format_percent(n / workload.failed, 2)})" for error, n in errors)
-            yield f'Errors of "{name}": {", ".join(shares) if errors[1:] else errors[0][0]}.'
+            yield f'Failures of "{name}" by error: {", ".join(shares)}.'
         reason = result.null_reasons.get(f"workloads.{name}.latency_s.p99")
         if reason and workload.completed and workload.speed_bps is None:
             yield f'No p99 for "{name}": {render(reason)}.'
@@ -275,12 +278,23 @@ def _format_milestone(time_s: SampledEstimate) -> str:
     return text
 
 
-def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[Block]:
+def _list_recommendations(view: RunView, summary: Summary, *, verbose: bool) -> Iterator[Block]:
     shown = view.recommendations[: None if verbose else MAX_RECOMMENDATIONS]
     for number, each in enumerate(shown, 1):
         effects = [f"{label}: {before} -> {after}" for label, before, after in each.effects]
-        details: list[str | ShellText] = [*effects, ShellText(each.flags)]
-        yield ListEntry(f"{number}.", f"{each.title} {each.note}".strip(), details)
+        details: list[str | ShellText] = [
+            *filter(None, [each.note]),
+            *effects,
+            ShellText(each.flags),
+        ]
+        yield ListEntry(f"{number}.", each.title, details)
+    if not shown and summary.capacity is not None and not summary.is_load_assumed:
+        is_needed = summary.load_status != "ok"
+        yield (
+            "No simulated change helped."
+            if is_needed
+            else "The current load needs no more capacity."
+        )
     yield from _cut_table((), [], hidden=len(view.recommendations) - len(shown))
 
 

@@ -88,9 +88,10 @@ class Recommendation(ResultModel):
     failover_index: int | None = None
     """For the goal fault: the index of the event in failovers."""
     runs: int | None = None
-    """Runs behind the figures, if fewer than the result has."""
+    """The number of runs behind the figures after the change, if the result has more."""
     duration_s: RoundedFloat | None = None
-    """Duration of these runs, if recovery took longer than the scenario."""
+    """The duration of the runs before and after the change, if both were extended to see the
+    recovery. Otherwise the figures before the change are those of the result."""
 
 
 class RequestRates(ResultModel):
