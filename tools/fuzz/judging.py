@@ -208,6 +208,7 @@ def _shown(value: Any) -> None:
     from netsim.report.html.pages import render
     from netsim.report.html.svg import latency_svg
     from netsim.report.text.markdown import render_run_markdown
+    from netsim.report.text.terminal import render_run
 
     for show in (render_run, render, latency_svg, render_run_markdown, render_sarif, render_junit):
         show(value)
