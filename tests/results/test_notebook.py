@@ -6,7 +6,8 @@ import re
 from xml.etree import ElementTree
 
 from tests.results.fake_results import result
-from tests.results.test_answer_lines import ANSWER
+
+ANSWER: dict[str, object] = {}
 
 
 def test_a_result_shows_answer_workloads_and_curve() -> None:

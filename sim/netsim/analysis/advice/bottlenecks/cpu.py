@@ -15,7 +15,7 @@ from netsim.analysis.advice.bottlenecks.base import (
 from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.cpu_speed import threads_give
+from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import SwarmNode, Task
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
@@ -34,7 +34,11 @@ def find_node_cpus(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
         busy = trial.metrics.resources.get_utilization(node.cpu_resource)
         # With SMT, the second half of the hardware threads adds less than the first.
         machine = (node.machine_cores, node.smt_speed or 1.0)
-        utilization = threads_give(busy, *machine) / threads_give(1, *machine) if busy < 1 else 1.0
+        utilization = (
+            compute_smt_throughput(busy, *machine) / compute_smt_throughput(1, *machine)
+            if busy < 1
+            else 1.0
+        )
         key = (True, node.machine) if node.is_guest else (False, node.group)
         if utilization > busiest.get(key, (0.0, node))[0]:
             busiest[key] = utilization, node
