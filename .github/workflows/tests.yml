@@ -2,7 +2,7 @@ name: tests
 on: [push, pull_request]
 jobs:
   readme:
-    # Both commands of the README, as they stand there.
+    # The README's two commands, the slow tests and the linters.
     runs-on: ubuntu-latest
     strategy:
       fail-fast: false
@@ -15,7 +15,7 @@ jobs:
           python-version: ${{ matrix.python }}
       - run: .ci/run
   lowest:
-    # The same with the lowest versions of all dependencies, and a part of the tests.
+    # The README's commands and a subset of the tests, with the lowest allowed dependencies.
     runs-on: ubuntu-latest
     strategy:
       fail-fast: false

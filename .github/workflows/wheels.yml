@@ -5,7 +5,7 @@ on:
   workflow_dispatch:
 jobs:
   wheel:
-    # Wheels with compiled code for common processors: their first run need not compile.
+    # Wheels that include the compiled engine for x86-64 and ARM.
     strategy:
       matrix:
         os: [ubuntu-latest, ubuntu-24.04-arm]

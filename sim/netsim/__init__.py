@@ -7,7 +7,7 @@ Every exception derives from `NetsimError`.
 
 from __future__ import annotations
 
-from importlib import import_module
+from importlib import import_module  # noqa: TID251 (the public names are imported lazily)
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:

@@ -25,7 +25,7 @@ def test_the_same_ends_as_simgrid_and_faster(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.syspath_prepend(str(BENCHMARKS))
-    run = importlib.import_module("run")
+    run = importlib.import_module("run")  # noqa: TID251
     command = run.peer(str(tmp_path), "simgrid", f"{HOSTS} {TRANSFERS}", {})
     if command is None:
         pytest.skip("SimGrid (Debian's libsimgrid-dev) or a C++ compiler is not installed here")

@@ -1,110 +1,130 @@
-"""What is imported when: start-up counts, and heavy libraries wait until they are needed."""
+"""Import structure: layers, cycles, declared dependencies and start-up cost."""
 
 from __future__ import annotations
 
+import os
 import re
+import shutil
 import subprocess
 import sys
+import tomllib
+from importlib.metadata import packages_distributions
+from pathlib import Path
 
+import grimp
+import numpy as np
 import pytest
+from scipy.sparse.csgraph import connected_components
 
 from tests.helpers import ROOT
 
-HEAVY = {"pandas", "plotly", "scipy.stats", "matplotlib"}
+HEAVY_MODULES = {"pandas", "plotly", "scipy.stats", "matplotlib"}
+MAX_CYCLE_FILES = 10
+#: The extras that add features, as opposed to development tools.
+FEATURE_EXTRAS = ("dask", "parquet", "sensitivity", "ssh")
 
 
-def loaded(code: str) -> set[str]:
-    script = f"import sys\n{code}\nprint('\\n'.join(sys.modules))"
-    done = subprocess.run(
-        [sys.executable, "-c", script], capture_output=True, text=True, check=True
-    )
-    return set(done.stdout.split())
+def list_loaded_modules(code: str) -> set[str]:
+    """Run code in a new interpreter and return the modules that it imported."""
+    script = f"import sys\n{code}\nprint(*sys.modules)"
+    return set(subprocess.check_output([sys.executable, "-c", script], text=True, cwd=ROOT).split())
 
 
-def test_importing_the_package_imports_nothing_heavy() -> None:
-    assert not loaded("import netsim") & {*HEAVY, "llvmlite", "scipy", "simpy", "numpy", "pydantic"}
+def test_importing_netsim_loads_no_large_library() -> None:
+    large = {*HEAVY_MODULES, "llvmlite", "scipy", "simpy", "numpy", "pydantic"}
+    assert not list_loaded_modules("import netsim") & large
 
 
-def test_the_way_to_a_result_needs_no_heavy_library() -> None:
-    code = (
-        "import netsim\n"
-        "s = netsim.load('scenarios/single-host-bridge.yaml').model_copy(update={'duration': 10**11})\n"
-        "r = netsim.run(s, replications=2)\n"
-        "assert r.to_dict()['workloads']['calls']['completed'] > 0"
-    )
-    assert not loaded(code) & HEAVY
+def test_run_loads_no_plotting_or_data_frame_library() -> None:
+    code = """import netsim
+scenario = netsim.load("scenarios/single-host-bridge.yaml").model_copy(update={"duration": 10**11})
+assert netsim.run(scenario, runs=2).to_dict()["workloads"]["calls"]["completed"] > 0"""
+    assert not list_loaded_modules(code) & HEAVY_MODULES
 
 
 @pytest.mark.parametrize(
-    "first",
-    [
-        "netsim.scenario.schema.fault_spec",
-        "netsim.simulation.controlplane",
-        "netsim.network.path",
-    ],
+    "module",
+    ["netsim.scenario.schema.fault_spec", "netsim.simulation.controlplane", "netsim.network.path"],
 )
-def test_any_package_may_be_imported_first(first: str) -> None:
-    assert first in loaded(f"import {first}")
+def test_module_can_be_imported_first(module: str) -> None:
+    assert module in list_loaded_modules(f"import {module}")
 
 
-def test_handlers_import_only_from_those_before_them() -> None:
-    """In the order that their package tells."""
-    folder = ROOT / "sim/netsim/dataplane/handlers"
-    told = (
-        (folder / "__init__.py")
-        .read_text()
-        .partition("from those before them:")[2]
-        .partition(".")[0]
+def lint_imports(source_dir: Path) -> subprocess.CompletedProcess[str]:
+    """Check the netsim package in this directory against the contracts in pyproject.toml."""
+    code = "from importlinter.cli import lint_imports_command; lint_imports_command()"
+    return subprocess.run(
+        [sys.executable, "-c", code, "--no-cache", "--config", ROOT / "pyproject.toml"],
+        cwd=source_dir,
+        env=os.environ | {"PYTHONPATH": str(source_dir)},
+        capture_output=True,
+        text=True,
+        check=False,
     )
-    order = [name.strip() for name in told.split(",")]
-    for place, name in enumerate(order):
-        lines = (folder / f"{name}.py").read_text().splitlines()
-        used = {
-            line.split()[1].rpartition(".")[2]
-            for line in lines
-            if line.startswith("from netsim.simulation.dataplane.handlers.")
-        }
-        whole = "from netsim.simulation.dataplane.handlers import "
-        used |= {
-            one.split()[0]
-            for line in lines
-            if line.startswith(whole)
-            for one in line[len(whole) :].split(",")
-        }
-        assert not used & set(order[place:]), name
 
 
-#: Rooms in the order in which a run passes through them; those of one row know each other.
-ROOMS = (
-    ("picoseconds", "cause", "collector", "tables", "runtime", "splitmix", "data"),
-    ("scenario", "faults"),
-    ("stack",),
-    ("live", "logs"),
-    ("model", "drivers", "path", "kernel", "workload"),
-    ("dataplane",),
-    ("flow", "controlplane"),
-    ("stats",),
-    ("audit",),
-    ("results",),
-    ("advice",),
-    ("report", "sweep"),
-    ("cli",),
-)
+def test_imports_point_down_the_layers() -> None:
+    linter = lint_imports(ROOT / "sim")
+    assert linter.returncode == 0, linter.stdout
 
 
-def test_imports_go_one_way() -> None:
-    """No room imports a later one as it is loaded."""
-    rank = {name: place for place, names in enumerate(ROOMS) for name in names}
-    package = ROOT / "sim" / "netsim"
-    back = []
-    for path in package.rglob("*.py"):
-        room = path.relative_to(package).parts[0].removesuffix(".py")
-        if room in ("testing", "__init__", "__main__"):
-            continue
-        # Those of functions and of blocks for types alone are indented.
-        for module in re.findall(
-            r"^from netsim\.(\S+) import", path.read_text(encoding="utf-8"), re.MULTILINE
-        ):
-            if rank[module.split(".")[0]] > rank[room]:
-                back.append(f"{path.relative_to(package)}: {module}")
-    assert back == []
+def test_linter_rejects_upward_import_inside_function(tmp_path: Path) -> None:
+    ignored = shutil.ignore_patterns("__pycache__", "data")
+    shutil.copytree(ROOT / "sim" / "netsim", tmp_path / "netsim", ignore=ignored)
+    (tmp_path / "netsim/core/upward.py").write_text("def run():\n    import netsim.cli.main\n")
+    linter = lint_imports(tmp_path)
+    assert linter.returncode == 1
+    assert "netsim.core.upward -> netsim.cli.main" in linter.stdout
+
+
+@pytest.fixture(scope="module")
+def graph() -> grimp.ImportGraph:
+    """All imports of netsim, including those in functions and those for type checking only."""
+    return grimp.build_graph("netsim", include_external_packages=True, cache_dir=None)
+
+
+@pytest.fixture(scope="module")
+def cycles(graph: grimp.ImportGraph) -> list[list[str]]:
+    """The groups of modules that import each other, directly or indirectly."""
+    modules = np.array(sorted(graph.modules))
+    edges = [np.isin(modules, list(graph.find_modules_directly_imported_by(m))) for m in modules]
+    count, labels = connected_components(np.array(edges), connection="strong")
+    groups = (modules[labels == label].tolist() for label in range(count))
+    return [group for group in groups if len(group) > 1]
+
+
+def test_no_import_cycle_crosses_packages(cycles: list[list[str]]) -> None:
+    assert [c for c in cycles if len({tuple(module.split(".")[:2]) for module in c}) > 1] == []
+
+
+def test_no_import_cycle_exceeds_ten_files(cycles: list[list[str]]) -> None:
+    assert [cycle for cycle in cycles if len(cycle) > MAX_CYCLE_FILES] == []
+
+
+def normalize_name(requirement: str) -> str:
+    """Return the normalized name of the distribution in a requirement (PEP 503)."""
+    return re.sub(r"[-_.]+", "-", re.split(r"[\[<>=;]", requirement)[0]).lower()
+
+
+@pytest.fixture(scope="module")
+def imported_distributions(graph: grimp.ImportGraph) -> set[str]:
+    packages = {module.partition(".")[0] for module in graph.modules}
+    distributions = packages_distributions()
+    return {
+        normalize_name(distributions.get(package, [package])[0])
+        for package in packages - sys.stdlib_module_names - {"netsim"}
+    }
+
+
+@pytest.fixture(scope="module")
+def project() -> dict:
+    return tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+
+
+def test_every_import_is_declared(imported_distributions: set[str], project: dict) -> None:
+    optional = [name for extra in FEATURE_EXTRAS for name in project["optional-dependencies"][extra]]
+    assert imported_distributions <= set(map(normalize_name, project["dependencies"] + optional))
+
+
+def test_every_dependency_is_imported(imported_distributions: set[str], project: dict) -> None:
+    assert set(map(normalize_name, project["dependencies"])) <= imported_distributions

@@ -1,4 +1,4 @@
-"""A wheel that brings compiled code: its first run in a fresh environment compiles nothing."""
+"""The wheel with precompiled code that .ci/wheel builds."""
 
 from __future__ import annotations
 
@@ -12,49 +12,42 @@ from pathlib import Path
 import pytest
 
 from tests.helpers import ROOT
-from tests.packaging.test_image import tree
+from tests.packaging.source_tree import copy_source_tree
+
+
+def run_quickstart(site_dir: Path, cache_dir: Path) -> tuple[float, bool]:
+    """Run an installed netsim. Return the elapsed seconds and whether it compiled the engine."""
+    start_s = time.perf_counter()
+    scenario = ROOT / "scenarios" / "quickstart.yaml"
+    process = subprocess.run(
+        [sys.executable, "-m", "netsim", "run", scenario, "--runs", "1", "--advice", "none"],
+        env=os.environ | {"PYTHONPATH": str(site_dir), "NETSIM_CACHE_DIR": str(cache_dir)},
+        capture_output=True,
+        text=True,
+        check=False,
+        cwd=site_dir.parent,
+    )
+    assert process.returncode in (0, 98, 99), process.stderr
+    return time.perf_counter() - start_s, "compiling" in process.stderr.lower()
 
 
 @pytest.mark.slow
-def test_the_first_run_from_a_wheel_compiles_nothing(tmp_path: Path) -> None:
-    source = tree(tmp_path / "source", ".ci/wheel")
-    told = subprocess.run(
+def test_first_run_from_wheel_does_not_compile(tmp_path: Path) -> None:
+    source = copy_source_tree(tmp_path / "source")
+    subprocess.run(
         [source / ".ci" / "wheel", tmp_path / "dist"],
         env=os.environ | {"PYTHONS": sys.executable},
-        check=False,
-        capture_output=True,
-        text=True,
+        check=True,
     )
-    assert told.returncode == 0, told.stderr
     [wheel] = (tmp_path / "dist").glob("swarm_netsim-*-manylinux_*.whl")
-    site = tmp_path / "site"
-    command = [sys.executable, "-m", "pip", "install", "-q", "--no-deps", "--target", site, wheel]
-    subprocess.run(command, check=True)
-    seconds = []
-    for brought in (True, False):
-        if not brought:
-            shutil.rmtree(site / "netsim" / "runtime" / "code")
-        began = time.perf_counter()
-        found = subprocess.run(
-            [
-                sys.executable,
-                "-m",
-                "netsim",
-                "run",
-                ROOT / "scenarios" / "quickstart.yaml",
-                "--replications",
-                "1",
-                "--advice",
-                "none",
-            ],
-            env=os.environ
-            | {"PYTHONPATH": str(site), "NETSIM_CACHE_DIR": str(tmp_path / f"cache-{brought}")},
-            capture_output=True,
-            text=True,
-            check=False,
-            cwd=tmp_path,
-        )
-        seconds.append(time.perf_counter() - began)
-        assert found.returncode in (0, 98, 99), found.stderr
-        assert ("compiling for this machine" in found.stderr) is not brought
-    assert seconds[0] < seconds[1] / 2
+    site_dir = tmp_path / "site"
+    pip_install = [sys.executable, "-m", "pip", "install", "-q", "--no-deps"]
+    subprocess.run([*pip_install, "--target", site_dir, wheel], check=True)
+
+    bundled_s, has_compiled = run_quickstart(site_dir, tmp_path / "first-cache")
+    assert not has_compiled
+
+    shutil.rmtree(site_dir / "netsim" / "core" / "jit" / "code")
+    unbundled_s, has_compiled = run_quickstart(site_dir, tmp_path / "second-cache")
+    assert has_compiled
+    assert bundled_s < unbundled_s / 2

@@ -24,7 +24,7 @@ KNOWN_MISSES: dict[str, set[str]] = {
 @pytest.fixture
 def foretold(monkeypatch: pytest.MonkeyPatch) -> Any:
     monkeypatch.syspath_prepend(str(ROOT / "benchmarks" / "lab"))
-    return importlib.import_module("foretold")
+    return importlib.import_module("foretold")  # noqa: TID251
 
 
 @pytest.mark.slow

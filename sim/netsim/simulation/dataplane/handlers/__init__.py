@@ -3,7 +3,6 @@
 ``run`` is the memory (`netsim.simulation.dataplane.tables`); ``run.attempts[attempt_id]`` is a row of it. An event is an operation (`operations`) with three
 numbers; `loop` takes one after the other, and what follows from it at the same time is put on a stack (`rows.push`) and done first.
 Python calls those that are marked ``@entry_point``, by `netsim.simulation.dataplane.memory.Memory.call`: starts, `changes` of the swarm, and `meters`.
-In large swarms `lookahead` fetches the rows of the next events. Modules import only from those before them: operations, rows, attempt, skb, time_parts, small_queues, link, eevdf, core, cpu, receive, transfer, loss, connection_pool,
-requests, arrivals, dns, route_cache, connect, handshake, messages, server, loop, control, changes, meters. What few scenarios need (most of `bulk`, `udp`, `trouble`, `choices` and
+In large swarms `lookahead` fetches the rows of the next events. What few scenarios need (most of `bulk`, `udp`, `trouble`, `choices` and
 `message_queues`) is compiled for those alone (`optional`).
 """

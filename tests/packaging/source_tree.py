@@ -1,0 +1,20 @@
+"""Copies the files from which the package is built."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+from tests.helpers import ROOT
+
+BUILD_FILES = ("pyproject.toml", "README.md", "LICENSE", "Dockerfile", ".dockerignore", ".ci/wheel")
+
+
+def copy_source_tree(destination: Path) -> Path:
+    """Copy the sources without any compiled code, and return the destination."""
+    for name in BUILD_FILES:
+        (destination / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy2(ROOT / name, destination / name)
+    ignored = shutil.ignore_patterns("__pycache__", "code")
+    shutil.copytree(ROOT / "sim", destination / "sim", ignore=ignored)
+    return destination
