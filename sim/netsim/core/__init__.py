@@ -1,1 +1,8 @@
-"""The core package."""
+"""Support code that knows nothing about Docker. Every other package may import it.
+
+- `units`, `time_units` and `formatting` parse and format quantities.
+- `errors`, `messages`, `cause` and `metrics` define what other packages raise and report.
+- `stats` computes estimates and confidence intervals.
+- `jit` compiles the data plane to machine code.
+- `data_files`, `cache_dir`, `atomic_write` and `process_pool` deal with files and processes.
+"""

@@ -1,4 +1,4 @@
-"""Files that are whole whenever a process ends: written under temporary names, then renamed."""
+"""Writes files atomically, so that a killed process never leaves a partial file."""
 
 from __future__ import annotations
 
@@ -7,34 +7,40 @@ import os
 import time
 from collections.abc import Mapping
 
-#: Temporary files of this age (s) are those of a killed process: no file takes so long to write.
+#: A temporary file older than this was left behind by a killed process.
 STALE_TEMP_FILE_AGE_S = 600
 
 
-def replace_files(contents: Mapping[str, bytes], lasting: bool = True) -> None:
-    """Write files that belong together: readers see all old ones or all new ones, but for the microseconds in which they are renamed.
+def replace_files(contents: Mapping[str, bytes], *, fsync: bool = True) -> None:
+    """Write several files under temporary names, then rename them all.
 
-    ``lasting``: the disk has them before they take the place of the old ones, so that a power cut leaves one or the other, too. Raises
-    ``OSError``, and leaves everything as it was.
+    Readers see either the old set or the new set, except during the renames themselves.
+
+    Args:
+        contents: The new contents, by path.
+        fsync: Flush to disk before renaming, so that the files also survive a power failure.
+
+    Raises:
+        OSError: A file cannot be written. The old files are then unchanged.
     """
-    drafts: dict[str, str] = {}
+    temp_paths: dict[str, str] = {}
     try:
         for path, content in contents.items():
             folder, name = os.path.split(path)
             _remove_stale_temp_files(folder, name)
-            drafts[path] = os.path.join(folder, f".{name}.{os.getpid()}.tmp")
-            with open(drafts[path], "wb") as file:
+            temp_paths[path] = os.path.join(folder, f".{name}.{os.getpid()}.tmp")
+            with open(temp_paths[path], "wb") as file:
                 file.write(content)
-                if lasting:
+                if fsync:
                     file.flush()
                     os.fsync(file.fileno())
-        for path in list(drafts):
-            os.replace(drafts[path], path)
-            del drafts[path]
+        for path in list(temp_paths):
+            os.replace(temp_paths[path], path)
+            del temp_paths[path]
     finally:
-        for draft in drafts.values():
-            if os.path.exists(draft):
-                os.unlink(draft)
+        for temp_path in temp_paths.values():
+            if os.path.exists(temp_path):
+                os.unlink(temp_path)
 
 
 def _remove_stale_temp_files(folder: str, name: str) -> None:
@@ -43,4 +49,4 @@ def _remove_stale_temp_files(folder: str, name: str) -> None:
             if time.time() - os.stat(path).st_mtime > STALE_TEMP_FILE_AGE_S:
                 os.unlink(path)
         except OSError:
-            continue  # somebody else removed it, or it is theirs
+            continue  # Another process removed the file, or another user owns it.

@@ -1,4 +1,4 @@
-"""The folder where what is made once is kept for later starts: compiled code, compiled templates, and points of sweeps."""
+"""The cache directory for compiled code, compiled templates and sweep results."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import stat
 
 
 def get_cache_root() -> str:
-    """``NETSIM_CACHE_DIR``, or the user's cache folder."""
+    """Return the `netsim` directory in `$NETSIM_CACHE_DIR` or in the user's cache directory."""
     return os.path.join(
         os.environ.get("NETSIM_CACHE_DIR")
         or os.environ.get("XDG_CACHE_HOME")
@@ -17,29 +17,36 @@ def get_cache_root() -> str:
 
 
 def get_cache_dir(name: str) -> str | None:
-    """The folder of that name, made if it was not there; None where nothing can be written, or where somebody else could put code that
-    would run."""
+    """Return a subdirectory of the cache, creating it if needed.
+
+    Returns:
+        The path, or None if it is not writable or if other users could put code into it.
+    """
     return None if find_cache_problem(name) else os.path.join(get_cache_root(), name)
 
 
 def find_cache_problem(name: str) -> str:
-    """Why there is no folder of that name; empty if there is one."""
-    whole, folder = get_cache_root(), os.path.join(get_cache_root(), name)
+    """Return why a subdirectory of the cache cannot be used, or "" if it can."""
+    root = get_cache_root()
+    parent, directory = os.path.dirname(root), os.path.join(root, name)
     try:
-        for one, room in ((os.path.dirname(whole), True), (whole, False), (folder, False)):
-            os.makedirs(one, mode=0o700, exist_ok=True)
-            if not _is_private(one, room):
-                return f"others own {one} or can write there, and what lies there would run"
+        for path in (parent, root, directory):
+            os.makedirs(path, mode=0o700, exist_ok=True)
+            if not _is_private(path, allow_sticky=path == parent):
+                return f"other users can write to {path}, so code in it cannot be trusted"
     except OSError:
-        return "no folder can be written"
-    return "" if os.access(folder, os.W_OK) else "no folder can be written"
+        return f"{directory} cannot be created"
+    return "" if os.access(directory, os.W_OK) else f"{directory} is not writable"
 
 
-def _is_private(folder: str, room: bool) -> bool:
-    """Whether nobody but this user and root can put something there; in ``room`` others may, where each can replace his own alone, as in /tmp."""
-    found = os.stat(folder)
+def _is_private(directory: str, *, allow_sticky: bool) -> bool:
+    """Return whether only this user and root can replace files in a directory.
+
+    With `allow_sticky`, a shared directory with the sticky bit, such as /tmp, also qualifies.
+    """
     if not hasattr(os, "getuid"):
         return True
-    shared = stat.S_IWOTH | (0 if found.st_gid == os.getgid() else stat.S_IWGRP)
-    alone = not found.st_mode & shared or (room and bool(found.st_mode & stat.S_ISVTX))
-    return found.st_uid in (0, os.getuid()) and alone
+    status = os.stat(directory)
+    shared_bits = stat.S_IWOTH | (0 if status.st_gid == os.getgid() else stat.S_IWGRP)
+    is_sticky = allow_sticky and bool(status.st_mode & stat.S_ISVTX)
+    return status.st_uid in (0, os.getuid()) and (is_sticky or not status.st_mode & shared_bits)

@@ -1,4 +1,4 @@
-"""The tables of constants in ``data/``: rows of value, unit, source and confidence by name."""
+"""Reads the YAML tables in `netsim/data`. Each entry has a value, unit, source and confidence."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from netsim.core.time_units import PS_PER_S
 
 @cache
 def load_data_table(name: str) -> dict[str, Any]:
-    """What a file of ``data/`` says, like ``tcp.yaml``."""
+    """Return the parsed contents of a data file, such as `tcp.yaml`. Do not modify the result.
+
+    Pass the name as a string literal, so that the code cache can see which files a module reads.
+    """
     import yaml
 
     rows: dict[str, Any] = yaml.load(
@@ -23,7 +26,7 @@ def load_data_table(name: str) -> dict[str, Any]:
 
 
 def extract_values(rows: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
-    """The values of rows by name; seconds (``NAME_s``) as picoseconds (``NAME_ps``)."""
+    """Return the value of each entry, converting `NAME_s` in seconds to `NAME_ps`."""
     return {
         f"{name[:-1]}ps" if name.endswith("_s") else name: (
             round(row["value"] * PS_PER_S) if name.endswith("_s") else row["value"]

@@ -1,4 +1,4 @@
-"""Times are whole picoseconds everywhere: what a second is of them."""
+"""The unit of simulated time. The engines count time in integer picoseconds."""
 
 from __future__ import annotations
 

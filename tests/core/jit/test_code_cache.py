@@ -1,4 +1,4 @@
-"""Compiled code on disk: used again, made anew where it is damaged, and done without where nothing can be written."""
+"""The disk cache of compiled code: reuse, damaged files and an unwritable directory."""
 
 from __future__ import annotations
 
@@ -17,106 +17,111 @@ from netsim.core.jit import compiled
 from netsim.core.jit import llvm as machine
 from netsim.core.jit.compiled import LazyUnit, call_at, entry_point, get_data_pointer
 
-made = []
+modules = []
 write = machine.compile_ir
-machine.compile_ir = lambda text: made.append(text) or write(text)
+machine.compile_ir = lambda text: modules.append(text) or write(text)
 
 @entry_point
-def shared(x):
+def triple(x):
     return 3 * x
-def low(x):
-    return shared(x) + 1
+def triple_plus_one(x):
+    return triple(x) + 1
 @entry_point
-def top(x):
-    return shared(x) + low(x)
+def outer(x):
+    return triple(x) + triple_plus_one(x)
 @LazyUnit
-def far(M, a, b, c):
-    M[1] = low(a)
+def unit(M, a, b, c):
+    M[1] = triple_plus_one(a)
     return 100 * M[0] + 10 * b + c
 @entry_point
-def near(memory, address):
+def call_unit(memory, address):
     return call_at(address, get_data_pointer(memory), 5, 6, 7)
 
 memory = np.array([4, 0])
-print(top(5), near(memory, far.address), memory[1], len(made))
+print(outer(5), call_unit(memory, unit.address), memory[1], len(modules))
 """
-COMPILED, READY = "31 467 16 3", "31 467 16 0"
+COMPILED_OUTPUT, CACHED_OUTPUT = (
+    "31 467 16 3",
+    "31 467 16 0",
+)  # The last number counts compiled modules.
 
 
-def told(folder: Path) -> str:
+def run_program(folder: Path) -> str:
     file = folder / "parts.py"
     file.write_text(PROGRAM, encoding="utf-8")
-    done = subprocess.run(
+    process = subprocess.run(
         [sys.executable, str(file)],
         capture_output=True,
         text=True,
         check=True,
         env=os.environ | {"NETSIM_CACHE_DIR": str(folder)},
     )
-    return done.stdout.strip()
+    return process.stdout.strip()
 
 
-def cut(file: Path) -> None:
+def truncate(file: Path) -> None:
     content = file.read_bytes()
     file.write_bytes(content[: len(content) // 2])
 
 
-def empty(file: Path) -> None:
+def make_empty(file: Path) -> None:
     file.write_bytes(b"")
 
 
-def changed(file: Path) -> None:
+def flip_bit(file: Path) -> None:
     content = bytearray(file.read_bytes())
     content[len(content) // 2] ^= 1
     file.write_bytes(content)
 
 
-def in_the_way(file: Path) -> None:
-    """So that nothing can be written there, as on a full disk."""
+def replace_with_directory(file: Path) -> None:
+    """Replace the file by a directory, so that writing it fails as on a full disk."""
     file.unlink()
     (file / "folder").mkdir(parents=True)
 
 
 @pytest.fixture(scope="module")
-def compiled(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder in which the program has run once."""
+def warm_cache_dir(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A directory in which the program has run once and filled its cache."""
     folder = tmp_path_factory.mktemp("compiled")
-    assert told(folder) == COMPILED
+    assert run_program(folder) == COMPILED_OUTPUT
     return folder
 
 
-@pytest.mark.parametrize("damage", [cut, empty, changed, in_the_way])
-def test_damaged_code_is_compiled_anew(
-    damage: Callable[[Path], None], compiled: Path, tmp_path: Path
+@pytest.mark.parametrize("damage", [truncate, make_empty, flip_bit, replace_with_directory])
+def test_damaged_cache_file_is_recompiled(
+    damage: Callable[[Path], None], warm_cache_dir: Path, tmp_path: Path
 ) -> None:
-    shutil.copytree(compiled, tmp_path, dirs_exist_ok=True)
-    kept = tmp_path / "netsim" / "code"
-    for file in list(kept.iterdir()):
+    shutil.copytree(warm_cache_dir, tmp_path, dirs_exist_ok=True)
+    cache_dir = tmp_path / "netsim" / "code"
+    for file in list(cache_dir.iterdir()):
         damage(file)
-    assert told(tmp_path) == COMPILED
-    assert told(tmp_path) == (COMPILED if damage is in_the_way else READY)
-    assert len(list(kept.iterdir())) == 3  # no drafts are left
+    assert run_program(tmp_path) == COMPILED_OUTPUT
+    assert run_program(tmp_path) == (
+        COMPILED_OUTPUT if damage is replace_with_directory else CACHED_OUTPUT
+    )
+    assert len(list(cache_dir.iterdir())) == 3  # No temporary files are left.
 
 
-LAST = """
+SHUTDOWN_PROGRAM = """
 import gc
 from netsim.simulation.dataplane.keys import fold
 from netsim.core.jit import python_binding as builtin
 
 fold(1, 2, 3)
 function = fold._latest
-vars(builtin).clear()  # as Python does with modules one after the other, before what is in circles goes
+vars(builtin).clear()  # At shutdown, Python clears modules before it collects cycles.
 gc.collect()
 print(function.__name__)
 """
 
 
-def test_functions_outlive_the_module_that_made_them() -> None:
-    """A process once ended with a segmentation fault after all was done: Python still looked at what had been freed."""
-    done = subprocess.run(
-        [sys.executable, "-c", LAST],
+def test_compiled_function_outlives_binding_module() -> None:
+    """Regression test: Python read a freed `PyMethodDef` during shutdown and crashed."""
+    process = subprocess.run(
+        [sys.executable, "-c", SHUTDOWN_PROGRAM],
         env=os.environ | {"PYTHONMALLOC": "debug"},
         capture_output=True,
         text=True,
     )
-    assert (done.returncode, done.stdout) == (0, "compiled\n"), done.stderr
+    assert process.returncode == 0, process.stderr

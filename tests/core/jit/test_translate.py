@@ -1,4 +1,4 @@
-"""Compiled functions give what Python gives for the same source, and what cannot be compiled is told and never compiled wrongly."""
+"""Compiled functions return what Python returns, and unsupported code raises an error."""
 
 from __future__ import annotations
 
@@ -18,70 +18,72 @@ from netsim.core.jit.types import CompileError
 NUMBERS = (-(1 << 40), -7, -3, -1, 0, 1, 2, 3, 8, 41, 1 << 40)
 
 
-def _plainly(function: Any, *args: Any) -> Any:
-    """The same source as ordinary Python."""
+def interpret(function: Any, *args: Any) -> Any:
+    """Run a compiled function as ordinary Python."""
     return Interpreter()(function)(*args)
 
 
-def two(a, b):  # type: ignore[no-untyped-def]
+def floor_divmod(a, b):
     return a // b, a % b
 
 
-def weighted(number, weight=3, more=-1):  # type: ignore[no-untyped-def]
-    return number * weight + more
+def weigh(number, weight=3, offset=-1):
+    return number * weight + offset
 
 
 @entry_point
-def whole_numbers(a, b, found):  # type: ignore[no-untyped-def]
+def compute_with_integers(a, b, actual):
     if b != 0:
-        found[0], found[1] = two(a, b)
-    found[2] = a + b - 3 * a
-    found[3] = a << 3 | b >> 2
-    found[4] = (a & b) ^ ~b
-    found[5] = min(a, b, 5)
-    found[6] = max(a, b, -5)
-    found[7] = abs(a) - -b
-    found[8] = a < b
-    found[9] = 0 <= a < b or not (a >= b and b)
-    found[10] = a in (3, 8) or b not in (1, 2, a)
-    found[11] = a and b
-    found[12] = a or b
-    found[13] = (b if a > 0 else -b) + (a == b)
-    found[14] = a.bit_length()
-    found[15] = weighted(a) + weighted(b, 5) + weighted(more=b, number=a)
+        actual[0], actual[1] = floor_divmod(a, b)
+    actual[2] = a + b - 3 * a
+    actual[3] = a << 3 | b >> 2
+    actual[4] = (a & b) ^ ~b
+    actual[5] = min(a, b, 5)
+    actual[6] = max(a, b, -5)
+    actual[7] = abs(a) - -b
+    actual[8] = a < b
+    actual[9] = 0 <= a < b or not (a >= b and b)
+    actual[10] = a in (3, 8) or b not in (1, 2, a)
+    actual[11] = a and b
+    actual[12] = a or b
+    actual[13] = (b if a > 0 else -b) + (a == b)
+    actual[14] = a.bit_length()
+    actual[15] = weigh(a) + weigh(b, 5) + weigh(offset=b, number=a)
     return a > b
 
 
 @entry_point
-def others(a, b, found):  # type: ignore[no-untyped-def]
+def compute_with_floats(a, b, actual):
     x, y = a / 7, float(b)
-    found[0] = x * y - x
-    found[1] = math.sqrt(abs(x)) + math.exp(-abs(y) / 1e9)
-    found[2] = math.log(abs(y) + 1.5) * math.cos(x) + math.log1p(abs(x))
-    found[3] = max(x, b) + min(a, y, 0.5)
-    found[4] = np.rint(x) + int(x)
-    found[5] = (1 if x < y else x) ** 2.0
-    found[6] = 0.1 + 0.2
-    found[7] = -x if x != y else np.inf
+    actual[0] = x * y - x
+    actual[1] = math.sqrt(abs(x)) + math.exp(-abs(y) / 1e9)
+    actual[2] = math.log(abs(y) + 1.5) * math.cos(x) + math.log1p(abs(x))
+    actual[3] = max(x, b) + min(a, y, 0.5)
+    actual[4] = np.rint(x) + int(x)
+    actual[5] = (1 if x < y else x) ** 2.0
+    actual[6] = 0.1 + 0.2
+    actual[7] = -x if x != y else np.inf
 
 
-@pytest.mark.parametrize(("function", "kind"), [(whole_numbers, np.int64), (others, np.float64)])
-def test_numbers_are_those_of_python(function: Any, kind: Any) -> None:
+@pytest.mark.parametrize(
+    ("function", "kind"), [(compute_with_integers, np.int64), (compute_with_floats, np.float64)]
+)
+def test_arithmetic_matches_python(function: Any, kind: Any) -> None:
     for a, b in product(NUMBERS, NUMBERS):
-        found, wanted = np.zeros(16, kind), np.zeros(16, kind)
-        assert function(a, b, found) == _plainly(function, a, b, wanted)
-        assert found.tolist() == wanted.tolist(), (a, b)
+        actual, expected = np.zeros(16, kind), np.zeros(16, kind)
+        assert function(a, b, actual) == interpret(function, a, b, expected)
+        assert actual.tolist() == expected.tolist(), (a, b)
 
 
 class Net(NamedTuple):
-    """Arrays under names."""
+    """A named tuple of arrays."""
 
     sizes: Any
     rates: Any
 
 
 @entry_point
-def loops(grid, net, first, last):  # type: ignore[no-untyped-def]
+def run_loops(grid, net, first, last):
     steps = 0
     for n in range(last, first, -2):
         while n != 1:
@@ -101,98 +103,102 @@ def loops(grid, net, first, last):  # type: ignore[no-untyped-def]
     return steps
 
 
-def test_loops_arrays_and_named_tuples() -> None:
-    found = []
-    for run in (loops, lambda *args: _plainly(loops, *args)):
+def test_loops_arrays_and_named_tuples_match_python() -> None:
+    actual = []
+    for run in (run_loops, lambda *args: interpret(run_loops, *args)):
         grid, net = np.zeros((3, 4), np.int64), Net(np.zeros(5, np.int64), np.zeros(40))
-        found.append((run(grid, net, 1, 27), grid.tolist(), net.sizes.tolist(), net.rates.tolist()))
-    assert found[0] == found[1]
-    assert found[0][0] > 100
+        actual.append(
+            (run(grid, net, 1, 27), grid.tolist(), net.sizes.tolist(), net.rates.tolist())
+        )
+    assert actual[0] == actual[1]
+    assert actual[0][0] > 100
 
 
 @entry_point
-def no_quotient(a, b):  # type: ignore[no-untyped-def]
+def add_quotient_and_remainder(a, b):
     return a // b + a % b
 
 
-def test_what_a_processor_cannot_divide_is_0() -> None:
-    assert no_quotient(5, 0) == 0
-    assert no_quotient(-(1 << 63), -1) == 0
+def test_division_by_zero_and_overflow_return_zero() -> None:
+    assert add_quotient_and_remainder(5, 0) == 0
+    assert add_quotient_and_remainder(-(1 << 63), -1) == 0
 
 
 @entry_point
-def text_of(n):  # type: ignore[no-untyped-def]
+def use_f_string(n):
     return len(f"{n}")
 
 
 @entry_point
-def closure(n):  # type: ignore[no-untyped-def]
-    def twice(k):  # type: ignore[no-untyped-def]
+def use_closure(n):
+    def twice(k):
         return 2 * k
 
     return twice(n)
 
 
 @entry_point
-def mixed(n):  # type: ignore[no-untyped-def]
+def mix_signedness(n):
     return np.uint64(n) + n
 
 
 @entry_point
-def sometimes(n):  # type: ignore[no-untyped-def]
+def return_none(n):
     if n:
         return 1
     return None
 
 
 @entry_point
-def unknown(memory, n):  # type: ignore[no-untyped-def]
+def take_pointer_length(memory, n):
     return len(get_data_pointer(memory)) + n
 
 
 @entry_point
-def misnamed(n):  # type: ignore[no-untyped-def]
-    return weighted(n, height=2)
+def pass_unknown_keyword(n):
+    return weigh(n, height=2)
 
 
-@pytest.mark.parametrize("function", [text_of, closure, mixed, sometimes, misnamed])
-def test_what_cannot_be_compiled_is_told_with_its_place(function: Any) -> None:
-    with pytest.raises(CompileError) as told:
+@pytest.mark.parametrize(
+    "function", [use_f_string, use_closure, mix_signedness, return_none, pass_unknown_keyword]
+)
+def test_unsupported_code_raises_error_with_file_and_line(function: Any) -> None:
+    with pytest.raises(CompileError) as raised:
         function(3)
-    [place] = told.value.__notes__
-    assert place.startswith(f"{__file__}, line ")
-    assert place.endswith(f"in {function.__name__}")
+    [location] = raised.value.__notes__
+    assert location.startswith(f"{__file__}, line ")
+    assert location.endswith(f"in {function.__name__}")
 
 
-def test_nobody_knows_where_a_pointer_ends() -> None:
-    with pytest.raises(CompileError, match="nobody knows the length"):
-        unknown(np.zeros(3, np.int64), 1)
+def test_length_of_pointer_is_compile_error() -> None:
+    with pytest.raises(CompileError, match="has no length"):
+        take_pointer_length(np.zeros(3, np.int64), 1)
 
 
-def test_arrays_of_other_numbers_or_with_gaps_are_refused() -> None:
-    with pytest.raises(TypeError, match="an array of int16"):
-        whole_numbers(1, 2, np.zeros(14, np.int16))
-    with pytest.raises(TypeError, match="with gaps"):
-        whole_numbers(1, 2, np.zeros(28, np.int64)[::2])
+def test_unsupported_dtype_and_strided_array_are_rejected() -> None:
+    with pytest.raises(TypeError, match="int16"):
+        compute_with_integers(1, 2, np.zeros(14, np.int16))
+    with pytest.raises(TypeError, match="not contiguous"):
+        compute_with_integers(1, 2, np.zeros(28, np.int64)[::2])
 
 
 @entry_point
-def first_and_count(numbers, count):  # type: ignore[no-untyped-def]
+def multiply_first(numbers, count):
     return numbers[0] * count
 
 
-def test_each_call_is_made_for_what_it_is_given() -> None:
-    """Of one function, in turns: what was compiled for other numbers would read them wrongly."""
+def test_function_is_specialized_for_each_argument_type() -> None:
+    """Alternating argument types must each select their own specialization."""
     numbers = [np.array([7, 9], kind) for kind in (np.int64, np.int32, np.float64, np.int8)]
     for _ in range(2):
-        for one, count in product(numbers, (3, 2.5, np.int64(3), np.float64(0.5), True)):
-            found = first_and_count(one, count)
-            assert found == 7 * count
-            assert isinstance(found, float) == isinstance(one[0] * count, float)
-    with pytest.raises(TypeError, match="gaps"):
-        first_and_count(np.arange(8)[::2], 3)
-    with pytest.raises(CompileError, match="takes 2 values, and is given 1"):
-        first_and_count(numbers[0])
+        for array, count in product(numbers, (3, 2.5, np.int64(3), np.float64(0.5), True)):
+            actual = multiply_first(array, count)
+            assert actual == 7 * count
+            assert isinstance(actual, float) == isinstance(array[0] * count, float)
+    with pytest.raises(TypeError, match="not contiguous"):
+        multiply_first(np.arange(8)[::2], 3)
+    with pytest.raises(CompileError, match="takes 2 arguments but was given 1"):
+        multiply_first(numbers[0])
 
 
 class Span(Row, line=False):
@@ -216,7 +222,7 @@ class Outer(NamedTuple):
 
 
 @entry_point
-def add_up(outer):  # type: ignore[no-untyped-def]
+def add_up(outer):
     cells = outer.inner.cells
     for a in range(len(cells)):
         for b in range(cells.shape[1]):
@@ -243,17 +249,17 @@ class Counter(Row):
 
 
 @entry_point
-def count_on(counter, more):  # type: ignore[no-untyped-def]
-    counter.count += more
+def increment_counter(counter, offset):
+    counter.count += offset
     float64_view_at(counter.floats)[1] = counter.count / 2
 
 
-def test_python_hands_over_a_row_as_it_sees_it() -> None:
+def test_row_view_is_shared_between_python_and_compiled_code() -> None:
     memory, floats = np.zeros(Counter.WIDTH, np.int64), np.zeros(2)
     counter = make_root_accessor(Counter)(memory)
     counter.floats = floats.ctypes.data
-    count_on(counter, 3)
-    _plainly(count_on, counter, 4)
+    increment_counter(counter, 3)
+    interpret(increment_counter, counter, 4)
     assert (memory[0], floats[1]) == (7, 3.5)
 
 

@@ -41,7 +41,7 @@ def netsim(folder: Path, *words: str) -> subprocess.Popen[str]:
 def is_part(function: Any, job: compiled.CompileJob) -> bool:
     """Whether a function is compiled with what the job compiles."""
     name = re.escape(f"{function.__module__}.{function.__name__}(")
-    return re.search(rf'^define internal .* @"{name}', job.text()[1], re.MULTILINE) is not None
+    return re.search(rf'^define internal .* @"{name}', job.generate_ir(), re.MULTILINE) is not None
 
 
 def test_what_an_entry_calls_is_compiled_with_it() -> None:

@@ -1,6 +1,14 @@
-"""How one source runs two ways: `compiled` makes machine code of functions, `plain` gives the same functions as ordinary Python;
-`rows` are the records that both see in one memory.
+"""A small compiler from a subset of Python to machine code, based on LLVM.
 
-On its way to machine code a function passes `translate` (statements) and `expressions`, which write it in LLVM's language by the `kinds` of its
-values; `machine` has LLVM compile that, on all cores at once, `code_cache` keeps it, `builtin` lets Python call it, and `warmup` knows what a run will need.
-`distributions` is what comes compiled from SciPy."""
+The data plane is written once and runs in two ways: compiled (the `fast` engine) or as ordinary
+Python (the `reference` engine). To write such code, read:
+
+1. `compiled`: the decorators, such as `@entry_point`, and a few intrinsic functions.
+2. `statements`: the module docstring lists the supported subset of Python.
+3. `records`: structs and tables in a shared array of 64-bit integers.
+4. `interpreted`: runs the same functions without compiling them.
+
+Inside the compiler, `statements` and `expressions` translate a function to LLVM IR, using the types
+in `types`. `llvm` turns the IR into machine code, `code_cache` stores it on disk, and
+`python_binding` makes it callable from Python.
+"""

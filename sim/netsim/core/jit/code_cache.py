@@ -1,8 +1,9 @@
-"""Compiled code on disk: a file for each function, written whole, checked before it is used, and made anew where it is damaged.
+"""The disk cache of compiled code, with one checksummed file for each function.
 
-A file is named by what its code depends on: the sources that its module imports, the processor, and how Python lays out its objects. So stale
-code never runs, and a change compiles anew only what it concerns. The place of the sources does not matter. A published package brings such files
-(`.ci/wheel`).
+A file's name is a hash of all that the code depends on: the source of the modules that its module
+imports, the data files they read, the CPU level and Python's object layout. Stale code therefore
+never runs, and an edit recompiles only the code that it can affect. Paths are not part of the hash,
+so a wheel can ship these files (see `.ci/wheel`).
 """
 
 from __future__ import annotations
@@ -21,24 +22,28 @@ from types import FunctionType
 from netsim.core.atomic_write import replace_files
 
 _IMPORT_PATTERN = re.compile(r"\n(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))")
-#: Constants that a module reads (`netsim.core.data_files.load_data_table`): compiled code may have them in it.
+#: Finds the data files that a module reads. Their values can end up in compiled code as constants.
 _DATA_FILE_PATTERN = re.compile(r'\bload_data_table\("([\w.]+)"\)')
 _CHECKSUM_BYTES = 32
-#: Files that came with the package.
+#: Code that was shipped in the wheel.
 BUNDLED_CODE_DIR = str(Path(__file__).with_name("code"))
 
 
 @cache
 def describe_platform() -> str:
-    """What code depends on beside its sources: the architecture, the processor's level, and where Python's arrays and tuples have their contents."""
+    """Describe the OS, the CPU level and the object header sizes that the code relies on."""
     from netsim.core.jit.llvm import get_cpu_level
 
-    return f"{platform.system()} {platform.machine()} {get_cpu_level()} {object.__basicsize__} {tuple.__basicsize__}"
+    cpu = f"{platform.machine()} {get_cpu_level()}"
+    return f"{platform.system()} {cpu} {object.__basicsize__} {tuple.__basicsize__}"
 
 
 @cache
 def _scan_source(module: str) -> tuple[bytes, frozenset[str]]:
-    """A hash of a module's source with the tables that it reads, and the modules of its package and of this one that it imports as it is loaded."""
+    """Return a hash of a module's source and data files, and the modules that it imports.
+
+    Only top-level imports of netsim or of the module's own package count.
+    """
     try:
         content = Path(str(sys.modules[module].__file__)).read_bytes()
     except (KeyError, OSError):
@@ -46,61 +51,58 @@ def _scan_source(module: str) -> tuple[bytes, frozenset[str]]:
     text = content.decode("utf-8", "replace")
     for name in _DATA_FILE_PATTERN.findall(text) if "table(" in text else ():
         content += (files("netsim") / "data" / name).read_bytes()
-    named = set()
-    for base, names, alone in _IMPORT_PATTERN.findall("\n" + text):
-        named |= {base or alone, *(f"{base}.{name}" for name in re.findall(r"\w+", names))}
-    own = {module.partition(".")[0], "netsim"}
-    used = frozenset(
-        name for name in named if name.partition(".")[0] in own and name in sys.modules
+    candidates = set()
+    for base, names, plain_import in _IMPORT_PATTERN.findall("\n" + text):
+        candidates |= {
+            base or plain_import,
+            *(f"{base}.{name}" for name in re.findall(r"\w+", names)),
+        }
+    packages = {module.partition(".")[0], "netsim"}
+    imports = frozenset(
+        name for name in candidates if name.partition(".")[0] in packages and name in sys.modules
     )
-    return hashlib.blake2b(content, digest_size=16).digest(), used
+    return hashlib.blake2b(content, digest_size=16).digest(), imports
 
 
 @cache
 def hash_module_closure(module: str) -> str:
-    """What compiled code of a module depends on."""
-    found: dict[str, bytes] = {}
-    waiting = [module]
-    while waiting:
-        name = waiting.pop()
-        if name not in found:
-            found[name], used = _scan_source(name)
-            waiting += used
-    whole = hashlib.blake2b(digest_size=16)
-    for name in sorted(found):
-        whole.update(name.encode() + b"\0" + found[name])
-    return whole.hexdigest()
+    """Return a hash of a module and all modules that it imports, directly or indirectly."""
+    hashes: dict[str, bytes] = {}
+    pending = [module]
+    while pending:
+        name = pending.pop()
+        if name not in hashes:
+            hashes[name], imports = _scan_source(name)
+            pending += imports
+    combined = hashlib.blake2b(digest_size=16)
+    for name in sorted(hashes):
+        combined.update(name.encode() + b"\0" + hashes[name])
+    return combined.hexdigest()
 
 
-def _get_cache_path(function: FunctionType, key: str, folder: str) -> str:
-    whole = f"{hash_module_closure(function.__module__)} {key} {describe_platform()}"
-    name = hashlib.blake2b(whole.encode(), digest_size=16).hexdigest()
-    return os.path.join(folder, f"{function.__name__}-{name}")
+def _get_cache_path(function: FunctionType, key: str, directory: str) -> str:
+    identity = f"{hash_module_closure(function.__module__)} {key} {describe_platform()}"
+    name = hashlib.blake2b(identity.encode(), digest_size=16).hexdigest()
+    return os.path.join(directory, f"{function.__name__}-{name}")
 
 
-def load_cached_code(
-    function: FunctionType, key: str, folder: str | None
-) -> tuple[str, bytes] | None:
-    """What a function gives and its machine code, or None: then it is compiled."""
-    for place in filter(None, (BUNDLED_CODE_DIR, folder)):
-        try:
-            with open(_get_cache_path(function, key, place), "rb") as file:
-                check, content = file.read(_CHECKSUM_BYTES), file.read()
-        except OSError:
-            continue
-        if hashlib.blake2b(content, digest_size=_CHECKSUM_BYTES).digest() == check:
-            result, _, code = content.partition(b"\n")
-            return result.decode(), code
+def load_cached_code(function: FunctionType, key: str, cache_dir: str | None) -> bytes | None:
+    """Return a function's object code from the wheel or the cache, or None if there is none.
+
+    A damaged file counts as missing.
+    """
+    for directory in filter(None, (BUNDLED_CODE_DIR, cache_dir)):
+        with suppress(OSError), open(_get_cache_path(function, key, directory), "rb") as file:
+            checksum, object_code = file.read(_CHECKSUM_BYTES), file.read()
+            if hashlib.blake2b(object_code, digest_size=_CHECKSUM_BYTES).digest() == checksum:
+                return object_code
     return None
 
 
-def store_code(
-    function: FunctionType, key: str, folder: str | None, result: str, code: bytes
-) -> None:
-    """Keep what was compiled, where the disk has room."""
-    if folder is None:
-        return
-    path, content = _get_cache_path(function, key, folder), result.encode() + b"\n" + code
-    check = hashlib.blake2b(content, digest_size=_CHECKSUM_BYTES).digest()
-    with suppress(OSError):
-        replace_files({path: check + content}, lasting=False)
+def store_code(function: FunctionType, key: str, cache_dir: str | None, object_code: bytes) -> None:
+    """Write a function's object code to the cache. Errors such as a full disk are ignored."""
+    if cache_dir is not None:
+        checksum = hashlib.blake2b(object_code, digest_size=_CHECKSUM_BYTES).digest()
+        path = _get_cache_path(function, key, cache_dir)
+        with suppress(OSError):
+            replace_files({path: checksum + object_code}, fsync=False)

@@ -1,5 +1,8 @@
-"""Functions of Python that run as machine code: what Python calls of them is marked (`entry_point`), compiled with all that it calls when that happens
-first, and kept on disk (`netsim.core.jit.code_cache`). `netsim.core.jit.statements` says what they may be made of."""
+"""Decorators that compile Python functions to machine code, and the intrinsics they can call.
+
+An `@entry_point` is compiled on its first call, together with every function that it calls, and the
+result is cached on disk. `netsim.core.jit.statements` describes the supported subset of Python.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from netsim.core.cache_dir import find_cache_problem, get_cache_dir
-from netsim.core.jit import types as kinds
+from netsim.core.jit import types as jit_types
 from netsim.core.jit.code_cache import load_cached_code, store_code
 from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter, register_intrinsic
 from netsim.core.jit.python_binding import (
@@ -26,16 +29,16 @@ from netsim.core.jit.python_binding import (
 from netsim.core.jit.statements import TranslatedFunction, translate_function
 from netsim.core.jit.types import FLOAT, INT, UINT, VOID, CompileError, IrValue, JitType
 
-#: Where compiled code is kept; None where nothing can be written, or others could.
+#: The directory of the code cache, or None if there is no private, writable one.
 CODE_CACHE_DIR = get_cache_dir("code")
 
-#: Told once by commands when compiled code cannot be kept.
+#: Commands print this once if `CODE_CACHE_DIR` is None.
 NO_CACHE_WARNING = (
-    f"it cannot be kept ({find_cache_problem('code')}), so every start compiles anew; "
-    "set NETSIM_CACHE_DIR to a folder of your own"
+    f"the compiled engine cannot be cached ({find_cache_problem('code')}), so every start compiles "
+    "it again; set NETSIM_CACHE_DIR to a directory that only you can write to"
 )
 
-#: The kind of what Python gives, by its type.
+#: The JIT type of an argument, by its Python class. Named tuple classes are added on first use.
 _TYPE_BY_CLASS: dict[type, JitType] = {
     int: INT,
     bool: INT,
@@ -44,282 +47,301 @@ _TYPE_BY_CLASS: dict[type, JitType] = {
     np.uint64: UINT,
     np.float64: FLOAT,
 }
-#: By the type's letter, since its name takes microseconds, and dimensions.
+#: Array types by dtype character and dimensions. Looking up `dtype.name` would take microseconds.
 _ARRAY_TYPES = {
-    (np.dtype(one).char, dimensions): kinds.get_array_type(item, dimensions)
+    (np.dtype(dtype).char, dimensions): jit_types.get_array_type(item, dimensions)
     for item, types in DTYPES_BY_LLVM_TYPE.items()
-    for one in types
+    for dtype in types
     for dimensions in range(1, 5)
 }
 
 
 def _infer_type(value: Any) -> JitType:
-    """The kind of an argument that is no simple number."""
+    """Return the JIT type of an array, a row or a named tuple."""
     if isinstance(value, np.ndarray):
-        found = _ARRAY_TYPES.get((value.dtype.char, value.ndim))
-        if found is None or not value.flags.c_contiguous:
-            raise TypeError(f"an array of {value.dtype} is not compiled, nor one with gaps")
-        return found
-    if isinstance(value, ctypes.Structure):  # the view of a row
-        return kinds.get_record_type(value.ROW)
+        array_type = _ARRAY_TYPES.get((value.dtype.char, value.ndim))
+        if array_type is None or not value.flags.c_contiguous:
+            raise TypeError(
+                f"this {value.dtype} array has an unsupported dtype or is not contiguous"
+            )
+        return array_type
+    if isinstance(value, ctypes.Structure):  # A view of a `Row`.
+        return jit_types.get_record_type(value.ROW)
     if isinstance(value, tuple) and hasattr(value, "_fields"):
         fields = tuple(
-            (name, _infer_field_type(one)) for name, one in zip(value._fields, value, strict=True)
+            (name, _infer_field_type(item)) for name, item in zip(value._fields, value, strict=True)
         )
-        _TYPE_BY_CLASS[type(value)] = kinds.NamedTupleType(type(value).__name__, "ptr", fields)
+        _TYPE_BY_CLASS[type(value)] = jit_types.NamedTupleType(type(value).__name__, "ptr", fields)
         return _TYPE_BY_CLASS[type(value)]
-    raise TypeError(f"compiled functions know no {type(value).__name__}")
+    raise TypeError(f"compiled functions do not accept a {type(value).__name__}")
 
 
 def _infer_field_type(value: Any) -> JitType:
-    """The kind of what stands in a named tuple, which may be an array of rows, too."""
+    """Return the JIT type of a named tuple's field, which can also be an array of rows."""
     if isinstance(value, np.ndarray) and value.dtype.metadata and value.flags.c_contiguous:
-        return kinds.get_record_array_type(value.dtype.metadata["row"], value.ndim)
+        return jit_types.get_record_array_type(value.dtype.metadata["row"], value.ndim)
     return _infer_type(value)
 
 
 class CompiledFunction:
-    """A function of Python, ``__wrapped__``, that runs as machine code where Python calls it."""
+    """A callable that compiles a function once for each combination of argument types."""
 
     __wrapped__: Any
 
     def __init__(self, function: Callable[..., Any]) -> None:
         update_wrapper(self, function)
-        self._ready: dict[Any, Callable[..., Any]] = {}  # by kinds and types of its arguments
+        # Keyed by the JIT types and classes of the arguments.
+        self._specializations: dict[Any, Callable[..., Any]] = {}
         self._latest: Callable[..., Any] = lambda *args: TYPE_MISMATCH
 
     def __call__(self, *args: Any, **kwargs: Any) -> Any:
+        """Call the most recent specialization, which checks the argument types itself."""
         if kwargs or self.__wrapped__.__kwdefaults__:
             bound = inspect.signature(self.__wrapped__).bind(*args, **kwargs)
             bound.apply_defaults()
             args = tuple(bound.arguments.values())
-        found = self._latest(*args)
-        if found is not TYPE_MISMATCH:
-            return found
-        given = tuple([_TYPE_BY_CLASS.get(type(one)) or _infer_type(one) for one in args])
-        known = given, tuple(map(type, args))
-        if known not in self._ready:
-            self._ready[known] = make_builtin_function(self.compile(given), args)
-        self._latest = self._ready[known]
+        result = self._latest(*args)
+        if result is not TYPE_MISMATCH:
+            return result
+        arg_types = tuple([_TYPE_BY_CLASS.get(type(item)) or _infer_type(item) for item in args])
+        signature = arg_types, tuple(map(type, args))
+        if signature not in self._specializations:
+            job = CompileJob(self, arg_types, emit_python_entry)
+            self._specializations[signature] = make_builtin_function(load_or_compile(job), args)
+        self._latest = self._specializations[signature]
         return self._latest(*args)
 
-    def compile(self, given: tuple[JitType, ...]) -> int:
-        """Load or compile it for arguments of these kinds: where the code is that Python calls."""
-        return load_or_compile(CompileJob(self, given, emit_python_entry))[1]
 
-
-def emit_native_entry(made: TranslatedFunction, given: tuple[JitType, ...]) -> tuple[str, str]:
-    """What `call_at` calls: it always gives a whole number."""
+def emit_native_entry(function: TranslatedFunction, arg_types: tuple[JitType, ...]) -> str:
+    """Return the IR of a wrapper for `call_at`. It returns 0 if the function returns nothing."""
     body = ExpressionEmitter({}, set())
-    found = body.call(
-        made.name, made.result, [IrValue(kind, f"%a{n}") for n, kind in enumerate(given)]
-    )
-    text = "0" if found.kind == VOID else body.whole(found).text
-    taken = ", ".join(f"{kind.llvm} %a{number}" for number, kind in enumerate(given))
+    args = [IrValue(kind, f"%a{n}") for n, kind in enumerate(arg_types)]
+    result = body.emit_call(function.name, function.return_type, args)
+    returned = "0" if result.kind == VOID else body.to_int(result).text
+    parameters = ", ".join(f"{arg.kind.llvm} {arg.text}" for arg in args)
     lines = "\n".join(map(str, body.lines))
     return (
-        f"define i64 @{ENTRY_SYMBOL}({taken}) nounwind {{\n{lines}\nret i64 {text}\n}}\n",
-        INT.name,
+        f"define i64 @{ENTRY_SYMBOL}({parameters}) nounwind {{\n{lines}\nret i64 {returned}\n}}\n"
     )
 
 
-#: What instructions refer to: nothing more is known (0), and a loop of vector instructions (1).
+#: Metadata that instructions refer to: !0 is an empty node, and !1 marks a loop for vectorization.
 LLVM_METADATA = """!0 = !{}
 !1 = distinct !{!1, !2}
 !2 = !{!"llvm.loop.vectorize.enable", i1 true}
 """
-#: A range whose loop is made of vector instructions. Other loops are not looked at, which takes long.
+#: A `range` whose loop LLVM vectorizes. It skips all other loops, which saves compile time.
 vector_range = range
 
 
-def build_module_ir(made: TranslatedFunction, entry: str) -> str:
-    """All that a function needs, once."""
-    found: dict[str, TranslatedFunction] = {}
+def build_module_ir(function: TranslatedFunction, entry_ir: str) -> str:
+    """Return an LLVM module with the entry wrapper, the function and all its callees."""
+    functions: dict[str, TranslatedFunction] = {}
     declared: set[str] = set()
-    waiting = [made]
-    while waiting:
-        one = waiting.pop()
-        if one.name not in found:
-            found[one.name] = one
-            declared |= one.declared
-            waiting += one.called
-    texts = [found[name].text for name in sorted(found)]
-    return "\n".join([*sorted(declared), FLOOR_DIVMOD_IR, *texts, entry, LLVM_METADATA])
+    pending = [function]
+    while pending:
+        callee = pending.pop()
+        if callee.name not in functions:
+            functions[callee.name] = callee
+            declared |= callee.declarations
+            pending += callee.callees
+    texts = [functions[name].text for name in sorted(functions)]
+    return "\n".join([*sorted(declared), FLOOR_DIVMOD_IR, *texts, entry_ir, LLVM_METADATA])
 
 
 class CompileJob(NamedTuple):
-    """A function to be compiled for arguments of some kinds, and who calls it: `from_python` or `emit_native_entry`."""
+    """A function to compile for one combination of argument types.
+
+    Attributes:
+        function: The function.
+        arg_types: The types of its arguments.
+        emit_entry: `emit_python_entry` or `emit_native_entry`, depending on the caller.
+    """
 
     function: CompiledFunction
-    given: tuple[JitType, ...]
-    way: Callable[[TranslatedFunction, tuple[JitType, ...]], tuple[str, str]]
+    arg_types: tuple[JitType, ...]
+    emit_entry: Callable[[TranslatedFunction, tuple[JitType, ...]], str]
 
     @property
-    def key(self) -> str:
-        """What tells its code from that of others."""
-        kinds_given = " ".join(kind.name for kind in self.given)
-        return f"{self.function.__wrapped__.__qualname__} {self.way.__name__} {kinds_given}"
+    def cache_key(self) -> str:
+        """The text that identifies this job among those of the same module."""
+        type_names = " ".join(kind.name for kind in self.arg_types)
+        return f"{self.function.__wrapped__.__qualname__} {self.emit_entry.__name__} {type_names}"
 
-    def kept(self) -> tuple[str, bytes] | None:
-        """The name of what it gives and its machine code, if they are on disk."""
-        return load_cached_code(self.function.__wrapped__, self.key, CODE_CACHE_DIR)
+    def read_cache(self) -> bytes | None:
+        """Return the cached object code, or None if there is none."""
+        return load_cached_code(self.function.__wrapped__, self.cache_key, CODE_CACHE_DIR)
 
-    def text(self) -> tuple[str, str]:
-        """The name of what it gives, and all that LLVM needs. Raises `Mistake`."""
-        made = translate_function(self.function.__wrapped__, self.given)
-        text, result = self.way(made, self.given)
-        return result, build_module_ir(made, text)
+    def write_cache(self, object_code: bytes) -> None:
+        """Store the object code for later processes."""
+        store_code(self.function.__wrapped__, self.cache_key, CODE_CACHE_DIR, object_code)
 
-    def done(self, result: str, code: bytes) -> int:
-        """Keep its machine code, and put it into memory: where it is."""
-        from netsim.core.jit.llvm import load_object_code
+    def generate_ir(self) -> str:
+        """Translate the function to an LLVM module.
 
-        store_code(self.function.__wrapped__, self.key, CODE_CACHE_DIR, result, code)
-        return load_object_code(code, ENTRY_SYMBOL)
-
-
-#: What was compiled ahead: the name of what it gives, and where it is.
-_precompiled: dict[tuple[Any, ...], tuple[str, int]] = {}
+        Raises:
+            CompileError: The function uses unsupported Python.
+        """
+        translated = translate_function(self.function.__wrapped__, self.arg_types)
+        return build_module_ir(translated, self.emit_entry(translated, self.arg_types))
 
 
-def load_or_compile(job: CompileJob) -> tuple[str, int]:
-    """The name of what a function gives, and where its machine code is: from disk, or made now."""
+#: Object code from `compile_ahead`. It is kept in memory because the disk cache may be unavailable.
+_precompiled: dict[CompileJob, bytes] = {}
+
+
+def load_or_compile(job: CompileJob) -> int:
+    """Load a job's machine code, compiling it if it is not cached, and return its address."""
     from netsim.core.jit.llvm import compile_ir, load_object_code
 
-    if job in _precompiled:
-        return _precompiled[job]
-    found = job.kept()
-    if found is not None:
-        return found[0], load_object_code(found[1], ENTRY_SYMBOL)
-    result, text = job.text()
-    return result, job.done(result, compile_ir(text))
+    object_code = _precompiled.get(job) or job.read_cache()
+    if object_code is None:
+        object_code = compile_ir(job.generate_ir())
+        job.write_cache(object_code)
+    return load_object_code(object_code, ENTRY_SYMBOL)
 
 
-#: LLVM takes so many times as long as writing the text for it does.
+#: LLVM takes about this many times as long to compile IR as we take to generate it.
 LLVM_TIME_FACTOR = 25
 
 
 def compile_ahead(
-    jobs: Iterable[CompileJob], told: Callable[[float, float], None] | None = None
+    jobs: Iterable[CompileJob], on_progress: Callable[[float, float], None] | None = None
 ) -> None:
-    """Compile what is not on disk yet, on all cores at once. ``told(share, left_s)``: how much of it is done, and about how long the rest takes."""
+    """Compile the jobs that are not cached yet, on all cores.
+
+    Args:
+        jobs: The functions and their argument types.
+        on_progress: Receives the fraction that is done and the estimated seconds left. It is not
+            called if everything is cached.
+    """
     from netsim.core.jit.llvm import compile_in_parallel, partition_by_core
 
-    missing = [job for job in jobs if job not in _precompiled and job.kept() is None]
+    missing = [job for job in jobs if job not in _precompiled and job.read_cache() is None]
     if not missing:
         return
-    began = time.perf_counter()
-    results, texts = zip(*[job.text() for job in missing], strict=True)
-    done, whole = 0, sum(map(len, texts))
-    longest = max(sum(len(texts[place]) for place in share) for share in partition_by_core(texts))
-    expected_s = LLVM_TIME_FACTOR * (time.perf_counter() - began) * longest / whole
-    if told is not None:
-        told(0.0, expected_s)
-    for place, code in compile_in_parallel(texts):
-        job = missing[place]
-        _precompiled[job] = results[place], job.done(results[place], code)
-        done += len(texts[place])
-        if told is not None:
-            told(done / whole, expected_s * (1 - done / whole))
+    start_s = time.perf_counter()
+    modules = [job.generate_ir() for job in missing]
+    done_chars, total_chars = 0, sum(map(len, modules))
+    busiest_chars = max(sum(len(modules[k]) for k in group) for group in partition_by_core(modules))
+    expected_s = LLVM_TIME_FACTOR * (time.perf_counter() - start_s) * busiest_chars / total_chars
+    if on_progress is not None:
+        on_progress(0.0, expected_s)
+    for index, object_code in compile_in_parallel(modules):
+        _precompiled[missing[index]] = object_code
+        missing[index].write_cache(object_code)
+        done_chars += len(modules[index])
+        if on_progress is not None:
+            on_progress(done_chars / total_chars, expected_s * (1 - done_chars / total_chars))
 
 
 def entry_point(function: Callable[..., Any]) -> Any:
-    """What Python calls runs as machine code, with all that it calls."""
+    """Decorate a function so that calls from Python run it as machine code.
+
+    The functions that it calls need no decorator. It can return one number, a bool or nothing.
+    """
     return CompiledFunction(function)
 
 
 def always_inline(function: Callable[..., Any]) -> Callable[..., Any]:
-    """A function that is written into each of its callers: many arguments that are only stored cost more to pass than to store."""
-    function.within = True  # type: ignore[attr-defined]
+    """Inline a function into its callers. Use it if passing the arguments is the main cost."""
+    function.always_inline = True  # type: ignore[attr-defined]
     return function
 
 
 def wraps_at_64_bits(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Arithmetic that relies on 64 bits: `netsim.core.jit.interpreted` calls it compiled, since Python's numbers do not wrap."""
-    function.wraps = True  # type: ignore[attr-defined]
+    """Mark a function that relies on 64-bit overflow. The interpreter runs it compiled."""
+    function.wraps_at_64_bits = True  # type: ignore[attr-defined]
     return function
 
 
 class LazyUnit:
-    """Compiled code of one feature, which other compiled code calls by its address (`call_at`) and so without knowing it: it is
-    compiled, or loaded from disk, only where a run has the feature.
+    """Decorator for the code of an optional feature, which is compiled only if a run uses it.
 
-    ``function(memory, a, b, c)`` takes a pointer to integers and three numbers, and answers with a number.
+    Other compiled code calls the unit by its address with `call_at`, and so does not include it.
+    The decorated function takes a pointer to integers and three integers, and returns an integer.
     """
 
-    #: Those whose machine code is known, by its place.
-    at: dict[int, LazyUnit] = {}
+    #: The units whose address has been handed out.
+    by_address: dict[int, LazyUnit] = {}
 
     def __init__(self, function: Callable[..., Any]) -> None:
         self.code = CompiledFunction(function)
         self.job = CompileJob(
-            self.code, (kinds.get_pointer_type("i64"), INT, INT, INT), emit_native_entry
+            self.code, (jit_types.get_pointer_type("i64"), INT, INT, INT), emit_native_entry
         )
 
     @cached_property
     def address(self) -> int:
-        """Where its machine code is; made now if that was not done before."""
-        _, address = load_or_compile(self.job)
-        LazyUnit.at[address] = self
+        """The address of the machine code. The first access loads or compiles it."""
+        address = load_or_compile(self.job)
+        LazyUnit.by_address[address] = self
         return address
 
 
 def get_data_pointer(memory: Any) -> Any:
-    """The address of an array's data, to be indexed with what is never negative. The array must stay alive as long as its pointer is used."""
+    """Return a pointer to an array's data, which is faster to index than the array.
+
+    Indices must not be negative, and the array must stay alive while the pointer is in use.
+    """
     return memoryview(memory)
 
 
 @register_intrinsic(get_data_pointer)
 def _emit_data_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     kind = args[0].kind
-    if not isinstance(kind, kinds.ArrayType):
-        raise CompileError(f"{kind.name} is no array")
-    return IrValue(kinds.get_pointer_type(kind.item), body.item(args[0], 0))
+    if not isinstance(kind, jit_types.ArrayType):
+        raise CompileError(f"{kind.name} is not an array")
+    return IrValue(jit_types.get_pointer_type(kind.item), body.extract_member(args[0], 0))
 
 
 def call_at(address: int, memory: Any, a: Any, b: Any, c: Any) -> Any:
-    """The answer of what stands at an address: a function of memory, or of its first record, and three numbers. Of plain Python, `netsim.core.jit.interpreted` calls it."""
+    """Call the `LazyUnit` or native function at an address, and return its integer result.
+
+    `memory` is a pointer or the root row, and the other arguments are integers. The compiler and
+    the interpreter each replace this stub.
+    """
     raise NotImplementedError
 
 
 @register_intrinsic(call_at)
 def _emit_call_at(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
-    function = body.do(f"inttoptr i64 {body.whole(args[0]).text} to ptr")
-    given = ", ".join(f"i64 {body.whole(one).text}" for one in args[2:])
-    return IrValue(INT, body.do(f"call i64 {function}(ptr {args[1].text}, {given})"))
+    function = body.emit(f"inttoptr i64 {body.to_int(args[0]).text} to ptr")
+    operands = ", ".join(f"i64 {body.to_int(arg).text}" for arg in args[2:])
+    return IrValue(INT, body.emit(f"call i64 {function}(ptr {args[1].text}, {operands})"))
 
 
 def find_lowest_set_bit(number: Any) -> int:
-    """The place of the lowest bit that is set in a number that is not 0: one instruction."""
-    found = int(number) & (1 << 64) - 1
-    return (found & -found).bit_length() - 1
+    """Return the index of the lowest set bit of a nonzero integer, in one CPU instruction."""
+    bits = int(number) & (1 << 64) - 1
+    return (bits & -bits).bit_length() - 1
 
 
 @register_intrinsic(find_lowest_set_bit)
 def _emit_lowest_set_bit(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     body.declare("llvm.cttz.i64", "i64", "i64", "i1")
     return IrValue(
-        INT, body.do(f"call i64 @llvm.cttz.i64(i64 {body.whole(args[0]).text}, i1 true)")
+        INT, body.emit(f"call i64 @llvm.cttz.i64(i64 {body.to_int(args[0]).text}, i1 true)")
     )
 
 
 def prefetch(row: Any, lines: int) -> None:
-    """So many cache lines from the begin of a row on will be needed soon. It may be no row at all: nothing is read."""
+    """Ask the CPU to load the first `lines` cache lines of a row. The address may be invalid."""
 
 
-#: Cache lines at a time. Once the number of a call is known, LLVM keeps so many instructions and no branch.
+#: The maximum for one `prefetch`. LLVM removes the branches if the count is a constant.
 MAX_PREFETCH_LINES = 8
 
 
 @register_intrinsic(prefetch)
 def _emit_prefetch(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     body.declare("llvm.prefetch.p0", "void", "ptr", "i32", "i32", "i32")
-    end = f"prefetched.{body.number()}"
+    end = f"prefetched.{body.next_id()}"
     for line in range(args[1].known or MAX_PREFETCH_LINES):
-        place = body.do(f"getelementptr i8, ptr {args[0].text}, i64 {64 * line}")
-        body.lines.append(f"call void @llvm.prefetch.p0(ptr {place}, i32 0, i32 2, i32 1)")
-        more = body.do(f"icmp sgt i64 {args[1].text}, {line + 1}")
-        body.lines.append(f"br i1 {more}, label %{end}.{line}, label %{end}\n{end}.{line}:")
+        address = body.emit(f"getelementptr i8, ptr {args[0].text}, i64 {64 * line}")
+        body.lines.append(f"call void @llvm.prefetch.p0(ptr {address}, i32 0, i32 2, i32 1)")
+        has_more = body.emit(f"icmp sgt i64 {args[1].text}, {line + 1}")
+        body.lines.append(f"br i1 {has_more}, label %{end}.{line}, label %{end}\n{end}.{line}:")
     body.lines.append(f"br label %{end}\n{end}:")
-    body.here = end
+    body.current_label = end
     return IrValue(VOID, "")

@@ -1,6 +1,7 @@
-"""Expressions of compiled functions as LLVM's instructions: numbers, comparisons, rows, arrays and calls.
+"""Translates Python expressions to LLVM IR: arithmetic, comparisons, rows, arrays and calls.
 
-What they give is what Python gives, but for whole numbers of 64 bits that wrap, and for a division by zero, which gives 0.
+The results are those of Python, except that integers wrap at 64 bits and integer division by zero
+gives 0.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from typing import Any
 
 import numpy as np
 
-from netsim.core.jit import types as kinds
+from netsim.core.jit import types as jit_types
 from netsim.core.jit.types import (
     BOOL,
     FLOAT,
@@ -27,11 +28,11 @@ from netsim.core.jit.types import (
     make_constant,
 )
 
-#: What writes a few instructions in the place of a call (`netsim.core.jit.records`, and functions of Python and NumPy).
+#: Emits inline instructions in place of a call, given the values of the arguments.
 IntrinsicEmitter = Callable[["ExpressionEmitter", list[IrValue]], IrValue]
 INTRINSICS: dict[Any, IntrinsicEmitter] = {}
 
-#: Python's operators on numbers that are known, and LLVM's on those that are not: whole ones with and without a sign, and others.
+#: The operators for constant folding.
 _PYTHON_OPERATORS: dict[type, Any] = {
     ast.Add: operator.add,
     ast.Sub: operator.sub,
@@ -60,7 +61,7 @@ _INT_INSTRUCTIONS: dict[type, str] = {
     ast.BitXor: "xor",
 }
 _FLOAT_INSTRUCTIONS = {ast.Add: "fadd", ast.Sub: "fsub", ast.Mult: "fmul", ast.Div: "fdiv"}
-#: Whole numbers of arrays that are shorter than those that are counted with.
+#: Array element types that are sign-extended to 64 bits when loaded.
 _NARROW_INT_TYPES = ("i32", "i8")
 _COMPARE_PREDICATES = {
     ast.Eq: "eq",
@@ -71,24 +72,24 @@ _COMPARE_PREDICATES = {
     ast.GtE: "ge",
 }
 
-#: Division that rounds down, as Python's, and by zero gives 0: LLVM rounds towards zero, and its processor would stop.
+#: Python's `divmod`. LLVM's `sdiv` rounds toward zero, and traps on division by zero and overflow.
 FLOOR_DIVMOD_IR = """
 define internal {i64, i64} @floored(i64 %a, i64 %b) alwaysinline nounwind {
 entry:
-  %none = icmp eq i64 %b, 0
-  br i1 %none, label %zero, label %some
+  %by_zero = icmp eq i64 %b, 0
+  br i1 %by_zero, label %zero, label %some
 some:
-  %least = icmp eq i64 %a, -9223372036854775808
-  %minus = icmp eq i64 %b, -1
-  %over = and i1 %least, %minus
-  br i1 %over, label %zero, label %fits
+  %is_min = icmp eq i64 %a, -9223372036854775808
+  %is_minus_one = icmp eq i64 %b, -1
+  %overflows = and i1 %is_min, %is_minus_one
+  br i1 %overflows, label %zero, label %fits
 fits:
   %q = sdiv i64 %a, %b
   %r = srem i64 %a, %b
   %signs = xor i64 %r, %b
-  %apart = icmp slt i64 %signs, 0
-  %rest = icmp ne i64 %r, 0
-  %down = and i1 %apart, %rest
+  %signs_differ = icmp slt i64 %signs, 0
+  %inexact = icmp ne i64 %r, 0
+  %down = and i1 %signs_differ, %inexact
   %less = sext i1 %down to i64
   %more = select i1 %down, i64 %b, i64 0
   %quotient = add i64 %q, %less
@@ -105,438 +106,478 @@ zero:
 
 
 class ExpressionEmitter:
-    """The part of a function's body that is written so far. ``names``: what the function knows from outside; ``locals``: its own names."""
+    """Appends the instructions for expressions to the body of one function.
 
-    def __init__(self, names: dict[str, Any], own: set[str]) -> None:
-        self.names, self.own = names, own
-        self.lines: list[
-            str | list[str]
-        ] = []  # lists: what is converted before a jump, once its kind is known
-        self.here, self.ended = ".begin", False
-        self.count = 0
+    Attributes:
+        global_names: The globals of the Python function.
+        local_names: The names of its parameters and local variables.
+        lines: The instructions so far. A nested list is a placeholder before a jump,
+            which receives a cast once the type at the jump's target is known.
+        current_label: The label of the basic block that is being written.
+        is_terminated: Whether that block has ended with a jump or a return.
+        variables: The stack slot of each local. A parameter that is never assigned stays in
+            its register, which is marked by `known` being True.
+        callees: The translated functions that the body calls.
+        declarations: The declarations of the external functions that it calls.
+    """
+
+    def __init__(self, global_names: dict[str, Any], local_names: set[str]) -> None:
+        self.global_names, self.local_names = global_names, local_names
+        self.lines: list[str | list[str]] = []
+        self.current_label, self.is_terminated = ".begin", False
+        self._last_id = 0
         self.variables: dict[str, IrValue] = {}
-        self.called: list[Any] = []
-        self.declared: set[str] = set()
+        self.callees: list[Any] = []
+        self.declarations: set[str] = set()
 
     # Instructions
 
-    def number(self) -> int:
-        """One that was not used yet."""
-        self.count += 1
-        return self.count
+    def next_id(self) -> int:
+        """Return a new number for naming a register or a label."""
+        self._last_id += 1
+        return self._last_id
 
-    def do(self, text: str) -> str:
-        """An instruction that gives something: its register."""
-        register = f"%.{self.number()}"
+    def emit(self, text: str) -> str:
+        """Append an instruction and return the register that receives its result."""
+        register = f"%.{self.next_id()}"
         self.lines.append(f"{register} = {text}")
         return register
 
     def cast(self, value: IrValue, kind: JitType) -> IrValue:
-        """The same number as another kind."""
+        """Convert a value to another type, if that loses nothing but precision."""
         if value.kind == kind:
             return value
-        if isinstance(value.kind, kinds.TupleType) and isinstance(kind, kinds.TupleType):
-            parts = zip(self.parts(value), kind.kinds, strict=True)
-            return self.tuple_of([self.cast(one, other) for one, other in parts])
+        if isinstance(value.kind, jit_types.TupleType) and isinstance(kind, jit_types.TupleType):
+            parts = zip(self.unpack_tuple(value), kind.kinds, strict=True)
+            return self.make_tuple([self.cast(element, other) for element, other in parts])
         if value.known is not None and kind == FLOAT:
             return make_constant(float(value.known))
         if value.kind == BOOL and kind in (INT, UINT):
-            return IrValue(kind, self.do(f"zext i1 {value.text} to i64"))
+            return IrValue(kind, self.emit(f"zext i1 {value.text} to i64"))
         if {value.kind, kind} == {INT, UINT}:
             return IrValue(kind, value.text)
         if kind == FLOAT and value.kind in (INT, UINT, BOOL):
-            way = "sitofp" if value.kind == INT else "uitofp"
-            return IrValue(FLOAT, self.do(f"{way} {value.kind.llvm} {value.text} to double"))
-        raise CompileError(f"{value.kind.name} where {kind.name} is needed")
+            op = "sitofp" if value.kind == INT else "uitofp"
+            return IrValue(FLOAT, self.emit(f"{op} {value.kind.llvm} {value.text} to double"))
+        raise CompileError(f"cannot convert {value.kind.name} to {kind.name}")
 
-    def whole(self, value: IrValue) -> IrValue:
-        """A whole number as one with a sign."""
+    def to_int(self, value: IrValue) -> IrValue:
+        """Convert a bool or an unsigned integer to a signed integer. Floats are an error."""
         if value.kind not in (INT, UINT, BOOL):
-            raise CompileError(f"{value.kind.name} where a whole number is needed")
+            raise CompileError(f"expected an integer, got {value.kind.name}")
         return self.cast(value, INT)
 
-    def truth(self, value: IrValue) -> str:
-        """Whether it is not zero."""
+    def to_bool(self, value: IrValue) -> str:
+        """Return an `i1` operand that is true if the value is not zero."""
         if value.kind == BOOL:
             return value.text
         if value.kind == FLOAT:
-            return self.do(f"fcmp une double {value.text}, 0.0")
-        return self.do(f"icmp ne i64 {self.whole(value).text}, 0")
+            return self.emit(f"fcmp une double {value.text}, 0.0")
+        return self.emit(f"icmp ne i64 {self.to_int(value).text}, 0")
 
-    def declare(self, name: str, result: str, *taken: str) -> None:
-        """A function of LLVM's or of the C library."""
-        self.declared.add(f"declare {result} @{name}({', '.join(taken)})")
+    def declare(self, name: str, result: str, *parameter_types: str) -> None:
+        """Declare an LLVM intrinsic or a C library function, given its LLVM types."""
+        self.declarations.add(f"declare {result} @{name}({', '.join(parameter_types)})")
 
     # Names
 
-    def static(self, node: ast.expr) -> Any:
-        """What a name stands for that is known beforehand; ``LookupError`` if it is none."""
-        if isinstance(node, ast.Name) and node.id not in self.own:
-            return self.names[node.id] if node.id in self.names else vars(builtins)[node.id]
+    def resolve_global(self, node: ast.expr) -> Any:
+        """Return the object that a global or dotted name refers to, or raise `LookupError`."""
+        if isinstance(node, ast.Name) and node.id not in self.local_names:
+            return (
+                self.global_names[node.id]
+                if node.id in self.global_names
+                else vars(builtins)[node.id]
+            )
         if isinstance(node, ast.Attribute):
-            known = self.static(node.value)
+            known = self.resolve_global(node.value)
             if not hasattr(known, node.attr):
-                raise CompileError(f"{ast.unparse(node)} is not known")
+                raise CompileError(f"{ast.unparse(node)} is not defined")
             return getattr(known, node.attr)
         raise LookupError
 
-    def value(self, node: ast.expr) -> IrValue:
-        """What an expression gives."""
+    def emit_expression(self, node: ast.expr) -> IrValue:
+        """Emit any expression by calling the `_emit_*` method for its node type."""
         try:
-            found = self.static(node)
+            result = self.resolve_global(node)
         except LookupError:
-            write = getattr(self, f"_{type(node).__name__.lower()}", None)
-            if write is None:
-                raise CompileError(f"{type(node).__name__} is not compiled") from None
-            made: IrValue = write(node)
-            return made
-        return make_constant(found)
+            emitter = getattr(self, f"_emit_{type(node).__name__.lower()}", None)
+            if emitter is None:
+                raise CompileError(f"{type(node).__name__} is not supported") from None
+            emitted: IrValue = emitter(node)
+            return emitted
+        return make_constant(result)
 
-    def _name(self, node: ast.Name) -> IrValue:
+    def _emit_name(self, node: ast.Name) -> IrValue:
         if node.id not in self.variables:
-            raise CompileError(f"{node.id} has no value yet")
-        kind, place, direct = self.variables[node.id]
-        return IrValue(kind, place if direct else self.do(f"load {kind.llvm}, ptr {place}"))
+            raise CompileError(f"{node.id} is used before it is assigned")
+        kind, pointer, is_register = self.variables[node.id]
+        return IrValue(
+            kind, pointer if is_register else self.emit(f"load {kind.llvm}, ptr {pointer}")
+        )
 
-    def _constant(self, node: ast.Constant) -> IrValue:
+    def _emit_constant(self, node: ast.Constant) -> IrValue:
         return make_constant(node.value)
 
     # Tuples, rows and arrays
 
-    def _tuple(self, node: ast.Tuple) -> IrValue:
-        found: list[IrValue] = []
-        for one in node.elts:
-            if isinstance(one, ast.Starred):
-                found += self.parts(self.value(one.value))
+    def _emit_tuple(self, node: ast.Tuple) -> IrValue:
+        result: list[IrValue] = []
+        for element in node.elts:
+            if isinstance(element, ast.Starred):
+                result += self.unpack_tuple(self.emit_expression(element.value))
             else:
-                found.append(self.value(one))
-        return self.tuple_of(found)
+                result.append(self.emit_expression(element))
+        return self.make_tuple(result)
 
     @staticmethod
-    def tuple_of(parts: Sequence[IrValue]) -> IrValue:
-        """A tuple, not written anywhere yet."""
-        return IrValue(kinds.get_tuple_type(tuple(one.kind for one in parts)), "", tuple(parts))
+    def make_tuple(parts: Sequence[IrValue]) -> IrValue:
+        """Group values into a tuple without emitting any instruction."""
+        return IrValue(
+            jit_types.get_tuple_type(tuple(element.kind for element in parts)), "", tuple(parts)
+        )
 
-    def parts(self, value: IrValue) -> list[IrValue]:
-        """The values of a tuple."""
+    def unpack_tuple(self, value: IrValue) -> list[IrValue]:
+        """Return the elements of a tuple."""
         kind = value.kind
-        if not isinstance(kind, kinds.TupleType):
-            raise CompileError(f"{kind.name} is no tuple")
+        if not isinstance(kind, jit_types.TupleType):
+            raise CompileError(f"{kind.name} is not a tuple")
         if value.known is not None:
             return list(value.known)
-        return [IrValue(one, self.item(value, place)) for place, one in enumerate(kind.kinds)]
+        return [
+            IrValue(element, self.extract_member(value, index))
+            for index, element in enumerate(kind.kinds)
+        ]
 
-    def item(self, value: IrValue, place: int) -> str:
-        """One part of a structure."""
-        return self.do(f"extractvalue {value.kind.llvm} {value.text}, {place}")
+    def extract_member(self, value: IrValue, index: int) -> str:
+        """Extract one member of an LLVM struct and return its register."""
+        return self.emit(f"extractvalue {value.kind.llvm} {value.text}, {index}")
 
-    def written(self, value: IrValue) -> str:
-        """The text of a value, a tuple's, too."""
-        if not isinstance(value.kind, kinds.TupleType) or value.known is None:
+    def to_operand(self, value: IrValue) -> str:
+        """Return a value as an instruction operand, packing a tuple into a struct if needed."""
+        if not isinstance(value.kind, jit_types.TupleType) or value.known is None:
             return value.text
         text = "poison"
-        for place, one in enumerate(value.known):
-            text = self.do(
-                f"insertvalue {value.kind.llvm} {text}, {one.kind.llvm} {self.written(one)}, {place}"
-            )
+        for index, element in enumerate(value.known):
+            member = f"{element.kind.llvm} {self.to_operand(element)}"
+            text = self.emit(f"insertvalue {value.kind.llvm} {text}, {member}, {index}")
         return text
 
-    def _attribute(self, node: ast.Attribute) -> IrValue:
-        value = self.value(node.value)
+    def _emit_attribute(self, node: ast.Attribute) -> IrValue:
+        value = self.emit_expression(node.value)
         kind = value.kind
-        if isinstance(kind, kinds.RecordType):
-            place = self.field(value, node.attr)
-            return place if isinstance(place.kind, kinds.RecordType) else self.load(place)
-        if isinstance(kind, kinds.NamedTupleType):
-            for number, (name, inside) in enumerate(kind.fields):
+        if isinstance(kind, jit_types.RecordType):
+            pointer = self.emit_field_pointer(value, node.attr)
+            return pointer if isinstance(pointer.kind, jit_types.RecordType) else self.load(pointer)
+        if isinstance(kind, jit_types.NamedTupleType):
+            for number, (name, field_type) in enumerate(kind.fields):
                 if name == node.attr:
-                    return self.value_in(
-                        self.behind(value.text, tuple.__basicsize__ + 8 * number), inside
+                    return self.unbox_object(
+                        self.load_pointer_at(value.text, tuple.__basicsize__ + 8 * number),
+                        field_type,
                     )
-        if isinstance(kind, kinds.ArrayType) and node.attr == "shape":
-            return self.tuple_of(
-                [IrValue(INT, self.item(value, 1 + k)) for k in range(kind.dimensions)]
+        if isinstance(kind, jit_types.ArrayType) and node.attr == "shape":
+            return self.make_tuple(
+                [IrValue(INT, self.extract_member(value, 1 + k)) for k in range(kind.dimensions)]
             )
-        raise CompileError(f"{kind.name} has no {node.attr}")
+        raise CompileError(f"{kind.name} has no attribute {node.attr}")
 
-    def field(self, value: IrValue, name: str) -> IrValue:
-        """Where a row's field stands; a row in a row is a row itself."""
-        if not isinstance(value.kind, kinds.RecordType) or name not in value.kind.row.FIELDS:
+    def emit_field_pointer(self, value: IrValue, name: str) -> IrValue:
+        """Return a pointer to a row's field. For a nested row, it is typed as that row."""
+        if not isinstance(value.kind, jit_types.RecordType) or name not in value.kind.row.FIELDS:
             raise CompileError(f"{value.kind.name} has no field {name}")
-        place, inside = value.kind.row.FIELDS[name]
+        offset, field_type = value.kind.row.FIELDS[name]
         text = (
-            self.do(f"getelementptr inbounds i64, ptr {value.text}, i64 {place}")
-            if place
+            self.emit(f"getelementptr inbounds i64, ptr {value.text}, i64 {offset}")
+            if offset
             else value.text
         )
-        if inside is None:
-            return IrValue(kinds.get_pointer_type("i64"), text)
+        if field_type is None:
+            return IrValue(jit_types.get_pointer_type("i64"), text)
+        # All tables share their base class here, so a function that takes one is compiled once.
         return IrValue(
-            kinds.get_record_type(inside if inside.EACH is None else inside.__base__), text
-        )  # one text for all tables
+            jit_types.get_record_type(
+                field_type if field_type.ITEM_TYPE is None else field_type.__base__
+            ),
+            text,
+        )
 
-    def behind(self, place: str, size: int) -> str:
-        """The pointer that stands so many bytes behind another one, in an object of Python that never changes."""
-        at = self.do(f"getelementptr inbounds i8, ptr {place}, i64 {size}")
-        return self.do(f"load ptr, ptr {at}, !invariant.load !0")
+    def load_pointer_at(self, pointer: str, offset_bytes: int) -> str:
+        """Load the pointer at a byte offset in an immutable Python object."""
+        address = self.emit(f"getelementptr inbounds i8, ptr {pointer}, i64 {offset_bytes}")
+        return self.emit(f"load ptr, ptr {address}, !invariant.load !0")
 
-    def value_in(self, place: str, kind: JitType) -> IrValue:
-        """What an object of Python stands for: a named tuple, a row (``CDataObject``: its data), or NumPy's array (``PyArrayObject``: its data, number
-        of dimensions, and these)."""
-        if not isinstance(kind, kinds.ArrayType):
+    def unbox_object(self, pointer: str, kind: JitType) -> IrValue:
+        """Convert a pointer to a Python named tuple, row view or NumPy array to a value.
+
+        This relies on the C layouts of ctypes' `CDataObject` and NumPy's `PyArrayObject`. Both
+        begin with the data pointer, and an array continues with its number of dimensions and its
+        shape.
+        """
+        if not isinstance(kind, jit_types.ArrayType):
             return IrValue(
                 kind,
-                self.behind(place, object.__basicsize__)
-                if isinstance(kind, kinds.RecordType)
-                else place,
+                self.load_pointer_at(pointer, object.__basicsize__)
+                if isinstance(kind, jit_types.RecordType)
+                else pointer,
             )
-        text = self.do(
-            f"insertvalue {kind.llvm} poison, ptr {self.behind(place, object.__basicsize__)}, 0"
-        )
-        sizes = self.behind(place, object.__basicsize__ + 16)
+        data = self.load_pointer_at(pointer, object.__basicsize__)
+        text = self.emit(f"insertvalue {kind.llvm} poison, ptr {data}, 0")
+        sizes = self.load_pointer_at(pointer, object.__basicsize__ + 16)
         for k in range(kind.dimensions):
-            at = self.do(f"getelementptr inbounds i64, ptr {sizes}, i64 {k}")
-            size = self.do(f"load i64, ptr {at}, !invariant.load !0")
-            text = self.do(f"insertvalue {kind.llvm} {text}, i64 {size}, {1 + k}")
+            address = self.emit(f"getelementptr inbounds i64, ptr {sizes}, i64 {k}")
+            size = self.emit(f"load i64, ptr {address}, !invariant.load !0")
+            text = self.emit(f"insertvalue {kind.llvm} {text}, i64 {size}, {1 + k}")
         return IrValue(kind, text)
 
-    def load(self, place: IrValue) -> IrValue:
-        """The number at a place."""
-        assert isinstance(place.kind, kinds.PointerType)
-        item = place.kind.item
-        found = self.do(f"load {item}, ptr {place.text}")
+    def load(self, pointer: IrValue) -> IrValue:
+        """Load the number that a pointer points to."""
+        assert isinstance(pointer.kind, jit_types.PointerType)
+        item = pointer.kind.item
+        result = self.emit(f"load {item}, ptr {pointer.text}")
         if item in _NARROW_INT_TYPES:
-            return IrValue(INT, self.do(f"sext {item} {found} to i64"))
-        return IrValue(FLOAT if item == "double" else INT, found)
+            return IrValue(INT, self.emit(f"sext {item} {result} to i64"))
+        return IrValue(FLOAT if item == "double" else INT, result)
 
-    def store(self, place: IrValue, value: IrValue) -> None:
-        """A number to a place."""
-        if not isinstance(place.kind, kinds.PointerType):
-            raise CompileError(f"{place.kind.name} is no number")
-        item = place.kind.item
-        text = (self.cast(value, FLOAT) if item == "double" else self.whole(value)).text
+    def store(self, pointer: IrValue, value: IrValue) -> None:
+        """Store a number through a pointer, converting it to the element type."""
+        if not isinstance(pointer.kind, jit_types.PointerType):
+            raise CompileError(f"{pointer.kind.name} is not a number")
+        item = pointer.kind.item
+        text = (self.cast(value, FLOAT) if item == "double" else self.to_int(value)).text
         if item in _NARROW_INT_TYPES:
-            text = self.do(f"trunc i64 {text} to {item}")
-        self.lines.append(f"store {item} {text}, ptr {place.text}")
+            text = self.emit(f"trunc i64 {text} to {item}")
+        self.lines.append(f"store {item} {text}, ptr {pointer.text}")
 
-    def _subscript(self, node: ast.Subscript) -> IrValue:
-        table = self.table(node.value)
+    def _emit_subscript(self, node: ast.Subscript) -> IrValue:
+        table = self.match_table(node.value)
         if table is not None:
-            return self.row(*table, self.value(node.slice))
-        value = self.value(node.value)
-        if isinstance(value.kind, kinds.TupleType):
-            number = self.value(node.slice).known
+            return self.emit_table_item(*table, self.emit_expression(node.slice))
+        value = self.emit_expression(node.value)
+        if isinstance(value.kind, jit_types.TupleType):
+            number = self.emit_expression(node.slice).known
             if not isinstance(number, int):
-                raise CompileError("which value of a tuple must be known beforehand")
-            return self.parts(value)[number]
+                raise CompileError("a tuple index must be a constant")
+            return self.unpack_tuple(value)[number]
         if isinstance(node.slice, ast.Slice):
-            return self.slice(value, node.slice)
-        place = self.element(value, node.slice)
-        if isinstance(value.kind, kinds.RecordArrayType):
-            return IrValue(kinds.get_record_type(value.kind.row), place.text)
-        return self.load(place)
+            return self.emit_slice(value, node.slice)
+        pointer = self.emit_element_pointer(value, node.slice)
+        if isinstance(value.kind, jit_types.RecordArrayType):
+            return IrValue(jit_types.get_record_type(value.kind.row), pointer.text)
+        return self.load(pointer)
 
-    def table(self, node: ast.expr) -> tuple[IrValue, int, Any] | None:
-        """Of ``run.skbs[number]``: the memory's first record, the place in it that says where the table begins, and what the table has."""
+    def match_table(self, node: ast.expr) -> tuple[IrValue, int, Any] | None:
+        """Match a table such as `run.skbs`. Return the root row, its offset and its class."""
         if not isinstance(node, ast.Attribute) or not isinstance(node.value, ast.Name):
             return None
-        run = self.variables.get(node.value.id)
-        if run is None or not isinstance(run.kind, kinds.RecordType):
+        root = self.variables.get(node.value.id)
+        if root is None or not isinstance(root.kind, jit_types.RecordType):
             return None
-        place, table = run.kind.row.FIELDS.get(node.attr, (0, None))
+        offset, table = root.kind.row.FIELDS.get(node.attr, (0, None))
         return (
-            None if table is None or table.EACH is None else (self._name(node.value), place, table)
+            None
+            if table is None or table.ITEM_TYPE is None
+            else (self._emit_name(node.value), offset, table)
         )
 
-    def row(self, run: IrValue, place: int, table: Any, number: IrValue) -> IrValue:
-        """A table's row by its number."""
-        at = self.do(f"getelementptr inbounds i64, ptr {run.text}, i64 {place}")
-        first, index = self.do(f"load i64, ptr {at}"), self.whole(number).text
-        cell = self.do(f"add i64 {first}, {self.do(f'mul i64 {index}, {table.EACH_WIDTH}')}")
-        found = IrValue(table.EACH_KIND, self.do(f"getelementptr i64, ptr {run.text}, i64 {cell}"))
-        return self.load(found) if table.EACH is int else found
-
-    def element(self, value: IrValue, index: ast.expr) -> IrValue:
-        """Where a number of an array stands. Of pointers, whose end nobody knows, indices are never negative."""
-        given = (
-            self.parts(self.value(index)) if isinstance(index, ast.Tuple) else [self.value(index)]
+    def emit_table_item(
+        self, root: IrValue, header_offset: int, table: Any, row_index: IrValue
+    ) -> IrValue:
+        """Return the row, or the plain integer, at an index of a table."""
+        address = self.emit(f"getelementptr inbounds i64, ptr {root.text}, i64 {header_offset}")
+        first, index = self.emit(f"load i64, ptr {address}"), self.to_int(row_index).text
+        cell = self.emit(f"add i64 {first}, {self.emit(f'mul i64 {index}, {table.ITEM_WIDTH}')}")
+        result = IrValue(
+            table.ITEM_JIT_TYPE, self.emit(f"getelementptr i64, ptr {root.text}, i64 {cell}")
         )
-        places = [self.whole(one) for one in given]
+        return self.load(result) if table.ITEM_TYPE is int else result
+
+    def emit_element_pointer(self, value: IrValue, index: ast.expr) -> IrValue:
+        """Return a pointer to an element. Negative indices work for arrays but not for pointers."""
+        operands = (
+            self.unpack_tuple(self.emit_expression(index))
+            if isinstance(index, ast.Tuple)
+            else [self.emit_expression(index)]
+        )
+        indices = [self.to_int(element) for element in operands]
         kind = value.kind
-        if isinstance(kind, kinds.PointerType) and len(places) == 1:
+        if isinstance(kind, jit_types.PointerType) and len(indices) == 1:
             return IrValue(
-                kind, self.do(f"getelementptr {kind.item}, ptr {value.text}, i64 {places[0].text}")
+                kind,
+                self.emit(f"getelementptr {kind.item}, ptr {value.text}, i64 {indices[0].text}"),
             )
-        if not isinstance(kind, kinds.ArrayType) or kind.dimensions != len(places):
-            raise CompileError(f"{kind.name} has no element of {len(places)} indices")
-        at = ""
-        for k, place in enumerate(places):
-            size = self.item(value, 1 + k)
-            from_end, before = (
-                self.do(f"add i64 {place.text}, {size}"),
-                self.do(f"icmp slt i64 {place.text}, 0"),
+        if not isinstance(kind, jit_types.ArrayType) or kind.dimensions != len(indices):
+            raise CompileError(f"{kind.name} cannot be indexed with {len(indices)} indices")
+        flat_index = ""
+        for k, position in enumerate(indices):
+            size = self.extract_member(value, 1 + k)
+            from_end, is_negative = (
+                self.emit(f"add i64 {position.text}, {size}"),
+                self.emit(f"icmp slt i64 {position.text}, 0"),
             )
-            index_at = self.do(f"select i1 {before}, i64 {from_end}, i64 {place.text}")
-            at = (
-                self.do(f"add i64 {self.do(f'mul i64 {at}, {size}')}, {index_at}")
-                if at
+            index_at = self.emit(f"select i1 {is_negative}, i64 {from_end}, i64 {position.text}")
+            flat_index = (
+                self.emit(f"add i64 {self.emit(f'mul i64 {flat_index}, {size}')}, {index_at}")
+                if flat_index
                 else index_at
             )
-        text = self.do(f"getelementptr {kind.item}, ptr {self.item(value, 0)}, i64 {at}")
-        return IrValue(kinds.get_pointer_type(kind.item), text)
+        text = self.emit(
+            f"getelementptr {kind.item}, ptr {self.extract_member(value, 0)}, i64 {flat_index}"
+        )
+        return IrValue(jit_types.get_pointer_type(kind.item), text)
 
-    def slice(self, value: IrValue, node: ast.Slice) -> IrValue:
-        """Numbers from one place to another, both of which are there."""
+    def emit_slice(self, value: IrValue, node: ast.Slice) -> IrValue:
+        """Return the array `value[start:stop]`. The bounds are not checked."""
         kind = value.kind
         if node.lower is None or node.upper is None or node.step is not None:
-            raise CompileError("a part of an array needs both its ends")
-        if isinstance(kind, kinds.ArrayType) and kind.dimensions == 1:
-            value = IrValue(kinds.get_pointer_type(kind.item), self.item(value, 0))
-        elif not isinstance(kind, kinds.PointerType):
-            raise CompileError(f"{kind.name} has no parts")
+            raise CompileError("a slice needs a start and a stop, and no step")
+        if isinstance(kind, jit_types.ArrayType) and kind.dimensions == 1:
+            value = IrValue(jit_types.get_pointer_type(kind.item), self.extract_member(value, 0))
+        elif not isinstance(kind, jit_types.PointerType):
+            raise CompileError(f"{kind.name} cannot be sliced")
         first, last = (
-            self.whole(self.value(node.lower)).text,
-            self.whole(self.value(node.upper)).text,
+            self.to_int(self.emit_expression(node.lower)).text,
+            self.to_int(self.emit_expression(node.upper)).text,
         )
-        found = kinds.get_array_type(kind.item, 1)
-        at = self.do(f"getelementptr {kind.item}, ptr {value.text}, i64 {first}")
-        text = self.do(f"insertvalue {found.llvm} poison, ptr {at}, 0")
-        size = self.do(f"sub i64 {last}, {first}")
-        return IrValue(found, self.do(f"insertvalue {found.llvm} {text}, i64 {size}, 1"))
+        result = jit_types.get_array_type(kind.item, 1)
+        address = self.emit(f"getelementptr {kind.item}, ptr {value.text}, i64 {first}")
+        text = self.emit(f"insertvalue {result.llvm} poison, ptr {address}, 0")
+        size = self.emit(f"sub i64 {last}, {first}")
+        return IrValue(result, self.emit(f"insertvalue {result.llvm} {text}, i64 {size}, 1"))
 
     # Numbers
 
-    def _binop(self, node: ast.BinOp) -> IrValue:
-        return self.calculated(type(node.op), self.value(node.left), self.value(node.right))
-
-    def calculated(self, way: type, a: IrValue, b: IrValue) -> IrValue:
-        """What an operator gives for two numbers."""
-        if a.known is not None and b.known is not None and UINT not in (a.kind, b.kind):
-            return make_constant(_PYTHON_OPERATORS[way](a.known, b.known))
-        if way is ast.Pow:
-            self.declare("llvm.pow.f64", "double", "double", "double")
-            return self.called_real("llvm.pow.f64", [a, b])
-        if way is ast.Div or FLOAT in (a.kind, b.kind):
-            if way not in _FLOAT_INSTRUCTIONS:
-                raise CompileError(f"{way.__name__} of numbers that are not whole")
-            x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
-            return IrValue(FLOAT, self.do(f"{_FLOAT_INSTRUCTIONS[way]} double {x.text}, {y.text}"))
-        if a.kind == b.kind == BOOL and way in (ast.BitAnd, ast.BitOr, ast.BitXor):
-            return IrValue(BOOL, self.do(f"{_INT_INSTRUCTIONS[way]} i1 {a.text}, {b.text}"))
-        if UINT in (a.kind, b.kind) and a.kind != b.kind:
-            raise CompileError("a number without a sign and one with a sign")
-        kind = UINT if a.kind == UINT else INT
-        x, y = (a, b) if kind == UINT else (self.whole(a), self.whole(b))
-        if way is ast.RShift:
-            return IrValue(
-                kind, self.do(f"{'lshr' if kind == UINT else 'ashr'} i64 {x.text}, {y.text}")
-            )
-        if way in (ast.FloorDiv, ast.Mod):
-            return IrValue(kind, self.divided(way is ast.Mod, kind, x, y))
-        return IrValue(kind, self.do(f"{_INT_INSTRUCTIONS[way]} i64 {x.text}, {y.text}"))
-
-    def divided(self, rest: bool, kind: JitType, x: IrValue, y: IrValue) -> str:
-        """The whole part of a quotient, or what is left."""
-        if kind == UINT:
-            raise CompileError("a division of numbers without a sign")
-        both = self.do(f"call {{i64, i64}} @floored(i64 {x.text}, i64 {y.text})")
-        return self.do(f"extractvalue {{i64, i64}} {both}, {int(rest)}")
-
-    def bit_length(self, number: IrValue) -> IrValue:
-        """The bits that a whole number needs, without its sign."""
-        self.declare("llvm.ctlz.i64", "i64", "i64", "i1")
-        zeros = self.do(
-            f"call i64 @llvm.ctlz.i64(i64 {_emit_abs(self, [self.whole(number)]).text}, i1 false)"
+    def _emit_binop(self, node: ast.BinOp) -> IrValue:
+        return self.emit_binary_op(
+            type(node.op), self.emit_expression(node.left), self.emit_expression(node.right)
         )
-        return IrValue(INT, self.do(f"sub i64 64, {zeros}"))
 
-    def _unaryop(self, node: ast.UnaryOp) -> IrValue:
-        value, way = self.value(node.operand), type(node.op)
+    def emit_binary_op(self, op: type, a: IrValue, b: IrValue) -> IrValue:
+        """Apply an arithmetic or bitwise operator, folding it if both operands are constants."""
+        if a.known is not None and b.known is not None and UINT not in (a.kind, b.kind):
+            return make_constant(_PYTHON_OPERATORS[op](a.known, b.known))
+        if op is ast.Pow:
+            self.declare("llvm.pow.f64", "double", "double", "double")
+            return self.call_float_function("llvm.pow.f64", [a, b])
+        if op is ast.Div or FLOAT in (a.kind, b.kind):
+            if op not in _FLOAT_INSTRUCTIONS:
+                raise CompileError(f"{op.__name__} is not supported for floats")
+            x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
+            return IrValue(FLOAT, self.emit(f"{_FLOAT_INSTRUCTIONS[op]} double {x.text}, {y.text}"))
+        if a.kind == b.kind == BOOL and op in (ast.BitAnd, ast.BitOr, ast.BitXor):
+            return IrValue(BOOL, self.emit(f"{_INT_INSTRUCTIONS[op]} i1 {a.text}, {b.text}"))
+        if UINT in (a.kind, b.kind) and a.kind != b.kind:
+            raise CompileError("cannot mix signed and unsigned integers")
+        kind = UINT if a.kind == UINT else INT
+        x, y = (a, b) if kind == UINT else (self.to_int(a), self.to_int(b))
+        if op is ast.RShift:
+            return IrValue(
+                kind, self.emit(f"{'lshr' if kind == UINT else 'ashr'} i64 {x.text}, {y.text}")
+            )
+        if op in (ast.FloorDiv, ast.Mod):
+            if kind == UINT:
+                raise CompileError("division of unsigned integers is not supported")
+            pair = self.emit(f"call {{i64, i64}} @floored(i64 {x.text}, i64 {y.text})")
+            return IrValue(
+                kind, self.emit(f"extractvalue {{i64, i64}} {pair}, {int(op is ast.Mod)}")
+            )
+        return IrValue(kind, self.emit(f"{_INT_INSTRUCTIONS[op]} i64 {x.text}, {y.text}"))
+
+    def emit_bit_length(self, number: IrValue) -> IrValue:
+        """Emit `int.bit_length`."""
+        self.declare("llvm.ctlz.i64", "i64", "i64", "i1")
+        zeros = self.emit(
+            f"call i64 @llvm.ctlz.i64(i64 {_emit_abs(self, [self.to_int(number)]).text}, i1 false)"
+        )
+        return IrValue(INT, self.emit(f"sub i64 64, {zeros}"))
+
+    def _emit_unaryop(self, node: ast.UnaryOp) -> IrValue:
+        value, op = self.emit_expression(node.operand), type(node.op)
         if value.known is not None:
-            return make_constant(_PYTHON_OPERATORS[way](value.known))
-        if way is ast.Not:
-            return IrValue(BOOL, self.do(f"xor i1 {self.truth(value)}, true"))
-        if way is ast.USub:
+            return make_constant(_PYTHON_OPERATORS[op](value.known))
+        if op is ast.Not:
+            return IrValue(BOOL, self.emit(f"xor i1 {self.to_bool(value)}, true"))
+        if op is ast.USub:
             if value.kind == FLOAT:
-                return IrValue(FLOAT, self.do(f"fneg double {value.text}"))
-            return IrValue(INT, self.do(f"sub i64 0, {self.whole(value).text}"))
-        if way is ast.Invert:
-            return IrValue(INT, self.do(f"xor i64 {self.whole(value).text}, -1"))
+                return IrValue(FLOAT, self.emit(f"fneg double {value.text}"))
+            return IrValue(INT, self.emit(f"sub i64 0, {self.to_int(value).text}"))
+        if op is ast.Invert:
+            return IrValue(INT, self.emit(f"xor i64 {self.to_int(value).text}, -1"))
         return value
 
-    def compared(self, way: type, a: IrValue, b: IrValue) -> str:
-        """Whether a comparison of two values holds."""
-        if way in (ast.In, ast.NotIn):
-            found = "false"
-            for one in self.parts(b):
-                found = self.do(f"or i1 {found}, {self.compared(ast.Eq, a, one)}")
-            return found if way is ast.In else self.do(f"xor i1 {found}, true")
-        if way not in _COMPARE_PREDICATES:
-            raise CompileError(f"{way.__name__} is not compiled")
-        name = _COMPARE_PREDICATES[way]
+    def emit_comparison(self, op: type, a: IrValue, b: IrValue) -> str:
+        """Emit a comparison or a membership test, and return its `i1` register."""
+        if op in (ast.In, ast.NotIn):
+            result = "false"
+            for element in self.unpack_tuple(b):
+                result = self.emit(f"or i1 {result}, {self.emit_comparison(ast.Eq, a, element)}")
+            return result if op is ast.In else self.emit(f"xor i1 {result}, true")
+        if op not in _COMPARE_PREDICATES:
+            raise CompileError(f"{op.__name__} is not supported")
+        name = _COMPARE_PREDICATES[op]
         if FLOAT in (a.kind, b.kind):
             x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
-            return self.do(f"fcmp {'u' if name == 'ne' else 'o'}{name} double {x.text}, {y.text}")
+            return self.emit(f"fcmp {'u' if name == 'ne' else 'o'}{name} double {x.text}, {y.text}")
         if a.kind == UINT and b.known is not None and b.known >= 0:
             b = self.cast(b, UINT)
         if UINT in (a.kind, b.kind) and a.kind != b.kind:
-            raise CompileError("a number without a sign and one with a sign")
+            raise CompileError("cannot mix signed and unsigned integers")
         sign = "" if name in ("eq", "ne") else "u" if a.kind == UINT else "s"
-        x, y = (a, b) if a.kind == UINT else (self.whole(a), self.whole(b))
-        return self.do(f"icmp {sign}{name} i64 {x.text}, {y.text}")
+        x, y = (a, b) if a.kind == UINT else (self.to_int(a), self.to_int(b))
+        return self.emit(f"icmp {sign}{name} i64 {x.text}, {y.text}")
 
     # Calls
 
-    def called_real(self, name: str, args: Sequence[IrValue]) -> IrValue:
-        """What a function of the C library or of LLVM gives for numbers that are not whole."""
-        given = ", ".join(f"double {self.cast(one, FLOAT).text}" for one in args)
-        return IrValue(FLOAT, self.do(f"call double @{name}({given})"))
+    def call_float_function(self, name: str, args: Sequence[IrValue]) -> IrValue:
+        """Call an external function whose arguments and result are floats."""
+        operands = ", ".join(f"double {self.cast(element, FLOAT).text}" for element in args)
+        return IrValue(FLOAT, self.emit(f"call double @{name}({operands})"))
 
-    def call(self, name: str, result: JitType, args: Sequence[IrValue]) -> IrValue:
-        """What another compiled function gives."""
-        given = ", ".join(f"{one.kind.llvm} {self.written(one)}" for one in args)
-        text = f'call {result.llvm} @"{name}"({given})'
+    def emit_call(self, name: str, result: JitType, args: Sequence[IrValue]) -> IrValue:
+        """Call another compiled function by its symbol name."""
+        operands = ", ".join(f"{element.kind.llvm} {self.to_operand(element)}" for element in args)
+        text = f'call {result.llvm} @"{name}"({operands})'
         if result == VOID:
             self.lines.append(text)
             return IrValue(VOID, "")
-        return IrValue(result, self.do(text))
+        return IrValue(result, self.emit(text))
 
 
 def register_intrinsic(*functions: Any) -> Callable[[IntrinsicEmitter], IntrinsicEmitter]:
-    """What is written in the place of a call of these functions."""
+    """Return a decorator that registers an emitter to replace calls of these functions."""
 
-    def note(writer: IntrinsicEmitter) -> IntrinsicEmitter:
+    def register(emitter: IntrinsicEmitter) -> IntrinsicEmitter:
         for function in functions:
-            INTRINSICS[function] = writer
-        return writer
+            INTRINSICS[function] = emitter
+        return emitter
 
-    return note
+    return register
 
 
-def _make_min_max_emitter(way: type) -> IntrinsicEmitter:
-    def write(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
-        """As Python does: the first one stays unless another is really larger, or smaller."""
+def _make_min_max_emitter(op: type) -> IntrinsicEmitter:
+    def emitter(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+        """As in Python, a later argument wins only if it is strictly smaller or larger."""
         best = args[0]
-        for one in args[1:]:
-            kind = kinds.unify_types(best.kind, one.kind)
-            best, one = body.cast(best, kind), body.cast(one, kind)
-            better = body.compared(way, one, best)
-            text = f"select i1 {better}, {kind.llvm} {one.text}, {kind.llvm} {best.text}"
-            best = IrValue(kind, body.do(text))
+        for element in args[1:]:
+            kind = jit_types.unify_types(best.kind, element.kind)
+            best, element = body.cast(best, kind), body.cast(element, kind)
+            better = body.emit_comparison(op, element, best)
+            text = f"select i1 {better}, {kind.llvm} {element.text}, {kind.llvm} {best.text}"
+            best = IrValue(kind, body.emit(text))
         return best
 
-    return write
+    return emitter
 
 
 INTRINSICS[min], INTRINSICS[max] = _make_min_max_emitter(ast.Lt), _make_min_max_emitter(ast.Gt)
 
 
 def _register_math_function(function: Any, name: str) -> None:
-    def write(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+    def emitter(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
         body.declare(name, "double", "double")
-        return body.called_real(name, args)
+        return body.call_float_function(name, args)
 
-    INTRINSICS[function] = write
+    INTRINSICS[function] = emitter
 
 
 for _function, _name in {
@@ -554,24 +595,24 @@ for _function, _name in {
 def _emit_abs(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     if args[0].kind == FLOAT:
         body.declare("llvm.fabs.f64", "double", "double")
-        return body.called_real("llvm.fabs.f64", args)
-    number = body.whole(args[0]).text
-    below, minus = body.do(f"icmp slt i64 {number}, 0"), body.do(f"sub i64 0, {number}")
-    return IrValue(INT, body.do(f"select i1 {below}, i64 {minus}, i64 {number}"))
+        return body.call_float_function("llvm.fabs.f64", args)
+    number = body.to_int(args[0]).text
+    is_negative, negated = body.emit(f"icmp slt i64 {number}, 0"), body.emit(f"sub i64 0, {number}")
+    return IrValue(INT, body.emit(f"select i1 {is_negative}, i64 {negated}, i64 {number}"))
 
 
 @register_intrinsic(int, np.int64)
 def _emit_int(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     if args[0].kind == FLOAT:
-        return IrValue(INT, body.do(f"fptosi double {args[0].text} to i64"))
-    return body.whole(args[0])
+        return IrValue(INT, body.emit(f"fptosi double {args[0].text} to i64"))
+    return body.to_int(args[0])
 
 
 @register_intrinsic(np.uint64)
 def _emit_uint(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     if args[0].kind == FLOAT:
-        raise CompileError("a number without a sign is made of a whole one")
-    return IrValue(UINT, body.whole(args[0]).text)
+        raise CompileError("cannot convert a float to an unsigned integer")
+    return IrValue(UINT, body.to_int(args[0]).text)
 
 
 @register_intrinsic(float, np.float64)
@@ -581,8 +622,8 @@ def _emit_float(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
 
 @register_intrinsic(len)
 def _emit_len(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
-    if isinstance(args[0].kind, kinds.TupleType):
+    if isinstance(args[0].kind, jit_types.TupleType):
         return make_constant(len(args[0].kind.kinds))
-    if not isinstance(args[0].kind, kinds.ArrayType):
-        raise CompileError(f"nobody knows the length of {args[0].kind.name}")
-    return IrValue(INT, body.item(args[0], 1))
+    if not isinstance(args[0].kind, jit_types.ArrayType):
+        raise CompileError(f"{args[0].kind.name} has no length")
+    return IrValue(INT, body.extract_member(args[0], 1))

@@ -1,8 +1,8 @@
-"""Compiled functions as the plain Python that they are written in: to read, to step through, to print from, to change.
+"""Runs the source of compiled functions as ordinary Python, for debugging and testing.
 
-A `Interpreter` gives the very same code objects a world in which all that they call is plain, too: a breakpoint in a handler stops
-there. What stands for pointers are views of the same memory. Arithmetic that wraps at 64 bits is left
-compiled (`netsim.core.jit.compiled.wraps_at_64_bits`): Python's numbers do not wrap.
+`Interpreter` copies a function with new globals in which all its callees are interpreted too, so
+breakpoints and `print` work. Pointers become views of the same memory. Functions marked
+`wraps_at_64_bits` stay compiled, because Python's integers do not overflow.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ from netsim.core.jit.statements import get_python_source_function
 
 _UINT64_MASK = (1 << 64) - 1
 
-#: What makes another function of a plain one, to watch it or to do something else.
+#: Receives the interpreted version of a function, and returns the function to call in its place.
 FunctionHook = Callable[[Callable[..., Any]], Callable[..., Any]]
 
 
 class _WrappingNumpy:
-    """NumPy's names, with integers that wrap as in compiled code."""
+    """Stands in for `numpy`, with integer conversions that wrap as they do in compiled code."""
 
     @staticmethod
     def uint64(x: int) -> Any:
@@ -40,47 +40,55 @@ class _WrappingNumpy:
 
 
 class Interpreter:
-    """A world of plain functions. ``changes``: by compiled function, what makes the one that is called in its place of
-    the plain one."""
+    """Converts compiled functions to interpreted ones.
 
-    def __init__(self, changes: Mapping[Any, FunctionHook] | None = None) -> None:
-        self.changes = changes or {}
-        self._worlds: dict[int, dict[str, Any]] = {}  # by identity of a function's globals
-        #: What stands for compiled functions and NumPy, by identity.
-        self._made: dict[int, Any] = {id(compiled.call_at): self._call_at, id(np): _WrappingNumpy()}
+    Args:
+        hooks: Wrappers for selected functions, to observe or replace them wherever they are called.
+    """
+
+    def __init__(self, hooks: Mapping[Any, FunctionHook] | None = None) -> None:
+        self.hooks = hooks or {}
+        self._globals: dict[int, dict[str, Any]] = {}  # Keyed by the `id` of the original globals.
+        #: The interpreted replacement of each function or module, by the original's `id`.
+        self._replacements: dict[int, Any] = {
+            id(compiled.call_at): self._call_at,
+            id(np): _WrappingNumpy(),
+        }
 
     def __call__(self, value: Any) -> Any:
-        """A function as one that calls plain ones; a module of ours, as something with its functions; anything else as it is."""
-        if id(value) in self._made:
-            return self._made[id(value)]
+        """Return the interpreted version of a function or netsim module, or else the value."""
+        if id(value) in self._replacements:
+            return self._replacements[id(value)]
         if isinstance(value, ModuleType) and value.__name__.startswith("netsim."):
             return _InterpretedModule(self, value)
-        written = get_python_source_function(value)
-        if written is None or written.__closure__:
+        source = get_python_source_function(value)
+        if source is None or source.__closure__:
             return value
-        known = written.__globals__
-        world = self._worlds.setdefault(id(known), {})
-        made: Any = FunctionType(written.__code__, world, written.__name__, written.__defaults__)
-        made.__kwdefaults__ = written.__kwdefaults__
-        if hasattr(written, "wraps"):
-            made = compiled.entry_point(written)
-        if value in self.changes:
-            made = self.changes[value](made)
-        self._made[id(value)] = made
-        # Functions may call each other in circles: this one is known by now.
-        for name in written.__code__.co_names:
-            if name in known and name not in world:
-                world[name] = self(known[name])
-        return made
+        original_globals = source.__globals__
+        new_globals = self._globals.setdefault(id(original_globals), {})
+        replacement: Any = FunctionType(
+            source.__code__, new_globals, source.__name__, source.__defaults__
+        )
+        replacement.__kwdefaults__ = source.__kwdefaults__
+        if hasattr(source, "wraps_at_64_bits"):
+            replacement = compiled.entry_point(source)
+        if value in self.hooks:
+            replacement = self.hooks[value](replacement)
+        self._replacements[id(value)] = replacement
+        # Register the function before visiting its callees, which may refer back to it.
+        for name in source.__code__.co_names:
+            if name in original_globals and name not in new_globals:
+                new_globals[name] = self(original_globals[name])
+        return replacement
 
     def address(self, unit: compiled.LazyUnit) -> int:
-        """By what `call_at` finds a unit here: nothing is compiled for it."""
-        compiled.LazyUnit.at[-id(unit)] = unit
+        """Return a fake address by which `call_at` finds a unit, without compiling it."""
+        compiled.LazyUnit.by_address[-id(unit)] = unit
         return -id(unit)
 
     def _call_at(self, address: int, memory: memoryview, a: int, b: int, c: int) -> int:
-        """The answer of what stands at an address: the product's own code as plain Python, any other as it is."""
-        unit = compiled.LazyUnit.at.get(int(address))
+        """Interpret the unit at this address, or call it natively if it is not one of ours."""
+        unit = compiled.LazyUnit.by_address.get(int(address))
         if unit is not None:
             return int(self(unit.code)(memory, a, b, c) or 0)
         number = ctypes.c_int64
@@ -89,12 +97,12 @@ class Interpreter:
 
 
 class _InterpretedModule:
-    """A module whose compiled functions are plain."""
+    """A proxy for a module that returns interpreted versions of its functions."""
 
-    def __init__(self, plain: Interpreter, module: ModuleType) -> None:
-        self._plain, self._module = plain, module
+    def __init__(self, interpreter: Interpreter, module: ModuleType) -> None:
+        self._interpreter, self._module = interpreter, module
 
     def __getattr__(self, name: str) -> Any:
-        found = self._plain(getattr(self._module, name))
-        setattr(self, name, found)
-        return found
+        attribute = self._interpreter(getattr(self._module, name))
+        setattr(self, name, attribute)
+        return attribute

@@ -1,7 +1,7 @@
-"""LLVM: makes machine code of a text, in several processes at once where there are several, and puts machine code where it can be called.
+"""Compiles LLVM IR to object code, in parallel where possible, and loads it into the process.
 
-As a program (`compile_in_parallel`) it reads texts, each behind its length, and writes their machine code likewise. Its standard input ends with who
-started it, and then it ends, too.
+`compile_in_parallel` runs this file as a script in helper processes. A helper reads IR from
+standard input and writes object code to standard output, each item prefixed with its length.
 """
 
 # mypy: disable-error-code="no-untyped-call"
@@ -24,103 +24,109 @@ from llvmlite import binding as llvm
 
 @cache
 def get_target_machine() -> Any:
-    """The processors that code is made for: those of the last ten years, not this one alone, so that code may come from elsewhere."""
+    """Return the LLVM target. It is a generic CPU level, so that a wheel can ship the code."""
     llvm.initialize_native_target()
     llvm.initialize_native_asmprinter()
     llvm.initialize_native_asmparser()
-    made = llvm.Target.from_triple(llvm.get_process_triple())
-    return made.create_target_machine(
+    target = llvm.Target.from_triple(llvm.get_process_triple())
+    return target.create_target_machine(
         cpu=get_cpu_level(), opt=2, reloc="pic", codemodel="small", jit=True
     )
 
 
 @cache
 def get_cpu_level() -> str:
-    """What LLVM calls them; empty: any of this architecture."""
+    """Return `x86-64-v3` if this CPU supports it, or else "" for the architecture's baseline."""
     features = llvm.get_host_cpu_features()
-    newer = ("avx2", "bmi", "bmi2", "f16c", "fma", "lzcnt", "movbe")
-    return "x86-64-v3" if all(features.get(name) for name in newer) else ""
+    v3_features = ("avx2", "bmi", "bmi2", "f16c", "fma", "lzcnt", "movbe")
+    return "x86-64-v3" if all(features.get(name) for name in v3_features) else ""
 
 
-def compile_ir(text: str) -> bytes:
-    """An object file. Loops over arrays are not unrolled into vectors unless they say so: there are few, and looking for them takes long. What
-    the second level of optimization adds takes a third of the time, and the code is no faster for it."""
+def compile_ir(ir: str) -> bytes:
+    """Compile an LLVM module to an object file.
+
+    Optimization level 2 and automatic vectorization are off. They add a third to the compile time
+    and do not make this code faster.
+    """
     machine = get_target_machine()
-    module = llvm.parse_assembly(text)
+    module = llvm.parse_assembly(ir)
     module.triple, module.data_layout = machine.triple, str(machine.target_data)
     options = llvm.create_pipeline_tuning_options(speed_level=1)
     options.loop_vectorization = options.slp_vectorization = options.loop_unrolling = False
     builder = llvm.create_pass_builder(machine, options)
     builder.getModulePassManager().run(module, builder)
-    made: bytes = machine.emit_object(module)
-    return made
+    object_code: bytes = machine.emit_object(module)
+    return object_code
 
 
 @cache
 def _get_linker() -> Any:
-    """What puts machine code into memory, in one piece, so that its parts are near each other."""
-    made = llvm.create_lljit_compiler(get_target_machine(), use_jit_link=True)
-    atexit.register(made.detach)  # code may be called until the process has ended
-    return made
+    """Return the JIT linker. JITLink keeps sections close enough for the small code model."""
+    linker = llvm.create_lljit_compiler(get_target_machine(), use_jit_link=True)
+    # The code may be called until the process exits, so never free it.
+    atexit.register(linker.detach)
+    return linker
 
 
 def load_object_code(code: bytes, name: str) -> int:
-    """Put machine code into memory; where the function of that name is."""
+    """Load an object file into executable memory, and return the address of a symbol in it."""
     library = (
         llvm.JITLibraryBuilder().add_object_img(code).add_current_process().export_symbol(name)
     )
-    placed = library.link(_get_linker(), f"{next(_library_ids)}")
-    address = int(placed[name])
-    placed.detach()  # it stays
+    linked = library.link(_get_linker(), f"{next(_library_ids)}")
+    address = int(linked[name])
+    linked.detach()  # Keep the code loaded.
     return address
 
 
 _library_ids = itertools.count()
 
 
-def partition_by_core(texts: Sequence[str]) -> list[list[int]]:
-    """The places of the texts that each core gets, which has about as much to do as the others."""
-    from netsim.core.process_pool import (
-        count_usable_cores,
-    )  # not above: the helpers' interpreter knows no package
+def partition_by_core(modules: Sequence[str]) -> list[list[int]]:
+    """Split the indices of IR modules into one group for each core, of similar total size."""
+    # Not imported at the top, because helper processes may not have netsim on their path.
+    from netsim.core.process_pool import count_usable_cores
 
-    found: list[list[int]] = [[] for _ in range(min(count_usable_cores(), len(texts)))]
-    for place in sorted(range(len(texts)), key=lambda place: -len(texts[place])):
-        min(found, key=lambda share: sum(len(texts[one]) for one in share)).append(place)
-    return found
+    groups: list[list[int]] = [[] for _ in range(min(count_usable_cores(), len(modules)))]
+    for index in sorted(range(len(modules)), key=lambda index: -len(modules[index])):
+        min(groups, key=lambda group: sum(len(modules[k]) for k in group)).append(index)
+    return groups
 
 
-def compile_in_parallel(texts: Sequence[str]) -> Iterator[tuple[int, bytes]]:
-    """The machine code of each text with its place, as they are done. What a process that died had to do is missing."""
-    asked = partition_by_core(texts)
-    helpers = [_start_compiler_process() for _ in asked] if len(asked) > 1 else []
+def compile_in_parallel(modules: Sequence[str]) -> Iterator[tuple[int, bytes]]:
+    """Compile IR modules, and yield the index and object code of each as it finishes.
+
+    If a helper process dies, its remaining modules are left out.
+    """
+    groups = partition_by_core(modules)
+    helpers = [_start_compiler_process() for _ in groups] if len(groups) > 1 else []
     if None in helpers or not helpers:
-        yield from ((place, compile_ir(text)) for place, text in enumerate(texts))
+        yield from ((index, compile_ir(ir)) for index, ir in enumerate(modules))
         return
-    found: queue.Queue[tuple[int, bytes] | None] = queue.Queue()
+    results: queue.Queue[tuple[int, bytes] | None] = queue.Queue()
     try:
-        for helper, share in zip(helpers, asked, strict=True):
+        for helper, group in zip(helpers, groups, strict=True):
             threading.Thread(
-                target=_collect_results, args=(helper, share, texts, found), daemon=True
+                target=_collect_results, args=(helper, group, modules, results), daemon=True
             ).start()
-        left = len(asked)
-        while left:
-            done = found.get()
+        running = len(groups)
+        while running:
+            done = results.get()
             if done is None:
-                left -= 1
+                running -= 1
             else:
                 yield done
     finally:
         for helper in helpers:
             helper.kill()
             helper.wait()
-            with suppress(OSError):  # what it was not asked yet
+            with suppress(OSError):  # Closing flushes unsent input.
                 helper.stdin.close()
             helper.stdout.close()
 
 
 def _start_compiler_process() -> Any:
-    """A process that compiles, out of Ctrl-C's reach; None where none can be started."""
+    """Start a helper in its own process group, away from Ctrl-C. Return None on failure."""
     pipe, command = subprocess.PIPE, [sys.executable, "-P", __file__]
     try:
         return subprocess.Popen(
@@ -131,20 +137,20 @@ def _start_compiler_process() -> Any:
 
 
 def _collect_results(
-    helper: Any, share: Sequence[int], texts: Sequence[str], found: queue.Queue[Any]
+    helper: Any, group: Sequence[int], modules: Sequence[str], results: queue.Queue[Any]
 ) -> None:
-    """What one process does; None at its end."""
+    """Send a helper its modules and queue its results, followed by None."""
     try:
-        helper.stdin.write(len(share).to_bytes(8, "little"))
-        for place in share:
-            _write_frame(helper.stdin, texts[place].encode())
+        helper.stdin.write(len(group).to_bytes(8, "little"))
+        for index in group:
+            _write_frame(helper.stdin, modules[index].encode())
         helper.stdin.flush()
-        for place in share:
-            found.put((place, _read_frame(helper.stdout)))
+        for index in group:
+            results.put((index, _read_frame(helper.stdout)))
     except (OSError, EOFError):
         pass
     finally:
-        found.put(None)
+        results.put(None)
 
 
 def _write_frame(file: BinaryIO, content: bytes) -> None:
@@ -165,14 +171,14 @@ def _exit_on_eof(file: BinaryIO) -> None:
 
 
 def main() -> None:
-    """What a process does that helps another one."""
+    """Compile the modules on standard input. Exit early if the parent closes it."""
     count = int.from_bytes(sys.stdin.buffer.read(8), "little")
-    texts = [_read_frame(sys.stdin.buffer).decode() for _ in range(count)]
+    modules = [_read_frame(sys.stdin.buffer).decode() for _ in range(count)]
     threading.Thread(target=_exit_on_eof, args=(sys.stdin.buffer,), daemon=True).start()
-    for text in texts:
-        _write_frame(sys.stdout.buffer, compile_ir(text))
+    for ir in modules:
+        _write_frame(sys.stdout.buffer, compile_ir(ir))
         sys.stdout.buffer.flush()
-    os._exit(0)  # the thread still reads
+    os._exit(0)  # A normal exit would wait for the lock that the reading thread holds.
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
-"""How Python calls compiled code: as one of its built-in functions, which takes objects and gives one.
+"""Exposes compiled code to Python as a built-in function.
 
-The code itself looks whether its arguments are what it was made for: to ask that in Python takes longer than most of these functions.
+The generated wrapper checks the types of its arguments itself. Checking them in Python would take
+longer than most of the compiled functions do.
 """
 
 from __future__ import annotations
@@ -11,22 +12,22 @@ from typing import Any
 
 import numpy as np
 
-from netsim.core.jit import types as kinds
+from netsim.core.jit import types as jit_types
 from netsim.core.jit.expressions import ExpressionEmitter
 from netsim.core.jit.statements import TranslatedFunction
 from netsim.core.jit.types import BOOL, FLOAT, INT, UINT, VOID, CompileError, IrValue, JitType
 
 ENTRY_SYMBOL = "entry"
-#: What a call gives whose arguments are something else.
+#: The wrapper returns this if the arguments do not have the types that it was compiled for.
 TYPE_MISMATCH = object()
-#: Of numbers in arrays NumPy's types, which it tells by a letter.
+#: The NumPy types that each LLVM element type accepts.
 DTYPES_BY_LLVM_TYPE = {
     "i64": (np.int64,),
     "i32": (np.int32,),
     "i8": (np.int8, np.bool_),
     "double": (np.float64,),
 }
-#: Functions of Python's own that make numbers of objects, and objects of numbers.
+#: The CPython API functions that convert objects to numbers, and numbers to objects.
 _UNBOX_FUNCTIONS = {
     INT: "PyLong_AsUnsignedLongLongMask",
     UINT: "PyLong_AsUnsignedLongLongMask",
@@ -41,7 +42,7 @@ _BOX_FUNCTIONS = {
 
 
 class _PyMethodDef(ctypes.Structure):
-    """``PyMethodDef``."""
+    """CPython's description of a built-in function."""
 
     _fields_ = (
         ("name", ctypes.c_char_p),
@@ -55,102 +56,106 @@ METH_FASTCALL = 0x80
 
 
 def make_builtin_function(address: int, args: Sequence[Any]) -> Callable[..., Any]:
-    """The function whose code (`emit_python_entry`) is at an address, for arguments of these types."""
+    """Wrap the code from `emit_python_entry` at an address, for arguments like `args`."""
     method = _PyMethodDef(b"compiled", address, METH_FASTCALL, None)
-    # It is never freed: Python looks at it when the function goes, which may be the last thing that a process does.
+    # Leak the struct. Python reads it when it frees the function, possibly during shutdown.
     ctypes.pythonapi.Py_IncRef(ctypes.py_object(method))
     make = ctypes.pythonapi.PyCFunction_NewEx
     make.restype, make.argtypes = (
         ctypes.py_object,
         (ctypes.c_void_p, ctypes.py_object, ctypes.c_void_p),
     )
-    made: Callable[..., Any] = make(
+    function: Callable[..., Any] = make(
         ctypes.byref(method), (TYPE_MISMATCH, None, *map(type, args)), None
     )
-    return made
+    return function
 
 
-def emit_python_entry(made: TranslatedFunction, given: tuple[JitType, ...]) -> tuple[str, str]:
-    """What Python calls: its text, and the name of what it gives."""
-    if made.result not in (*_BOX_FUNCTIONS, VOID):
-        raise CompileError(f"{made.name} gives {made.result.name} to Python")
+def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ...]) -> str:
+    """Return the IR of a `METH_FASTCALL` wrapper that checks, unboxes and boxes values."""
+    if function.return_type not in (*_BOX_FUNCTIONS, VOID):
+        raise CompileError(f"{function.name} cannot return {function.return_type.name} to Python")
     body = ExpressionEmitter({}, set())
-    unfit, nothing, *types = (
-        body.behind("%known", tuple.__basicsize__ + 8 * place) for place in range(2 + len(given))
+    # `self` is the tuple that `make_builtin_function` binds to the function.
+    mismatch, none, *types = (
+        body.load_pointer_at("%self", tuple.__basicsize__ + 8 * index)
+        for index in range(2 + len(arg_types))
     )
-    body.lines.append(
-        f"%as_many = icmp eq i64 %count, {len(given)}\nbr i1 %as_many, label %many, label %unfit\nmany:"
-    )
+    _emit_guard(body, [body.emit(f"icmp eq i64 %count, {len(arg_types)}")], "count_ok")
     objects = [
-        body.do(f"load ptr, ptr {body.do(f'getelementptr ptr, ptr %given, i64 {k}')}")
-        for k in range(len(given))
+        body.emit(f"load ptr, ptr {body.emit(f'getelementptr ptr, ptr %args, i64 {k}')}")
+        for k in range(len(arg_types))
     ]
-    same = [
-        body.do(f"icmp eq ptr {body.behind(one, object.__basicsize__ - 8)}, {expected}")
-        for one, expected in zip(objects, types, strict=True)
+    matches = [
+        body.emit(f"icmp eq ptr {body.load_pointer_at(obj, object.__basicsize__ - 8)}, {expected}")
+        for obj, expected in zip(objects, types, strict=True)
     ]
-    _emit_guard(body, same, "types")
+    _emit_guard(body, matches, "types")
     arrays = [
-        (one, kind)
-        for one, kind in zip(objects, given, strict=True)
-        if isinstance(kind, kinds.ArrayType)
+        (obj, kind)
+        for obj, kind in zip(objects, arg_types, strict=True)
+        if isinstance(kind, jit_types.ArrayType)
     ]
     _emit_guard(
         body,
-        [text for one, kind in arrays for text in _emit_array_checks(body, one, kind)],
+        [text for obj, kind in arrays for text in _emit_array_checks(body, obj, kind)],
         "arrays",
     )
-    found = body.call(
-        made.name,
-        made.result,
-        [_emit_unbox(body, *one) for one in zip(objects, given, strict=True)],
+    result = body.emit_call(
+        function.name,
+        function.return_type,
+        [_emit_unbox(body, *obj) for obj in zip(objects, arg_types, strict=True)],
     )
-    if found.kind == VOID:
-        body.lines.append(f"call void @Py_IncRef(ptr {nothing})\nret ptr {nothing}")
+    if result.kind == VOID:
+        body.lines.append(f"call void @Py_IncRef(ptr {none})\nret ptr {none}")
     else:
-        number = body.whole(found) if found.kind == BOOL else found
-        body.declare(_BOX_FUNCTIONS[found.kind], "ptr", number.kind.llvm)
-        body.lines.append(
-            f"ret ptr {body.do(f'call ptr @{_BOX_FUNCTIONS[found.kind]}({number.kind.llvm} {number.text})')}"
-        )
+        number = body.to_int(result) if result.kind == BOOL else result
+        body.declare(_BOX_FUNCTIONS[result.kind], "ptr", number.kind.llvm)
+        box = f"call ptr @{_BOX_FUNCTIONS[result.kind]}({number.kind.llvm} {number.text})"
+        body.lines.append(f"ret ptr {body.emit(box)}")
     body.declare("Py_IncRef", "void", "ptr")
-    body.lines.append(f"unfit:\ncall void @Py_IncRef(ptr {unfit})\nret ptr {unfit}")
+    body.lines.append(f"mismatch:\ncall void @Py_IncRef(ptr {mismatch})\nret ptr {mismatch}")
     lines = "\n".join(map(str, body.lines))
     text = (
-        f"define ptr @{ENTRY_SYMBOL}(ptr %known, ptr %given, i64 %count) nounwind {{\n{lines}\n}}\n"
+        f"define ptr @{ENTRY_SYMBOL}(ptr %self, ptr %args, i64 %count) nounwind {{\n{lines}\n}}\n"
     )
-    return "\n".join([*sorted(body.declared), text]), made.result.name
+    return "\n".join([*sorted(body.declarations), text])
 
 
-def _emit_guard(body: ExpressionEmitter, tests: Sequence[str], label: str) -> None:
-    """What follows is done if all of these are true."""
-    whole = "true"
-    for one in tests:
-        whole = body.do(f"and i1 {whole}, {one}")
-    body.lines.append(f"br i1 {whole}, label %{label}, label %unfit\n{label}:")
+def _emit_guard(body: ExpressionEmitter, conditions: Sequence[str], label: str) -> None:
+    """Continue at a new label if all conditions hold. Otherwise return `TYPE_MISMATCH`."""
+    all_true = "true"
+    for obj in conditions:
+        all_true = body.emit(f"and i1 {all_true}, {obj}")
+    body.lines.append(f"br i1 {all_true}, label %{label}, label %mismatch\n{label}:")
 
 
-def _emit_array_checks(body: ExpressionEmitter, array: str, kind: kinds.ArrayType) -> list[str]:
-    """Whether an array (``PyArrayObject``) has such numbers, so many dimensions, and no gaps."""
-    begin = object.__basicsize__
-    letter_at = body.do(f"getelementptr i8, ptr {body.behind(array, begin + 40)}, i64 {begin + 9}")
-    letter = body.do(f"load i8, ptr {letter_at}")
-    same = [
-        body.do(f"icmp eq i8 {letter}, {ord(np.dtype(one).char)}")
-        for one in DTYPES_BY_LLVM_TYPE[kind.item]
+def _emit_array_checks(body: ExpressionEmitter, array: str, kind: jit_types.ArrayType) -> list[str]:
+    """Check the dtype character, the dimensions and the C-contiguous flag of a `PyArrayObject`."""
+    header_bytes = object.__basicsize__
+    dtype = body.load_pointer_at(array, header_bytes + 40)
+    dtype_char_pointer = body.emit(f"getelementptr i8, ptr {dtype}, i64 {header_bytes + 9}")
+    dtype_char = body.emit(f"load i8, ptr {dtype_char_pointer}")
+    matches = [
+        body.emit(f"icmp eq i8 {dtype_char}, {ord(np.dtype(obj).char)}")
+        for obj in DTYPES_BY_LLVM_TYPE[kind.item]
     ]
-    count = body.do(f"load i32, ptr {body.do(f'getelementptr i8, ptr {array}, i64 {begin + 8}')}")
-    flags = body.do(f"load i32, ptr {body.do(f'getelementptr i8, ptr {array}, i64 {begin + 48}')}")
+    count = body.emit(
+        f"load i32, ptr {body.emit(f'getelementptr i8, ptr {array}, i64 {header_bytes + 8}')}"
+    )
+    flags = body.emit(
+        f"load i32, ptr {body.emit(f'getelementptr i8, ptr {array}, i64 {header_bytes + 48}')}"
+    )
     return [
-        same[0] if len(same) == 1 else body.do(f"or i1 {same[0]}, {same[1]}"),
-        body.do(f"icmp eq i32 {count}, {kind.dimensions}"),
-        body.do(f"trunc i32 {flags} to i1"),
+        matches[0] if len(matches) == 1 else body.emit(f"or i1 {matches[0]}, {matches[1]}"),
+        body.emit(f"icmp eq i32 {count}, {kind.dimensions}"),
+        body.emit(f"trunc i32 {flags} to i1"),
     ]
 
 
-def _emit_unbox(body: ExpressionEmitter, one: str, kind: JitType) -> IrValue:
-    """What a function gets for an object."""
+def _emit_unbox(body: ExpressionEmitter, obj: str, kind: JitType) -> IrValue:
+    """Convert a Python argument to a value of the given type."""
     if kind not in _UNBOX_FUNCTIONS:
-        return body.value_in(one, kind)
+        return body.unbox_object(obj, kind)
     body.declare(_UNBOX_FUNCTIONS[kind], kind.llvm, "ptr")
-    return IrValue(kind, body.do(f"call {kind.llvm} @{_UNBOX_FUNCTIONS[kind]}(ptr {one})"))
+    return IrValue(kind, body.emit(f"call {kind.llvm} @{_UNBOX_FUNCTIONS[kind]}(ptr {obj})"))

@@ -1,8 +1,8 @@
-"""Rows in a memory: an array of 64-bit integers that is seen as tables of records with named fields.
+"""Structs and tables in one array of 64-bit integers, shared by Python and compiled code.
 
-A `Row` is declared like a data class. What gives rows by their number or place is a function of Python that gives a view of the
-memory; in compiled code it is the address of the record, whose fields are read and written as machine code does. Rows stay where they
-are until the memory is laid out anew, which happens between events only.
+Each integer of the array is a *cell*. A `Row` is a struct of cells, declared like a dataclass.
+Python accesses it through a ctypes view and compiled code through a pointer, with the same syntax.
+Rows move only when the array is reallocated, which happens between events.
 """
 
 # mypy: disable-error-code="no-untyped-call"
@@ -17,14 +17,14 @@ from typing import Any, ClassVar, Self, TypeVar, cast
 
 import numpy as np
 
-from netsim.core.jit import types as kinds
+from netsim.core.jit import types as jit_types
 from netsim.core.jit.expressions import ExpressionEmitter, register_intrinsic
 from netsim.core.jit.types import INT, CompileError, IrValue
 
-#: Numbers in a cache line: tables begin with one, and so do the rows of those that events look at most.
+#: Tables start at a cache line boundary, and so does each row unless its class opts out.
 CELLS_PER_CACHE_LINE = 8
-MAX_CACHED_VIEWS = 1 << 17  # that are kept of each kind
-_INT64_POINTER = kinds.get_pointer_type("i64")
+MAX_CACHED_VIEWS = 1 << 17  # For each row class or element type.
+_INT64_POINTER = jit_types.get_pointer_type("i64")
 #: The ID of no record, as in an empty list or a failed lookup.
 NO_ROW = -1
 #: Anything that starts at the beginning of a memory: its array, its root record or its address.
@@ -36,11 +36,19 @@ _RowT = TypeVar("_RowT", bound="Row")
 
 
 class Row:
-    """Fields are integers, or rows of their own; a class that derives from another one begins with its fields. ``line``: rows begin
-    with a cache line. ``view_ints_after``: numbers without a name at the end of each.
+    """Base class of structs whose fields are 64-bit integers or nested rows.
 
-    ``WIDTH``: numbers in a row; ``PLACES``: the place of each integer field; ``FIELDS``: the place of each field, and its row if it is one;
-    ``DTYPE``, ``VIEW``: NumPy's type of it, and ctypes'.
+    A subclass starts with the fields of its base class. It accepts two class arguments:
+    `line=False` packs rows instead of padding them to whole cache lines, and `behind=N` reserves
+    N unnamed cells at the end of each row.
+
+    Attributes:
+        WIDTH: The size of a row in cells.
+        PLACES: The offset in cells of each integer field. Nested fields have dotted names.
+        FIELDS: The offset in cells of each direct field, and its class if it is a nested row.
+        DTYPE: The equivalent NumPy structured type.
+        VIEW: The equivalent ctypes structure.
+        ITEM_TYPE: For `Table[X]`, the X. For other rows, None.
     """
 
     WIDTH: ClassVar[int]
@@ -48,86 +56,94 @@ class Row:
     FIELDS: ClassVar[dict[str, tuple[int, type[Row] | None]]]
     DTYPE: ClassVar[Any]
     VIEW: ClassVar[type[ctypes.Structure]]
-    #: Of a `Table`: its rows' type, or how many integers they are; `int`: each is one.
-    EACH: ClassVar[Any] = None
+    ITEM_TYPE: ClassVar[Any] = None
 
-    def __init_subclass__(cls, line: bool = True, behind: int = 0) -> None:
-        above = cls.__mro__[-3::-1]  # without object and Row itself
-        named = {
-            name: _resolve_field_type(kind, text)
-            for kind in above
-            for name, text in kind.__annotations__.items()
+    def __init_subclass__(cls, *, line: bool = True, behind: int = 0) -> None:
+        field_types = {
+            name: _resolve_field_type(owner, annotation)
+            for owner in cls.__mro__[-3::-1]  # Base classes first, without `object` and `Row`.
+            for name, annotation in owner.__annotations__.items()
         }
-        names, inside = list(named), list(named.values())
-        at, places, offsets = 0, {}, []
-        for name, kind in zip(names, inside, strict=True):
-            offsets.append(8 * at)
-            if kind is None:
-                places[name] = at
+        used_cells, cls.PLACES, cls.FIELDS = 0, {}, {}
+        for name, nested in field_types.items():
+            cls.FIELDS[name] = used_cells, nested
+            if nested is None:
+                cls.PLACES[name] = used_cells
             else:
-                places |= {f"{name}.{own}": at + place for own, place in kind.PLACES.items()}
-            at += 1 if kind is None else kind.WIDTH
-        at += behind
-        cls.WIDTH = -(-at // CELLS_PER_CACHE_LINE) * CELLS_PER_CACHE_LINE if line else at
-        cls.PLACES = places
-        formats = [np.dtype("i8") if kind is None else kind.DTYPE for kind in inside]
+                cls.PLACES |= {
+                    f"{name}.{key}": used_cells + view_at for key, view_at in nested.PLACES.items()
+                }
+            used_cells += 1 if nested is None else nested.WIDTH
+        cls.WIDTH = used_cells + behind
+        if line:
+            cls.WIDTH += -cls.WIDTH % CELLS_PER_CACHE_LINE
         cls.DTYPE = np.dtype(
-            {"names": names, "formats": formats, "offsets": offsets, "itemsize": 8 * cls.WIDTH}
+            {
+                "names": list(field_types),
+                "formats": [nested.DTYPE if nested else "i8" for nested in field_types.values()],
+                "offsets": [8 * offset for offset, _ in cls.FIELDS.values()],
+                "itemsize": 8 * cls.WIDTH,
+            }
         )
-        cls.FIELDS = {
-            name: (offset // 8, kind)
-            for name, offset, kind in zip(names, offsets, inside, strict=True)
-        }
-        fields: list[tuple[str, Any]] = [
-            (name, ctypes.c_int64 if kind is None else kind.VIEW)
-            for name, kind in zip(names, inside, strict=True)
+        view_fields: list[tuple[str, Any]] = [
+            (name, nested.VIEW if nested else ctypes.c_int64)
+            for name, nested in field_types.items()
         ]
-        rest = cls.WIDTH - at + behind
-        fields.append(("_rest", ctypes.c_int64 * rest))
-        cls.VIEW = type(cls.__name__, (ctypes.Structure,), {"_fields_": fields, "ROW": cls})
-        for name, (place, table) in list_tables(cls).items():
-            setattr(cls.VIEW, name, _TableDescriptor(name, place, table))
+        view_fields.append(("_rest", ctypes.c_int64 * (cls.WIDTH - used_cells)))
+        cls.VIEW = type(cls.__name__, (ctypes.Structure,), {"_fields_": view_fields, "ROW": cls})
+        for name, (offset, table) in list_tables(cls).items():
+            setattr(cls.VIEW, name, _TableDescriptor(name, offset, table))
 
     @classmethod
     def one(cls, **fields: int) -> Self:
-        """A row by itself, outside any memory; fields that are not given are 0. Compiled code gets it in a named tuple."""
+        """Create a standalone row whose other fields are 0. Pass it on inside a named tuple."""
         return cast(Self, cls.VIEW(**fields))
 
     @classmethod
     def array(cls, *shape: int) -> Any:
-        """Rows of zeros by themselves, likewise: ``rows[k].field`` is a number, in Python ``rows["field"]`` all of them."""
+        """Create a zeroed array of rows. In Python, `rows["field"]` selects a whole column."""
         return np.zeros(shape, np.dtype((np.record, cls.DTYPE), metadata={"row": cls}))
 
 
-def list_tables(kind: type[Row]) -> dict[str, tuple[int, Any]]:
-    """A record's tables: the place that says where each begins, and what it is (`Table`)."""
+def list_tables(row_class: type[Row]) -> dict[str, tuple[int, Any]]:
+    """Return the offset in cells and the `Table` class of each table field of a row class."""
     return {
-        name: (place, one)
-        for name, (place, one) in kind.FIELDS.items()
-        if one is not None and one.EACH is not None
+        name: (offset, field_class)
+        for name, (offset, field_class) in row_class.FIELDS.items()
+        if field_class is not None and field_class.ITEM_TYPE is not None
     }
 
 
-def _resolve_field_type(owner: type, told: Any) -> type[Row] | None:
-    """The row that a field is, by its annotation (its text, or what it stands for); None: an integer."""
-    found = (
-        eval(told, vars(sys.modules[owner.__module__]))
-        if isinstance(told, str) and told != "int"
-        else told
+def _resolve_field_type(owner: type, annotation: Any) -> type[Row] | None:
+    """Return the row class that an annotation names, or None if it names `int`."""
+    field_type = (
+        eval(annotation, vars(sys.modules[owner.__module__]))
+        if isinstance(annotation, str) and annotation != "int"
+        else annotation
     )
-    return None if found in ("int", int) else found
+    return None if field_type in ("int", int) else field_type
 
 
 class QueueEnds(Row, line=False):
-    """The first and the last of a queue in the data plane's memory; -1: it is empty."""
+    """The indices of the first and last row of a linked queue. `head` is -1 if it is empty."""
 
     head: int
     tail: int
 
 
 class Table(Row, line=False):
-    """Where a table begins, in numbers from the memory's beginning; how long its rows are, how many it has room for, which one is free first, and how
-    many are. Where a memory's first record has a field ``skbs: Table[Skb]``, ``run.skbs[number]`` is a row of it."""
+    """The header of a table of rows. It is a field of the root row, the first row of the array.
+
+    If the root row declares `skbs: Table[Skb]`, then `run.skbs[index]` is an `Skb`. `Table[int]`
+    holds single integers, and `Table[N]` holds rows of N unnamed integers.
+
+    Attributes:
+        first: The offset of the first row, in cells from the start of the array.
+        width: The size of a row in cells.
+        rows: The capacity in rows.
+        free: The index of the first free row.
+        left: The number of free rows.
+    """
 
     first: int
     width: int
@@ -135,178 +151,189 @@ class Table(Row, line=False):
     free: int
     left: int
 
-    def __class_getitem__(cls, each: Any) -> Any:
-        return _make_table_class(each)
+    def __class_getitem__(cls, item_type: Any) -> Any:
+        return _make_table_class(item_type)
 
 
 @cache
-def _make_table_class(each: Any) -> Any:
-    """A `Table` of rows of a type, of so many integers without names, or of integers (`int`)."""
-    has_names = isinstance(each, type) and issubclass(each, Row)
-    width = each.WIDTH if has_names else 1 if each is int else each
-    kind: Any = kinds.get_record_type(each) if has_names else _INT64_POINTER
-    made: Any = type(
-        "Table", (Table,), {"EACH": each, "EACH_WIDTH": width, "EACH_KIND": kind}, line=False
+def _make_table_class(item_type: Any) -> Any:
+    """Create the class `Table[item_type]`."""
+    is_row = isinstance(item_type, type) and issubclass(item_type, Row)
+    width = item_type.WIDTH if is_row else 1 if item_type is int else item_type
+    kind: Any = jit_types.get_record_type(item_type) if is_row else _INT64_POINTER
+    table_class: Any = type(
+        "Table",
+        (Table,),
+        {"ITEM_TYPE": item_type, "ITEM_WIDTH": width, "ITEM_JIT_TYPE": kind},
+        line=False,
     )
-    at = each.VIEW.from_address if has_names else int64_view_at
+    view_at = item_type.VIEW.from_address if is_row else int64_view_at
 
-    def row(table: Any, number: int) -> Any:
-        found = table.known.get(number)
-        if found is None:
-            found = table.known[number] = at(table.memory + 8 * (table.first + width * int(number)))
-        return found
+    def get_row(table: Any, number: int) -> Any:
+        view = table.row_views.get(number)
+        if view is None:
+            view = table.row_views[number] = view_at(
+                table.memory + 8 * (table.first + width * int(number))
+            )
+        return view
 
-    made.VIEW.__getitem__ = (lambda table, number: row(table, number)[0]) if each is int else row
-    return made
+    table_class.VIEW.__getitem__ = (
+        (lambda table, number: get_row(table, number)[0]) if item_type is int else get_row
+    )
+    return table_class
 
 
 class _TableDescriptor:
-    """A table in views of the first record: each view makes it once, and it keeps views of its rows."""
+    """Creates the Python view of a table on first access, and caches it on the root row's view."""
 
-    def __init__(self, name: str, place: int, kind: type[Row]) -> None:
-        self.name, self.place, self.kind = name, place, kind
+    def __init__(self, name: str, offset: int, kind: type[Row]) -> None:
+        self.name, self.offset, self.kind = name, offset, kind
 
-    def __get__(self, run: Any, owner: type) -> Any:
-        address = ctypes.addressof(run)
-        found: Any = self.kind.VIEW.from_address(address + 8 * self.place)
-        found.memory, found.known = address, {}
-        vars(run)[self.name] = found
-        return found
+    def __get__(self, root: Any, owner: type) -> Any:
+        address = ctypes.addressof(root)
+        view: Any = self.kind.VIEW.from_address(address + 8 * self.offset)
+        view.memory, view.row_views = address, {}
+        vars(root)[self.name] = view
+        return view
 
 
 def _emit_base_pointer(body: ExpressionEmitter, memory: IrValue) -> str:
-    """Where a row, an array or a pointer's numbers begin; a whole number is an address."""
+    """Return a pointer to the start of a row, an array, a pointer or an integer address."""
     if memory.kind == INT:
-        return body.do(f"inttoptr i64 {memory.text} to ptr")
-    if isinstance(memory.kind, kinds.ArrayType):
-        return body.item(memory, 0)
+        return body.emit(f"inttoptr i64 {memory.text} to ptr")
+    if isinstance(memory.kind, jit_types.ArrayType):
+        return body.extract_member(memory, 0)
     if memory.kind.llvm != "ptr":
-        raise CompileError(f"{memory.kind.name} is no memory")
+        raise CompileError(f"{memory.kind.name} is not a row, an array or an address")
     return memory.text
 
 
 def _make_view_cache(kind: type[ctypes.Structure]) -> Callable[[int], Any]:
-    """Views of memory by its address, each made once."""
-    seen: dict[int, Any] = {}
+    """Return a function that maps an address to a cached ctypes view."""
+    views: dict[int, Any] = {}
 
-    def at(address: int) -> Any:
-        found = seen.get(address)
-        if found is None:
-            if len(seen) == MAX_CACHED_VIEWS:
-                seen.clear()
-            found = seen[address] = kind.from_address(address)
-        return found
+    def get_view(address: int) -> Any:
+        view = views.get(address)
+        if view is None:
+            if len(views) == MAX_CACHED_VIEWS:
+                views.clear()
+            view = views[address] = kind.from_address(address)
+        return view
 
-    return at
+    return get_view
 
 
-def _make_number_view(kind: Any, code: str, item: str) -> Callable[[int], Any]:
-    """What gives the numbers from an address on: their type in ctypes, in a view, and in LLVM."""
-    seen: dict[int, memoryview] = {}
+def _make_number_view(ctype: Any, format_code: str, llvm_type: str) -> Callable[[int], Any]:
+    """Return a function that maps an address to an unbounded view of numbers of one type."""
+    views: dict[int, memoryview] = {}
 
-    def at(address: int) -> memoryview:
-        found = seen.get(address)
-        if found is None:
-            if len(seen) == MAX_CACHED_VIEWS:
-                seen.clear()
-            endless: Any = (kind * (1 << 36)).from_address(address)
-            found = seen[address] = memoryview(endless).cast("B").cast(code)  # type: ignore[call-overload]
-        return found
+    def get_view(address: int) -> memoryview:
+        view = views.get(address)
+        if view is None:
+            if len(views) == MAX_CACHED_VIEWS:
+                views.clear()
+            unbounded: Any = (ctype * (1 << 36)).from_address(address)
+            view = views[address] = memoryview(unbounded).cast("B").cast(format_code)  # type: ignore[call-overload]
+        return view
 
-    register_intrinsic(at)(
-        lambda body, args: IrValue(kinds.get_pointer_type(item), _emit_base_pointer(body, args[0]))
+    register_intrinsic(get_view)(
+        lambda body, args: IrValue(
+            jit_types.get_pointer_type(llvm_type), _emit_base_pointer(body, args[0])
+        )
     )
-    return at
+    return get_view
 
 
-#: The numbers from an address on, whose end nobody knows: integers of 64 and of 32 bits, and floats.
-int64_view_at, int32_view_at = (
-    _make_number_view(ctypes.c_int64, "q", "i64"),
-    _make_number_view(ctypes.c_int32, "i", "i32"),
-)
+#: Each of these takes an address and returns an unbounded view of the numbers that start there.
+int64_view_at = _make_number_view(ctypes.c_int64, "q", "i64")
+int32_view_at = _make_number_view(ctypes.c_int32, "i", "i32")
 float64_view_at = _make_number_view(ctypes.c_double, "d", "double")
 
 
 def view_rows(memory: Any, table: Table, begin: int, end: int) -> Any:
-    """Rows of a table as an array (rows, width) of the memory's own numbers, for Python to read or write them all at once."""
+    """Return rows `begin` to `end` of a table as a writable NumPy view of shape (rows, width)."""
     width = table.width
     return memory[table.first + begin * width : table.first + end * width].reshape(-1, width)
 
 
 def get_address(memory: Any) -> int:
-    """Where a row, an array or a view of integers begins; an address is one already."""
+    """Return the start address of a row, an array or a view. An integer is returned as it is."""
     if isinstance(memory, ctypes.Structure):
         return ctypes.addressof(memory)
     if isinstance(memory, (int, np.integer)):
         return int(memory)
-    return ctypes.addressof(
-        ctypes.c_char.from_buffer(memory)
-    )  # takes a sixth of what `ndarray.ctypes` does
+    return ctypes.addressof(ctypes.c_char.from_buffer(memory))  # 6x faster than `ndarray.ctypes`.
 
 
-def make_root_accessor(kind: type[_RowT]) -> Callable[[RowMemory], _RowT]:
-    """What gives the record with which a memory begins: an array, a row, or what is at an address. In plain Python its tables forget the rows that
-    they have given where the memory was laid out anew."""
-    row_kind: Any = kind
-    at, as_record = _make_view_cache(kind.VIEW), kinds.get_record_type(row_kind)
-    begin = [place for place, _ in list_tables(kind).values()]
-    begins = itemgetter(*begin) if begin else None
+def make_root_accessor(row_class: type[_RowT]) -> Callable[[RowMemory], _RowT]:
+    """Return a function that views the start of an array, row or address as a row of this class.
 
-    def beginning(memory: Any) -> Any:
+    The function also works in compiled code. In Python, it discards cached views of table rows if
+    the tables have moved.
+    """
+    row_kind: Any = row_class
+    view_at, record_type = _make_view_cache(row_class.VIEW), jit_types.get_record_type(row_kind)
+    header_offsets = [offset for offset, _ in list_tables(row_class).values()]
+    get_table_offsets = itemgetter(*header_offsets) if header_offsets else None
+
+    def get_root(memory: Any) -> Any:
         address = get_address(memory)
-        run = at(address)
-        if begins is not None and vars(run).get("laid_out") != (
-            now := begins(int64_view_at(address))
+        root = view_at(address)
+        if get_table_offsets is not None and vars(root).get("table_offsets") != (
+            offsets := get_table_offsets(int64_view_at(address))
         ):
-            vars(run).clear()
-            run.laid_out = now
-        return run
+            vars(root).clear()
+            root.table_offsets = offsets
+        return root
 
-    register_intrinsic(beginning)(
-        lambda body, args: IrValue(as_record, _emit_base_pointer(body, args[0]))
+    register_intrinsic(get_root)(
+        lambda body, args: IrValue(record_type, _emit_base_pointer(body, args[0]))
     )
-    return beginning
+    return get_root
 
 
 def make_row_accessor(
-    kind: type[_RowT], first: int = 0, width: int = 1
+    row_class: type[_RowT], first: int = 0, width: int = 1
 ) -> Callable[[RowMemory, int], _RowT]:
-    """What gives a row by its place in a memory: ``function(memory, place)``. Places are counted from ``first`` on in steps of ``width`` numbers."""
-    row_kind: Any = kind
-    at, as_record = _make_view_cache(kind.VIEW), kinds.get_record_type(row_kind)
+    """Return a function `(memory, index)` that views part of an array as a row of this class.
 
-    def write(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+    The row starts at cell `first + width * index`. The function also works in compiled code.
+    """
+    row_kind: Any = row_class
+    view_at, record_type = _make_view_cache(row_class.VIEW), jit_types.get_record_type(row_kind)
+
+    def emit_row_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
         memory = _emit_base_pointer(body, args[0])
-        place = body.do(f"mul i64 {body.whole(args[1]).text}, {width}")
-        cells = body.do(
-            f"getelementptr i64, ptr {memory}, i64 {body.do(f'add i64 {place}, {first}')}"
+        index = body.emit(f"mul i64 {body.to_int(args[1]).text}, {width}")
+        cells = body.emit(
+            f"getelementptr i64, ptr {memory}, i64 {body.emit(f'add i64 {index}, {first}')}"
         )
-        return IrValue(as_record, cells)
+        return IrValue(record_type, cells)
 
-    def row(memory: Any, place: int) -> Any:
-        return at(get_address(memory) + 8 * (first + width * int(place)))
+    def get_row(memory: Any, index: int) -> Any:
+        return view_at(get_address(memory) + 8 * (first + width * int(index)))
 
-    register_intrinsic(row)(write)
-    return row
+    register_intrinsic(get_row)(emit_row_pointer)
+    return get_row
 
 
 def view_ints(memory: Any) -> Any:
-    """The integers from a record on."""
+    """Return an unbounded view of the cells from the start of a row or an array."""
     return int64_view_at(get_address(memory))
 
 
-def view_ints_at(memory: Any, place: int) -> Any:
-    """The integers from a place in a memory on."""
-    return int64_view_at(get_address(memory) + 8 * int(place))
+def view_ints_at(memory: Any, offset: int) -> Any:
+    """Return an unbounded view of the cells from an offset, in cells, into a row or an array."""
+    return int64_view_at(get_address(memory) + 8 * int(offset))
 
 
 def view_ints_after(row: Any) -> Any:
-    """The integers that follow a row."""
+    """Return an unbounded view of the cells that follow a row."""
     return int64_view_at(ctypes.addressof(row) + ctypes.sizeof(row))
 
 
 def clear_row(row: Any) -> None:
-    """All fields of a row are 0."""
+    """Set all fields of a row to 0."""
     ctypes.memset(ctypes.addressof(row), 0, ctypes.sizeof(row))
 
 
@@ -317,25 +344,25 @@ def _emit_view_ints(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
 
 @register_intrinsic(view_ints_at)
 def _emit_view_ints_at(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
-    place = body.whole(args[1]).text
+    offset = body.to_int(args[1]).text
     return IrValue(
         _INT64_POINTER,
-        body.do(f"getelementptr i64, ptr {_emit_base_pointer(body, args[0])}, i64 {place}"),
+        body.emit(f"getelementptr i64, ptr {_emit_base_pointer(body, args[0])}, i64 {offset}"),
     )
 
 
 def _get_row_class(value: IrValue) -> type[Row]:
-    if not isinstance(value.kind, kinds.RecordType):
-        raise CompileError(f"{value.kind.name} is no row")
-    found: type[Row] = value.kind.row
-    return found
+    if not isinstance(value.kind, jit_types.RecordType):
+        raise CompileError(f"{value.kind.name} is not a row")
+    row_class: type[Row] = value.kind.row
+    return row_class
 
 
 @register_intrinsic(view_ints_after)
 def _emit_view_ints_after(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     width = _get_row_class(args[0]).WIDTH
     return IrValue(
-        _INT64_POINTER, body.do(f"getelementptr inbounds i64, ptr {args[0].text}, i64 {width}")
+        _INT64_POINTER, body.emit(f"getelementptr inbounds i64, ptr {args[0].text}, i64 {width}")
     )
 
 
@@ -346,4 +373,4 @@ def _emit_clear_row(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     body.lines.append(
         f"call void @llvm.memset.p0.i64(ptr {args[0].text}, i8 0, i64 {size}, i1 false)"
     )
-    return IrValue(kinds.VOID, "")
+    return IrValue(jit_types.VOID, "")

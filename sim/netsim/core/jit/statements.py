@@ -1,8 +1,16 @@
-"""A function of numbers, branches and loops, as it is written in Python, in the language of LLVM.
+"""Translates a Python function to LLVM IR.
 
-What the data plane's handlers are made of, and nothing more: names that keep one kind of value, ``if``, ``while``, ``for`` over ``range`` or a tuple,
-rows with named fields, arrays, and calls of other such functions, also with keywords and defaults. Anything else is told as a `Mistake`, so nothing is compiled wrongly in silence.
-The text of a function is written once for each row of kinds that it is called with (`TranslatedFunction`).
+The supported subset of Python is:
+
+- Integers, floats, bools, tuples, arrays and rows. A variable keeps one type, which can only widen
+  from bool to int to float.
+- `if`, `while`, and `for` over a `range` or a tuple.
+- Calls of other functions in this subset, with keyword arguments and defaults, but no recursion.
+- Module-level constants, class attributes and enum members, which are inlined.
+- Type annotations, which are ignored. A function is translated once for each combination of
+  argument types that it is called with.
+
+Anything else raises `CompileError`.
 """
 
 from __future__ import annotations
@@ -16,427 +24,494 @@ from pathlib import Path
 from types import FunctionType
 from typing import Any
 
-from netsim.core.jit import types as kinds
+from netsim.core.jit import types as jit_types
 from netsim.core.jit.expressions import INTRINSICS, ExpressionEmitter
 from netsim.core.jit.types import BOOL, INT, VOID, CompileError, IrValue, JitType, make_constant
 
-#: What counts numbers in a ``for``, and what LLVM is told of the loop (`netsim.core.jit.compiled.LLVM_METADATA`).
+#: The functions that a `for` loop can count with, and the LLVM metadata that each adds to the loop.
 _LOOP_HINTS = {"range": "", "vector_range": ", !llvm.loop !1"}
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class TranslatedFunction:
-    """A function for arguments of some kinds: its text, what it gives, and what else its text needs."""
+    """The IR of a function for one combination of argument types.
+
+    Attributes:
+        name: The symbol name, which includes the argument types.
+        text: The definition in LLVM IR.
+        return_type: The type of the result.
+        callees: The functions that it calls directly.
+        declarations: The declarations of the external functions that it calls.
+    """
 
     name: str
     text: str
-    result: JitType
-    called: tuple[TranslatedFunction, ...]
-    declared: frozenset[str]
+    return_type: JitType
+    callees: tuple[TranslatedFunction, ...]
+    declarations: frozenset[str]
 
 
 class _TypeWidenedError(Exception):
-    """A name has another kind of value than was known so far: the body is written anew."""
+    """A variable needs a wider type than assumed, so the function must be translated again."""
 
 
 def get_python_source_function(value: Any) -> FunctionType | None:
-    """The function that compiled code has of a value, if it is one, or calls one that is compiled (`netsim.core.jit.compiled.entry_point`)."""
-    found = getattr(value, "__wrapped__", value)
-    return found if isinstance(found, FunctionType) and found not in INTRINSICS else None
+    """Return the Python function behind a function or entry point, or None for anything else."""
+    function = getattr(value, "__wrapped__", value)
+    return function if isinstance(function, FunctionType) and function not in INTRINSICS else None
 
 
 @cache
 def _parse_functions(file: str) -> dict[int, ast.FunctionDef]:
-    """All functions of a file, by the lines in which they and their decorators begin."""
-    found = {}
+    """Return a file's functions, by the line of their `def` and of their first decorator."""
+    functions = {}
     for node in ast.walk(ast.parse(Path(file).read_text(encoding="utf-8"))):
         if isinstance(node, ast.FunctionDef):
-            found[node.lineno] = found[
-                min([node.lineno, *(one.lineno for one in node.decorator_list)])
+            functions[node.lineno] = functions[
+                min([node.lineno, *(item.lineno for item in node.decorator_list)])
             ] = node
-    return found
+    return functions
 
 
 @cache
-def translate_function(function: FunctionType, given: tuple[JitType, ...]) -> TranslatedFunction:
-    """A function's text for arguments of these kinds. Raises `Mistake` for what is not compiled."""
+def translate_function(
+    function: FunctionType, arg_types: tuple[JitType, ...]
+) -> TranslatedFunction:
+    """Translate a function for the given argument types.
+
+    Raises:
+        CompileError: The function or one of its callees uses unsupported Python.
+    """
     code = function.__code__
     try:
         node = _parse_functions(code.co_filename)[code.co_firstlineno]
     except (OSError, LookupError):
-        raise CompileError(f"nobody knows the source of {function.__name__}") from None
-    known: dict[str, JitType] = {}
-    name = (
-        f"{function.__module__}.{function.__qualname__}({', '.join(kind.name for kind in given)})"
-    )
+        raise CompileError(f"cannot find the source code of {function.__name__}") from None
+    variable_types: dict[str, JitType] = {}
+    type_names = ", ".join(kind.name for kind in arg_types)
+    name = f"{function.__module__}.{function.__qualname__}({type_names})"
     while True:
-        body = FunctionEmitter(function.__globals__, node, known)
+        body = FunctionEmitter(function.__globals__, node, variable_types)
         try:
-            text = body.function(name, node, given, hasattr(function, "within"))
+            text = body.emit_function(
+                name, node, arg_types, inline=hasattr(function, "always_inline")
+            )
         except _TypeWidenedError:
             continue
-        except CompileError as mistake:
-            if getattr(mistake, "__notes__", None) is None:
-                mistake.add_note(f"{code.co_filename}, line {body.line}, in {function.__name__}")
+        except CompileError as error:
+            if getattr(error, "__notes__", None) is None:
+                error.add_note(f"{code.co_filename}, line {body.line}, in {function.__name__}")
             raise
         return TranslatedFunction(
-            name, text, known["return"], tuple(body.called), frozenset(body.declared)
+            name, text, variable_types["return"], tuple(body.callees), frozenset(body.declarations)
         )
 
 
 def _bind_arguments(
-    function: FunctionType, args: list[IrValue], named: dict[str, IrValue]
+    function: FunctionType, args: list[IrValue], keyword_args: dict[str, IrValue]
 ) -> list[IrValue]:
-    """A value for each of a function's parameters."""
+    """Return one value for each parameter, in order, with defaults filled in."""
     try:
-        bound = inspect.signature(function).bind(*args, **named)
+        bound = inspect.signature(function).bind(*args, **keyword_args)
     except TypeError as error:
         raise CompileError(f"{function.__name__}: {error}") from None
     bound.apply_defaults()
     return [
-        one if isinstance(one, IrValue) else make_constant(one) for one in bound.arguments.values()
+        item if isinstance(item, IrValue) else make_constant(item)
+        for item in bound.arguments.values()
     ]
 
 
 class FunctionEmitter(ExpressionEmitter):
-    """The body of one function. ``known``: kinds of its names as far as they were found, and of what it returns."""
+    """Emits the statements and control flow of one function.
+
+    Attributes:
+        variable_types: The types inferred so far for the locals and, under "return", for the
+            result. The dictionary is shared between attempts at translating the function.
+        allocas: The instructions that reserve the stack slots of the locals.
+        reachable_labels: The labels that some branch jumps to.
+        loops: The `continue` and `break` labels of the enclosing loops.
+        line: The source line of the current statement, for error messages.
+    """
 
     def __init__(
-        self, names: dict[str, Any], node: ast.FunctionDef, known: dict[str, JitType]
+        self,
+        global_names: dict[str, Any],
+        node: ast.FunctionDef,
+        variable_types: dict[str, JitType],
     ) -> None:
-        self.stored = {
-            one.id
-            for one in ast.walk(node)
-            if isinstance(one, ast.Name) and isinstance(one.ctx, ast.Store)
+        self.assigned_names = {
+            item.id
+            for item in ast.walk(node)
+            if isinstance(item, ast.Name) and isinstance(item.ctx, ast.Store)
         }
         self.parameters = [arg.arg for arg in (*node.args.args, *node.args.kwonlyargs)]
-        super().__init__(names, self.stored | set(self.parameters))
-        self.known = known
-        self.places: list[str] = []
-        self.reached: set[str] = set()
+        super().__init__(global_names, self.assigned_names | set(self.parameters))
+        self.variable_types = variable_types
+        self.allocas: list[str] = []
+        self.reachable_labels: set[str] = set()
         self.loops: list[tuple[str, str]] = []
         self.line = node.lineno
 
-    def function(
-        self, name: str, node: ast.FunctionDef, given: Sequence[JitType], inline: bool
+    def emit_function(
+        self, name: str, node: ast.FunctionDef, arg_types: Sequence[JitType], *, inline: bool
     ) -> str:
-        """The whole text."""
+        """Return the complete IR definition of the function."""
         names = self.parameters
-        if len(names) != len(given) or node.args.vararg or node.args.kwarg:
-            raise CompileError(f"{node.name} takes {len(names)} values, and is given {len(given)}")
-        for one, kind in zip(names, given, strict=True):
-            value = IrValue(kind, f"%{one}")
-            self.variables[one] = IrValue(kind, value.text, True)
-            if one in self.stored:
-                del self.variables[one]
-                self.assign(one, value)
-        self.block(node.body)
-        if not self.ended:
-            self.settled("return", VOID)
-            self.end("ret void")
-        result = self.known["return"]
-        taken = ", ".join(f"{kind.llvm} %{one}" for one, kind in zip(names, given, strict=True))
+        if len(names) != len(arg_types) or node.args.vararg or node.args.kwarg:
+            raise CompileError(
+                f"{node.name} takes {len(names)} arguments but was given {len(arg_types)}"
+            )
+        for item, kind in zip(names, arg_types, strict=True):
+            value = IrValue(kind, f"%{item}")
+            self.variables[item] = IrValue(kind, value.text, known=True)
+            if item in self.assigned_names:
+                del self.variables[item]
+                self.assign_local(item, value)
+        self.emit_statements(node.body)
+        if not self.is_terminated:
+            self.unify_variable_type("return", VOID)
+            self.terminate_block("ret void")
+        result = self.variable_types["return"]
+        parameters_ir = ", ".join(
+            f"{kind.llvm} %{item}" for item, kind in zip(names, arg_types, strict=True)
+        )
         inside = "\n".join(
             "\n".join(line) if isinstance(line, list) else line for line in self.lines
         )
-        how = "alwaysinline nounwind" if inline else "nounwind"
-        places = "\n".join(self.places)
-        return f'define internal {result.llvm} @"{name}"({taken}) {how} {{\n.begin:\n{places}\n{inside}\n}}\n'
+        attributes = "alwaysinline nounwind" if inline else "nounwind"
+        allocas = "\n".join(self.allocas)
+        header = f'define internal {result.llvm} @"{name}"({parameters_ir}) {attributes}'
+        return f"{header} {{\n.begin:\n{allocas}\n{inside}\n}}\n"
 
-    def _call(self, node: ast.Call) -> IrValue:
+    def _emit_call(self, node: ast.Call) -> IrValue:
         if isinstance(node.func, ast.Attribute) and node.func.attr == "bit_length":
-            return self.bit_length(self.value(node.func.value))
+            return self.emit_bit_length(self.emit_expression(node.func.value))
         try:
-            function = self.static(node.func)
+            function = self.resolve_global(node.func)
         except LookupError:
-            raise CompileError(f"{ast.unparse(node.func)} is not known beforehand") from None
-        args = [self.value(one) for one in node.args]
+            raise CompileError(f"{ast.unparse(node.func)} is not a module-level function") from None
+        args = [self.emit_expression(item) for item in node.args]
         if callable(function) and function in INTRINSICS and not node.keywords:
             return INTRINSICS[function](self, args)
-        written = get_python_source_function(function)
-        if written is None:
+        callee = get_python_source_function(function)
+        if callee is None:
             raise CompileError(f"{ast.unparse(node.func)} cannot be compiled")
         args = _bind_arguments(
-            written, args, {str(one.arg): self.value(one.value) for one in node.keywords}
+            callee,
+            args,
+            {str(item.arg): self.emit_expression(item.value) for item in node.keywords},
         )
-        made = translate_function(written, tuple(one.kind for one in args))
-        self.called.append(made)
-        return self.call(made.name, made.result, args)
+        translated = translate_function(callee, tuple(item.kind for item in args))
+        self.callees.append(translated)
+        return self.emit_call(translated.name, translated.return_type, args)
 
-    # Where it goes on
+    # Basic blocks and branches
 
-    def label(self) -> str:
-        """A new one."""
-        return f"l.{self.number()}"
+    def new_label(self) -> str:
+        """Return an unused label for a basic block."""
+        return f"l.{self.next_id()}"
 
-    def end(self, text: str) -> None:
-        """The last instruction of a row of them."""
+    def terminate_block(self, text: str) -> None:
+        """End the current basic block with a branch or return instruction."""
         self.lines.append(text)
-        self.ended = True
+        self.is_terminated = True
 
-    def go(self, label: str) -> None:
-        """Go on there."""
-        if not self.ended:
-            self.reached.add(label)
-            self.end(f"br label %{label}")
+    def jump(self, label: str) -> None:
+        """Jump to a label, unless the current block has already ended."""
+        if not self.is_terminated:
+            self.reachable_labels.add(label)
+            self.terminate_block(f"br label %{label}")
 
-    def begin(self, label: str) -> None:
-        """What follows stands at a label; it is left out if nobody goes there."""
-        self.go(label)
-        if label in self.reached:
+    def start_block(self, label: str) -> None:
+        """Start the block with this label. If nothing jumps to it, its code is skipped."""
+        self.jump(label)
+        if label in self.reachable_labels:
             self.lines.append(f"{label}:")
-            self.here, self.ended = label, False
+            self.current_label, self.is_terminated = label, False
 
-    def test(self, node: ast.expr, yes: str, no: str) -> None:
-        """Go to one of two labels."""
+    def branch_on_condition(self, node: ast.expr, if_true: str, if_false: str) -> None:
+        """Jump to one of two labels depending on a condition, with short-circuit evaluation."""
         if isinstance(node, ast.BoolOp):
-            both = isinstance(node.op, ast.And)
-            for one in node.values[:-1]:
-                following = self.label()
-                self.test(one, *((following, no) if both else (yes, following)))
-                self.begin(following)
-                if self.ended:
+            is_and = isinstance(node.op, ast.And)
+            for item in node.values[:-1]:
+                next_label = self.new_label()
+                self.branch_on_condition(
+                    item, *((next_label, if_false) if is_and else (if_true, next_label))
+                )
+                self.start_block(next_label)
+                if self.is_terminated:
                     return
-            self.test(node.values[-1], yes, no)
+            self.branch_on_condition(node.values[-1], if_true, if_false)
         elif isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.Not):
-            self.test(node.operand, no, yes)
+            self.branch_on_condition(node.operand, if_false, if_true)
         elif isinstance(node, ast.Compare) and len(node.ops) > 1:
-            left = self.value(node.left)
-            for number, (way, right) in enumerate(zip(node.ops, node.comparators, strict=True)):
-                value = self.value(right)
-                following = yes if number == len(node.ops) - 1 else self.label()
-                self.choose(self.compared(type(way), left, value), following, no)
-                if following != yes:
-                    self.begin(following)
+            left = self.emit_expression(node.left)
+            for number, (op, right) in enumerate(zip(node.ops, node.comparators, strict=True)):
+                value = self.emit_expression(right)
+                next_label = if_true if number == len(node.ops) - 1 else self.new_label()
+                self.branch(self.emit_comparison(type(op), left, value), next_label, if_false)
+                if next_label != if_true:
+                    self.start_block(next_label)
                 left = value
         else:
-            value = self.value(node)
+            value = self.emit_expression(node)
             if value.known is not None:
-                self.go(yes if value.known else no)
+                self.jump(if_true if value.known else if_false)
             else:
-                self.choose(self.truth(value), yes, no)
+                self.branch(self.to_bool(value), if_true, if_false)
 
-    def choose(self, truth: str, yes: str, no: str) -> None:
-        """One of two labels by a truth value."""
-        self.reached |= {yes, no}
-        self.end(f"br i1 {truth}, label %{yes}, label %{no}")
+    def branch(self, condition: str, if_true: str, if_false: str) -> None:
+        """Jump to one of two labels depending on an `i1` operand."""
+        self.reachable_labels |= {if_true, if_false}
+        self.terminate_block(f"br i1 {condition}, label %{if_true}, label %{if_false}")
 
-    # Values that hang on branches
+    # Expressions that contain branches
 
-    def _compare(self, node: ast.Compare) -> IrValue:
+    def _emit_compare(self, node: ast.Compare) -> IrValue:
         if len(node.ops) == 1:
-            a, b = self.value(node.left), self.value(node.comparators[0])
-            return IrValue(BOOL, self.compared(type(node.ops[0]), a, b))
-        return self.branched(node, make_constant(True), make_constant(False))
+            a, b = self.emit_expression(node.left), self.emit_expression(node.comparators[0])
+            return IrValue(BOOL, self.emit_comparison(type(node.ops[0]), a, b))
+        return self.emit_conditional(node, make_constant(number=True), make_constant(number=False))
 
-    def branched(self, node: ast.expr, yes: IrValue | ast.expr, no: IrValue | ast.expr) -> IrValue:
-        """One value if a test holds, and another one if not."""
-        labels, after = (self.label(), self.label()), self.label()
-        self.test(node, *labels)
-        ways = []
-        for label, one in zip(labels, (yes, no), strict=True):
-            self.begin(label)
-            if not self.ended:
-                ways.append(self.way(one if isinstance(one, IrValue) else self.value(one), after))
-        return self.joined(ways, after)
+    def emit_conditional(
+        self, node: ast.expr, if_true: IrValue | ast.expr, if_false: IrValue | ast.expr
+    ) -> IrValue:
+        """Emit `if_true if node else if_false`, evaluating only the selected side."""
+        labels, end_label = (self.new_label(), self.new_label()), self.new_label()
+        self.branch_on_condition(node, *labels)
+        incoming = []
+        for label, item in zip(labels, (if_true, if_false), strict=True):
+            self.start_block(label)
+            if not self.is_terminated:
+                incoming.append(
+                    self.jump_with_value(
+                        item if isinstance(item, IrValue) else self.emit_expression(item), end_label
+                    )
+                )
+        return self.merge_values(incoming, end_label)
 
-    def way(self, value: IrValue, after: str) -> tuple[IrValue, str, list[str]]:
-        """A value with which it goes on elsewhere, and room for what makes it of the kind that all have."""
-        room: list[str] = []
-        self.lines.append(room)
-        here = self.here
-        self.go(after)
-        return value, here, room
+    def jump_with_value(self, value: IrValue, end_label: str) -> tuple[IrValue, str, list[str]]:
+        """Jump to a merge block with a value. Return the value, its block and a slot for a cast."""
+        cast_slot: list[str] = []
+        self.lines.append(cast_slot)
+        source_label = self.current_label
+        self.jump(end_label)
+        return value, source_label, cast_slot
 
-    def joined(self, ways: Sequence[tuple[IrValue, str, list[str]]], after: str) -> IrValue:
-        """The value with which it came here."""
-        self.begin(after)
-        kind = ways[0][0].kind
-        for value, _, _ in ways[1:]:
-            kind = kinds.unify_types(kind, value.kind)
+    def merge_values(
+        self, incoming: Sequence[tuple[IrValue, str, list[str]]], end_label: str
+    ) -> IrValue:
+        """Start a merge block and combine the incoming values with a `phi` instruction."""
+        self.start_block(end_label)
+        kind = incoming[0][0].kind
+        for value, _, _ in incoming[1:]:
+            kind = jit_types.unify_types(kind, value.kind)
         texts, lines = [], self.lines
-        for value, here, room in ways:
-            self.lines = room  # type: ignore[assignment]
-            texts.append(f"[{self.written(self.cast(value, kind))}, %{here}]")
+        for value, source_label, cast_slot in incoming:
+            self.lines = cast_slot  # type: ignore[assignment]
+            texts.append(f"[{self.to_operand(self.cast(value, kind))}, %{source_label}]")
         self.lines = lines
-        return IrValue(kind, self.do(f"phi {kind.llvm} {', '.join(texts)}"))
+        return IrValue(kind, self.emit(f"phi {kind.llvm} {', '.join(texts)}"))
 
-    def _ifexp(self, node: ast.IfExp) -> IrValue:
-        return self.branched(node.test, node.body, node.orelse)
+    def _emit_ifexp(self, node: ast.IfExp) -> IrValue:
+        return self.emit_conditional(node.test, node.body, node.orelse)
 
-    def _boolop(self, node: ast.BoolOp) -> IrValue:
-        ways, after = [], self.label()
-        for one in node.values[:-1]:
-            value, following = self.value(one), self.label()
-            truth, leaves = self.truth(value), self.label()
-            self.choose(
-                truth,
-                *((following, leaves) if isinstance(node.op, ast.And) else (leaves, following)),
+    def _emit_boolop(self, node: ast.BoolOp) -> IrValue:
+        incoming, end_label = [], self.new_label()
+        for item in node.values[:-1]:
+            value, next_label = self.emit_expression(item), self.new_label()
+            condition, exit_label = self.to_bool(value), self.new_label()
+            self.branch(
+                condition,
+                *(
+                    (next_label, exit_label)
+                    if isinstance(node.op, ast.And)
+                    else (exit_label, next_label)
+                ),
             )
-            self.begin(leaves)
-            ways.append(self.way(value, after))
-            self.begin(following)
-        ways.append(self.way(self.value(node.values[-1]), after))
-        return self.joined(ways, after)
+            self.start_block(exit_label)
+            incoming.append(self.jump_with_value(value, end_label))
+            self.start_block(next_label)
+        incoming.append(self.jump_with_value(self.emit_expression(node.values[-1]), end_label))
+        return self.merge_values(incoming, end_label)
 
     # Statements
 
-    def block(self, nodes: Sequence[ast.stmt]) -> None:
-        """Statements in a row, as far as they are reached."""
+    def emit_statements(self, nodes: Sequence[ast.stmt]) -> None:
+        """Emit a list of statements, up to the first one that is unreachable."""
         for node in nodes:
-            if self.ended:
+            if self.is_terminated:
                 return
             self.line = node.lineno
-            write = getattr(self, f"_{type(node).__name__.lower()}", None)
-            if write is None:
-                raise CompileError(f"{type(node).__name__} is not compiled")
-            write(node)
+            emitter = getattr(self, f"_emit_{type(node).__name__.lower()}", None)
+            if emitter is None:
+                raise CompileError(f"{type(node).__name__} is not supported")
+            emitter(node)
 
-    def _pass(self, node: ast.Pass) -> None:
+    def _emit_pass(self, node: ast.Pass) -> None:
         pass
 
-    def _expr(self, node: ast.Expr) -> None:
-        if not isinstance(node.value, ast.Constant):  # a docstring
-            self.value(node.value)
+    def _emit_expr(self, node: ast.Expr) -> None:
+        if not isinstance(node.value, ast.Constant):  # Skip docstrings.
+            self.emit_expression(node.value)
 
-    def _return(self, node: ast.Return) -> None:
+    def _emit_return(self, node: ast.Return) -> None:
         if node.value is None:
-            self.settled("return", VOID)
-            self.end("ret void")
+            self.unify_variable_type("return", VOID)
+            self.terminate_block("ret void")
             return
-        value = self.value(node.value)
-        kind = self.settled("return", value.kind)
-        self.end(f"ret {kind.llvm} {self.written(self.cast(value, kind))}")
+        value = self.emit_expression(node.value)
+        kind = self.unify_variable_type("return", value.kind)
+        self.terminate_block(f"ret {kind.llvm} {self.to_operand(self.cast(value, kind))}")
 
-    def settled(self, name: str, kind: JitType) -> JitType:
-        """The kind that all values of a name have."""
-        before = self.known.setdefault(name, kind)
-        both = kinds.unify_types(before, kind)
-        if both != before:
-            self.known[name] = both
+    def unify_variable_type(self, name: str, kind: JitType) -> JitType:
+        """Record that a variable receives a value of this type, and return the variable's type."""
+        previous = self.variable_types.setdefault(name, kind)
+        unified = jit_types.unify_types(previous, kind)
+        if unified != previous:
+            self.variable_types[name] = unified
             raise _TypeWidenedError
-        return both
+        return unified
 
-    def assign(self, name: str, value: IrValue) -> None:
-        """A name has a value from here on."""
-        kind = self.settled(name, value.kind)
+    def assign_local(self, name: str, value: IrValue) -> None:
+        """Store a value in a local variable, reserving its stack slot on first use."""
+        kind = self.unify_variable_type(name, value.kind)
         if name not in self.variables:
-            place = f"%.{self.number()}"
-            self.places.append(f"{place} = alloca {kind.llvm}")
-            self.variables[name] = IrValue(kind, place)
-        text = self.written(self.cast(value, kind))
+            pointer = f"%.{self.next_id()}"
+            self.allocas.append(f"{pointer} = alloca {kind.llvm}")
+            self.variables[name] = IrValue(kind, pointer)
+        text = self.to_operand(self.cast(value, kind))
         self.lines.append(f"store {kind.llvm} {text}, ptr {self.variables[name].text}")
 
-    def _assign(self, node: ast.Assign) -> None:
-        value = self.value(node.value)
+    def _emit_assign(self, node: ast.Assign) -> None:
+        value = self.emit_expression(node.value)
         for target in node.targets:
-            self.give(target, value)
+            self.assign_target(target, value)
 
-    def _annassign(self, node: ast.AnnAssign) -> None:
+    def _emit_annassign(self, node: ast.AnnAssign) -> None:
         if node.value is not None:
-            self.give(node.target, self.value(node.value))
+            self.assign_target(node.target, self.emit_expression(node.value))
 
-    def give(self, target: ast.expr, value: IrValue) -> None:
-        """A value to what stands on the left."""
+    def assign_target(self, target: ast.expr, value: IrValue) -> None:
+        """Assign a value to a variable, a field, an element or a tuple of them."""
         if isinstance(target, ast.Name):
-            self.assign(target.id, value)
+            self.assign_local(target.id, value)
         elif isinstance(target, ast.Tuple):
-            for one, part in zip(target.elts, self.parts(value), strict=True):
-                self.give(one, part)
+            for item, part in zip(target.elts, self.unpack_tuple(value), strict=True):
+                self.assign_target(item, part)
         else:
-            self.store(self.place(target), value)
+            self.store(self.emit_target_pointer(target), value)
 
-    def place(self, target: ast.expr) -> IrValue:
-        """Where a field or an element stands."""
+    def emit_target_pointer(self, target: ast.expr) -> IrValue:
+        """Return a pointer to the field or element on the left of an assignment."""
         if isinstance(target, ast.Attribute):
-            return self.field(self.value(target.value), target.attr)
+            return self.emit_field_pointer(self.emit_expression(target.value), target.attr)
         if isinstance(target, ast.Subscript):
-            return self.element(self.value(target.value), target.slice)
-        raise CompileError(f"nothing is assigned to {ast.unparse(target)}")
+            return self.emit_element_pointer(self.emit_expression(target.value), target.slice)
+        raise CompileError(f"cannot assign to {ast.unparse(target)}")
 
-    def _augassign(self, node: ast.AugAssign) -> None:
+    def _emit_augassign(self, node: ast.AugAssign) -> None:
         if isinstance(node.target, ast.Name):
             name = ast.copy_location(ast.Name(node.target.id, ast.Load()), node.target)
-            self.assign(
+            self.assign_local(
                 node.target.id,
-                self.calculated(type(node.op), self.value(name), self.value(node.value)),
+                self.emit_binary_op(
+                    type(node.op), self.emit_expression(name), self.emit_expression(node.value)
+                ),
             )
             return
-        place = self.place(node.target)
-        self.store(place, self.calculated(type(node.op), self.load(place), self.value(node.value)))
+        pointer = self.emit_target_pointer(node.target)
+        self.store(
+            pointer,
+            self.emit_binary_op(
+                type(node.op), self.load(pointer), self.emit_expression(node.value)
+            ),
+        )
 
-    def _if(self, node: ast.If) -> None:
-        yes, no, after = self.label(), self.label(), self.label()
-        self.test(node.test, yes, no)
-        for label, inside in ((yes, node.body), (no, node.orelse)):
-            self.begin(label)
-            self.block(inside)
-            self.go(after)
-        self.begin(after)
+    def _emit_if(self, node: ast.If) -> None:
+        if_true, if_false, end_label = self.new_label(), self.new_label(), self.new_label()
+        self.branch_on_condition(node.test, if_true, if_false)
+        for label, inside in ((if_true, node.body), (if_false, node.orelse)):
+            self.start_block(label)
+            self.emit_statements(inside)
+            self.jump(end_label)
+        self.start_block(end_label)
 
-    def _while(self, node: ast.While) -> None:
-        head, inside, after = self.label(), self.label(), self.label()
-        self.begin(head)
-        self.test(node.test, inside, after)
-        self.begin(inside)
-        self.loop(node, head, after)
-        self.begin(after)
+    def _emit_while(self, node: ast.While) -> None:
+        head, inside, end_label = self.new_label(), self.new_label(), self.new_label()
+        self.start_block(head)
+        self.branch_on_condition(node.test, inside, end_label)
+        self.start_block(inside)
+        self.emit_loop_body(node, head, end_label)
+        self.start_block(end_label)
 
-    def loop(self, node: ast.While | ast.For, again: str, after: str) -> None:
-        """The body of a loop, and where ``continue`` and ``break`` go on."""
+    def emit_loop_body(
+        self, node: ast.While | ast.For, continue_label: str, end_label: str
+    ) -> None:
+        """Emit a loop's body, given the labels that `continue` and `break` jump to."""
         if node.orelse:
-            raise CompileError("a loop with else")
-        self.loops.append((again, after))
-        self.block(node.body)
-        self.go(again)
+            raise CompileError("a loop with an else clause is not supported")
+        self.loops.append((continue_label, end_label))
+        self.emit_statements(node.body)
+        self.jump(continue_label)
         self.loops.pop()
 
-    def _break(self, node: ast.Break) -> None:
-        self.go(self.loops[-1][1])
+    def _emit_break(self, node: ast.Break) -> None:
+        self.jump(self.loops[-1][1])
 
-    def _continue(self, node: ast.Continue) -> None:
-        self.go(self.loops[-1][0])
+    def _emit_continue(self, node: ast.Continue) -> None:
+        self.jump(self.loops[-1][0])
 
-    def _for(self, node: ast.For) -> None:
+    def _emit_for(self, node: ast.For) -> None:
         hint = (
             _LOOP_HINTS.get(ast.unparse(node.iter.func))
             if isinstance(node.iter, ast.Call)
             else None
         )
         if hint is None or not isinstance(node.iter, ast.Call):
-            self.each(node, self.parts(self.value(node.iter)))
+            self.emit_unrolled_loop(node, self.unpack_tuple(self.emit_expression(node.iter)))
             return
-        given = [self.whole(self.value(one)) for one in node.iter.args]
-        first, last = given[:2] if len(given) > 1 else (make_constant(0), given[0])
-        step = given[2].known if len(given) > 2 else 1
+        bounds = [self.to_int(self.emit_expression(item)) for item in node.iter.args]
+        first, last = bounds[:2] if len(bounds) > 1 else (make_constant(0), bounds[0])
+        step = bounds[2].known if len(bounds) > 2 else 1
         if not step:
-            raise CompileError("the step of a range must be known beforehand")
-        head, inside, again, after = self.label(), self.label(), self.label(), self.label()
-        place = f"%.{self.number()}"
-        self.places.append(f"{place} = alloca i64")
-        self.lines.append(f"store i64 {first.text}, ptr {place}")
-        self.begin(head)
-        now = self.do(f"load i64, ptr {place}")
-        self.choose(
-            self.do(f"icmp {'slt' if step > 0 else 'sgt'} i64 {now}, {last.text}"), inside, after
+            raise CompileError("the step of a range must be a nonzero constant")
+        head, inside, continue_label, end_label = (
+            self.new_label(),
+            self.new_label(),
+            self.new_label(),
+            self.new_label(),
         )
-        self.begin(inside)
-        self.give(node.target, IrValue(INT, now))
-        self.loop(node, again, after)
-        self.begin(again)
-        if not self.ended:
-            self.lines.append(f"store i64 {self.do(f'add nsw i64 {now}, {step}')}, ptr {place}")
-            self.end(f"br label %{head}{hint}")
-        self.begin(after)
+        pointer = f"%.{self.next_id()}"
+        self.allocas.append(f"{pointer} = alloca i64")
+        self.lines.append(f"store i64 {first.text}, ptr {pointer}")
+        self.start_block(head)
+        counter = self.emit(f"load i64, ptr {pointer}")
+        self.branch(
+            self.emit(f"icmp {'slt' if step > 0 else 'sgt'} i64 {counter}, {last.text}"),
+            inside,
+            end_label,
+        )
+        self.start_block(inside)
+        self.assign_target(node.target, IrValue(INT, counter))
+        self.emit_loop_body(node, continue_label, end_label)
+        self.start_block(continue_label)
+        if not self.is_terminated:
+            self.lines.append(
+                f"store i64 {self.emit(f'add nsw i64 {counter}, {step}')}, ptr {pointer}"
+            )
+            self.terminate_block(f"br label %{head}{hint}")
+        self.start_block(end_label)
 
-    def each(self, node: ast.For, values: Sequence[IrValue]) -> None:
-        """The same statements for each value of a tuple."""
-        after = self.label()
+    def emit_unrolled_loop(self, node: ast.For, values: Sequence[IrValue]) -> None:
+        """Emit a `for` loop over a tuple as one copy of its body for each element."""
+        end_label = self.new_label()
         for value in values:
-            again = self.label()
-            self.give(node.target, value)
-            self.loop(node, again, after)
-            self.begin(again)
-            if self.ended:
+            continue_label = self.new_label()
+            self.assign_target(node.target, value)
+            self.emit_loop_body(node, continue_label, end_label)
+            self.start_block(continue_label)
+            if self.is_terminated:
                 break
-        self.begin(after)
+        self.start_block(end_label)

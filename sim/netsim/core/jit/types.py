@@ -1,4 +1,7 @@
-"""What compiled code knows of a value: its kind, of which there is one object each, and where it stands in LLVM's text."""
+"""The types and values that the compiler works with.
+
+Types are compared by identity, so obtain them from the cached `get_*_type` functions.
+"""
 
 from __future__ import annotations
 
@@ -7,26 +10,28 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any, NamedTuple
 
+from netsim.core.errors import NetsimError
 
-class CompileError(Exception):
-    """What cannot be compiled."""
+
+class CompileError(NetsimError):
+    """A function uses Python that the compiler does not support. A note gives the file and line."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class JitType:
-    """``llvm``: LLVM's type of it."""
+    """A type of compiled code, with a `name` for error messages and its spelling in LLVM IR."""
 
     name: str
     llvm: str
 
 
 INT, UINT = JitType("int", "i64"), JitType("uint", "i64")
-FLOAT, BOOL, VOID = JitType("float", "double"), JitType("bool", "i1"), JitType("nothing", "void")
+FLOAT, BOOL, VOID = JitType("float", "double"), JitType("bool", "i1"), JitType("void", "void")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class PointerType(JitType):
-    """To numbers whose end nobody knows; ``item``: LLVM's type of one."""
+    """A pointer to an unknown number of elements, whose LLVM type is `item`."""
 
     item: str
 
@@ -40,7 +45,7 @@ class RecordType(JitType):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ArrayType(JitType):
-    """Where numbers begin, and how many there are in each dimension."""
+    """A contiguous NumPy array: a data pointer and the size of each dimension."""
 
     item: str
     dimensions: int
@@ -55,39 +60,39 @@ class RecordArrayType(ArrayType):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class NamedTupleType(JitType):
-    """A named tuple of arrays, rows and other such tuples, as Python holds it."""
+    """A pointer to a Python named tuple whose fields are arrays, rows or other named tuples."""
 
     fields: tuple[tuple[str, JitType], ...]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class TupleType(JitType):
-    """A tuple."""
+    """A tuple of values, passed as an LLVM struct."""
 
     kinds: tuple[JitType, ...]
 
 
 @cache
 def get_pointer_type(item: str) -> PointerType:
-    """The kind of a pointer to such numbers."""
+    """Return the type of a pointer to elements of the LLVM type `item`."""
     return PointerType(f"{item}*", "ptr", item)
 
 
 @cache
 def get_record_type(row: Any) -> RecordType:
-    """The kind of a row."""
+    """Return the type of a pointer to an instance of a `Row` class."""
     return RecordType(row.__qualname__, "ptr", row)
 
 
 @cache
 def get_array_type(item: str, dimensions: int) -> ArrayType:
-    """The kind of an array."""
+    """Return the type of an array whose elements have the LLVM type `item`."""
     return ArrayType(f"{item}[{dimensions}]", f"{{ptr{', i64' * dimensions}}}", item, dimensions)
 
 
 @cache
 def get_record_array_type(row: Any, dimensions: int) -> RecordArrayType:
-    """The kind of an array of rows."""
+    """Return the type of an array of instances of a `Row` class."""
     item = f"[{row.WIDTH} x i64]"
     return RecordArrayType(
         f"{row.__qualname__}[{dimensions}]",
@@ -100,14 +105,20 @@ def get_record_array_type(row: Any, dimensions: int) -> RecordArrayType:
 
 @cache
 def get_tuple_type(kinds: tuple[JitType, ...]) -> TupleType:
-    """The kind of a tuple."""
-    inside = ", ".join(kind.llvm for kind in kinds)
-    return TupleType(f"({', '.join(kind.name for kind in kinds)})", f"{{{inside}}}", kinds)
+    """Return the type of a tuple with these element types."""
+    elements = ", ".join(kind.llvm for kind in kinds)
+    return TupleType(f"({', '.join(kind.name for kind in kinds)})", f"{{{elements}}}", kinds)
 
 
 class IrValue(NamedTuple):
-    """``text``: a register or a constant as LLVM writes it. ``known``: what is known already while it is compiled, a number of Python's or
-    the values of a tuple."""
+    """The result of an expression in LLVM IR.
+
+    Attributes:
+        kind: The type of the value.
+        text: The register or literal that holds it.
+        known: The Python number if it is a compile-time constant, or the element values of a tuple
+            that has not been packed into a struct. Otherwise None.
+    """
 
     kind: JitType
     text: str
@@ -115,10 +126,10 @@ class IrValue(NamedTuple):
 
 
 def make_constant(number: Any) -> IrValue:
-    """A number or a tuple of them that is known beforehand."""
+    """Return the IR literal for a bool, an integer, a float or a tuple of them."""
     if isinstance(number, tuple):
-        inside = tuple(make_constant(one) for one in number)
-        return IrValue(get_tuple_type(tuple(one.kind for one in inside)), "", inside)
+        elements = tuple(make_constant(element) for element in number)
+        return IrValue(get_tuple_type(tuple(element.kind for element in elements)), "", elements)
     if isinstance(number, bool):
         return IrValue(BOOL, "true" if number else "false", number)
     if isinstance(number, int) and -(1 << 63) <= number < 1 << 64:
@@ -128,20 +139,20 @@ def make_constant(number: Any) -> IrValue:
         return IrValue(
             FLOAT, f"0x{struct.unpack('>Q', struct.pack('>d', number))[0]:016X}", float(number)
         )
-    raise CompileError(f"{number!r} is no number that a processor knows")
+    raise CompileError(f"{number!r} is not a bool, a 64-bit integer or a float")
 
 
 def unify_types(a: JitType, b: JitType) -> JitType:
-    """The kind of what is one or the other."""
+    """Return the narrowest type that can hold values of both types, or raise `CompileError`."""
     if a == b:
         return a
     if isinstance(a, TupleType) and isinstance(b, TupleType) and len(a.kinds) == len(b.kinds):
         return get_tuple_type(
             tuple(unify_types(x, y) for x, y in zip(a.kinds, b.kinds, strict=True))
         )
-    both = {a, b}
-    if both <= {INT, BOOL}:
+    pair = {a, b}
+    if pair <= {INT, BOOL}:
         return INT
-    if both <= {INT, BOOL, FLOAT}:
+    if pair <= {INT, BOOL, FLOAT}:
         return FLOAT
-    raise CompileError(f"a value is {a.name} here and {b.name} there")
+    raise CompileError(f"a value cannot be both {a.name} and {b.name}")

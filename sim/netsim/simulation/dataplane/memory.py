@@ -54,7 +54,7 @@ MADE = numbers(())
 Rows = Sequence[Numbers] | Sequence[int]
 #: The tables in their order, and how many numbers each of their rows has.
 WIDTHS: dict[str, int] = {
-    name: table.EACH_WIDTH for name, (_, table) in list_tables(tables.Run).items()
+    name: table.ITEM_WIDTH for name, (_, table) in list_tables(tables.Run).items()
 }
 
 

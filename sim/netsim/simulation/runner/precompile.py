@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable
 from types import ModuleType
 
-from netsim.core.jit import types as kinds
+from netsim.core.jit import types as jit_types
 from netsim.core.jit.compiled import CompiledFunction, CompileJob, compile_ahead
 from netsim.core.jit.python_binding import emit_python_entry
 from netsim.network.build import build_model
@@ -85,17 +85,17 @@ ENTRY_POINT_MODULES = (
     table,
 )
 #: The argument types of entry points, by parameter name. All other parameters are integers.
-TYPE_BY_PARAMETER: dict[str, kinds.JitType] = {
-    "run": kinds.get_record_type(Run),
-    "share": kinds.FLOAT,
+TYPE_BY_PARAMETER: dict[str, jit_types.JitType] = {
+    "run": jit_types.get_record_type(Run),
+    "share": jit_types.FLOAT,
     **dict.fromkeys(
         ("memory", "known", "table", "chunks", "balancers", "dues", "weights"),
-        kinds.get_array_type("i64", 1),
+        jit_types.get_array_type("i64", 1),
     ),
-    **dict.fromkeys(("requests", "looks"), kinds.get_array_type("i64", 2)),
-    **dict.fromkeys(("fates", "ended", "latency", "outage"), kinds.get_array_type("i64", 3)),
-    "histogram": kinds.get_array_type("i32", 3),
-    "parts": kinds.get_array_type("double", 3),
+    **dict.fromkeys(("requests", "looks"), jit_types.get_array_type("i64", 2)),
+    **dict.fromkeys(("fates", "ended", "latency", "outage"), jit_types.get_array_type("i64", 3)),
+    "histogram": jit_types.get_array_type("i32", 3),
+    "parts": jit_types.get_array_type("double", 3),
 }
 
 #: Receives the fraction that is compiled and the estimated seconds left.
@@ -153,5 +153,5 @@ def _list_entry_points(*modules: ModuleType) -> list[CompiledFunction]:
 def _create_job(function: CompiledFunction) -> CompileJob:
     names = inspect.signature(function).parameters
     return CompileJob(
-        function, tuple(TYPE_BY_PARAMETER.get(name, kinds.INT) for name in names), emit_python_entry
+        function, tuple(TYPE_BY_PARAMETER.get(name, jit_types.INT) for name in names), emit_python_entry
     )
