@@ -1,4 +1,4 @@
-"""Intervals against published values and against simulation of their coverage."""
+"""Confidence intervals, checked against published values and for coverage."""
 
 from __future__ import annotations
 
@@ -31,20 +31,19 @@ from netsim.core.stats.intervals import (
         (120, 1.9799),
     ],
 )
-def test_t_quantiles_of_the_tables(degrees: int, expected: float) -> None:
+def test_t_quantile_matches_published_table(degrees: int, expected: float) -> None:
     assert t_quantile(0.975, degrees) == pytest.approx(expected, abs=5e-5)
 
 
-def test_interval_of_five_replications_by_hand() -> None:
-    found = estimate_mean(
-        [9.0, 10.0, 11.0, 10.0, 10.0]
-    )  # s^2 = 0.5, half width 2.7764 sqrt(0.5 / 5)
-    assert found.value == 10.0
-    assert found.low == pytest.approx(10 - 2.776445 * math.sqrt(0.1), abs=1e-6)
-    assert found.high == pytest.approx(10 + 2.776445 * math.sqrt(0.1), abs=1e-6)
+def test_interval_of_five_replications_matches_hand_calculation() -> None:
+    # The variance is 0.5, so the half-width is 2.7764 * sqrt(0.5 / 5).
+    result = estimate_mean([9.0, 10.0, 11.0, 10.0, 10.0])
+    assert result.value == 10.0
+    assert result.low == pytest.approx(10 - 2.776445 * math.sqrt(0.1), abs=1e-6)
+    assert result.high == pytest.approx(10 + 2.776445 * math.sqrt(0.1), abs=1e-6)
 
 
-def test_one_none_and_equal_samples() -> None:
+def test_mean_handles_missing_single_and_equal_samples() -> None:
     assert estimate_mean([]) == Estimate(None, None, None)
     assert estimate_mean([None, math.nan]) == Estimate(None, None, None)
     assert estimate_mean([3.0]) == Estimate(3.0, None, None)
@@ -52,7 +51,7 @@ def test_one_none_and_equal_samples() -> None:
     assert estimate_mean([2.0, 2.0, 2.0]) == Estimate(2.0, 2.0, 2.0)
 
 
-def test_coverage_of_the_t_interval() -> None:
+def test_t_interval_has_95_percent_coverage() -> None:
     random = np.random.default_rng(1)
     samples = random.normal(5.0, 2.0, (4000, 5))
     hits = sum(
@@ -63,15 +62,17 @@ def test_coverage_of_the_t_interval() -> None:
     assert hits / 4000 == pytest.approx(0.95, abs=0.012)
 
 
-def test_coverage_of_the_interval_of_a_quantile_over_replications() -> None:
+def test_quantile_interval_has_95_percent_coverage() -> None:
     random = np.random.default_rng(2)
     truth = 5.0 + 2.0 * 1.6448536
-    found = [estimate_quantile_over_runs(row, 0.95) for row in random.normal(5.0, 2.0, (2000, 8))]
-    hits = sum(e.low is not None and e.high is not None and e.low <= truth <= e.high for e in found)
+    result = [estimate_quantile_over_runs(row, 0.95) for row in random.normal(5.0, 2.0, (2000, 8))]
+    hits = sum(
+        e.low is not None and e.high is not None and e.low <= truth <= e.high for e in result
+    )
     assert hits / 2000 == pytest.approx(0.95, abs=0.02)
 
 
-def test_quantile_over_replications() -> None:
+def test_quantile_over_runs_is_nearest_rank_sample() -> None:
     assert estimate_quantile_over_runs([4.0, 1.0, 3.0, 2.0, 5.0], 0.95).value == 5.0
     assert estimate_quantile_over_runs([4.0, 1.0, 3.0, 2.0, 5.0], 0.5).value == 3.0
     assert estimate_quantile_over_runs([4.0, 1.0, 3.0], 1.0) == Estimate(4.0, 4.0, 4.0)
@@ -83,21 +84,24 @@ def test_quantile_over_replications() -> None:
 def test_batch_means_need_twenty_batches() -> None:
     batches = [1.0 + 0.1 * (k % 2) for k in range(20)]
     assert estimate_by_batch_means(1.05, batches[:19]) == Estimate(1.05, None, None)
-    found = estimate_by_batch_means(1.05, batches)
+    result = estimate_by_batch_means(1.05, batches)
     half = 2.093024 * math.sqrt(np.var(batches, ddof=1) / 20)
-    assert found.low == pytest.approx(1.05 - half, abs=1e-7)
-    assert found.high == pytest.approx(1.05 + half, abs=1e-7)
+    assert result.low == pytest.approx(1.05 - half, abs=1e-7)
+    assert result.high == pytest.approx(1.05 + half, abs=1e-7)
     assert estimate_by_batch_means(None, batches) == Estimate()
     assert estimate_by_batch_means(1.05, [*batches[:19], None]) == Estimate(1.05, None, None)
 
 
-def test_ends_stay_possible_and_change_places() -> None:
-    assert Estimate(0.9, 0.7, 1.1).within(0, 1) == Estimate(0.9, 0.7, 1.0)
-    assert Estimate(0.1, None, None).within(0, 1) == Estimate(0.1, None, None)
-    assert Estimate(0.5, 0.4, 0.8).falling(lambda u: 1 / u) == Estimate(2.0, 1.25, 2.5)
+def test_clip_limits_bounds_but_not_value() -> None:
+    assert Estimate(0.9, 0.7, 1.1).clip(0, 1) == Estimate(0.9, 0.7, 1.0)
+    assert Estimate(0.1, None, None).clip(0, 1) == Estimate(0.1, None, None)
 
 
-def test_written_numbers() -> None:
+def test_decreasing_function_swaps_bounds() -> None:
+    assert Estimate(0.5, 0.4, 0.8).map_decreasing(lambda u: 1 / u) == Estimate(2.0, 1.25, 2.5)
+
+
+def test_output_is_rounded_and_non_finite_values_become_none() -> None:
     assert Estimate(1 / 3, None, math.inf).to_dict() == {
         "value": 0.333333333333,
         "low": None,
@@ -106,9 +110,10 @@ def test_written_numbers() -> None:
     assert round_for_output(math.nan) is None
 
 
-def test_no_heavy_statistics_are_imported() -> None:
+def test_estimators_do_not_import_scipy_stats_or_pandas() -> None:
     code = (
-        "import sys; from netsim.core.stats.intervals import across, quantile_over; across([1, 2]); quantile_over([1, 2], .95);"
+        "import sys; from netsim.core.stats.intervals import *;"
+        "estimate_mean([1, 2]); estimate_quantile_over_runs([1, 2], 0.95);"
         "sys.exit('scipy.stats' in sys.modules or 'pandas' in sys.modules)"
     )
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0

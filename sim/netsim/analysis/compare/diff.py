@@ -159,22 +159,22 @@ def _test_metrics(pairs: Sequence[_SamplePair], *, paired: bool) -> Iterator[Met
     """Test a family of metrics, with Holm's correction for multiple comparisons."""
     tests = []
     for pair in pairs:
-        test = compare_means(pair.a, pair.b, paired)
+        test = compare_means(pair.a, pair.b, paired=paired)
         is_known = any(value is not None for value in (*pair.a, *pair.b))
         is_idle = not pair.is_judged and pair.unit == "share"
-        is_idle = is_idle and max(test.a or 0.0, test.b or 0.0) < _MIN_UTILIZATION
+        is_idle = is_idle and max(test.baseline_mean or 0.0, test.candidate_mean or 0.0) < _MIN_UTILIZATION
         if is_known and not is_idle:
             tests.append((pair, test))
-    adjusted = iter(adjust_p_values_holm([test.p for _, test in tests if test.p is not None]))
+    adjusted = iter(adjust_p_values_holm([test.p_value for _, test in tests if test.p_value is not None]))
     for pair, test in tests:
         metric = MetricChange(
             metric=pair.metric,
             unit=pair.unit,
-            a=test.a,
-            b=test.b,
+            a=test.baseline_mean,
+            b=test.candidate_mean,
             difference=test.difference,
             relative=test.relative,
-            p_adjusted=None if test.p is None else next(adjusted),
+            p_adjusted=None if test.p_value is None else next(adjusted),
             higher_is_worse=pair.higher_is_worse,
             is_judged=pair.is_judged,
         )

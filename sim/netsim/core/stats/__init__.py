@@ -1,8 +1,10 @@
-"""Statistics: from the numbers of replications to estimates and verdicts. docs/statistics.md has the methods.
+"""Statistics of simulation output. `docs/statistics.md` explains the methods.
 
-1. `warmup` says whether a series had settled when counting began.
-2. `intervals` makes an estimate with its interval, across replications or by batches within one; `quantiles` does so for quantiles of one run,
-   and `columns` for thousands of numbers at once.
-3. `sequential` says whether more replications are needed.
-4. `expect` holds an expectation against an estimate, and `compare` two sets of replications against each other.
+1. `intervals` estimates a value with its 95% confidence interval, across replications or by batch
+   means within one.
+2. `quantiles` does so for a latency percentile of a single replication.
+3. `vectorized` does so for thousands of metrics at once.
+4. `mser` detects a warm-up that was too short.
+5. `sequential` decides how many replications a target precision needs.
+6. `compare` tests whether two sets of replications differ.
 """

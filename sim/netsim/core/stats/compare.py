@@ -1,15 +1,21 @@
-"""Two sets of replications against each other: the change with its interval, and how sure a difference is."""
+"""Tests whether two sets of replications differ, and estimates by how much."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from statistics import fmean
 from typing import NamedTuple
 
 from netsim.core.messages import message
-from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
+from netsim.core.stats.intervals import (
+    compute_mean_and_variance,
+    CONFIDENCE_LEVEL,
+    Estimate,
+    t_quantile,
+)
 
-#: Why there is no change with an interval.
+#: Reasons why a comparison has no confidence interval.
 REASON_ZERO_BASELINE = message("estimate.zero_baseline")
 REASON_TOO_FEW_RUNS = message("estimate.single_pair")
 
@@ -17,71 +23,79 @@ Samples = Sequence[float | None]
 
 
 class MeanComparison(NamedTuple):
-    """From a to b: ``difference`` in the unit of the numbers, ``relative`` to a's mean (0.05 is 5 % more), and
-    ``p``, the chance of a difference as large if there is none (two-sided); None where it cannot be told."""
+    """The change of a metric from a baseline to a candidate.
 
-    a: float | None
-    b: float | None
+    Attributes:
+        baseline_mean: The baseline's mean, or None if it has no samples.
+        candidate_mean: The candidate's mean, or None if it has no samples.
+        difference: Candidate minus baseline, in the unit of the metric.
+        relative: The difference as a fraction of the baseline: 0.05 is an increase of 5%.
+        p_value: The two-sided p-value, or None if there are too few samples.
+    """
+
+    baseline_mean: float | None
+    candidate_mean: float | None
     difference: Estimate
     relative: Estimate
-    p: float | None
-    paired: bool
+    p_value: float | None
 
 
-def compare_means(a: Samples, b: Samples, paired: bool) -> MeanComparison:
-    """Compare the replications ``a`` and ``b``.
+def compare_means(baseline: Samples, candidate: Samples, *, paired: bool) -> MeanComparison:
+    """Compare the means of a metric in two sets of replications.
 
-    ``paired``: replications of the same number share their random numbers, so each pair makes a difference of its
-    own, and what both have in common cancels out. Otherwise the spreads add up (Welch, Biometrika 34, 1947). The
-    relative change is a ratio of means with its linearised variance (Fieller's interval for a small relative error).
+    The relative change is a ratio of means with a linearized variance, which approximates
+    Fieller's interval when the relative error is small.
+
+    Args:
+        baseline: One value for each replication. None marks a missing value.
+        candidate: The values to compare with the baseline.
+        paired: Whether replications with the same index used the same random numbers. If so, a
+            paired t-test cancels their common noise. Otherwise Welch's t-test is used
+            (Biometrika 34, 1947).
     """
     if paired:
-        pairs = [(x, y) for x, y in zip(a, b, strict=False) if x is not None and y is not None]
-        left, right = [x for x, _ in pairs], [y for _, y in pairs]
+        pairs = zip(baseline, candidate, strict=False)
+        complete = [(x, y) for x, y in pairs if x is not None and y is not None]
+        a, b = [x for x, _ in complete], [y for _, y in complete]
     else:
-        left, right = [x for x in a if x is not None], [y for y in b if y is not None]
-    if not left or not right:
-        known = [math.fsum(side) / len(side) if side else None for side in (left, right)]
-        return MeanComparison(
-            known[0],
-            known[1],
-            Estimate(reason=REASON_TOO_FEW_RUNS),
-            Estimate(reason=REASON_TOO_FEW_RUNS),
-            None,
-            paired,
-        )
-    mean_a, mean_b = math.fsum(left) / len(left), math.fsum(right) / len(right)
-    difference, p = _estimate_difference(left, right, 1.0, paired)
+        a, b = [x for x in baseline if x is not None], [y for y in candidate if y is not None]
+    mean_a, mean_b = (fmean(side) if side else None for side in (a, b))
+    if mean_a is None or mean_b is None:
+        unknown = Estimate(reason=REASON_TOO_FEW_RUNS)
+        return MeanComparison(mean_a, mean_b, unknown, unknown, None)
+    difference, p_value = _estimate_difference(a, b, 1.0, paired=paired)
     if mean_a == 0:
-        relative = (
-            Estimate(0.0, 0.0, 0.0)
-            if difference == Estimate(0.0, 0.0, 0.0)
-            else Estimate(reason=REASON_ZERO_BASELINE)
-        )
-        return MeanComparison(mean_a, mean_b, difference, relative, p, paired)
+        is_unchanged = difference == Estimate(0.0, 0.0, 0.0)
+        relative = difference if is_unchanged else Estimate(reason=REASON_ZERO_BASELINE)
+        return MeanComparison(mean_a, mean_b, difference, relative, p_value)
     ratio = mean_b / mean_a
-    scaled, _ = _estimate_difference(left, right, ratio, paired)
+    scaled, _ = _estimate_difference(a, b, ratio, paired=paired)
     if scaled.low is None or scaled.high is None:
         relative = Estimate(ratio - 1, reason=REASON_TOO_FEW_RUNS)
     else:
-        half = (scaled.high - scaled.low) / 2 / abs(mean_a)
-        relative = Estimate(ratio - 1, ratio - 1 - half, ratio - 1 + half)
-    return MeanComparison(mean_a, mean_b, difference, relative, p, paired)
+        half_width = (scaled.high - scaled.low) / 2 / abs(mean_a)
+        relative = Estimate(ratio - 1, ratio - 1 - half_width, ratio - 1 + half_width)
+    return MeanComparison(mean_a, mean_b, difference, relative, p_value)
 
 
 def _estimate_difference(
-    a: Sequence[float], b: Sequence[float], factor: float, paired: bool
+    a: Sequence[float], b: Sequence[float], factor: float, *, paired: bool
 ) -> tuple[Estimate, float | None]:
-    """Mean of b less ``factor`` times mean of a, with its interval and its two-sided p."""
+    """Estimate `mean(b) - factor * mean(a)`, and return it with its two-sided p-value."""
     if min(len(a), len(b)) < 2:
         return Estimate(
             math.fsum(b) / len(b) - factor * math.fsum(a) / len(a), reason=REASON_TOO_FEW_RUNS
         ), None
     if paired:
-        mean, variance = _mean_and_variance([y - factor * x for x, y in zip(a, b, strict=True)])
+        mean, variance = compute_mean_and_variance(
+            [y - factor * x for x, y in zip(a, b, strict=True)]
+        )
         variance, degrees = variance / len(a), len(a) - 1.0
     else:
-        (mean_a, variance_a), (mean_b, variance_b) = _mean_and_variance(a), _mean_and_variance(b)
+        (mean_a, variance_a), (mean_b, variance_b) = (
+            compute_mean_and_variance(a),
+            compute_mean_and_variance(b),
+        )
         mean, parts = (
             mean_b - factor * mean_a,
             (factor**2 * variance_a / len(a), variance_b / len(b)),
@@ -90,24 +104,24 @@ def _estimate_difference(
         weights = parts[0] ** 2 / (len(a) - 1) + parts[1] ** 2 / (len(b) - 1)
         degrees = variance**2 / weights if weights > 0 else 1.0
     error = math.sqrt(variance)
-    if error <= 1e-12 * abs(mean) or error == 0:  # rounding, not spread
+    if error <= 1e-12 * abs(mean) or error == 0:  # The spread is only rounding error.
         return Estimate(mean, mean, mean), 1.0 if mean == 0 else 0.0
     from scipy.special import stdtr
 
-    half = t_quantile((1 + CONFIDENCE_LEVEL) / 2, degrees) * error
-    return Estimate(mean, mean - half, mean + half), 2 * float(stdtr(degrees, -abs(mean) / error))
+    half_width = t_quantile((1 + CONFIDENCE_LEVEL) / 2, degrees) * error
+    return Estimate(mean, mean - half_width, mean + half_width), 2 * float(
+        stdtr(degrees, -abs(mean) / error)
+    )
 
 
-def _mean_and_variance(values: Sequence[float]) -> tuple[float, float]:
-    mean = math.fsum(values) / len(values)
-    return mean, math.fsum((x - mean) ** 2 for x in values) / (len(values) - 1)
+def adjust_p_values_holm(p_values: Sequence[float]) -> list[float]:
+    """Adjust p-values for multiple testing, keeping their order.
 
-
-def adjust_p_values_holm(chances: Sequence[float]) -> list[float]:
-    """The p values with Holm's adjustment for many questions at once (Scandinavian Journal of Statistics 6, 1979)."""
-    order = sorted(range(len(chances)), key=lambda k: chances[k])
-    adjusted, worst = [0.0] * len(chances), 0.0
-    for place, k in enumerate(order):
-        worst = max(worst, min(1.0, (len(chances) - place) * chances[k]))
-        adjusted[k] = worst
+    This is Holm's step-down method (Scandinavian Journal of Statistics 6, 1979).
+    """
+    order = sorted(range(len(p_values)), key=lambda k: p_values[k])
+    adjusted, running_max = [0.0] * len(p_values), 0.0
+    for rank, k in enumerate(order):
+        running_max = max(running_max, min(1.0, (len(p_values) - rank) * p_values[k]))
+        adjusted[k] = running_max
     return adjusted

@@ -1,4 +1,4 @@
-"""Estimates with 95 % intervals: across replications, or by batch means within one."""
+"""Estimates with 95% confidence intervals, across replications or by batch means within one."""
 
 from __future__ import annotations
 
@@ -13,20 +13,21 @@ from pydantic.json_schema import SkipJsonSchema
 from netsim.core.messages import Message, message
 
 CONFIDENCE_LEVEL = 0.95
-#: Batch means need this many batches; with fewer, the ends of the interval are unknown. More than 30 gain little
-#: and are shorter, so that they depend on each other more (Schmeiser, Operations Research 30, 1982).
+#: The method of batch means needs this many batches. More than 30 gain little, and shorter batches
+#: are more strongly correlated (Schmeiser, Operations Research 30, 1982).
 MIN_BATCHES = 20
-#: Batches that depend on each other are joined to half as many; where those still do, the run is too short.
+#: Autocorrelated batches are merged into this many. If those are still correlated, the run is too
+#: short for an interval.
 MERGED_BATCH_COUNT = 10
-#: One-sided level of the test for dependence between neighbours.
+#: The significance level of the one-sided test for autocorrelation.
 AUTOCORRELATION_ALPHA = 0.1
 
-#: Why a number or its ends are unknown.
+#: Reasons why an estimate has no value or no interval.
 REASON_NO_DATA = message("estimate.no_data")
 REASON_SINGLE_RUN = message("estimate.single_run")
 REASON_TOO_FEW_BATCHES = message("estimate.few_batches", batches=MIN_BATCHES)
 REASON_AUTOCORRELATED = message("estimate.autocorrelated")
-#: How the names of an estimate's columns end, in all tables.
+#: The suffix of the table column that holds each field of an estimate.
 COLUMN_SUFFIXES = {"value": "", "low": "_low", "high": "_high"}
 
 
@@ -41,7 +42,14 @@ RoundedFloat = Annotated[float, PlainSerializer(round_for_output)]
 
 @dataclass(frozen=True, slots=True)
 class Estimate:
-    """A number with the ends of its 95 % interval, in the unit of the number; None where unknown, and why."""
+    """A value with its 95% confidence interval.
+
+    Attributes:
+        value: The point estimate, or None if nothing was observed.
+        low: The lower bound of the interval, in the unit of the value, or None if it is unknown.
+        high: The upper bound of the interval, or None if it is unknown.
+        reason: Why the value or the interval is missing. It is not serialized.
+    """
 
     value: RoundedFloat | None = None
     low: RoundedFloat | None = None
@@ -51,86 +59,102 @@ class Estimate:
     )
 
     def to_dict(self) -> dict[str, float | None]:
-        """``{value, low, high}``, rounded to 12 significant digits."""
+        """Return `value`, `low` and `high`, rounded to 12 significant digits."""
         return {
             "value": round_for_output(self.value),
             "low": round_for_output(self.low),
             "high": round_for_output(self.high),
         }
 
-    def within(self, least: float, most: float = math.inf) -> Estimate:
-        """The same with its ends cut to what is possible: a share is never below 0."""
+    def clip(self, minimum: float, maximum: float = math.inf) -> Estimate:
+        """Limit the interval to the possible range, such as 0 to 1 for a fraction."""
 
-        def cut(end: float | None) -> float | None:
-            return None if end is None else min(max(end, least), most)
+        def cut(bound: float | None) -> float | None:
+            return None if bound is None else min(max(bound, minimum), maximum)
 
         return Estimate(self.value, cut(self.low), cut(self.high), self.reason)
 
-    def falling(self, function: Callable[[float], float]) -> Estimate:
-        """A strictly falling function of the number, and so of the ends, which change places."""
+    def map_decreasing(self, function: Callable[[float], float]) -> Estimate:
+        """Apply a strictly decreasing function to the value and the bounds, which swap places."""
         value, low, high = (
             None if x is None else function(x) for x in (self.value, self.high, self.low)
         )
         return Estimate(value, low, high, self.reason)
 
 
+def compute_mean_and_variance(values: Sequence[float]) -> tuple[float, float]:
+    """Return the mean and the unbiased sample variance of at least two values."""
+    mean = math.fsum(values) / len(values)
+    return mean, math.fsum((x - mean) ** 2 for x in values) / (len(values) - 1)
+
+
 def t_quantile(p: float, degrees: float) -> float:
-    """The p-quantile of Student's t distribution."""
+    """Return the p-quantile of Student's t distribution with these degrees of freedom."""
     from scipy.special import stdtrit
 
     return float(stdtrit(degrees, p))
 
 
 def estimate_mean(samples: Iterable[float | None]) -> Estimate:
-    """Mean over replications with its t interval. Unknown samples are left out; one has no interval."""
-    known = [float(x) for x in samples if x is not None and math.isfinite(x)]
-    if not known:
+    """Estimate a mean from independent replications, with a Student's t interval.
+
+    Samples that are None or not finite are ignored. A single sample gives no interval.
+    """
+    values = [float(x) for x in samples if x is not None and math.isfinite(x)]
+    if not values:
         return Estimate(reason=REASON_NO_DATA)
-    mean = math.fsum(known) / len(known)
-    if len(known) == 1:
+    mean = math.fsum(values) / len(values)
+    if len(values) == 1:
         return Estimate(mean, reason=REASON_SINGLE_RUN)
-    half = _half_width(known)
-    return Estimate(mean, mean - half, mean + half)
+    half_width = _half_width(values)
+    return Estimate(mean, mean - half_width, mean + half_width)
 
 
 def estimate_by_batch_means(value: float | None, batches: Sequence[float | None]) -> Estimate:
-    """A number of one long run, with the interval that the spread of its batches gives.
+    """Attach an interval to a metric of a single long run, by the method of batch means.
 
-    ``batches`` is the same number for consecutive, equally long parts of the run. With fewer than
-    20 known ones the ends are unknown. Batches that depend on their neighbours are joined in pairs; if the
-    pairs still do, the ends are unknown, since the interval would be too narrow.
+    Args:
+        value: The metric over the whole run.
+        batches: The same metric for consecutive parts of equal length. None marks a missing value.
+
+    Returns:
+        The estimate. It has no interval if there are fewer than `MIN_BATCHES` batches, or if they
+        are autocorrelated even after merging, which would make the interval too narrow.
     """
     if value is None or not math.isfinite(value):
         return Estimate(reason=REASON_NO_DATA)
-    known = [float(x) for x in batches if x is not None and math.isfinite(x)]
-    if len(known) < MIN_BATCHES:
+    values = [float(x) for x in batches if x is not None and math.isfinite(x)]
+    if len(values) < MIN_BATCHES:
         return Estimate(value, reason=REASON_TOO_FEW_BATCHES)
-    independent = _decorrelate_batches(known)
+    independent = _decorrelate_batches(values)
     if independent is None:
         return Estimate(value, reason=REASON_AUTOCORRELATED)
-    half = _half_width(independent)
-    return Estimate(value, value - half, value + half)
+    half_width = _half_width(independent)
+    return Estimate(value, value - half_width, value + half_width)
 
 
 def _decorrelate_batches(batches: Sequence[float]) -> list[float] | None:
-    """The batches, or the means of neighbours if they depend on each other, or None if those do too."""
+    """Return the batches, merged if they are autocorrelated, or None if that does not help."""
     if not is_autocorrelated(batches):
         return list(batches)
-    joined = [
-        math.fsum(batches[some]) / (some.stop - some.start)
-        for some in list_merge_groups(len(batches))
+    merged = [
+        math.fsum(batches[group]) / (group.stop - group.start)
+        for group in list_merge_groups(len(batches))
     ]
-    return None if is_autocorrelated(joined) else joined
+    return None if is_autocorrelated(merged) else merged
 
 
-def list_merge_groups(batches: int) -> list[slice]:
-    """Which batches are joined to half as many or fewer; the first ones are left out where they do not go up."""
-    size = batches // MERGED_BATCH_COUNT
-    return [slice(k, k + size) for k in range(batches - MERGED_BATCH_COUNT * size, batches, size)]
+def list_merge_groups(batch_count: int) -> list[slice]:
+    """Split this many batches into `MERGED_BATCH_COUNT` groups, dropping any excess first ones."""
+    size = batch_count // MERGED_BATCH_COUNT
+    return [
+        slice(k, k + size)
+        for k in range(batch_count - MERGED_BATCH_COUNT * size, batch_count, size)
+    ]
 
 
 def is_autocorrelated(batches: Sequence[float]) -> bool:
-    """Whether neighbours are alike (`von_neumann_critical_ratio`)."""
+    """Return whether consecutive batches are positively correlated, by von Neumann's test."""
     mean = math.fsum(batches) / len(batches)
     squares = math.fsum((x - mean) ** 2 for x in batches)
     steps = math.fsum((b - a) ** 2 for a, b in zip(batches, batches[1:], strict=False))
@@ -138,11 +162,12 @@ def is_autocorrelated(batches: Sequence[float]) -> bool:
 
 
 def von_neumann_critical_ratio(n: int) -> float:
-    """The least that n independent numbers step from one to the next, as squares, to their squares around the mean.
+    """Return the von Neumann ratio below which n values count as autocorrelated.
 
-    Von Neumann's ratio (Annals of Mathematical Statistics 12, 1941), one-sided: 1 less half of it has mean 0 and
-    variance (n - 2) / (n^2 - 1) for independent normal numbers, and is close to normal from n = 8 on (Fishman,
-    Management Science 24, 1978).
+    The ratio is the sum of squared successive differences divided by the sum of squared deviations
+    (Annals of Mathematical Statistics 12, 1941). For independent normal values, 1 - ratio / 2 has
+    mean 0 and variance (n - 2) / (n^2 - 1), and is nearly normal for n >= 8 (Fishman, Management
+    Science 24, 1978).
     """
     from scipy.special import ndtri
 
@@ -150,44 +175,42 @@ def von_neumann_critical_ratio(n: int) -> float:
 
 
 def estimate_quantile_over_runs(samples: Iterable[float | None], p: float) -> Estimate:
-    """The p-quantile over replications (p = 1: the largest one), with a 95 % interval.
+    """Estimate the p-quantile of a metric that has one value for each replication.
 
-    The value is the sample's own (rank ``ceil(p n)``); the interval is that of a normal population's
-    quantile, by the noncentral t distribution. The largest of the replications that ran is a fact, so
-    its interval is the point. One replication has no interval.
+    The value is the sample quantile. The interval assumes a normal population and uses the
+    noncentral t distribution. For p = 1, the observed maximum, the interval has zero width.
     """
-    known = sorted(float(x) for x in samples if x is not None and math.isfinite(x))
-    if not known:
+    values = sorted(float(x) for x in samples if x is not None and math.isfinite(x))
+    if not values:
         return Estimate(reason=REASON_NO_DATA)
-    n = len(known)
-    value = known[get_quantile_index(p, n)]
+    n = len(values)
+    value = values[get_quantile_index(p, n)]
     if n == 1:
         return Estimate(value, reason=REASON_SINGLE_RUN)
-    mean = math.fsum(known) / n
-    spread = math.sqrt(math.fsum((x - mean) ** 2 for x in known) / (n - 1))
-    if p >= 1 or spread == 0:
+    mean, variance = compute_mean_and_variance(values)
+    std_dev = math.sqrt(variance)
+    if p >= 1 or std_dev == 0:
         return Estimate(value, value, value)
     from scipy.special import nctdtrit, ndtri
 
     shift = float(ndtri(p)) * math.sqrt(n)
     tail = (1 - CONFIDENCE_LEVEL) / 2
     low, high = (
-        mean + spread * float(nctdtrit(n - 1, shift, q)) / math.sqrt(n) for q in (tail, 1 - tail)
+        mean + std_dev * float(nctdtrit(n - 1, shift, q)) / math.sqrt(n) for q in (tail, 1 - tail)
     )
     return Estimate(value, min(low, value), max(high, value))
 
 
 def get_quantile_index(q: float, n: int) -> int:
-    """Index of the q-quantile in n sorted values: the smallest with at least the share q at or below it."""
+    """Return the index of the q-quantile among n sorted values, by the nearest-rank method."""
     return min(max(math.ceil(q * n - 1e-9), 1), n) - 1
 
 
-def _half_width(known: Sequence[float]) -> float:
-    mean = math.fsum(known) / len(known)
-    variance = math.fsum((x - mean) ** 2 for x in known) / (len(known) - 1)
-    return math.sqrt(variance) * t_half_width_factor(len(known))
+def _half_width(values: Sequence[float]) -> float:
+    _, variance = compute_mean_and_variance(values)
+    return math.sqrt(variance) * t_half_width_factor(len(values))
 
 
 def t_half_width_factor(n: int) -> float:
-    """Half the t interval of a mean of n numbers, in their standard deviations."""
+    """Return the half-width of the interval of a mean of n values, in standard deviations."""
     return t_quantile((1 + CONFIDENCE_LEVEL) / 2, n - 1) / math.sqrt(n)

@@ -1,11 +1,11 @@
-"""Intervals of a quantile within one run: order statistics, with the dependence between requests counted.
+"""Confidence intervals for a quantile of a single run, allowing for autocorrelation.
 
-For n independent numbers, the ranks that enclose the p-quantile are those of a binomial distribution, whatever the
-law of the numbers (Conover, Practical Nonparametric Statistics, 1999, 3.2). Requests of one run depend on their
-neighbours, so n is replaced by the number of independent requests that would know the share below the quantile as
-well: the share's variance comes from batches of the run (Woodruff, JASA 47, 1952; Korn and Graubard, Survey
-Methodology 24, 1998, with their correction for few batches). No quantile of a single batch is needed, so tails can be
-told from runs whose batches are too short to have one.
+For n independent values, the ranks that enclose the p-quantile follow a binomial distribution
+(Conover, Practical Nonparametric Statistics, 1999, section 3.2). Consecutive requests are
+correlated, so n is replaced by an effective sample size. It is derived from the variance, between
+batches, of the fraction of requests below the quantile (Woodruff, JASA 47, 1952; Korn and Graubard,
+Survey Methodology 24, 1998, with their correction for few batches). This works even if a single
+batch is too short to contain the quantile.
 """
 
 from __future__ import annotations
@@ -27,78 +27,87 @@ from netsim.core.stats.intervals import (
     t_quantile,
 )
 
-#: Independent requests that must lie beyond a quantile.
+#: An interval needs this many effectively independent requests beyond the quantile.
 MIN_TAIL_SAMPLES = 10
-#: Dependence is judged at this level for higher quantiles: few requests are beyond those, and they come in clusters.
+#: For more extreme quantiles, the sample size is judged at this one. The few requests beyond them
+#: come in clusters, which makes their own estimate unreliable.
 REFERENCE_QUANTILE = 0.9
 CountMatrix = npt.NDArray[np.integer]
 
 
 def min_samples_for_quantile(p: float) -> int:
-    """Requests below which the p-quantile is only the largest of them: 1,000 for p999."""
+    """Return the sample size below which the p-quantile is just the maximum: 1,000 for p99.9."""
     return 1 if p >= 1 else math.ceil(1 / (1 - p) - 1e-6)
 
 
 def min_samples_for_interval(p: float) -> int:
-    """Independent requests for the interval of the p-quantile: ten beyond it, 1,000 for p99.
+    """Return the effective sample size that an interval of the p-quantile needs: 1,000 for p99.
 
-    No rank bounds the quantile from above at 95 % with fewer than 367 (p99); between these, a run would have to be
-    chosen by its own tail, and the intervals of the chosen ones miss too often (tests/core/stats/test_coverage.py).
+    In theory 367 samples suffice for p99. In practice such runs would qualify only if their tail
+    happened to be light, and their intervals miss too often (tests/core/stats/test_coverage.py).
     """
     return math.ceil(MIN_TAIL_SAMPLES / min(p, 1 - p) - 1e-6)
 
 
 def find_quantile_interval_levels(batches: CountMatrix, p: float) -> tuple[float, float] | Message:
-    """The levels (0 to 1) whose quantiles in the whole run are the ends of the 95 % interval of the p-quantile.
+    """Find the two quantiles of a run that bound the 95% confidence interval of its p-quantile.
 
-    ``batches`` counts requests: rows are consecutive, equally long parts of the run, columns are bins of rising
-    values. Without an interval, the text says why.
+    Args:
+        batches: A histogram of requests for each batch. Rows are consecutive parts of the run of
+            equal length, and columns are bins of increasing value.
+        p: The quantile, from 0 to 1.
+
+    Returns:
+        The lower and upper quantile, each from 0 to 1, or the reason why there is no interval.
     """
     if len(batches) < MIN_BATCHES:
         return REASON_TOO_FEW_BATCHES
-    usual = _effective_sample_size(batches, min(max(p, 1 - REFERENCE_QUANTILE), REFERENCE_QUANTILE))
-    own = _effective_sample_size(batches, p)
-    if usual is None or own is None:
+    reference_size = _effective_sample_size(
+        batches, min(max(p, 1 - REFERENCE_QUANTILE), REFERENCE_QUANTILE)
+    )
+    effective_size = _effective_sample_size(batches, p)
+    if reference_size is None or effective_size is None:
         return REASON_AUTOCORRELATED
     needed = min_samples_for_interval(p)
-    if usual < needed:
+    if reference_size < needed:
         return message(
             "estimate.few_independent",
             requests=int(batches.sum()),
-            independent=usual,
+            independent=reference_size,
             needed=needed,
         )
     from scipy.special import betaincinv
 
-    tail, hits = (1 + CONFIDENCE_LEVEL) / 2, own * p
-    low = betaincinv(hits, own - hits + 1, 1 - tail)
-    high = betaincinv(hits + 1, own - hits, tail)
+    tail, hits = (1 + CONFIDENCE_LEVEL) / 2, effective_size * p
+    low = betaincinv(hits, effective_size - hits + 1, 1 - tail)
+    high = betaincinv(hits + 1, effective_size - hits, tail)
     return float(low), float(high)
 
 
 def _effective_sample_size(batches: CountMatrix, p: float) -> float | None:
-    """How many independent requests would know the share below the p-quantile as well; None if even long
-    parts of the run depend on each other."""
+    """Return the equivalent number of independent requests, or None if batches are correlated."""
     counts = batches.sum(axis=1)
     n = int(counts.sum())
-    cumulated = np.cumsum(batches.sum(axis=0))
-    last = int(np.searchsorted(cumulated, math.ceil(p * n - 1e-9)))
+    cumulative = np.cumsum(batches.sum(axis=0))
+    last = int(np.searchsorted(cumulative, math.ceil(p * n - 1e-9)))
     below = batches[:, : last + 1].sum(axis=1)
-    share = int(below.sum()) / n
-    excess = [float(x) for x in below - share * counts]
+    fraction_below = int(below.sum()) / n
+    excess = [float(x) for x in below - fraction_below * counts]
     if is_autocorrelated(excess):
         excess = _merge_batches(excess)
         if is_autocorrelated(excess):
             return None
     k = len(excess)
     variance = k / (k - 1) * math.fsum(e * e for e in excess) / n**2
-    independent = float(n) if variance == 0 else min(n, share * (1 - share) / variance)
+    independent = (
+        float(n) if variance == 0 else min(n, fraction_below * (1 - fraction_below) / variance)
+    )
     tail = (1 + CONFIDENCE_LEVEL) / 2
     return independent * (t_quantile(tail, n - 1) / t_quantile(tail, k - 1)) ** 2
 
 
 def _merge_batches(excess: Sequence[float]) -> list[float]:
-    """Ten sums of neighbours; what is over at the front joins the first."""
+    """Sum consecutive batches into `MERGED_BATCH_COUNT`. The first one absorbs the remainder."""
     size = len(excess) // MERGED_BATCH_COUNT
     first = len(excess) - size * MERGED_BATCH_COUNT
     sums = [math.fsum(excess[k : k + size]) for k in range(first, len(excess), size)]

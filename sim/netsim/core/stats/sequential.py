@@ -1,9 +1,9 @@
-"""Sequential stopping: replications until every number is known well enough.
+"""Sequential stopping: add replications until every confidence interval is narrow enough.
 
-Chow and Robbins, Annals of Mathematical Statistics 36 (1965): stop when the interval is narrow enough. With few
-replications the interval is sometimes narrow by chance, and its coverage then falls below its level; so there are
-several before the first look, and the next look comes after as many as the spread of the present ones asks for
-(coverage is measured in tests/core/stats/test_sequential.py).
+The rule is from Chow and Robbins, Annals of Mathematical Statistics 36 (1965). An interval from few
+replications can be narrow by luck, which lowers its coverage. The first check therefore waits for
+several replications, and each later one for as many as the observed variance calls for.
+tests/core/stats/test_sequential.py measures the coverage.
 """
 
 from __future__ import annotations
@@ -13,9 +13,9 @@ from collections.abc import Mapping, Sequence
 
 from netsim.core.stats.intervals import estimate_mean
 
-#: Replications before the first look.
+#: The number of replications before the first check.
 INITIAL_REPLICATIONS = 5
-#: A round at least adds this many, and at most makes so many times as many.
+#: Limits on how much the total grows from one check to the next.
 MIN_ADDED_REPLICATIONS = 2
 MAX_GROWTH_FACTOR = 4
 
@@ -23,7 +23,7 @@ Samples = Mapping[str, Sequence[float | None]]
 
 
 def relative_half_width(samples: Sequence[float | None]) -> float | None:
-    """Half the 95 % interval as a share of the mean; None where nothing is known, or the mean is 0."""
+    """Return the interval's half-width divided by the mean, or None if that is undefined."""
     estimate = estimate_mean(samples)
     if (
         estimate.value is None
@@ -36,16 +36,22 @@ def relative_half_width(samples: Sequence[float | None]) -> float | None:
 
 
 def find_least_precise(samples: Samples) -> tuple[str, float] | None:
-    """The number that is known least, and half its interval as a share of it; None if nothing can be known."""
-    halves = {
-        path: half
+    """Return the name and relative half-width of the least precise metric, if there is one."""
+    half_widths = {
+        path: half_width
         for path, values in samples.items()
-        if (half := relative_half_width(values)) is not None
+        if (half_width := relative_half_width(values)) is not None
     }
-    return max(halves.items(), key=lambda item: item[1]) if halves else None
+    return max(half_widths.items(), key=lambda item: item[1]) if half_widths else None
 
 
-def plan_next_total(done: int, half: float, precision: float) -> int:
-    """How many replications there should be at the next look, if there are ``done``."""
-    needed = math.ceil(done * (half / precision) ** 2)
-    return max(done + MIN_ADDED_REPLICATIONS, min(needed, MAX_GROWTH_FACTOR * done))
+def plan_next_total(completed: int, half_width: float, precision: float) -> int:
+    """Return the total number of replications at the next check.
+
+    Args:
+        completed: The number of replications so far.
+        half_width: The relative half-width that they achieved.
+        precision: The target relative half-width.
+    """
+    needed = math.ceil(completed * (half_width / precision) ** 2)
+    return max(completed + MIN_ADDED_REPLICATIONS, min(needed, MAX_GROWTH_FACTOR * completed))

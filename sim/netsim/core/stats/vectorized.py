@@ -1,4 +1,4 @@
-"""The estimates of `netsim.core.stats.intervals` for thousands of numbers at once: a column for each, NaN where nothing is known."""
+"""The estimators of `intervals` for thousands of metrics at once, with one column for each."""
 
 from __future__ import annotations
 
@@ -23,68 +23,66 @@ from netsim.core.stats.intervals import (
 )
 
 ReasonIndices = npt.NDArray[np.int8]
-#: By number, why something is unknown.
+#: The possible values of `Estimate.reason`, so that an array can store them as indices.
 REASONS = (None, REASON_NO_DATA, REASON_SINGLE_RUN, REASON_TOO_FEW_BATCHES, REASON_AUTOCORRELATED)
 
 
 @dataclass(slots=True)
 class EstimateArray:
-    """An `Estimate` for each column. ``reason``: a place in `REASONS`."""
+    """One `Estimate` for each column. NaN means missing, and `reason` indexes `REASONS`."""
 
     value: Floats
     low: Floats
     high: Floats
     reason: ReasonIndices
 
-    def within(self, least: float, most: float = math.inf) -> EstimateArray:
-        """See `Estimate.within`."""
-        low, high = np.clip(self.low, least, most), np.clip(self.high, least, most)
+    def clip(self, minimum: float, maximum: float = math.inf) -> EstimateArray:
+        """Limit the intervals to the possible range, such as 0 to 1 for a fraction."""
+        low, high = np.clip(self.low, minimum, maximum), np.clip(self.high, minimum, maximum)
         return EstimateArray(self.value, low, high, self.reason)
 
-    def __getitem__(self, number: int) -> Estimate:
-        value, low, high = self.value.item(number), self.low.item(number), self.high.item(number)
+    def __getitem__(self, index: int) -> Estimate:
+        value, low, high = self.value.item(index), self.low.item(index), self.high.item(index)
         return Estimate(
             _nan_to_none(value),
             _nan_to_none(low),
             _nan_to_none(high),
-            REASONS[self.reason.item(number)],
+            REASONS[self.reason.item(index)],
         )
 
-    def known(self, end: str, places: list[int]) -> list[float | None]:
-        """``value``, ``low`` or ``high`` of those at some places; None where it is unknown."""
-        numbers = getattr(self, end)[places]
-        told = numbers.astype(object)
-        told[np.isnan(numbers)] = None
-        return list(told)
+    def select_field(self, field: str, columns: list[int]) -> list[float | None]:
+        """Return `value`, `low` or `high` for the selected columns, with None in place of NaN."""
+        numbers = getattr(self, field)[columns]
+        objects = numbers.astype(object)
+        objects[np.isnan(numbers)] = None
+        return list(objects)
 
 
-def _nan_to_none(number: float) -> float | None:
-    return None if math.isnan(number) else number
+def _nan_to_none(value: float) -> float | None:
+    return None if math.isnan(value) else value
 
 
 def make_unknown_estimates(count: int, reason: Message | None = None) -> EstimateArray:
-    """Nothing is known."""
-    nothing = np.full(count, np.nan)
-    return EstimateArray(nothing, nothing, nothing, np.full(count, REASONS.index(reason), np.int8))
+    """Return this many estimates that have neither a value nor an interval."""
+    missing = np.full(count, np.nan)
+    return EstimateArray(missing, missing, missing, np.full(count, REASONS.index(reason), np.int8))
 
 
 def _compensated_sum(rows: Floats) -> Floats:
-    """Over the first axis, as ``math.fsum``: what each addition loses is added in the end (Knuth's TwoSum)."""
-    total, lost, new, added, kept = np.zeros((5, *rows.shape[1:]))
-    for row in np.ascontiguousarray(
-        rows
-    ):  # in place: rows of thousands of stations stay in the cache
-        np.subtract(np.add(total, row, out=new), total, out=added)
-        total -= np.subtract(new, added, out=kept)
+    """Sum over the first axis as accurately as `math.fsum`, using Knuth's TwoSum."""
+    total, error, next_total, added, scratch = np.zeros((5, *rows.shape[1:]))
+    for row in np.ascontiguousarray(rows):  # In-place operations keep the rows in the CPU cache.
+        np.subtract(np.add(total, row, out=next_total), total, out=added)
+        total -= np.subtract(next_total, added, out=scratch)
         total += np.subtract(row, added, out=added)
-        lost += total
-        total, new = new, total
-    sums: Floats = total + lost
+        error += total
+        total, next_total = next_total, total
+    sums: Floats = total + error
     return sums
 
 
 def estimate_column_means(samples: Floats) -> EstimateArray:
-    """See `netsim.core.stats.intervals.estimate_mean`; a row for each replication."""
+    """Apply `estimate_mean` to each column. Rows are replications, and NaN means missing."""
     known = np.isfinite(samples)
     counts = known.sum(axis=0)
     estimates = make_unknown_estimates(samples.shape[1], REASON_NO_DATA)
@@ -92,35 +90,37 @@ def estimate_column_means(samples: Floats) -> EstimateArray:
         columns = np.flatnonzero(counts == count)
         rows = samples[:, columns].T[known[:, columns].T].reshape(len(columns), count).T
         mean = _compensated_sum(rows) / count
-        half = None if count == 1 else _half_width(_sum_squared_deviations(rows, mean), count)
-        estimates = _update_columns(estimates, columns, mean, half, REASON_SINGLE_RUN)
+        half_width = None if count == 1 else _half_width(_sum_squared_deviations(rows, mean), count)
+        estimates = _update_columns(estimates, columns, mean, half_width, REASON_SINGLE_RUN)
     return estimates
 
 
 def estimate_columns_by_batch_means(values: Floats, batches: Floats) -> EstimateArray:
-    """See `netsim.core.stats.intervals.estimate_by_batch_means`; a row for each batch, all of them known."""
+    """Apply `estimate_by_batch_means` to each column. Rows are batches, with none missing."""
     estimates = make_unknown_estimates(len(values), REASON_TOO_FEW_BATCHES)
     estimates.value = values.copy()
     if len(batches) < MIN_BATCHES:
         return estimates
     estimates.reason[:] = REASONS.index(REASON_AUTOCORRELATED)
     columns, rows = np.arange(len(values)), batches
-    for joined in (False, True):
-        if joined:
+    for is_merged in (False, True):
+        if is_merged:
             rows = np.array(
                 [
-                    _compensated_sum(rows[some]) / len(rows[some])
-                    for some in list_merge_groups(len(rows))
+                    _compensated_sum(rows[group]) / len(rows[group])
+                    for group in list_merge_groups(len(rows))
                 ]
             )
         squares = _sum_squared_deviations(rows, _compensated_sum(rows) / len(rows))
-        # As `netsim.core.stats.intervals.is_autocorrelated`.
-        dependent = _compensated_sum(
-            np.diff(rows, axis=0) ** 2
-        ) < squares * von_neumann_critical_ratio(len(rows))
-        alone = columns[~dependent]
+        steps = _compensated_sum(np.diff(rows, axis=0) ** 2)
+        dependent = steps < squares * von_neumann_critical_ratio(len(rows))
+        independent = columns[~dependent]
         estimates = _update_columns(
-            estimates, alone, values[alone], _half_width(squares[~dependent], len(rows)), None
+            estimates,
+            independent,
+            values[independent],
+            _half_width(squares[~dependent], len(rows)),
+            None,
         )
         columns, rows = columns[dependent], rows[:, dependent]
     return estimates
@@ -130,15 +130,15 @@ def _update_columns(
     estimates: EstimateArray,
     columns: Ints,
     mean: Floats,
-    half: Floats | None,
+    half_width: Floats | None,
     reason: Message | None,
 ) -> EstimateArray:
-    """The same with what is known of some columns. ``reason``: why they have no interval."""
+    """Return a copy with these columns set. `reason` applies if they have no half-width."""
     value, reasons = estimates.value.copy(), estimates.reason.copy()
     low, high = estimates.low.copy(), estimates.high.copy()
-    value[columns], reasons[columns] = mean, REASONS.index(reason if half is None else None)
-    if half is not None:
-        low[columns], high[columns] = mean - half, mean + half
+    value[columns], reasons[columns] = mean, REASONS.index(reason if half_width is None else None)
+    if half_width is not None:
+        low[columns], high[columns] = mean - half_width, mean + half_width
     return EstimateArray(value, low, high, reasons)
 
 
@@ -147,5 +147,5 @@ def _sum_squared_deviations(rows: Floats, mean: Floats) -> Floats:
 
 
 def _half_width(squares: Floats, count: int) -> Floats:
-    half: Floats = np.sqrt(squares / (count - 1)) * t_half_width_factor(count)
-    return half
+    half_width: Floats = np.sqrt(squares / (count - 1)) * t_half_width_factor(count)
+    return half_width

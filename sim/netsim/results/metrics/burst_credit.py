@@ -36,7 +36,7 @@ def compute_burst_credit(model: Model, records: Sequence[RunRecord]) -> list[Bur
                 node=links[0].node if links else "",
                 credit_bytes=spec.credit_bytes,
                 baseline_bps=spec.baseline_bps,
-                remaining_bytes=remaining_bytes.within(0, spec.credit_bytes),
+                remaining_bytes=remaining_bytes.clip(0, spec.credit_bytes),
                 exhausted_runs=len(exhausted_ps),
                 exhausted_at_s=estimate_mean(time_ps / PS_PER_S for time_ps in exhausted_ps),
                 lasts_s=_estimate_lifetime_s(name, spec.credit_bytes, records),
@@ -64,4 +64,4 @@ def _estimate_lifetime_s(name: str, credit_bytes: int, records: Sequence[RunReco
             return Estimate()
         if used_bytes := credit_bytes - link.credit_left_bytes:
             lifetimes_s.append(credit_bytes / used_bytes * record.simulated_ps / PS_PER_S)
-    return estimate_mean(lifetimes_s).within(0)
+    return estimate_mean(lifetimes_s).clip(0)

@@ -38,7 +38,7 @@ def compute_failure_domains(
                 name=name,
                 nodes=[node.name for node in nodes],
                 tasks=sum(task_counts[node.name] for node in nodes),
-                cpu=cpu.within(0, 1),
+                cpu=cpu.clip(0, 1),
                 link=link,
                 link_utilization=None if link is None else resources[link].utilization,
             )

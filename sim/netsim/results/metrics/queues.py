@@ -33,7 +33,7 @@ def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetri
 
 
 def _average(samples: Iterable[float]) -> Estimate:
-    return estimate_mean(samples).within(0)
+    return estimate_mean(samples).clip(0)
 
 
 queue_lines = None  # REMOVED

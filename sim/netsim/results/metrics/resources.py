@@ -89,8 +89,8 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         self._mean_wait_by_run_s = (
             self._gather("wait_sum_ps") / np.where(self._waits, self._waits, np.nan) / PS_PER_S
         )
-        self._utilization = self._estimate_utilization(records).within(0, 1)
-        self._mean_wait_s = across_columns(self._mean_wait_by_run_s).within(0)
+        self._utilization = self._estimate_utilization(records).clip(0, 1)
+        self._mean_wait_s = across_columns(self._mean_wait_by_run_s).clip(0)
         busy = np.nan_to_num(self._utilization.value)
         by_name = np.array(sorted(range(len(names)), key=names.__getitem__), np.int64)
         self._busiest_first: list[int] = by_name[np.argsort(-busy[by_name], kind="stable")].tolist()
@@ -193,8 +193,8 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         }
         columns = {name: [column[index] for index in order] for name, column in unsorted.items()}
         for end, suffix in COLUMN_SUFFIXES.items():
-            columns[f"utilization{suffix}"] = self._utilization.known(end, order)
-            columns[f"wait_s_mean{suffix}"] = self._mean_wait_s.known(end, order)
+            columns[f"utilization{suffix}"] = self._utilization.select_field(end, order)
+            columns[f"wait_s_mean{suffix}"] = self._mean_wait_s.select_field(end, order)
             columns[f"wait_s_p99{suffix}"] = [getattr(p99, end) for p99 in p99s]
         return columns
 
@@ -248,7 +248,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             return Estimate(reason=reason)
         histograms = (table.waits(row) for table, row in self._find_rows(index))
         p99s_ps = (compute_sparse_quantile(histogram, 0.99) for histogram in histograms)
-        return estimate_mean(map(ps_to_seconds, p99s_ps)).within(0)
+        return estimate_mean(map(ps_to_seconds, p99s_ps)).clip(0)
 
 
 def _add_node_cpus(table: ResourceTable, *, brief: bool) -> ResourceTable:
@@ -314,7 +314,7 @@ def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
     }
     smt = smt_by_cpu.get(name, (1, 1.0))
     utilization = resources[name].utilization
-    headroom = utilization.falling(
+    headroom = utilization.map_decreasing(
         lambda busy: (
             compute_smt_throughput(1, *smt) / compute_smt_throughput(busy, *smt) - 1
             if busy > 0

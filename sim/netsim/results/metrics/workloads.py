@@ -115,10 +115,10 @@ def _compute_metrics(
 
     def estimate(path: str, measure_batch: Callable[[slice], float | None]) -> Estimate:
         if len(runs) > 1:
-            return estimate_mean(samples[path]).within(0)
+            return estimate_mean(samples[path]).clip(0)
         return estimate_by_batch_means(
             samples[path][0], [measure_batch(batch) for batch in batches]
-        ).within(0)
+        ).clip(0)
 
     def estimate_rate(path: str, count_by_slice: Ints) -> Estimate:
         return estimate(
@@ -130,7 +130,7 @@ def _compute_metrics(
         )
 
     def estimate_if_sampled(path: str) -> Estimate | None:
-        return estimate_mean(samples[path]).within(0) if path in samples else None
+        return estimate_mean(samples[path]).clip(0) if path in samples else None
 
     latency_s = {
         "mean": estimate(
@@ -150,9 +150,9 @@ def _compute_metrics(
         completed=outcomes[0],
         failed=sum(outcomes[1:-1]),
         errors={error: count for error, count in errors if count},
-        error_rate=error_rate.within(0, 1),
+        error_rate=error_rate.clip(0, 1),
         latency_s=latency_s,
-        outage_s=estimate_mean(samples["outage_s"]).within(0, duration_ps / PS_PER_S),
+        outage_s=estimate_mean(samples["outage_s"]).clip(0, duration_ps / PS_PER_S),
         jitter_s=estimate_if_sampled("jitter_s"),
         transfer_time_s=estimate_if_sampled("transfer_time_s"),
         speed_bps=estimate_if_sampled("speed_bps"),
@@ -189,7 +189,7 @@ def _estimate_percentile(
         reason = message("estimate.few_requests", percentile=name, needed=needed, completed=fewest)
         return Estimate(reason=reason if fewest else REASON_NO_DATA)
     if len(runs) > 1:
-        return estimate_mean(values).within(0)
+        return estimate_mean(values).clip(0)
     run, value = runs[0], values[0] or 0.0
     if quantile >= 1:
         return Estimate(value, reason=REASON_SINGLE_RUN)
@@ -207,7 +207,7 @@ def _estimate_attribution(runs: Sequence[WorkloadRecord], percentile: str) -> di
     splits = [split for run in runs if (split := attribute_latency_s(run, quantile)) is not None]
     stages = sorted({stage for split in splits for stage in split})
     return {
-        stage: estimate_mean(split.get(stage, 0.0) for split in splits).within(0)
+        stage: estimate_mean(split.get(stage, 0.0) for split in splits).clip(0)
         for stage in stages
     }
 

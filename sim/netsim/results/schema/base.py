@@ -37,7 +37,7 @@ class SampledEstimate(Estimate):
     @classmethod
     def from_samples(cls, samples: Sequence[float | None], minimum: float = 0) -> Self:
         """Estimate the mean of the known samples, with the interval clipped at `minimum`."""
-        mean = estimate_mean(samples).within(minimum)
+        mean = estimate_mean(samples).clip(minimum)
         return cls(mean.value, mean.low, mean.high, mean.reason, tuple(samples))
 
 

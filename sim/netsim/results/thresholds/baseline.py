@@ -31,7 +31,7 @@ class BaselineSamples(NamedTuple):
         """Return the change of a metric from the baseline, or None if either side lacks it."""
         if path not in self.baseline or path not in self.current:
             return None
-        return compare_means(self.baseline[path], self.current[path], self.is_paired)
+        return compare_means(self.baseline[path], self.current[path], paired=self.is_paired)
 
 
 def evaluate_relative_limit(
@@ -65,7 +65,7 @@ def evaluate_largest_regression(
         for name in workloads
         for path, metric in COMPARED_METRICS.items()
         if (metric_change := samples.compute_change(f"workloads.{name}.{path}")) is not None
-        and None not in (metric_change.a, metric_change.b)
+        and None not in (metric_change.baseline_mean, metric_change.candidate_mean)
     ]
     if not verdicts:
         return build_verdict(
@@ -98,7 +98,7 @@ def _evaluate_change(
         has_increased = not negate and (metric_change.difference.low or 0) > 0
         status: Status = "fail" if has_increased else "inconclusive"
         return build_verdict(threshold, status, REASON_ZERO_BASELINE, match=match)
-    estimate = relative.falling(operator.neg) if negate else relative
+    estimate = relative.map_decreasing(operator.neg) if negate else relative
     return evaluate_estimate(threshold, estimate, runs, match)
 
 

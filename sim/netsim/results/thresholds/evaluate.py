@@ -123,7 +123,7 @@ def _evaluate_failover(threshold: Threshold, metrics: RunMetrics) -> ThresholdRe
     if missed := evaluate_missed_milestone(threshold, milestone, metrics.records):
         return missed
     times_s = collect_worst_times_s(metrics.records, milestone)
-    estimate = estimate_quantile_over_runs(times_s, RUN_QUANTILES[threshold.detail]).within(0)
+    estimate = estimate_quantile_over_runs(times_s, RUN_QUANTILES[threshold.detail]).clip(0)
     return evaluate_estimate(threshold, estimate, len(metrics.records))
 
 
@@ -138,7 +138,7 @@ def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estim
     if name not in metrics.resources:
         return Estimate(reason=REASON_NO_DATA)
     if threshold.metric == "drops":
-        return estimate_mean(metrics.resources.get_samples(name)["drops"]).within(0)
+        return estimate_mean(metrics.resources.get_samples(name)["drops"]).clip(0)
     resource = metrics.resources[name]
     return resource.wait_s["mean"] if threshold.metric == "wait" else resource.utilization
 
@@ -147,6 +147,6 @@ def _get_workload_estimate(threshold: Threshold, workload: WorkloadMetrics) -> E
     path = get_workload_metric(threshold).path
     samples = workload.samples.get(path, [])
     if threshold.metric == "outage":
-        return estimate_quantile_over_runs(samples, RUN_QUANTILES[threshold.detail]).within(0)
+        return estimate_quantile_over_runs(samples, RUN_QUANTILES[threshold.detail]).clip(0)
     # The request counts have samples, but no estimate of their own.
-    return workload.get_estimates().get(path) or estimate_mean(samples).within(0)
+    return workload.get_estimates().get(path) or estimate_mean(samples).clip(0)
