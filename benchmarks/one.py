@@ -47,12 +47,13 @@ def fluid(hosts: int, count: int, ends: str = "") -> dict[str, float]:
     """Transfers at max-min fair rates, each begin and end solved; when each one ended goes into a file, if one is named."""
     import numpy as np
 
-    from netsim.simulation.analytic.fluid import run
+    from netsim.simulation.analytic.fluid import FluidSimulation
 
-    run(np.full(8, LINK_BYTES_PER_S), transfers(4, 20))
+    FluidSimulation(np.full(8, LINK_BYTES_PER_S), transfers(4, 20)).advance()
     found = transfers(hosts, count)
     began = time.perf_counter()
-    played = run(np.full(2 * hosts, LINK_BYTES_PER_S), found)
+    played = FluidSimulation(np.full(2 * hosts, LINK_BYTES_PER_S), found)
+    played.advance()
     wall = time.perf_counter() - began
     if ends:
         np.savetxt(ends, played.ends_s, "%.17g")

@@ -39,7 +39,11 @@ def write(hosts: int, found: Transfers, path: Path) -> None:
     """``hosts transfers``, then a line ``start_s from to bytes`` for each."""
     lines = [f"{hosts} {len(found.starts_s)}"]
     for start, size, a, b in zip(
-        found.starts_s, found.sizes_bytes, found.paths[::2], found.paths[1::2], strict=True
+        found.starts_s,
+        found.sizes_bytes,
+        found.path_resources[::2],
+        found.path_resources[1::2],
+        strict=True,
     ):
         lines.append(f"{float(start)!r} {a // 2} {b // 2} {size:.0f}")
     path.write_text("\n".join(lines) + "\n")

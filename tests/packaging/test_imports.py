@@ -122,7 +122,9 @@ def project() -> dict:
 
 
 def test_every_import_is_declared(imported_distributions: set[str], project: dict) -> None:
-    optional = [name for extra in FEATURE_EXTRAS for name in project["optional-dependencies"][extra]]
+    optional = [
+        name for extra in FEATURE_EXTRAS for name in project["optional-dependencies"][extra]
+    ]
     assert imported_distributions <= set(map(normalize_name, project["dependencies"] + optional))
 
 

@@ -1,4 +1,4 @@
-"""Scenarios of bulk transfers from numbers, for comparing the flow engine with the fast one."""
+"""Random bulk-transfer scenarios, for comparing the flow engine with the fast engine."""
 
 from __future__ import annotations
 
@@ -8,10 +8,12 @@ from netsim.analysis.loading import loads
 from netsim.scenario.schema.root import Scenario
 
 
-def generate_scenario(number: int) -> Scenario:
-    """The scenario of this number: one to three transfers between the nodes of two groups or from the outside through the mesh, over
-    cards of 1 to 25 Gbit/s, some with encryption or without offloads; some end within the run."""
-    rng = random.Random(number)
+def generate_scenario(seed: int) -> Scenario:
+    """Return a scenario with one to three transfers, between nodes or from external clients.
+
+    NICs range from 1 to 25 Gbit/s. Some scenarios use encryption or have no offloads.
+    """
+    rng = random.Random(seed)
     cores = rng.choice([2, 4, 8, 16])
     rate = rng.choice([1, 10, 10, 25])
     offloads = rng.choice(["", "", "", ", offloads: []", ", offloads: [tso, gro]"])
@@ -19,7 +21,8 @@ def generate_scenario(number: int) -> Scenario:
     front, back = rng.randint(1, 3), rng.randint(1, 3)
     services = "".join(
         f"  {name}: {{replicas: {rng.randint(1, 3)}, networks: [net], work: {{cpu: 0s}}, "
-        f"placement: {{constraints: [node.role == {role}]}}, ports: [{{published: 808{k}, target: 80}}]}}\n"
+        f"placement: {{constraints: [node.role == {role}]}}, "
+        f"ports: [{{published: 808{k}, target: 80}}]}}\n"
         for k, (name, role) in enumerate([("a", "manager"), ("b", "worker"), ("c", "worker")])
     )
     load = ""
@@ -29,13 +32,15 @@ def generate_scenario(number: int) -> Scenario:
         )
         port = f":808{'abc'.index(target)}" if source == "outside" else ""
         load += (
-            f'  copy{k}: {{from: {source}, to: "{target}{port}", bulk: {rng.choice(["1TiB", "1TiB", "200MB", "50MB"])}, '
-            f"start: {rng.choice(['0s', '0s', '200ms'])}, flows: {rng.choice([1, 2, 4, 8, 20])}, "
+            f'  copy{k}: {{from: {source}, to: "{target}{port}", '
+            f"bulk: {rng.choice(['1TiB', '1TiB', '200MB', '50MB'])}, "
+            f"start: {rng.choice(['0s', '0s', '200ms'])}, "
+            f"flows: {rng.choice([1, 2, 4, 8, 20])}, "
             f"connection: {{congestion: {rng.choice(['cubic', 'cubic', 'reno'])}}}}}\n"
         )
     return loads(
         f"""netsim: 1
-name: bulk-{number}
+name: bulk-{seed}
 duration: 2s
 warmup: 0s
 runs: 1

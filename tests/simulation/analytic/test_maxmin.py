@@ -1,4 +1,4 @@
-"""Max-min fair rates: against plain progressive filling, and as fluid over time."""
+"""The incremental max-min solver, compared with naive progressive filling and with SimGrid."""
 
 from __future__ import annotations
 
@@ -7,15 +7,14 @@ from random import Random
 import numpy as np
 
 from netsim.simulation.analytic import fluid
-from netsim.simulation.analytic.maxmin import make, place, solve_all
 from tests.helpers import ROOT
 
 INF = float("inf")
-Flow = tuple[dict[int, float], float, float]  # station -> use, weight, cap
+Flow = tuple[dict[int, float], float, float]  # Coefficients by resource, weight, maximum rate.
 
 
-def plain_filling(capacities: list[float], flows: list[Flow]) -> list[float]:
-    """Raise all levels together; freeze who is at a cap or at a full station; until nobody grows."""
+def solve_rates_naively(capacities: list[float], flows: list[Flow]) -> list[float]:
+    """Raise all levels together, and freeze each flow at its maximum or a saturated resource."""
     rates = [0.0] * len(flows)
     growing = set(range(len(flows)))
     while growing:
@@ -45,143 +44,158 @@ def plain_filling(capacities: list[float], flows: list[Flow]) -> list[float]:
     return rates
 
 
-def problem(chance: Random) -> tuple[list[float], list[Flow]]:
-    """Up to 12 flows over up to 7 stations."""
-    found = chance.choices([0.0, 1.0, 3.0, 7.5, 10.0, 1e9], k=chance.randint(1, 7))
+def generate_problem(rng: Random) -> tuple[list[float], list[Flow]]:
+    """Return random capacities of up to 7 resources, and up to 12 flows over them."""
+    capacities = rng.choices([0.0, 1.0, 3.0, 7.5, 10.0, 1e9], k=rng.randint(1, 7))
     flows = []
-    for _ in range(chance.randint(1, 12)):
-        path = chance.sample(range(len(found)), chance.randint(1, min(4, len(found))))
-        use = {s: chance.choice([1.0, 1.0, 0.5, 2.25]) for s in sorted(path)}
+    for _ in range(rng.randint(1, 12)):
+        path = rng.sample(range(len(capacities)), rng.randint(1, min(4, len(capacities))))
+        coefficients = {s: rng.choice([1.0, 1.0, 0.5, 2.25]) for s in sorted(path)}
         flows.append(
-            (use, chance.choice([1.0, 1.0, 2.0, 0.3]), chance.choice([INF, INF, 0.7, 2.0]))
+            (coefficients, rng.choice([1.0, 1.0, 2.0, 0.3]), rng.choice([INF, INF, 0.7, 2.0]))
         )
-    return found, flows
+    return capacities, flows
 
 
-def solved(found: list[float], flows: list[Flow]) -> np.ndarray:
-    net = make(np.array(found), len(flows), 4)
-    for f, (use, weight, cap) in enumerate(flows):
-        place(net, f, np.array(list(use)), np.array(list(use.values())), weight, cap)
-    solve_all(net)
-    return net.f_rate
+def simulate(
+    capacities: np.ndarray, flows: fluid.Transfers, until_s: float = INF
+) -> fluid.FluidSimulation:
+    simulation = fluid.FluidSimulation(capacities, flows)
+    simulation.advance(until_s)
+    return simulation
 
 
-def test_rates_are_those_of_plain_filling() -> None:
-    chance = Random(1)
+def solve_rates(capacities: list[float], flows: list[Flow]) -> np.ndarray:
+    """Return the rates of flows that all start at time 0."""
+    simultaneous = build_transfers([(0.0, 1.0, flow) for flow in flows])
+    return simulate(np.array(capacities), simultaneous, 0.0).rates_bytes_per_s
+
+
+def test_rates_match_naive_progressive_filling() -> None:
+    rng = Random(1)
     for number in range(1000):
-        found, flows = problem(chance)
-        expected = plain_filling(found, flows)
+        capacities, flows = generate_problem(rng)
+        expected = solve_rates_naively(capacities, flows)
         np.testing.assert_allclose(
-            solved(found, flows), expected, rtol=1e-9, atol=1e-12, err_msg=str(number)
+            solve_rates(capacities, flows), expected, rtol=1e-9, atol=1e-12, err_msg=str(number)
         )
 
 
-def transfers(flows: list[tuple[float, float, Flow]]) -> fluid.Transfers:
+def build_transfers(flows: list[tuple[float, float, Flow]]) -> fluid.Transfers:
     flows = sorted(flows, key=lambda row: row[0])
-    offsets = np.cumsum([0] + [len(use) for _, _, (use, _, _) in flows])
+    offsets = np.cumsum([0] + [len(coefficients) for _, _, (coefficients, _, _) in flows])
     return fluid.Transfers(
         np.array([start for start, _, _ in flows]),
         np.array([size for _, size, _ in flows]),
         offsets,
-        np.array([s for _, _, (use, _, _) in flows for s in use], np.int64),
-        np.array([u for _, _, (use, _, _) in flows for u in use.values()]),
+        np.array([s for _, _, (coefficients, _, _) in flows for s in coefficients], np.int64),
+        np.array([u for _, _, (coefficients, _, _) in flows for u in coefficients.values()]),
         np.array([w for _, _, (_, w, _) in flows]),
         np.array([c for _, _, (_, _, c) in flows]),
     )
 
 
-def plain_fluid(found: list[float], flows: list[tuple[float, float, Flow]]) -> list[float]:
-    """The same over time, everything solved anew at every event."""
+def simulate_naively(
+    capacities: list[float], flows: list[tuple[float, float, Flow]]
+) -> list[float]:
+    """Return the end times, solving all rates from scratch at every event."""
     flows = sorted(flows, key=lambda row: row[0])
     left = [size for _, size, _ in flows]
-    ends, now, active, following = [float("nan")] * len(flows), 0.0, [], 0
-    while active or following < len(flows):
+    ends, now, active, next_flow = [float("nan")] * len(flows), 0.0, [], 0
+    while active or next_flow < len(flows):
         rates = (
-            dict(zip(active, plain_filling(found, [flows[f][2] for f in active]), strict=True))
+            dict(
+                zip(
+                    active,
+                    solve_rates_naively(capacities, [flows[f][2] for f in active]),
+                    strict=True,
+                )
+            )
             if active
             else {}
         )
-        over = (
+        next_end = (
             min(((now + left[f] / rates[f] if rates[f] > 0 else INF), f) for f in active)
             if active
             else (INF, -1)
         )
-        begins = flows[following][0] if following < len(flows) else INF
-        at = min(over[0], begins)
+        next_start = flows[next_flow][0] if next_flow < len(flows) else INF
+        at = min(next_end[0], next_start)
         if at == INF:
             break
         for f in active:
             left[f] -= rates[f] * (at - now)
         now = at
-        if over[0] <= begins:
-            ends[over[1]] = now
-            active.remove(over[1])
+        if next_end[0] <= next_start:
+            ends[next_end[1]] = now
+            active.remove(next_end[1])
         else:
-            active.append(following)
-            following += 1
+            active.append(next_flow)
+            next_flow += 1
     return ends
 
 
-def test_fluid_over_time_is_that_of_solving_everything_anew() -> None:
-    """Only what a change touches is solved; 40 random nets of 60 transfers, rates from 1 to 1000 links."""
+def test_end_times_match_solving_from_scratch() -> None:
     rng = np.random.default_rng(3)
     for _ in range(40):
-        stations = int(rng.integers(2, 14))
-        found = rng.choice([1.0, 2.0, 5.0], stations).tolist()
+        resources = int(rng.integers(2, 14))
+        capacities = rng.choice([1.0, 2.0, 5.0], resources).tolist()
         flows = []
         for _ in range(60):
-            path = rng.choice(stations, int(rng.integers(1, min(4, stations) + 1)), replace=False)
-            use = {int(s): float(rng.choice([1.0, 0.5])) for s in path}
+            path = rng.choice(resources, int(rng.integers(1, min(4, resources) + 1)), replace=False)
+            coefficients = {int(s): float(rng.choice([1.0, 0.5])) for s in path}
             cap = INF if rng.random() < 0.7 else float(rng.uniform(0.05, 1))
             flows.append(
                 (
                     float(rng.exponential(8)),
                     float(rng.exponential(1)),
-                    (use, float(rng.choice([1, 3])), cap),
+                    (coefficients, float(rng.choice([1, 3])), cap),
                 )
             )
-        played = fluid.run(np.array(found), transfers(flows))
-        np.testing.assert_allclose(played.ends_s, plain_fluid(found, flows), rtol=1e-9)
+        simulation = simulate(np.array(capacities), build_transfers(flows))
+        np.testing.assert_allclose(
+            simulation.ends_s, simulate_naively(capacities, flows), rtol=1e-9
+        )
 
 
-def test_stations_are_as_busy_as_their_bytes_say() -> None:
+def test_busy_time_equals_bytes_times_coefficient() -> None:
     flows = [(float(i), 2.0, ({0: 1.0, 1: 0.5}, 1.0, INF)) for i in range(5)]
-    played = fluid.run(np.array([4.0, 4.0]), transfers(flows), 10.0)
-    np.testing.assert_allclose(played.used, [10 / 40, 5 / 40])
-    np.testing.assert_allclose(played.ends_s, [0.5, 1.5, 2.5, 3.5, 4.5])
+    simulation = simulate(np.array([4.0, 4.0]), build_transfers(flows), 10.0)
+    np.testing.assert_allclose(simulation.busy_s, [10, 5])
+    np.testing.assert_allclose(simulation.ends_s, [0.5, 1.5, 2.5, 3.5, 4.5])
 
 
-def test_more_transfers_than_slots() -> None:
-    """More than a thousand at once share one link: all end together, and the last bytes are out when they have to be."""
+def test_slots_grow_with_concurrent_transfers() -> None:
+    """Equal transfers that share one link all end together, when the link has sent their total."""
     flows = [(0.0, 1.0, ({0: 1.0}, 1.0, INF)) for _ in range(1200)]
-    played = fluid.run(np.array([1.0]), transfers(flows))
-    assert fluid.SLOTS < 1200
-    np.testing.assert_allclose(played.ends_s, 1200.0, rtol=1e-9)
+    simulation = simulate(np.array([1.0]), build_transfers(flows))
+    assert fluid.INITIAL_SLOTS < 1200
+    np.testing.assert_allclose(simulation.ends_s, 1200.0, rtol=1e-9)
 
 
-def test_a_change_is_solved_where_it_reaches() -> None:
-    """A thousand pairs of hosts that share nothing: each event solves one or two flows, not a thousand."""
+def test_event_recomputes_only_affected_flows() -> None:
+    """With 1,000 independent pairs of hosts, each event affects only one or two flows."""
     flows = [
         (i * 1e-3, 5.0, ({2 * (i % 1000): 1.0, 2 * (i % 1000) + 1: 1.0}, 1.0, INF))
         for i in range(4000)
     ]
-    played = fluid.run(np.full(2000, 10.0), transfers(flows))
-    assert played.solved < 3 * played.solutions
+    simulation = simulate(np.full(2000, 10.0), build_transfers(flows))
+    assert simulation.flows_per_solution < 3
 
 
-def test_ends_are_those_of_simgrid() -> None:
+def test_end_times_match_simgrid() -> None:
     path = ROOT / "tests" / "data" / "simgrid" / "star.csv"
     rows = np.genfromtxt(path, delimiter=",", names=True)
     flows = [
         (r["start_s"], r["bytes"], ({2 * int(r["from"]): 1.0, 2 * int(r["to"]) + 1: 1.0}, 1.0, INF))
         for r in rows
     ]
-    played = fluid.run(np.full(24, 1.25e9), transfers(flows))
-    np.testing.assert_allclose(played.ends_s, rows["end_s"], rtol=1e-9)
+    simulation = simulate(np.full(24, 1.25e9), build_transfers(flows))
+    np.testing.assert_allclose(simulation.ends_s, rows["end_s"], rtol=1e-9)
 
 
-def filled(capacities: np.ndarray, paths: np.ndarray) -> np.ndarray:
-    """Progressive filling of flows over two stations each, of weight 1 and without caps: everything, at every step."""
+def solve_two_hop_rates(capacities: np.ndarray, paths: np.ndarray) -> np.ndarray:
+    """Vectorized progressive filling, for unweighted and uncapped flows over two resources."""
     rates, growing = np.zeros(len(paths)), np.ones(len(paths), bool)
     while growing.any():
         fixed = np.zeros(len(capacities))
@@ -197,13 +211,13 @@ def filled(capacities: np.ndarray, paths: np.ndarray) -> np.ndarray:
     return rates
 
 
-def test_rates_after_many_changes_are_those_of_filling_everything() -> None:
-    """Three hundred hosts: the rates of all that is under way, each a result of thousands of changes solved piece by piece."""
+def test_rates_stay_exact_after_many_events() -> None:
+    """Errors must not accumulate over thousands of incremental solutions."""
     rng = np.random.default_rng(5)
     hosts, count = 300, 6000
     source = rng.integers(0, hosts, count)
     paths = np.stack([2 * source, 2 * ((source + rng.integers(1, hosts, count)) % hosts) + 1], 1)
-    what = fluid.Transfers(
+    transfers = fluid.Transfers(
         np.cumsum(rng.exponential(1 / count, count)),
         rng.exponential(0.85 * hosts / count, count),
         np.arange(0, 2 * count + 1, 2),
@@ -213,9 +227,11 @@ def test_rates_after_many_changes_are_those_of_filling_everything() -> None:
         np.full(count, INF),
     )
     for until in (0.3, 0.6, 0.9):
-        played = fluid.run(np.ones(2 * hosts), what, until)
-        there = (what.starts_s <= until) & np.isnan(played.ends_s)
-        assert there.sum() > 300
+        simulation = simulate(np.ones(2 * hosts), transfers, until)
+        is_active = (transfers.starts_s <= until) & np.isnan(simulation.ends_s)
+        assert is_active.sum() > 300
         np.testing.assert_allclose(
-            played.rates_bps[there], filled(np.ones(2 * hosts), paths[there]), rtol=1e-9
+            simulation.rates_bytes_per_s[is_active],
+            solve_two_hop_rates(np.ones(2 * hosts), paths[is_active]),
+            rtol=1e-9,
         )

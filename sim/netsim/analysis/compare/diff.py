@@ -162,10 +162,15 @@ def _test_metrics(pairs: Sequence[_SamplePair], *, paired: bool) -> Iterator[Met
         test = compare_means(pair.a, pair.b, paired=paired)
         is_known = any(value is not None for value in (*pair.a, *pair.b))
         is_idle = not pair.is_judged and pair.unit == "share"
-        is_idle = is_idle and max(test.baseline_mean or 0.0, test.candidate_mean or 0.0) < _MIN_UTILIZATION
+        is_idle = (
+            is_idle
+            and max(test.baseline_mean or 0.0, test.candidate_mean or 0.0) < _MIN_UTILIZATION
+        )
         if is_known and not is_idle:
             tests.append((pair, test))
-    adjusted = iter(adjust_p_values_holm([test.p_value for _, test in tests if test.p_value is not None]))
+    adjusted = iter(
+        adjust_p_values_holm([test.p_value for _, test in tests if test.p_value is not None])
+    )
     for pair, test in tests:
         metric = MetricChange(
             metric=pair.metric,

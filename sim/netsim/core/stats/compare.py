@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 from netsim.core.messages import message
 from netsim.core.stats.intervals import (
-    compute_mean_and_variance,
     CONFIDENCE_LEVEL,
     Estimate,
+    compute_mean_and_variance,
     t_quantile,
 )
 

@@ -207,8 +207,7 @@ def _estimate_attribution(runs: Sequence[WorkloadRecord], percentile: str) -> di
     splits = [split for run in runs if (split := attribute_latency_s(run, quantile)) is not None]
     stages = sorted({stage for split in splits for stage in split})
     return {
-        stage: estimate_mean(split.get(stage, 0.0) for split in splits).clip(0)
-        for stage in stages
+        stage: estimate_mean(split.get(stage, 0.0) for split in splits).clip(0) for stage in stages
     }
 
 

@@ -1,286 +1,224 @@
-"""Transfers as fluid: each has so many bytes to move at its max-min fair rate; rates change as others begin and end."""
+"""Transfers as fluids: each moves its bytes at its max-min fair rate.
 
-# mypy: disable-error-code="no-untyped-def,no-untyped-call,untyped-decorator"
+The only events are the start and the end of a transfer. Rates are constant in between.
+"""
+
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
 
 from netsim.core.arrays import Floats, Ints
 from netsim.core.jit.compiled import entry_point
-from netsim.simulation.analytic.maxmin import Net, make, place, settle, solve, touch, unlink
+from netsim.simulation.analytic import maxmin
+from netsim.simulation.analytic.maxmin import FlowNetwork
 
-SLOTS = 1024  # for transfers at one time, to begin with
-
-
-class Work(NamedTuple):
-    """What is left of each transfer in a slot, and a heap of the slots by the time at which they end."""
-
-    left: Floats  # by slot, at ``since``
-    since: Floats
-    ends: Floats
-    who: Ints  # the transfer in a slot
-    heap: Ints
-    at: Ints  # a slot's place in the heap; -1: in none
-    free: Ints
-    counts: Ints  # slots in the heap, free slots, solutions, flows solved
+#: Room for this many concurrent transfers at first. It doubles whenever it runs out.
+INITIAL_SLOTS = 1024
+#: The indices into `ActiveTransfers.counters`.
+ACTIVE_COUNT, STARTED_COUNT, SOLUTION_COUNT, SOLVED_FLOW_COUNT = range(4)
 
 
-def work(slots: int) -> Work:
-    """No transfers."""
-    return Work(
-        np.zeros(slots),
-        np.zeros(slots),
-        np.zeros(slots),
-        np.zeros(slots, np.int64),
-        np.zeros(slots, np.int64),
-        np.full(slots, -1, np.int64),
-        np.arange(slots - 1, -1, -1, dtype=np.int64),
-        np.array([0, slots, 0, 0], np.int64),
-    )
+class Transfers(NamedTuple):
+    """The transfers to simulate, sorted by start time.
 
-
-def up(w, i):
-    slot = w.heap[i]
-    while i > 0 and w.ends[w.heap[(i - 1) >> 1]] > w.ends[slot]:
-        w.heap[i] = w.heap[(i - 1) >> 1]
-        w.at[w.heap[i]] = i
-        i = (i - 1) >> 1
-    w.heap[i] = slot
-    w.at[slot] = i
-
-
-def down(w, i):
-    slot, size = w.heap[i], w.counts[0]
-    while True:
-        j = 2 * i + 1
-        if j >= size:
-            break
-        if j + 1 < size and w.ends[w.heap[j + 1]] < w.ends[w.heap[j]]:
-            j += 1
-        if w.ends[w.heap[j]] >= w.ends[slot]:
-            break
-        w.heap[i] = w.heap[j]
-        w.at[w.heap[i]] = i
-        i = j
-    w.heap[i] = slot
-    w.at[slot] = i
-
-
-def put(w, slot):
-    if w.at[slot] < 0:
-        w.heap[w.counts[0]] = slot
-        w.at[slot] = w.counts[0]
-        w.counts[0] += 1
-    up(w, w.at[slot])
-    down(w, w.at[slot])
-
-
-def drop(w, slot):
-    i = w.at[slot]
-    w.at[slot] = -1
-    w.counts[0] -= 1
-    if i < w.counts[0]:
-        other = w.heap[w.counts[0]]
-        w.heap[i] = other
-        w.at[other] = i
-        up(w, i)
-        down(w, w.at[other])
-
-
-def take_over(net, w, stations, flows, now):
-    """The new rates hold from now on."""
-    for i in range(flows):
-        f = net.flows[i]
-        if net.f_next[f] != net.f_rate[f]:
-            w.left[f] -= net.f_rate[f] * (now - w.since[f])
-            w.since[f] = now
-            net.f_rate[f] = net.f_next[f]
-            w.ends[f] = now + max(0.0, w.left[f]) / net.f_rate[f] if net.f_rate[f] > 0 else np.inf
-            put(w, f)
-    settle(net, stations, flows, now)
-    w.counts[2] += 1
-    w.counts[3] += flows
-
-
-def begin(net, w, transfer, now, size, path, use, weight, cap):
-    """A transfer begins; -1 if there is no slot for it."""
-    if w.counts[1] == 0:
-        return -1
-    w.counts[1] -= 1
-    f = w.free[w.counts[1]]
-    place(net, f, path, use, weight, cap)
-    w.who[f] = transfer
-    w.left[f] = size
-    w.since[f] = now
-    w.ends[f] = np.inf
-    put(w, f)
-    stations = 0
-    for i in range(len(path)):
-        stations = touch(net, path[i], stations)
-    stations, flows = solve(net, stations, 0)
-    take_over(net, w, stations, flows, now)
-    return f
-
-
-def end(net, w, f, now):
-    """A transfer ends; its slot is free."""
-    drop(w, f)
-    unlink(net, f)
-    stations = 0
-    for k in range(f << net.bits[0], (f << net.bits[0]) + net.f_places[f]):
-        stations = touch(net, net.n_station[k], stations)
-    net.f_places[f] = 0
-    net.f_rate[f] = 0.0
-    stations, flows = solve(net, stations, 0)
-    take_over(net, w, stations, flows, now)
-    w.free[w.counts[1]] = f
-    w.counts[1] += 1
-
-
-@entry_point
-def play(net, w, first, until, starts, sizes, offsets, paths, uses, weights, caps, ends):
-    """Begin and end transfers up to a time. ``first``: the next transfer to begin, of those in order of ``starts``;
-    ``offsets``: where each one's path stands in ``paths`` and ``uses``. The next one to begin, or, if there is no
-    slot for it, minus it less one."""
-    while True:
-        begins = starts[first] if first < len(starts) else np.inf
-        over = w.ends[w.heap[0]] if w.counts[0] else np.inf
-        if min(begins, over) > until or (begins == np.inf and over == np.inf):
-            return first
-        if over <= begins:
-            f = w.heap[0]
-            ends[w.who[f]] = over
-            end(net, w, f, over)
-        else:
-            a, b = offsets[first], offsets[first + 1]
-            done = begin(
-                net,
-                w,
-                first,
-                begins,
-                sizes[first],
-                paths[a:b],
-                uses[a:b],
-                weights[first],
-                caps[first],
-            )
-            if done < 0:
-                return -1 - first
-            first += 1
-
-
-@dataclass(frozen=True, slots=True)
-class Transfers:
-    """Transfers in order of their ``starts_s``: ``sizes`` in bytes, weights, caps (bytes/s, inf: none), and paths in
-    rows: that of transfer i is ``paths[offsets[i]:offsets[i + 1]]``, with the use of each station by one byte/s."""
+    Attributes:
+        starts_s: The start time of each transfer.
+        sizes_bytes: The size of each transfer.
+        path_offsets: Transfer i uses entries `path_offsets[i]:path_offsets[i + 1]` of the next two
+            arrays.
+        path_resources: The indices of the resources on the paths.
+        path_coefficients: The capacity that one byte per second uses at each of those resources.
+        weights: The weight of each transfer in fair sharing.
+        max_rates_bytes_per_s: The maximum rate of each transfer. It can be infinite.
+    """
 
     starts_s: Floats
     sizes_bytes: Floats
-    offsets: Ints
-    paths: Ints
-    uses: Floats
+    path_offsets: Ints
+    path_resources: Ints
+    path_coefficients: Floats
     weights: Floats
-    caps_bps: Floats
+    max_rates_bytes_per_s: Floats
 
 
-@dataclass(frozen=True, slots=True)
-class Played:
-    """When each transfer ended (s; nan: not until the end), its rate at the end (bytes/s; 0: it is not there), and of
-    each station the mean use of its capacity."""
+class ActiveTransfers(NamedTuple):
+    """The progress of the transfers under way, by their slot in the `FlowNetwork`."""
 
-    ends_s: Floats
-    rates_bps: Floats
-    used: Floats
-    solutions: int
-    solved: int
+    transfer_index: Ints
+    remaining_bytes: Floats  # At the time `updated_at_s`.
+    updated_at_s: Floats
+    expected_end_s: Floats  # At the current rate.
+    heap_position: Ints
+    #: The active slots as a heap ordered by `expected_end_s`, followed by the free slots.
+    slots: Ints
+    counters: Ints
 
 
-class Fluid:
-    """All transfers over stations of these capacities (bytes/s, or whatever ``uses`` count in), up to some time."""
+def _create_active_transfers(slots: int) -> ActiveTransfers:
+    return ActiveTransfers(
+        transfer_index=np.zeros(slots, np.int64),
+        remaining_bytes=np.zeros(slots),
+        updated_at_s=np.zeros(slots),
+        expected_end_s=np.zeros(slots),
+        heap_position=np.arange(slots, dtype=np.int64),
+        slots=np.arange(slots, dtype=np.int64),
+        counters=np.zeros(4, np.int64),
+    )
 
-    def __init__(self, capacities: Floats, what: Transfers) -> None:
-        self.what = what
-        width = int(np.max(np.diff(what.offsets), initial=1))
-        self._net, self._work = make(capacities, SLOTS, width), work(SLOTS)
-        self.ends_s = np.full(len(what.starts_s), np.nan)
-        self._next, self.now_s = 0, 0.0
 
-    def to(self, until_s: float) -> None:
-        """Go on to a time (s), or to the end of all (inf)."""
-        what = self.what
-        while True:
-            status = int(
-                play(
-                    self._net,
-                    self._work,
-                    self._next,
-                    until_s,
-                    what.starts_s,
-                    what.sizes_bytes,
-                    what.offsets,
-                    what.paths,
-                    what.uses,
-                    what.weights,
-                    what.caps_bps,
-                    self.ends_s,
-                )
-            )
-            if status >= 0:
-                break
-            self._next = -1 - status
-            self._net, self._work = _grown(self._net, self._work)
-        self._next = status
+def _swap_in_heap(active: ActiveTransfers, i: int, j: int) -> None:
+    active.slots[i], active.slots[j] = active.slots[j], active.slots[i]
+    active.heap_position[active.slots[i]], active.heap_position[active.slots[j]] = i, j
+
+
+def _restore_heap_order(active: ActiveTransfers, position: int) -> None:
+    """Move the slot at a heap position up or down after its expected end has changed."""
+    heap, ends_s, size = active.slots, active.expected_end_s, active.counters[ACTIVE_COUNT]
+    while position > 0 and ends_s[heap[(position - 1) >> 1]] > ends_s[heap[position]]:
+        _swap_in_heap(active, position, (position - 1) >> 1)
+        position = (position - 1) >> 1
+    while 2 * position + 1 < size:
+        child = 2 * position + 1
+        if child + 1 < size and ends_s[heap[child + 1]] < ends_s[heap[child]]:
+            child += 1
+        if ends_s[heap[child]] >= ends_s[heap[position]]:
+            break
+        _swap_in_heap(active, position, child)
+        position = child
+
+
+def _update_rates(
+    net: FlowNetwork, active: ActiveTransfers, changed_slot: int, now_s: float
+) -> None:
+    """Apply the new fair rates after the transfer in a slot has started or ended."""
+    resource_count, flow_count = maxmin.solve_around(net, changed_slot)
+    for i in range(flow_count):
+        slot = net.marked_flows[i]
+        rate = net.new_rate[slot]
+        if rate != net.rate[slot]:
+            active.remaining_bytes[slot] -= net.rate[slot] * (now_s - active.updated_at_s[slot])
+            active.updated_at_s[slot], net.rate[slot] = now_s, rate
+            remaining_bytes = max(0.0, active.remaining_bytes[slot])
+            active.expected_end_s[slot] = now_s + remaining_bytes / rate if rate > 0 else np.inf
+            _restore_heap_order(active, active.heap_position[slot])
+    maxmin.finish_solution(net, resource_count, flow_count, now_s)
+    active.counters[SOLUTION_COUNT] += 1
+    active.counters[SOLVED_FLOW_COUNT] += flow_count
+
+
+def _start_next_transfer(net: FlowNetwork, active: ActiveTransfers, transfers: Transfers) -> None:
+    index, slot = active.counters[STARTED_COUNT], active.slots[active.counters[ACTIVE_COUNT]]
+    active.counters[STARTED_COUNT] += 1
+    active.counters[ACTIVE_COUNT] += 1
+    first, end = transfers.path_offsets[index], transfers.path_offsets[index + 1]
+    maxmin.add_flow(
+        net,
+        slot,
+        transfers.path_resources[first:end],
+        transfers.path_coefficients[first:end],
+        transfers.weights[index],
+        transfers.max_rates_bytes_per_s[index],
+    )
+    active.transfer_index[slot], active.remaining_bytes[slot] = index, transfers.sizes_bytes[index]
+    # With an infinite end time, the slot is already in order at the end of the heap.
+    active.updated_at_s[slot], active.expected_end_s[slot] = transfers.starts_s[index], np.inf
+    _update_rates(net, active, slot, transfers.starts_s[index])
+
+
+def _end_first_transfer(net: FlowNetwork, active: ActiveTransfers, ends_s: Floats) -> None:
+    slot = active.slots[0]
+    ends_s[active.transfer_index[slot]] = active.expected_end_s[slot]
+    active.counters[ACTIVE_COUNT] -= 1
+    _swap_in_heap(active, 0, active.counters[ACTIVE_COUNT])
+    _restore_heap_order(active, 0)
+    maxmin.unlink_flow(net, slot)
+    _update_rates(net, active, slot, active.expected_end_s[slot])
+
+
+@entry_point
+def _run_events(
+    net: FlowNetwork, active: ActiveTransfers, transfers: Transfers, ends_s: Floats, until_s: float
+) -> bool:
+    """Start and end transfers up to a time. Return False if more slots are needed first."""
+    while True:
+        started, active_count = active.counters[STARTED_COUNT], active.counters[ACTIVE_COUNT]
+        next_start_s = transfers.starts_s[started] if started < len(ends_s) else np.inf
+        next_end_s = active.expected_end_s[active.slots[0]] if active_count else np.inf
+        next_event_s = min(next_start_s, next_end_s)
+        if next_event_s > until_s or next_event_s == np.inf:
+            return True
+        if next_end_s <= next_start_s:
+            _end_first_transfer(net, active, ends_s)
+        elif active_count == len(active.slots):
+            return False
+        else:
+            _start_next_transfer(net, active, transfers)
+
+
+class FluidSimulation:
+    """Transfers that share resources over time.
+
+    Args:
+        capacities: The capacity of each resource, in the unit of `Transfers.path_coefficients`.
+        transfers: The transfers.
+
+    Attributes:
+        ends_s: The completion time of each transfer, or NaN if it has not completed.
+        now_s: The time up to which the transfers have been simulated.
+    """
+
+    def __init__(self, capacities: Floats, transfers: Transfers) -> None:
+        self._transfers = transfers
+        self._max_path_length = int(np.max(np.diff(transfers.path_offsets), initial=1))
+        self._net = maxmin.create_network(capacities, INITIAL_SLOTS, self._max_path_length)
+        self._active = _create_active_transfers(INITIAL_SLOTS)
+        self.ends_s = np.full(len(transfers.starts_s), np.nan)
+        self.now_s = 0.0
+
+    def advance(self, until_s: float = np.inf) -> None:
+        """Simulate up to a time, or by default until no transfer can make progress."""
+        while not _run_events(self._net, self._active, self._transfers, self.ends_s, until_s):
+            self._double_slots()
         self.now_s = until_s if np.isfinite(until_s) else float(np.nanmax(self.ends_s, initial=0.0))
+
+    def _double_slots(self) -> None:
+        slots, old_arrays = 2 * len(self._active.slots), (*self._net, *self._active)
+        self._net = maxmin.create_network(self._net.capacity, slots, self._max_path_length)
+        self._active = _create_active_transfers(slots)
+        for old, new in zip(old_arrays, (*self._net, *self._active), strict=True):
+            new[: len(old)] = old
+
+    @property
+    def _active_slots(self) -> Ints:
+        return self._active.slots[: self._active.counters[ACTIVE_COUNT]]
 
     @property
     def busy_s(self) -> Floats:
-        """Of each station, the time integral of the capacity in use, until now."""
+        """The used capacity of each resource, integrated over the time so far."""
         net = self._net
-        return np.asarray(net.s_busy + net.s_used * (self.now_s - net.s_since))
+        return np.asarray(net.busy_s + net.used_capacity * (self.now_s - net.busy_until_s))
 
     @property
-    def rates_bps(self) -> Floats:
-        """The rate of each transfer now (bytes/s); 0: it is not there."""
-        rates, there = np.zeros(len(self.ends_s)), self._net.f_places > 0
-        rates[self._work.who[there]] = self._net.f_rate[there]
+    def rates_bytes_per_s(self) -> Floats:
+        """The current rate of each transfer. It is 0 for a transfer that is not under way."""
+        rates, slots = np.zeros(len(self.ends_s)), self._active_slots
+        rates[self._active.transfer_index[slots]] = self._net.rate[slots]
         return rates
 
     @property
-    def moved_bytes(self) -> Floats:
-        """What each transfer has moved until now."""
-        net, w, sizes = self._net, self._work, self.what.sizes_bytes
-        sent = np.where(np.isfinite(self.ends_s), sizes, 0.0)
-        there = net.f_places > 0
-        left = w.left[there] - net.f_rate[there] * (self.now_s - w.since[there])
-        sent[w.who[there]] = sizes[w.who[there]] - np.maximum(0.0, left)
+    def sent_bytes(self) -> Floats:
+        """The bytes that each transfer has sent so far."""
+        active, slots, sizes = self._active, self._active_slots, self._transfers.sizes_bytes
+        sent, indices = np.where(np.isfinite(self.ends_s), sizes, 0.0), active.transfer_index[slots]
+        elapsed_s = self.now_s - active.updated_at_s[slots]
+        remaining = active.remaining_bytes[slots] - self._net.rate[slots] * elapsed_s
+        sent[indices] = sizes[indices] - np.maximum(0.0, remaining)
         return sent
 
     @property
-    def solutions(self) -> tuple[int, int]:
-        """How often rates were solved, and for how many transfers in all."""
-        return int(self._work.counts[2]), int(self._work.counts[3])
-
-
-def run(capacities: Floats, what: Transfers, until_s: float = np.inf) -> Played:
-    """Play transfers from nothing to a time."""
-    fluid = Fluid(capacities, what)
-    fluid.to(until_s)
-    used = fluid.busy_s / (fluid.now_s or 1.0) / capacities
-    return Played(fluid.ends_s, fluid.rates_bps, used, *fluid.solutions)
-
-
-def _grown(net: Net, w: Work) -> tuple[Net, Work]:
-    """Twice the slots, with what is in them."""
-    slots, width = len(net.f_places), 1 << int(net.bits[0])
-    bigger, more = make(net.s_capacity, 2 * slots, width), work(2 * slots)
-    for old, new in zip(net, bigger, strict=True):
-        new[: len(old)] = old
-    for old, new in zip(w[:6], more[:6], strict=True):
-        new[: len(old)] = old
-    more.counts[:] = w.counts
-    more.counts[1] = slots
-    more.free[:slots] = np.arange(2 * slots - 1, slots - 1, -1)
-    return bigger, more
+    def flows_per_solution(self) -> float:
+        """The mean number of flows whose rates were recomputed after an event."""
+        counters = self._active.counters
+        return float(counters[SOLVED_FLOW_COUNT] / max(1, counters[SOLUTION_COUNT]))

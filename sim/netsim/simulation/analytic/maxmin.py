@@ -1,19 +1,20 @@
-"""Weighted max-min fair rates over stations, solved again only where a change reaches.
+"""An incremental solver for weighted max-min fair rates.
 
-A flow f has a weight, a cap, and at each station s of its path a coefficient: it uses ``coefficient x rate`` of the
-station's capacity (bytes/s of a link, seconds/s of a core). Its *level* is rate / weight. Rates are max-min fair when
-every flow is at its cap or has a bottleneck: a station that is full, where no flow has a higher level (Bertsekas and
-Gallager, Data Networks, 6.5.2). That solution is unique, so it may be found piece by piece:
+A flow has a weight, a maximum rate and a path of resources. At each of them it uses `coefficient *
+rate` of the capacity. Its *level* is its rate divided by its weight. Rates are max-min fair if
+every flow is at its maximum or has a bottleneck: a saturated resource at which no other flow has a
+higher level (Bertsekas and Gallager, Data Networks, section 6.5.2).
 
-1. A change touches some stations. All flows through these are solved again by progressive filling; flows through
-   other stations keep their rates and only take capacity away.
-2. Where that breaks the condition for a flow outside, or gives one inside a bottleneck that a faster flow outside
-   could share, that station is touched as well; until there is none.
+That solution is unique, so after a change it can be repaired locally:
 
-The idea of solving only what changed is that of SimGrid's lazy updates (Casanova et al., JPDC 74(10), 2014).
+1. The change makes some resources *dirty*. The flows through them are solved again by progressive
+   filling. Other flows keep their rates and only reduce the available capacity.
+2. The other resources of those flows form the *boundary*. If the new rates violate fairness at a
+   boundary resource, it becomes dirty too, and step 1 repeats.
+
+SimGrid's lazy updates use the same idea (Casanova et al., JPDC 74(10), 2014).
 """
 
-# mypy: disable-error-code="no-untyped-def,no-untyped-call,untyped-decorator"
 from __future__ import annotations
 
 from typing import NamedTuple
@@ -21,330 +22,332 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Floats, Ints
-from netsim.core.jit.compiled import entry_point
-from netsim.simulation.analytic.heaps import pop, pop_cap, push, push_cap, sink
+from netsim.simulation.analytic.heaps import pop, push, sift_down
 
-NOBODY = -1
-CAPPED = -2  # in place of a bottleneck: the flow's own cap
+#: The end of a linked list, or a flow without a bottleneck.
+NONE = -1
+#: In place of a bottleneck: the flow is at its own maximum rate.
+AT_MAX_RATE = -2
 EPSILON = 1e-12
+#: The states of a resource during a solution.
+CLEAN, BOUNDARY, DIRTY = range(3)
+#: The states of a flow during a solution: it keeps its rate, it is being raised, or it is final.
+UNAFFECTED, GROWING, FROZEN = range(3)
 
 
-class Net(NamedTuple):
-    """Stations and flows as arrays. ``s_``: by station, ``f_``: by flow slot, ``n_``: by flow slot and place on its
-    path (two to the power of ``bits`` places each), linked into a list for each station. The rest is working memory."""
+class FlowNetwork(NamedTuple):
+    """Resources and flows, as arrays that compiled code can use.
 
-    s_capacity: Floats
-    s_head: Ints
-    s_used: Floats  # capacity in use now
-    s_busy: Floats  # integral of that over time, up to s_since
-    s_since: Floats
-    s_room: Floats  # work: what is left for flows that are not frozen
-    s_sum: Floats  # work: coefficients x weights of those
-    s_growing: Ints  # work: places of those
-    s_mark: Ints  # work: 0 unknown, 1 boundary, 2 touched
-    s_top: Floats  # work: the highest level frozen here
-    f_places: Ints  # stations on its path; 0: slot is free
-    f_weight: Floats
-    f_cap: Floats
-    f_rate: Floats
-    f_bottleneck: Ints
-    f_mark: Ints  # work: 0 outside, 1 inside and growing, 2 frozen
-    f_next: Floats  # work: the new rate
-    n_station: Ints
-    n_use: Floats
-    n_next: Ints
-    n_before: Ints
-    bits: Ints  # one number
-    stations: Ints  # work: list of marked stations
-    flows: Ints  # work: list of marked flows
-    heap: Ints  # work: stations by level
-    key: Floats  # work: their levels, by station
-    caps: Ints  # work: flows by cap
+    A flow occupies a slot. Its path is stored as hops, starting at index `slot << path_bits[0]`.
+    The hops at each resource form a doubly linked list. Fields marked "scratch" are valid only
+    during a solution.
+    """
+
+    # By resource.
+    capacity: Floats
+    first_hop: Ints
+    used_capacity: Floats
+    busy_s: Floats  # The integral of `used_capacity` up to `busy_until_s`.
+    busy_until_s: Floats
+    spare_capacity: Floats  # Scratch: what is left for growing flows.
+    growing_weight: Floats  # Scratch: the sum of coefficient times weight over growing flows.
+    growing_count: Ints  # Scratch: the number of growing flows.
+    resource_state: Ints
+    max_frozen_level: Floats  # Scratch.
+    saturation_level: Floats  # Scratch: the level at which the growing flows fill the resource.
+    marked_resources: Ints  # Scratch: the list of resources that are not clean.
+    resource_heap: Ints  # Scratch: ordered by `saturation_level`.
+    # By slot.
+    path_length: Ints  # 0 for a free slot.
+    weight: Floats
+    max_rate: Floats
+    max_level: Floats  # `max_rate` divided by `weight`.
+    rate: Floats
+    new_rate: Floats  # Scratch.
+    bottleneck: Ints  # A resource, `AT_MAX_RATE` or `NONE`.
+    flow_state: Ints
+    marked_flows: Ints  # Scratch: the list of flows that are being solved.
+    flow_heap: Ints  # Scratch: ordered by `max_level`.
+    # By hop.
+    hop_resource: Ints
+    hop_coefficient: Floats
+    next_hop: Ints
+    previous_hop: Ints
+    path_bits: Ints  # A single number.
 
 
-def make(capacities: Floats, slots: int, width: int) -> Net:
-    """A net without flows, with room for ``slots`` flows of at most ``width`` stations each."""
-    n, bits = len(capacities), max(0, width - 1).bit_length()
-    places = slots << bits
-
-    def floats(size: int) -> Floats:
-        return np.zeros(size, np.float64)
-
-    def ints(size: int) -> Ints:
-        return np.zeros(size, np.int64)
-
-    return Net(
-        np.array(capacities, np.float64),
-        np.full(n, NOBODY, np.int64),
-        floats(n),
-        floats(n),
-        floats(n),
-        floats(n),
-        floats(n),
-        ints(n),
-        ints(n),
-        floats(n),
-        ints(slots),
-        floats(slots),
-        floats(slots),
-        floats(slots),
-        np.full(slots, NOBODY, np.int64),
-        ints(slots),
-        floats(slots),
-        ints(places),
-        floats(places),
-        np.full(places, NOBODY, np.int64),
-        np.full(places, NOBODY, np.int64),
-        np.array([bits], np.int64),
-        ints(n),
-        ints(slots),
-        ints(n + 1),
-        floats(n),
-        ints(slots + 1),
+def create_network(capacities: Floats, slots: int, max_path_length: int) -> FlowNetwork:
+    """Create a network without flows, with room for `slots` concurrent ones."""
+    resources, path_bits = len(capacities), max(0, max_path_length - 1).bit_length()
+    hops = slots << path_bits
+    return FlowNetwork(
+        capacity=np.array(capacities, np.float64),
+        first_hop=np.full(resources, NONE, np.int64),
+        used_capacity=np.zeros(resources),
+        busy_s=np.zeros(resources),
+        busy_until_s=np.zeros(resources),
+        spare_capacity=np.zeros(resources),
+        growing_weight=np.zeros(resources),
+        growing_count=np.zeros(resources, np.int64),
+        resource_state=np.full(resources, CLEAN, np.int64),
+        max_frozen_level=np.zeros(resources),
+        saturation_level=np.zeros(resources),
+        marked_resources=np.zeros(resources, np.int64),
+        resource_heap=np.zeros(resources + 1, np.int64),
+        path_length=np.zeros(slots, np.int64),
+        weight=np.zeros(slots),
+        max_rate=np.zeros(slots),
+        max_level=np.zeros(slots),
+        rate=np.zeros(slots),
+        new_rate=np.zeros(slots),
+        bottleneck=np.full(slots, NONE, np.int64),
+        flow_state=np.full(slots, UNAFFECTED, np.int64),
+        marked_flows=np.zeros(slots, np.int64),
+        flow_heap=np.zeros(slots + 1, np.int64),
+        hop_resource=np.zeros(hops, np.int64),
+        hop_coefficient=np.zeros(hops),
+        next_hop=np.full(hops, NONE, np.int64),
+        previous_hop=np.full(hops, NONE, np.int64),
+        path_bits=np.array([path_bits], np.int64),
     )
 
 
-def link(net, f):
-    """Put a flow, whose places are written, into the lists of its stations."""
-    first = f << net.bits[0]
-    for k in range(first, first + net.f_places[f]):
-        s = net.n_station[k]
-        after = net.s_head[s]
-        net.n_next[k] = after
-        net.n_before[k] = NOBODY
-        if after >= 0:
-            net.n_before[after] = k
-        net.s_head[s] = k
+def add_flow(
+    net: FlowNetwork, slot: int, path: Ints, coefficients: Floats, weight: float, max_rate: float
+) -> None:
+    """Put a flow into a free slot. Its rate is 0 until `solve_around` is called."""
+    net.path_length[slot], net.rate[slot], net.bottleneck[slot] = len(path), 0.0, NONE
+    net.weight[slot], net.max_rate[slot], net.max_level[slot] = weight, max_rate, max_rate / weight
+    for i in range(len(path)):
+        hop, resource = (slot << net.path_bits[0]) + i, path[i]
+        net.hop_resource[hop], net.hop_coefficient[hop] = resource, coefficients[i]
+        net.next_hop[hop], net.previous_hop[hop] = net.first_hop[resource], NONE
+        if net.first_hop[resource] != NONE:
+            net.previous_hop[net.first_hop[resource]] = hop
+        net.first_hop[resource] = hop
 
 
-def unlink(net, f):
-    """Take it out of them."""
-    first = f << net.bits[0]
-    for k in range(first, first + net.f_places[f]):
-        before, after = net.n_before[k], net.n_next[k]
-        if before >= 0:
-            net.n_next[before] = after
+def unlink_flow(net: FlowNetwork, slot: int) -> None:
+    """Remove a flow from the lists of its resources. Its path stays for `solve_around`."""
+    first_hop = slot << net.path_bits[0]
+    for hop in range(first_hop, first_hop + net.path_length[slot]):
+        before, after = net.previous_hop[hop], net.next_hop[hop]
+        if before != NONE:
+            net.next_hop[before] = after
         else:
-            net.s_head[net.n_station[k]] = after
-        if after >= 0:
-            net.n_before[after] = before
+            net.first_hop[net.hop_resource[hop]] = after
+        if after != NONE:
+            net.previous_hop[after] = before
 
 
-def touch(net, s, stations):
-    """Mark a station as touched and list it if it is new; how many are listed."""
-    if net.s_mark[s] == 0:
-        net.stations[stations] = s
-        stations += 1
-    net.s_mark[s] = 2
-    return stations
+def solve_around(net: FlowNetwork, slot: int) -> tuple[int, int]:
+    """Compute the new rates after a flow was added or unlinked.
 
+    The caller copies `new_rate` to `rate` for the marked flows, and then calls `finish_solution`.
 
-def collect(net, s, stations, flows):
-    """All flows through a touched station are solved, and the other stations on their paths are boundary."""
-    bits = net.bits[0]
-    k = net.s_head[s]
-    while k >= 0:
-        f = k >> bits
-        if net.f_mark[f] == 0:
-            net.f_mark[f] = 1
-            net.flows[flows] = f
-            flows += 1
-            for j in range(f << bits, (f << bits) + net.f_places[f]):
-                other = net.n_station[j]
-                if net.s_mark[other] == 0:
-                    net.s_mark[other] = 1
-                    net.stations[stations] = other
-                    stations += 1
-        k = net.n_next[k]
-    return stations, flows
-
-
-def solve(net, stations, flows):
-    """Solve for what is touched (listed in ``net.stations``), further where that is needed. How many stations and
-    flows were looked at: they stay listed until `settle`; new rates are in ``f_next``."""
-    done = 0
+    Returns:
+        The number of entries in `marked_resources` and in `marked_flows`.
+    """
+    resource_count = flow_count = visited = 0
+    first_hop = slot << net.path_bits[0]
+    for hop in range(first_hop, first_hop + net.path_length[slot]):
+        resource_count = _mark_resource(net, net.hop_resource[hop], DIRTY, resource_count)
     while True:
-        end = stations
-        for i in range(done, end):
-            if net.s_mark[net.stations[i]] == 2:
-                stations, flows = collect(net, net.stations[i], stations, flows)
-        # A boundary station may have become a touched one since it was listed.
-        for i in range(done):
-            if net.s_mark[net.stations[i]] == 2:
-                stations, flows = collect(net, net.stations[i], stations, flows)
-        done = stations
-        fill(net, stations, flows)
-        before = stations
-        grew = False
-        for i in range(before):
-            s = net.stations[i]
-            if net.s_mark[s] == 1 and breaks(net, s):
-                net.s_mark[s] = 2
-                grew = True
-        if not grew:
-            return stations, flows
+        for i in range(visited, resource_count):
+            resource_count, flow_count = _mark_flows_if_dirty(
+                net, net.marked_resources[i], resource_count, flow_count
+            )
+        # A resource that was on the boundary in an earlier round may be dirty by now.
+        for i in range(visited):
+            resource_count, flow_count = _mark_flows_if_dirty(
+                net, net.marked_resources[i], resource_count, flow_count
+            )
+        visited = resource_count
+        _fill_progressively(net, resource_count, flow_count)
+        is_fair = True
+        for i in range(resource_count):
+            resource = net.marked_resources[i]
+            if net.resource_state[resource] == BOUNDARY and _is_unfair(net, resource):
+                net.resource_state[resource] = DIRTY
+                is_fair = False
+        if is_fair:
+            return resource_count, flow_count
 
 
-def breaks(net, s):
-    """Whether the solution inside is none for flows outside of a boundary station, or none because of them."""
-    bits = net.bits[0]
-    top, full = net.s_top[s], net.s_room[s] <= EPSILON * net.s_capacity[s]
+def _mark_resource(net: FlowNetwork, resource: int, state: int, resource_count: int) -> int:
+    """Raise a resource to at least this state, and return the new number of marked resources."""
+    if net.resource_state[resource] == CLEAN:
+        net.marked_resources[resource_count] = resource
+        resource_count += 1
+    net.resource_state[resource] = max(net.resource_state[resource], state)
+    return resource_count
+
+
+def _mark_flows_if_dirty(
+    net: FlowNetwork, resource: int, resource_count: int, flow_count: int
+) -> tuple[int, int]:
+    """Mark the flows through a dirty resource, and put their other resources on the boundary."""
+    bits = net.path_bits[0]
+    hop = net.first_hop[resource] if net.resource_state[resource] == DIRTY else NONE
+    while hop != NONE:
+        slot = hop >> bits
+        if net.flow_state[slot] == UNAFFECTED:
+            net.flow_state[slot] = GROWING
+            net.marked_flows[flow_count] = slot
+            flow_count += 1
+            for other_hop in range(slot << bits, (slot << bits) + net.path_length[slot]):
+                resource_count = _mark_resource(
+                    net, net.hop_resource[other_hop], BOUNDARY, resource_count
+                )
+        hop = net.next_hop[hop]
+    return resource_count, flow_count
+
+
+def _is_unfair(net: FlowNetwork, resource: int) -> bool:
+    """Return whether the new rates violate max-min fairness at a boundary resource.
+
+    They do if an unaffected flow has lost this bottleneck, or if a flow is limited here while
+    another one has a higher level.
+    """
+    bits = net.path_bits[0]
+    max_frozen_level, is_saturated = (
+        net.max_frozen_level[resource],
+        net.spare_capacity[resource] <= EPSILON * net.capacity[resource],
+    )
     fastest, slowest = -1.0, np.inf
-    k = net.s_head[s]
-    while k >= 0:
-        f = k >> bits
-        if net.f_mark[f] == 0:
-            level = net.f_rate[f] / net.f_weight[f]
+    hop = net.first_hop[resource]
+    while hop != NONE:
+        slot = hop >> bits
+        if net.flow_state[slot] == UNAFFECTED:
+            level = net.rate[slot] / net.weight[slot]
             fastest = max(fastest, level)
-            if net.f_bottleneck[f] == s:
-                if not full:
+            if net.bottleneck[slot] == resource:
+                if not is_saturated:
                     return True
                 slowest = min(slowest, level)
-        k = net.n_next[k]
-    if slowest < top * (1.0 - EPSILON):
+        hop = net.next_hop[hop]
+    if slowest < max_frozen_level * (1.0 - EPSILON):
         return True
     if fastest < 0:
         return False
-    k = net.s_head[s]
-    while k >= 0:
-        f = k >> bits
-        slower = net.f_next[f] / net.f_weight[f] < fastest * (1.0 - EPSILON)
-        if net.f_mark[f] and net.f_bottleneck[f] == s and slower:
+    hop = net.first_hop[resource]
+    while hop != NONE:
+        slot = hop >> bits
+        is_slower = net.new_rate[slot] / net.weight[slot] < fastest * (1.0 - EPSILON)
+        if net.flow_state[slot] != UNAFFECTED and net.bottleneck[slot] == resource and is_slower:
             return True
-        k = net.n_next[k]
+        hop = net.next_hop[hop]
     return False
 
 
-def fill(net, stations, flows):
-    """Progressive filling of all flows inside."""
-    bits = net.bits[0]
-    for i in range(stations):
-        s = net.stations[i]
-        room, total, growing = net.s_capacity[s], 0.0, 0
-        k = net.s_head[s]
-        while k >= 0:
-            f = k >> bits
-            if net.f_mark[f]:
-                total += net.n_use[k] * net.f_weight[f]
+def _fill_progressively(net: FlowNetwork, resource_count: int, flow_count: int) -> None:
+    """Raise the levels of all marked flows together, freezing each one when it meets a limit."""
+    bits = net.path_bits[0]
+    for i in range(resource_count):
+        resource = net.marked_resources[i]
+        spare, weight_sum, growing = net.capacity[resource], 0.0, 0
+        hop = net.first_hop[resource]
+        while hop != NONE:
+            slot = hop >> bits
+            if net.flow_state[slot] != UNAFFECTED:
+                weight_sum += net.hop_coefficient[hop] * net.weight[slot]
                 growing += 1
             else:
-                room -= net.n_use[k] * net.f_rate[f]
-            k = net.n_next[k]
-        net.s_room[s] = max(0.0, room)
-        net.s_sum[s] = total
-        net.s_growing[s] = growing
-        net.s_top[s] = 0.0
-    size = 0
-    for i in range(stations):
-        s = net.stations[i]
-        if net.s_sum[s] > 0.0:
-            net.key[s] = net.s_room[s] / net.s_sum[s]
-            size = push(net.heap, net.key, size, s)
-    capped = 0
-    for i in range(flows):
-        f = net.flows[i]
-        net.f_mark[f] = 1
-        if net.f_cap[f] < np.inf:
-            capped = push_cap(net, capped, f)
-    left = flows
-    while left > 0:
-        while capped > 0 and net.f_mark[net.caps[0]] == 2:
-            capped = pop_cap(net, capped)
+                spare -= net.hop_coefficient[hop] * net.rate[slot]
+            hop = net.next_hop[hop]
+        net.spare_capacity[resource] = max(0.0, spare)
+        net.growing_weight[resource] = weight_sum
+        net.growing_count[resource] = growing
+        net.max_frozen_level[resource] = 0.0
+    resource_heap_size = 0
+    for i in range(resource_count):
+        resource = net.marked_resources[i]
+        if net.growing_weight[resource] > 0.0:
+            net.saturation_level[resource] = (
+                net.spare_capacity[resource] / net.growing_weight[resource]
+            )
+            resource_heap_size = push(
+                net.resource_heap, net.saturation_level, resource_heap_size, resource
+            )
+    flow_heap_size = 0
+    for i in range(flow_count):
+        slot = net.marked_flows[i]
+        net.flow_state[slot] = GROWING
+        if net.max_rate[slot] < np.inf:
+            flow_heap_size = push(net.flow_heap, net.max_level, flow_heap_size, slot)
+    growing_flows = flow_count
+    while growing_flows > 0:
+        while flow_heap_size > 0 and net.flow_state[net.flow_heap[0]] == FROZEN:
+            flow_heap_size = pop(net.flow_heap, net.max_level, flow_heap_size)
         level = np.inf
-        while (
-            size > 0
-        ):  # a station's level only rises while others freeze, so the first one may have to go back
-            s = net.heap[0]
-            if net.s_sum[s] <= 1e-9 * EPSILON or net.s_growing[s] == 0:
-                size = pop(net.heap, net.key, size)
+        # Saturation levels only rise as flows freeze, so heap keys are refreshed lazily.
+        while resource_heap_size > 0:
+            resource = net.resource_heap[0]
+            if net.growing_weight[resource] <= 1e-9 * EPSILON or net.growing_count[resource] == 0:
+                resource_heap_size = pop(
+                    net.resource_heap, net.saturation_level, resource_heap_size
+                )
                 continue
-            now = max(0.0, net.s_room[s]) / net.s_sum[s]
-            if now > net.key[s]:
-                net.key[s] = now
-                sink(net.heap, net.key, size, 0)
-                if net.heap[0] != s:
+            current_level = max(0.0, net.spare_capacity[resource]) / net.growing_weight[resource]
+            if current_level > net.saturation_level[resource]:
+                net.saturation_level[resource] = current_level
+                sift_down(net.resource_heap, net.saturation_level, resource_heap_size, 0)
+                if net.resource_heap[0] != resource:
                     continue
-            level = net.key[s]
+            level = net.saturation_level[resource]
             break
-        if capped > 0 and net.f_cap[net.caps[0]] / net.f_weight[net.caps[0]] <= level:
-            f = net.caps[0]
-            capped = pop_cap(net, capped)
-            freeze(net, f, net.f_cap[f], CAPPED)
-            left -= 1
-        elif size > 0:
-            s = net.heap[0]
-            size = pop(net.heap, net.key, size)
-            k = net.s_head[s]
-            while k >= 0:
-                f = k >> bits
-                if net.f_mark[f] == 1:
-                    freeze(net, f, level * net.f_weight[f], s)
-                    left -= 1
-                k = net.n_next[k]
-            net.s_room[s] = 0.0
-        else:  # no station and no cap holds these
-            for i in range(flows):
-                if net.f_mark[net.flows[i]] == 1:
-                    freeze(net, net.flows[i], np.inf, NOBODY)
-                    left -= 1
+        if flow_heap_size > 0 and net.max_level[net.flow_heap[0]] <= level:
+            slot = net.flow_heap[0]
+            flow_heap_size = pop(net.flow_heap, net.max_level, flow_heap_size)
+            _freeze_flow(net, slot, net.max_rate[slot], AT_MAX_RATE)
+            growing_flows -= 1
+        elif resource_heap_size > 0:
+            resource = net.resource_heap[0]
+            resource_heap_size = pop(net.resource_heap, net.saturation_level, resource_heap_size)
+            hop = net.first_hop[resource]
+            while hop != NONE:
+                slot = hop >> bits
+                if net.flow_state[slot] == GROWING:
+                    _freeze_flow(net, slot, level * net.weight[slot], resource)
+                    growing_flows -= 1
+                hop = net.next_hop[hop]
+            net.spare_capacity[resource] = 0.0
+        else:  # Nothing limits the remaining flows.
+            for i in range(flow_count):
+                if net.flow_state[net.marked_flows[i]] == GROWING:
+                    _freeze_flow(net, net.marked_flows[i], np.inf, NONE)
+                    growing_flows -= 1
 
 
-def freeze(net, f, rate, bottleneck):
-    """A flow has its rate; its stations have less room for the others."""
-    net.f_mark[f] = 2
-    net.f_next[f] = rate
-    net.f_bottleneck[f] = bottleneck
-    level = rate / net.f_weight[f]
-    first = f << net.bits[0]
-    for k in range(first, first + net.f_places[f]):
-        s = net.n_station[k]
-        net.s_room[s] -= net.n_use[k] * rate
-        net.s_sum[s] -= net.n_use[k] * net.f_weight[f]
-        net.s_growing[s] -= 1
-        if level > net.s_top[s]:
-            net.s_top[s] = level
+def _freeze_flow(net: FlowNetwork, slot: int, rate: float, bottleneck: int) -> None:
+    """Fix a flow's new rate, and subtract its usage from the spare capacity on its path."""
+    net.flow_state[slot] = FROZEN
+    net.new_rate[slot] = rate
+    net.bottleneck[slot] = bottleneck
+    level = rate / net.weight[slot]
+    first_hop = slot << net.path_bits[0]
+    for hop in range(first_hop, first_hop + net.path_length[slot]):
+        resource = net.hop_resource[hop]
+        net.spare_capacity[resource] -= net.hop_coefficient[hop] * rate
+        net.growing_weight[resource] -= net.hop_coefficient[hop] * net.weight[slot]
+        net.growing_count[resource] -= 1
+        if level > net.max_frozen_level[resource]:
+            net.max_frozen_level[resource] = level
 
 
-def settle(net, stations, flows, now):
-    """Forget the marks, and account for the stations' use up to ``now``; rates have been taken over by the caller."""
-    bits = net.bits[0]
-    for i in range(flows):
-        net.f_mark[net.flows[i]] = 0
-    for i in range(stations):
-        s = net.stations[i]
-        net.s_mark[s] = 0
-        net.s_busy[s] += net.s_used[s] * (now - net.s_since[s])
-        net.s_since[s] = now
+def finish_solution(net: FlowNetwork, resource_count: int, flow_count: int, now_s: float) -> None:
+    """Clear the marks, and bring the busy time and usage of the marked resources up to date."""
+    bits = net.path_bits[0]
+    for i in range(flow_count):
+        net.flow_state[net.marked_flows[i]] = UNAFFECTED
+    for i in range(resource_count):
+        resource = net.marked_resources[i]
+        net.resource_state[resource] = CLEAN
+        net.busy_s[resource] += net.used_capacity[resource] * (now_s - net.busy_until_s[resource])
+        net.busy_until_s[resource] = now_s
         used = 0.0
-        k = net.s_head[s]
-        while k >= 0:
-            used += net.n_use[k] * net.f_rate[k >> bits]
-            k = net.n_next[k]
-        net.s_used[s] = used
-
-
-@entry_point
-def solve_all(net):
-    """Rates of all flows that are there, from nothing."""
-    stations = flows = 0
-    for s in range(len(net.s_capacity)):
-        stations = touch(net, s, stations)
-    stations, flows = solve(net, stations, flows)
-    for i in range(flows):
-        net.f_rate[net.flows[i]] = net.f_next[net.flows[i]]
-    settle(net, stations, flows, 0.0)
-
-
-@entry_point
-def place(net, f, path, use, weight, cap):
-    """A flow into a free slot; its rate is 0 until it is solved."""
-    first = f << net.bits[0]
-    for i in range(len(path)):
-        net.n_station[first + i] = path[i]
-        net.n_use[first + i] = use[i]
-    net.f_places[f] = len(path)
-    net.f_weight[f] = weight
-    net.f_cap[f] = cap
-    net.f_rate[f] = 0.0
-    net.f_bottleneck[f] = NOBODY
-    link(net, f)
+        hop = net.first_hop[resource]
+        while hop != NONE:
+            used += net.hop_coefficient[hop] * net.rate[hop >> bits]
+            hop = net.next_hop[hop]
+        net.used_capacity[resource] = used

@@ -27,7 +27,7 @@ from netsim.results.records.run_record import (
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic.connections import BulkFlow, ConnectionOpener
 from netsim.simulation.analytic.flow_costs import FlowCost, FlowCostCalculator
-from netsim.simulation.analytic.fluid import Fluid, Transfers
+from netsim.simulation.analytic.fluid import FluidSimulation, Transfers
 from netsim.simulation.dataplane.request_stats import W_ENDED, Tally, request_rows, slice_ps
 from netsim.simulation.dataplane.setup.world import World
 
@@ -142,11 +142,11 @@ def _solve_flows(
         capacities = _list_capacities(world.model, resources)
         transfers, start_order = _build_transfers(world, flows, costs, resources, rates)
         data_capacities = capacities - [ack_load.get(name, 0.0) for name in resources]
-        fluid = Fluid(np.maximum(0.0, data_capacities), transfers)
+        fluid = FluidSimulation(np.maximum(0.0, data_capacities), transfers)
         flow_order, sent_bytes, busy_s = np.argsort(start_order), [], []
         for time_s in boundaries_s:
-            fluid.to(time_s)
-            sent_bytes.append(fluid.moved_bytes[flow_order])
+            fluid.advance(time_s)
+            sent_bytes.append(fluid.sent_bytes[flow_order])
             busy_s.append(fluid.busy_s)
         ends_s = fluid.ends_s[flow_order]
         active_s = np.maximum(np.where(np.isfinite(ends_s), ends_s, duration_s) - opened_s, 1e-9)
@@ -218,7 +218,7 @@ def _build_transfers(
     resources: Sequence[str],
     rates_bytes_per_s: Floats,
 ) -> tuple[Transfers, Ints]:
-    """Return the flows as fluid transfers sorted by start time, and the index of each in `flows`."""
+    """Return the flows as transfers sorted by start time, and the index of each in `flows`."""
     max_rates, starts_s = [], []
     for flow, cost, rate in zip(flows, costs, rates_bytes_per_s, strict=True):
         max_rate = min(

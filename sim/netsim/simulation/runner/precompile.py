@@ -153,5 +153,7 @@ def _list_entry_points(*modules: ModuleType) -> list[CompiledFunction]:
 def _create_job(function: CompiledFunction) -> CompileJob:
     names = inspect.signature(function).parameters
     return CompileJob(
-        function, tuple(TYPE_BY_PARAMETER.get(name, jit_types.INT) for name in names), emit_python_entry
+        function,
+        tuple(TYPE_BY_PARAMETER.get(name, jit_types.INT) for name in names),
+        emit_python_entry,
     )
