@@ -108,7 +108,7 @@ def one(path: str, replications: int, out: str | None = None) -> None:
         own = Path(netsim.__file__).is_relative_to(
             SIM
         )  # another build's forecasts may choose formulas
-        data = netsim.run(path, runs=replications, engine="auto" if own else "fast").data
+        data = netsim.run(path, runs=replications, engine="auto" if own else "fast").to_dict()
     else:
         from netsim.cli.main import main as command
 

@@ -1,81 +1,76 @@
-"""Record the results of the shipped scenarios again: ``python -m tools.record_reports [NAME ...]``.
+"""Generate the example reports in `reports/`, each with a screenshot and its command.
 
-Run it at the root of the repository. Every scenario of ``scenarios/`` that can work (or those named) is simulated, and
-``reports/NAME`` gets result.json, the tables, latency.svg and first.json, what the first replication alone counts and when
-what happened in it: so a change of the model is noticed in a fraction of the time. The report itself is left out for its size.
+Usage, from the root of the repository: `python -m tools.record_reports`
+
+The screenshots need Chromium or Google Chrome.
 """
 
 from __future__ import annotations
 
-import json
+import shutil
+import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
-from netsim.analysis.loading import load
-from netsim.analysis.run import Execution, run
-from netsim.core.process_pool import count_usable_cores
-from netsim.network.build import build_model
-from netsim.network.limits import check_limits
-from netsim.report.html.pages import write_report
-from netsim.report.save import save_result
-from netsim.results.io import RESOURCES_FILE, RESULT_FILE, TIMESERIES_FILE, write_atomic
-from netsim.results.result import Result
+from netsim.results.io import REPORT_FILE
 
-KEPT = (RESULT_FILE, TIMESERIES_FILE, RESOURCES_FILE, "latency.svg")
-FIRST = "first.json"
+#: The question that each example answers, by the name of its scenario.
+EXAMPLES = {
+    "quickstart": "How much load can a three-tier web shop handle, and what is the bottleneck?",
+    "node-crash": "How many requests fail when a worker crashes, and how long does recovery take?",
+    "leaf-spine": "What does a bulk transfer between two racks do to the latency of requests?",
+}
+REPORTS_DIRECTORY = Path("reports")
+SCREENSHOT_FILE = "screenshot.png"
+BROWSER_NAMES = ("chromium", "chromium-browser", "google-chrome")
 
+INDEX_HEADER = """# Example reports
 
-def first(file: Path) -> Result:
-    """A scenario's first replication alone. Raises `ScenarioError`."""
-    return run(file, runs=1, advice="none")
+Each report is a single HTML file that works offline. Download it and open it in a browser.
+To regenerate this directory, run `python -m tools.record_reports` from the repository root.
+"""
+INDEX_ENTRY = """
+## {name}
 
+{question}
 
-def counts(result: Result) -> dict[str, Any]:
-    """What is kept of it: events, counts, latencies in s and the timeline."""
-    data = result.data
-    return {
-        "events": data["manifest"]["events"],
-        "drops": {
-            name: station["drops"] for name, station in data["stations"].items() if station["drops"]
-        },
-        "workloads": {
-            name: {
-                **{key: load[key] for key in ("sent", "completed", "failed", "errors")},
-                "latency_s": {at: load["latency_s"][at]["value"] for at in ("mean", "p50", "p99")},
-            }
-            for name, load in data["workloads"].items()
-        },
-        "timeline": data["timeline"],
-    }
+```console
+$ netsim run scenarios/{name}.yaml --out out/{name}
+```
+
+[![The report of {name}]({name}/{screenshot})]({name}/{report})
+"""
 
 
-def record(scenarios: Path, reports: Path, names: Sequence[str] = ()) -> list[str]:
-    """Simulate and write; returns the names of the scenarios that were recorded. Raises `ScenarioError`."""
-    done = []
-    for file in sorted(scenarios.glob("*.yaml")):
-        if names and file.stem not in names:
-            continue
-        scenario = load(file)
-        if any(
-            limit.blocks_simulation for limit in check_limits(build_model(scenario, audit=True))
-        ):
-            continue  # what it shows is that it cannot work
-        result = run(scenario, execution=Execution(jobs=count_usable_cores()))
-        folder = reports / file.stem
-        folder.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory() as scratch:
-            save_result(result, scratch)
-            write_report(Path(scratch), None)
-            for name in KEPT:
-                write_atomic(folder / name, (Path(scratch) / name).read_text(encoding="utf-8"))
-        write_atomic(folder / FIRST, json.dumps(counts(first(file)), indent=1) + "\n")
-        done.append(file.stem)
-        print(f"{file.stem}: {result.data['manifest']['wall_s']:.1f} s")
-    return done
+def take_screenshot(browser: str, page: Path, image: Path) -> None:
+    """Save the top of an HTML page as a PNG file, using a headless Chromium."""
+    flags = ["--headless=new", "--no-sandbox", "--disable-gpu", "--hide-scrollbars"]
+    # The time budget lets the charts finish drawing before the screenshot is taken.
+    flags += ["--window-size=1280,1000", "--virtual-time-budget=10000"]
+    command = [browser, *flags, f"--screenshot={image.resolve()}", page.resolve().as_uri()]
+    subprocess.run(command, check=True, capture_output=True)
+
+
+def record_reports() -> None:
+    """Run each example, and write its report, its screenshot and the index page."""
+    browser = next(filter(None, map(shutil.which, BROWSER_NAMES)), None)
+    if browser is None:
+        sys.exit("cannot take screenshots: install Chromium or Google Chrome")
+    index = INDEX_HEADER
+    for name, question in EXAMPLES.items():
+        directory = REPORTS_DIRECTORY / name
+        directory.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory() as out:
+            arguments = ["run", f"scenarios/{name}.yaml", "--out", out]
+            subprocess.run([sys.executable, "-m", "netsim", *arguments], check=True)
+            shutil.copyfile(Path(out, REPORT_FILE), directory / REPORT_FILE)
+        take_screenshot(browser, directory / REPORT_FILE, directory / SCREENSHOT_FILE)
+        index += INDEX_ENTRY.format(
+            name=name, question=question, screenshot=SCREENSHOT_FILE, report=REPORT_FILE
+        )
+    (REPORTS_DIRECTORY / "README.md").write_text(index, encoding="utf-8")
 
 
 if __name__ == "__main__":
-    record(Path("scenarios"), Path("reports"), sys.argv[1:])
+    record_reports()

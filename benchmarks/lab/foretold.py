@@ -51,7 +51,7 @@ def scenario(folder: Path, load: float = 1.0, **words: str) -> Scenario:
 
 
 def result(found: Scenario, advice: str = "none") -> dict[str, Any]:
-    return run(found, advice=advice).data
+    return run(found, advice=advice).to_dict()
 
 
 def under_load(folder: Path, real: list[dict[str, Any]]) -> Iterator[Row]:
@@ -83,7 +83,7 @@ def rows(folder: Path) -> Iterator[Row]:
         yield from under_load(folder, [one for one in happened["loads"] if one["factor"] == factor])
     most = happened["overload"]["most_answered_per_s"]
     found = scenario(folder)
-    capacity = result(found, "quick")["answer"]["capacity"]["factor"]["value"]
+    capacity = result(found, "quick")["summary"]["capacity"]["factor"]["value"]
     asked = found.load["users"].rate.points[0][1]  # type: ignore[union-attr]
     yield Row("breaks", "load at which it breaks, 1/s", capacity * asked, most, (most,))
     deaths = happened["deaths"]

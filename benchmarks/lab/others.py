@@ -59,7 +59,7 @@ load:
 
 def answers(scenario: Scenario) -> tuple[list[float], list[float]]:
     """Quantiles of users' answers, and of how late the probe was done (s)."""
-    said: Any = run(scenario, advice="none").data["workloads"]
+    said: Any = run(scenario, advice="none").to_dict()["workloads"]
     users, probe = (
         [
             said[name]["latency_s"][key]["value"] - get_client_network_time_s(scenario, name)

@@ -18,13 +18,13 @@ from netsim.analysis.loading import loads
 from netsim.cli.main import main
 from netsim.results.io import build_json_schema
 from tests.helpers import INSTALLED
-from tests.results.fake_results import TEXT
+from tests.results.fake_results import SCENARIO_TEXT
 
 
 @pytest.fixture
 def file(tmp_path: Path) -> Path:
     path = tmp_path / "tiny.yaml"
-    path.write_text(TEXT.replace("duration: 10s", "duration: 4s\nwarmup: 1s"))
+    path.write_text(SCENARIO_TEXT.replace("duration: 10s", "duration: 4s\nwarmup: 1s"))
     return path
 
 
@@ -60,7 +60,7 @@ def test_from_python(file: Path) -> None:
 
 
 def test_a_scenario_without_load_is_valid(tmp_path: Path) -> None:
-    text = TEXT.split("load:")[0].replace("duration: 10s", "duration: 2s\nwarmup: 0s")
+    text = SCENARIO_TEXT.split("load:")[0].replace("duration: 10s", "duration: 2s\nwarmup: 0s")
     found = netsim.run(loads(text), runs=2)
     assert found.data["workloads"] == {}
     assert found.data["bottleneck"]["station"] is None

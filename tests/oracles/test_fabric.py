@@ -65,11 +65,11 @@ def test_an_oversubscribed_uplink_is_full_and_carries_what_its_headers_leave() -
     result = netsim.run(
         loads(text(", leaf_spine: {spines: 1, uplink: 1Gbit, buffer: 4MiB}", load, "4s", "2s"))
     )
-    uplink = result.stations_all["switch/a.up1"]["utilisation"]["value"]
-    goodput = result.data["workloads"]["copy"]["goodput_bps"]["value"]
+    uplink = result.all_resources["switch/a.up1"].utilization.value
+    goodput = result.to_dict()["workloads"]["copy"]["goodput_bps"]["value"]
     assert uplink > 0.995
     assert goodput == pytest.approx(uplink * 1e9 * 1398 / 1538, rel=0.005)
-    assert result.stations_all["switch/b.down1"]["utilisation"]["value"] == pytest.approx(
+    assert result.all_resources["switch/b.down1"].utilization.value == pytest.approx(
         uplink, abs=0.002
     )
 
@@ -79,10 +79,10 @@ def test_one_switch_forwards_what_its_rate_lets_it() -> None:
     at the ports behind it, which are faster."""
     load = "  copy: {from: src, to: dst, bulk: 20GiB, flows: 8}\n"
     result = netsim.run(loads(text(", rate: 2Gbit, buffer: 4MiB", load, "3s", "2s")))
-    use = result.stations_all["switch/fabric"]["utilisation"]["value"]
-    goodput = result.data["workloads"]["copy"]["goodput_bps"]["value"]
+    use = result.all_resources["switch/fabric"].utilization.value
+    goodput = result.to_dict()["workloads"]["copy"]["goodput_bps"]["value"]
     assert use > 0.995
-    assert result.data["bottleneck"]["station"] == "switch/fabric"
+    assert result.to_dict()["bottleneck"]["resource"] == "switch/fabric"
     assert goodput * 1538 / 1398 == pytest.approx(use * 2e9, rel=0.01)
     free = trace(build_model(loads(text(""))), "src.1", "dst.1")
     blocking = trace(build_model(loads(text(", rate: 2Gbit"))), "src.1", "dst.1")
@@ -101,8 +101,7 @@ def test_what_crosses_is_what_the_flows_were() -> None:
         )
         result = netsim.run(scenario, seed=seed, runs=1)
         uses = [
-            result.stations_all[f"switch/a.up{k}"]["utilisation"]["value"] or 0.0
-            for k in range(1, 5)
+            result.all_resources[f"switch/a.up{k}"].utilization.value or 0.0 for k in range(1, 5)
         ]
         shares.add(sum(use > 0.5 for use in uses))
         assert all(use > 0.5 or use < 0.05 for use in uses), uses
@@ -186,7 +185,7 @@ def test_zones_are_as_far_apart_as_each_pair_says() -> None:
         2 * 10**6 + 7 * 10**9,
     ]
     assert underlay.delay(1, 2) - HOSTS_PS == 2 * 10**6 + 10**9
-    latency = netsim.run(scenario).data["workloads"]["users"]["latency_s"]
+    latency = netsim.run(scenario).to_dict()["workloads"]["users"]["latency_s"]
     near = latency["mean"]["value"]
     # A third of the requests each: by the entry on a itself, to b and back, to c and back.
     assert latency["max"]["value"] == pytest.approx(0.001 + 2 * 0.007, rel=0.03)

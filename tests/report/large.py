@@ -7,7 +7,7 @@ from typing import Any
 
 from netsim.results.metrics.resource_columns import ResourceColumns
 from netsim.results.result import Result
-from tests.results.fake_results import result
+from tests.results.fake_results import make_result
 
 CLOCK = {
     "exit_detected_s": 0.2,
@@ -29,7 +29,7 @@ def estimate(value: float | None, part: float = 0.05) -> dict[str, float | None]
 
 def large(workers: int, faults: int = 0) -> Result:
     """A manager and ``workers`` workers, worker-K busy for (K mod 80) %, with ``faults`` crashes and their clocks."""
-    small = result("users.latency.p99 < 1s", errors=30)
+    small = make_result("users.latency.p99 < 1s", errors=30)
     data = copy.deepcopy(small.data)
     nodes = ["manager", *(f"worker-{k}" for k in range(1, workers + 1))]
     stations: dict[str, dict[str, Any]] = {}

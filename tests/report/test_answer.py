@@ -15,7 +15,7 @@ from netsim.report.html.pages import render
 from netsim.report.html.summary import UNSEARCHED, Effect, answer, fault
 from tests.report.answers import ADVICE, AGAINST, CAUSE, answered
 from tests.report.large import large
-from tests.results.fake_results import result
+from tests.results.fake_results import make_result
 
 COMMAND = {
     "file": "my shop.yaml",
@@ -31,7 +31,7 @@ COMMAND = {
 
 
 def test_capacity_is_a_factor_with_its_interval_and_cause() -> None:
-    found = answer(answered(result(), 1.4))
+    found = answer(answered(make_result(), 1.4))
     assert (found.word, found.look) == ("It fits", "good")
     assert (found.more, found.between) == ("1.4 times this load", "1.33 to 1.47")
     assert found.limit == "the cores of worker-1 are busy all the time"
@@ -42,7 +42,7 @@ def test_what_limits_a_load_that_does_not_fit_is_told_once() -> None:
         CAUSE | {"effect": "with far more of it 0 % fail"},
         {"code": "ports", "where": "web", "text": "ports are used up"},
     ]
-    found = answer(answered(result(), 0.7, verdict="full", causes=wrong))
+    found = answer(answered(make_result(), 0.7, verdict="full", causes=wrong))
     assert (found.look, found.limit, found.relieved) == (
         "bad",
         CAUSE["text"],
@@ -61,18 +61,18 @@ def test_what_limits_a_load_that_does_not_fit_is_told_once() -> None:
     ],
 )
 def test_a_search_tells_how_far_it_went(factor: dict[str, float | None], words: str) -> None:
-    assert answer(answered(result(), capacity={"factor": factor, "cause": None})).more == words
+    assert answer(answered(make_result(), capacity={"factor": factor, "cause": None})).more == words
 
 
 def test_only_numbers_that_a_change_moves_are_told() -> None:
-    (told,) = answer(answered(result())).advice
+    (told,) = answer(answered(make_result())).advice
     assert [(e.label, e.before, e.after) for e in told.effects] == [
         ("carries", "1.4 ×", "2.1 ×"),
         ("p99", "325 ms", "121 ms"),
     ]
     assert told.text == "3 worker nodes (now 2)"
     assert told.command == "--set nodes.worker.count=3"
-    priced = answered(result())
+    priced = answered(make_result())
     priced.data["setup"]["nodes"][1]["price_per_h"] = 0.25
     (told,) = answer(priced).advice
     assert (told.effects[-1].label, told.effects[-1].before, told.effects[-1].after) == (
@@ -84,12 +84,12 @@ def test_only_numbers_that_a_change_moves_are_told() -> None:
         "before": {"p99_s": None, "errors": 1.0, "factor": None},
         "after": {"p99_s": 0.1, "errors": 0.0, "factor": 2},
     }
-    (told,) = answer(answered(result(), advice=[nobody])).advice
+    (told,) = answer(answered(make_result(), advice=[nobody])).advice
     assert [(e.before, e.after) for e in told.effects] == [("100 %", "0 %")]
 
 
 def test_a_change_against_a_fault_is_told_by_what_the_fault_costs() -> None:
-    (told,) = answer(answered(result(), advice=[AGAINST])).advice
+    (told,) = answer(answered(make_result(), advice=[AGAINST])).advice
     assert told.text.endswith("(they wait for a dead task for ever)")
     assert [(e.label, e.before, e.after) for e in told.effects] == [
         ("all running again", "never", "after 58 s"),
@@ -101,14 +101,14 @@ def test_what_a_change_costs_is_left_out_where_the_run_ends_too_early() -> None:
     early = AGAINST | {
         "after": {"outcome": None, "recovered_s": None, "lost": None, "duration_s": 105.0}
     }
-    (told,) = answer(answered(result(), advice=[early])).advice
+    (told,) = answer(answered(make_result(), advice=[early])).advice
     assert [(e.label, e.before, e.after) for e in told.effects] == [
         ("all running again", "never", "not by the end")
     ]
 
 
 def test_a_change_is_tried_with_the_command_of_the_run() -> None:
-    found = answered(result())
+    found = answered(make_result())
     found.data["manifest"]["command"] = COMMAND
     words = "--set 'load.users.rate={poisson: 800/s}' --set nodes.worker.count=3 --load 3x --seed 7"
     assert words in answer(found).advice[0].command
@@ -139,14 +139,16 @@ def test_an_earlier_result_says_that_nothing_was_searched() -> None:
 
 
 def test_without_a_search_the_rest_of_the_answer_stands() -> None:
-    found = answered(result(), capacity=None, advice=[], curve=[], text="It carries this load.")
+    found = answered(
+        make_result(), capacity=None, advice=[], curve=[], text="It carries this load."
+    )
     assert answer(found).more == ""
     assert "It carries this load." in render(found)
     assert curve_chart(found).rows == []
 
 
 def test_the_curve_has_every_load_that_was_tried() -> None:
-    chart = curve_chart(answered(result(), 2.0))
+    chart = curve_chart(answered(make_result(), 2.0))
     assert [row[0] for row in chart.rows] == sorted(row[0] for row in chart.rows)  # type: ignore[type-var]
     asked, carried = zip(*((row[1], row[2]) for row in chart.rows), strict=True)
     assert max(carried) == pytest.approx(200, rel=0.01)
@@ -154,7 +156,7 @@ def test_the_curve_has_every_load_that_was_tried() -> None:
 
 
 def test_run_it_again_only_where_it_is_known() -> None:
-    found = result()
+    found = make_result()
     assert "netsim run" not in render(found)
     found.data["manifest"]["command"] = COMMAND
     words = "netsim run 'my shop.yaml' --set 'load.users.rate={poisson: 800/s}' --load 3x --seed 7 --replications 3"
@@ -164,7 +166,7 @@ def test_run_it_again_only_where_it_is_known() -> None:
 
 
 def test_risks_are_told_one_by_one_and_what_is_kept_in_one_line() -> None:
-    found = result()
+    found = make_result()
     ok = {
         "id": "mtu",
         "where": "net on worker-1",
@@ -211,7 +213,7 @@ def test_every_limit_that_is_counted_has_a_meaning() -> None:
 
 
 def test_a_scenario_that_fails_at_any_load_has_a_curve() -> None:
-    found = answered(result(), text="It fails at any load: no task.")
+    found = answered(make_result(), text="It fails at any load: no task.")
     found.data["answer"]["capacity"]["factor"] = {"value": 0.0, "low": 0.0, "high": 0.001}
     found.data["answer"]["curve"] = [
         {
@@ -231,7 +233,7 @@ def test_a_scenario_that_fails_at_any_load_has_a_curve() -> None:
 
 def test_a_guessed_load_is_told_in_requests() -> None:
     """How many times an invented load something is says nothing to anybody."""
-    found = answered(result())
+    found = answered(make_result())
     found.data["answer"] |= {"load_guessed": True, "workload": next(iter(found.data["workloads"]))}
     told = curve_chart(found)
     point = found.data["answer"]["curve"][-1]
@@ -257,7 +259,7 @@ def test_the_clock_of_faults_is_shown_with_faults_alone() -> None:
             "set": {"services.web.calls[0].timeout": "1s"},
         },
     }
-    found = answered(result(), node_loss=lost)
+    found = answered(make_result(), node_loss=lost)
     page = render(found)
     assert "if worker-1 dies" in page.replace('<span class="whole">', "").replace("</span>", "")
     assert "What happened after each fault" not in page
@@ -271,7 +273,7 @@ def test_the_clock_of_faults_is_shown_with_faults_alone() -> None:
 
 def test_a_number_that_a_change_makes_worse_says_so() -> None:
     slower = {**ADVICE, "after": {**ADVICE["after"], "p99_s": 1.1}}
-    found = answered(result(), advice=[slower])
+    found = answered(make_result(), advice=[slower])
     assert [(e.label, e.worse) for e in answer(found).advice[0].effects] == [
         ("carries", False),
         ("p99", True),
@@ -296,12 +298,12 @@ def test_what_lasts_to_the_end_of_the_run_is_not_taken_for_its_length() -> None:
 
 
 def test_nothing_to_do_is_said_only_where_nobody_asks() -> None:
-    assert answer(answered(result(), verdict="idle")).word == "Not searched"
-    assert answer(answered(result(), verdict="idle", workload=None)).word == "Nothing to do"
+    assert answer(answered(make_result(), verdict="idle")).word == "Not searched"
+    assert answer(answered(make_result(), verdict="idle", workload=None)).word == "Nothing to do"
 
 
 def test_what_keeps_a_stack_from_being_deployed_stands_above_the_answer() -> None:
-    found = answered(result(), text="It carries this load.")
+    found = answered(make_result(), text="It carries this load.")
     found.data["findings"] = [
         {"code": code, "file": "stack.yml", "line": 3, "text": text}
         for code, text in (

@@ -18,13 +18,13 @@ from netsim.report.html.utilization import heatmap, heatmap_chart, node_rows, pl
 from netsim.results.metrics.resource_columns import ResourceColumns
 from netsim.results.result import Result
 from tests.report.large import large
-from tests.results.fake_results import S, record, result
+from tests.results.fake_results import S, make_result, make_run_record
 
 
 def test_spread_counts_every_completed_request_where_it_belongs() -> None:
-    logs = [record(k).workloads["users"].log for k in range(3)]
+    logs = [make_run_record(k).workloads["users"].log for k in range(3)]
     exact = np.sort(np.concatenate([log.finish_ps - log.start_ps for log in logs])) / S
-    steps = spread(result().data["workloads"]["users"])
+    steps = spread(make_result().data["workloads"]["users"])
     assert sum(step.count for step in steps) == len(exact) == 3000
     for step in steps:
         assert step.count == np.sum(
@@ -36,7 +36,7 @@ def test_spread_counts_every_completed_request_where_it_belongs() -> None:
 
 
 def test_an_earlier_result_has_no_spread() -> None:
-    old = result()
+    old = make_result()
     for found in old.data["workloads"].values():
         del found["latency_histogram"], found["errors_over_time"]
     assert spread(old.data["workloads"]["users"]) == []
@@ -45,7 +45,7 @@ def test_an_earlier_result_has_no_spread() -> None:
 
 
 def test_waterfall_goes_without_gaps_to_the_quantile() -> None:
-    found = result().data["workloads"]["users"]
+    found = make_result().data["workloads"]["users"]
     falls = waterfall(found, "p99")
     assert [fall.part.stage for fall in falls] == ["app.work", "queue:cpu"]
     for before, after in zip(falls, falls[1:], strict=False):
@@ -60,7 +60,7 @@ def test_waterfall_goes_without_gaps_to_the_quantile() -> None:
 
 
 def test_errors_over_time_sum_to_the_errors() -> None:
-    found = result(errors=30)
+    found = make_result(errors=30)
     rows = errors(found)
     width = found.data["workloads"]["users"]["errors_over_time"]["slice_s"]
     assert sum(per_s for *_, per_s in rows) * width * 3 == pytest.approx(
@@ -70,7 +70,7 @@ def test_errors_over_time_sum_to_the_errors() -> None:
     # The 30 that fail are those in the middle of 1,000 sorted starts in 10 s.
     assert max(rows, key=lambda row: row[3])[0] == pytest.approx(5, abs=0.5)
     assert "100 % of the failures: no answer in time" in errors_chart(found).reading
-    assert errors_chart(result()).reading == "No request failed."
+    assert errors_chart(make_result()).reading == "No request failed."
 
 
 def test_marks_are_told_once_in_order() -> None:
@@ -78,7 +78,7 @@ def test_marks_are_told_once_in_order() -> None:
         (2.0, "crash worker-1"),
         (3.0, "crash worker-2"),
     ]
-    assert marks(result()) == []
+    assert marks(make_result()) == []
 
 
 def test_the_clock_has_only_hands_that_moved() -> None:
@@ -179,7 +179,9 @@ def test_csv_has_all_rows_and_the_page_the_first() -> None:
 
 
 @pytest.mark.parametrize(
-    "found", [result(), result(errors=30), large(5, faults=2)], ids=["plain", "errors", "faults"]
+    "found",
+    [make_result(), make_result(errors=30), large(5, faults=2)],
+    ids=["plain", "errors", "faults"],
 )
 def test_every_chart_has_one_reading_and_rows_as_wide_as_its_columns(found: Result) -> None:
     for key, chart in charts(found).items():

@@ -25,7 +25,7 @@ from netsim.results.metrics.resource_columns import ResourceColumns
 from netsim.results.result import Result
 from tests.report.answers import answered
 from tests.report.large import large
-from tests.results.fake_results import result
+from tests.results.fake_results import make_result
 
 NEVER = {"code": "no_majority", "where": "managers", "text": "redis was never replaced"}
 EXPECT = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.recovery_time < 20s")
@@ -65,7 +65,7 @@ class Page(HTMLParser):
 def page() -> Page:
     found = answered(large(5, faults=1))
     found.data["failovers"][0] |= {"outcome": "never", "lost": 10, "cause": NEVER}
-    found.data["expectations"] = result(*EXPECT, errors=30).data["expectations"][:2]
+    found.data["expectations"] = make_result(*EXPECT, errors=30).data["expectations"][:2]
     return Page(render(found))
 
 
@@ -75,7 +75,7 @@ def test_it_loads_nothing_from_elsewhere(page: Page) -> None:
     assert "link" not in page.tags
     assert "img" not in page.tags
     assert "iframe" not in page.tags
-    text = render(result())
+    text = render(make_result())
     style = "".join(re.findall(r"<style>(.*?)</style>", text, re.S))
     assert "url(" not in style
     assert "@import" not in style
@@ -109,14 +109,14 @@ def test_no_station_is_called_by_its_name(page: Page) -> None:
 
 
 def test_every_link_of_the_page_has_its_target() -> None:
-    text = render(result(*EXPECT))
+    text = render(make_result(*EXPECT))
     for target in re.findall(r'href="#([^"]+)"', text):
         assert f'id="{target}"' in text
 
 
 def test_no_text_of_the_user_becomes_markup() -> None:
     evil = "<script>alert(1)</script><b>x</b>"
-    hurt = copy.deepcopy(result(*EXPECT))
+    hurt = copy.deepcopy(make_result(*EXPECT))
     data = hurt.data
     data["scenario"]["name"] = evil
     data["setup"]["description"] = evil
@@ -134,7 +134,9 @@ def test_no_text_of_the_user_becomes_markup() -> None:
     text = render(hurt)
     assert evil not in text
     assert "<b>x</b>" not in text
-    assert len(re.findall(r"<script", text)) == len(re.findall(r"<script", render(result(*EXPECT))))
+    assert len(re.findall(r"<script", text)) == len(
+        re.findall(r"<script", render(make_result(*EXPECT)))
+    )
     picture = latency_svg(hurt)
     assert evil not in picture
     ElementTree.fromstring(picture)
@@ -159,11 +161,11 @@ def test_figures(name: str) -> None:
 
 def test_an_unknown_figure() -> None:
     with pytest.raises(ValueError, match="expected one of curve"):
-        figure(result(), "pie")
+        figure(make_result(), "pie")
 
 
 def test_too_few_requests_for_a_p99_still_make_a_report() -> None:
-    found = result(*EXPECT)
+    found = make_result(*EXPECT)
     found.data["workloads"]["users"]["latency_s"]["p99"].update(value=None, low=None, high=None)
     found.data["workloads"]["users"]["latency_s"]["p999"].update(value=None, low=None, high=None)
     assert "users: half is answered within" in Page(render(found)).text
@@ -171,7 +173,7 @@ def test_too_few_requests_for_a_p99_still_make_a_report() -> None:
 
 
 def test_nothing_completed_and_no_load_still_make_a_report() -> None:
-    none_done = result()
+    none_done = make_result()
     users = none_done.data["workloads"]["users"]
     for estimate in users["latency_s"].values():
         estimate.update(value=None, low=None, high=None)
@@ -181,7 +183,7 @@ def test_nothing_completed_and_no_load_still_make_a_report() -> None:
     users["completed"] = 0
     assert "users: nothing is answered" in Page(render(none_done)).text
     assert "No request completed" in latency_svg(none_done)
-    empty = result()
+    empty = make_result()
     empty.data["workloads"] = {}
     empty.data["setup"]["loads"] = []
     bare = Result(empty.data)
@@ -189,7 +191,7 @@ def test_nothing_completed_and_no_load_still_make_a_report() -> None:
 
 
 def test_picture_is_a_drawing_of_the_numbers() -> None:
-    root = ElementTree.fromstring(latency_svg(result()))
+    root = ElementTree.fromstring(latency_svg(make_result()))
     words = [element.text for element in root.iter() if element.text]
     assert "p99" in words
     assert "the application's own processor time" in words
@@ -200,7 +202,7 @@ def test_picture_is_a_drawing_of_the_numbers() -> None:
 
 
 def test_report_of_a_folder(tmp_path: Path) -> None:
-    result(*EXPECT).save(tmp_path / "run")
+    make_result(*EXPECT).save(tmp_path / "run")
     before = (tmp_path / "run" / "report.html").read_text()
     paths = write_report(tmp_path / "run", tmp_path / "else")
     assert [Path(p).name for p in paths] == ["report.html", "latency.svg"]

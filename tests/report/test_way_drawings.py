@@ -7,7 +7,7 @@ import pytest
 from netsim.report.html.request_path import steps, way_chart, way_reading
 from netsim.report.html.timeline import clock_chart, failing, views
 from tests.report.large import large
-from tests.results.fake_results import result
+from tests.results.fake_results import make_result
 
 
 def test_stages_at_one_place_are_one_step() -> None:
@@ -55,4 +55,4 @@ def test_what_fails_is_drawn_over_the_clock() -> None:
     assert max(shares) > 0
     assert all(0 <= share <= 1 for share in shares)
     assert [trace.name for trace in found.figure("failover").data][0] == "failing"
-    assert failing(result()) == []
+    assert failing(make_result()) == []

@@ -1,7 +1,8 @@
-"""Records of a small scenario with known numbers, as an engine would leave them."""
+"""Run records with known numbers for a small scenario, so that tests need no simulation."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import lru_cache
 
 import numpy as np
@@ -13,7 +14,7 @@ from netsim.results.build import build_result
 from netsim.results.records.histogram import get_bucket_index
 from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.results.records.run_record import (
-    REQUEST_OUTCOMES,
+    RequestOutcome,
     ResourceRecord,
     RunRecord,
     WorkloadRecord,
@@ -21,10 +22,13 @@ from netsim.results.records.run_record import (
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.request_stats import W_ENDED, W_ROW, Tally
 
+#: A second and a millisecond, in picoseconds.
 S = 1_000_000_000_000
 MS = S // 1000
+#: The outcome of a request that has not finished when the run ends.
+IN_FLIGHT = -1
 
-TEXT = """netsim: 1
+SCENARIO_TEXT = """netsim: 1
 name: tiny
 duration: 10s
 runs: 3
@@ -44,84 +48,100 @@ load:
 """
 
 
-def scenario(*expect: str) -> Scenario:
-    """The small scenario with these expectations."""
-    lines = "".join(f"  - {text!r}\n" for text in expect)
-    return loads(TEXT + (f"thresholds:\n{lines}" if expect else ""), "tiny.yaml")
+def make_scenario(*thresholds: str) -> Scenario:
+    """Return the small scenario with the given thresholds."""
+    lines = "".join(f"  - {text!r}\n" for text in thresholds)
+    return loads(SCENARIO_TEXT + (f"thresholds:\n{lines}" if thresholds else ""), "tiny.yaml")
 
 
-def workload(
-    start: list[int],
-    latency: list[int],
-    fate: list[int] | None = None,
-    size: int = 1000,
-    name: str = "users",
-    duration: int = 10 * S,
+def make_workload_record(
+    starts_ps: Sequence[int],
+    latencies_ps: Sequence[int],
+    outcomes: Sequence[int] | None = None,
+    *,
+    duration_ps: int = 10 * S,
     splits: dict[int, dict[str, int]] | None = None,
 ) -> WorkloadRecord:
-    """Requests with 3 parts of application work to 1 part of waiting, or the given split; times in ps."""
-    fates = fate or [0] * len(start)
-    rows = np.zeros((len(start), W_ROW), np.int64)
-    for k, (s, t, f) in enumerate(zip(start, latency, fates, strict=True)):
-        rows[k, :7] = 0, k, s, s + t if f >= 0 else -1, f, 1, size if f == 0 else 0
-        split = (
-            {"app.work": t - t // 4, "queue:cpu": t // 4}
-            if splits is None
-            else splits.get(k, {"app.work": t})
-        )
-        for part, ps in split.items() if f == 0 else ():
-            rows[k, W_ENDED + COMPONENT_INDEX[part]] = ps
-    tally = Tally([name], duration, keep=True)
+    """Return the record of the workload `users`, whose responses have 1,000 bytes.
+
+    Args:
+        starts_ps: The start time of each request.
+        latencies_ps: The time that each request takes.
+        outcomes: The `RequestOutcome` of each request, or `IN_FLIGHT`. By default all succeed.
+        duration_ps: The length of the measured period.
+        splits: The latency components by request index; other requests are all `app.work`. By
+            default, every request spends a quarter of its time in `queue:cpu`.
+    """
+    outcomes = outcomes or [RequestOutcome.COMPLETED] * len(starts_ps)
+    rows = np.zeros((len(starts_ps), W_ROW), np.int64)
+    requests = zip(starts_ps, latencies_ps, outcomes, strict=True)
+    for index, (start_ps, latency_ps, outcome) in enumerate(requests):
+        succeeded = outcome == RequestOutcome.COMPLETED
+        end_ps = -1 if outcome == IN_FLIGHT else start_ps + latency_ps
+        rows[index, :7] = 0, index, start_ps, end_ps, outcome, 1, 1000 * succeeded
+        if splits is None:
+            split = {"app.work": latency_ps - latency_ps // 4, "queue:cpu": latency_ps // 4}
+        else:
+            split = splits.get(index, {"app.work": latency_ps})
+        for component, time_ps in split.items():
+            rows[index, W_ENDED + COMPONENT_INDEX[component]] = time_ps * succeeded
+    tally = Tally(["users"], duration_ps, keep=True)
     tally.add(rows)
-    done = fates.count(0)
-    return tally.records([done], [done * size])[name]
+    completed = outcomes.count(RequestOutcome.COMPLETED)
+    return tally.records([completed], [completed * 1000])["users"]
 
 
-def station(name: str, kind: str, node: str, share: float, servers: int = 1) -> ResourceRecord:
-    """A station of the 10 s, busy for that share, with 100 waits of 1 ms."""
-    busy = round(share * 10 * S * servers)
+def make_resource_record(
+    name: str, kind: str, node: str, utilization: float, servers: int = 1
+) -> ResourceRecord:
+    """Return a resource's record for 10 s, with 100 waits of 1 ms and 2 drops."""
+    busy_ps = round(utilization * 10 * S * servers)
     return ResourceRecord(
         name,
         kind,
         node,
         servers,
-        busy,
-        100 * MS,
-        100,
-        {get_bucket_index(MS): 100},
-        2,
-        100,
-        98,
-        2,
-        0,
-        0,
-        [busy // 40] * 40,
+        busy_ps=busy_ps,
+        wait_sum_ps=100 * MS,
+        waits=100,
+        wait_histogram={get_bucket_index(MS): 100},
+        drops=2,
+        arrived=100,
+        served=98,
+        dropped=2,
+        busy_by_slice_ps=[busy_ps // 40] * 40,
     )
 
 
 @lru_cache(maxsize=512)
-def users(replication: int, errors: int, count: int) -> WorkloadRecord:
-    """``count`` requests in 10 s, latency around 20 ms, ``errors`` time-outs at 5 s."""
-    random = np.random.default_rng(replication)
-    start = np.sort(random.integers(0, 10 * S, count))
-    latency = (random.exponential(5, count) * MS + 15 * MS).astype(np.int64)
-    fate = np.zeros(count, np.int64)
-    fate[count // 2 : count // 2 + errors] = REQUEST_OUTCOMES.index("timeout")
-    return workload(start.tolist(), latency.tolist(), fate.tolist())
+def _make_users(replication: int, errors: int, count: int) -> WorkloadRecord:
+    rng = np.random.default_rng(replication)
+    starts_ps = np.sort(rng.integers(0, 10 * S, count))
+    latencies_ps = (rng.exponential(5, count) * MS + 15 * MS).astype(np.int64)
+    outcomes = np.zeros(count, np.int64)
+    outcomes[count // 2 : count // 2 + errors] = RequestOutcome.TIMEOUT
+    return make_workload_record(starts_ps.tolist(), latencies_ps.tolist(), outcomes.tolist())
 
 
-def record(
+def make_run_record(
     replication: int = 0, errors: int = 0, busy: float = 0.5, count: int = 1000
 ) -> RunRecord:
-    """One replication of `users`."""
-    stations = [
-        station("worker-1/cpu0", "cpu", "worker-1", busy + 0.2 + 0.01 * replication),
-        station("worker-1/cpu1", "cpu", "worker-1", busy - 0.2 + 0.01 * replication),
-        station("worker-1/eth0.tx", "nic_tx", "worker-1", 0.1),
-        station("switch/worker-1", "switch", "worker-1", 0.05),
-        station("worker-1/eth0.rx0", "nic_rx", "worker-1", 0.02),
-        station("web.1/workers", "workers", "worker-1", 0.3, servers=4),
-        station("switch/outside", "switch", "outside", 0.0),
+    """Return a run of 10 s in which requests take about 20 ms.
+
+    Args:
+        replication: The run's number, which seeds its latencies and adds 1% of CPU utilization.
+        errors: The number of requests that time out, starting at about 5 s.
+        busy: The CPU utilization of worker-1 in run 0.
+        count: The number of requests.
+    """
+    resources = [
+        make_resource_record("worker-1/cpu0", "cpu", "worker-1", busy + 0.2 + 0.01 * replication),
+        make_resource_record("worker-1/cpu1", "cpu", "worker-1", busy - 0.2 + 0.01 * replication),
+        make_resource_record("worker-1/eth0.tx", "nic_tx", "worker-1", 0.1),
+        make_resource_record("switch/worker-1", "switch", "worker-1", 0.05),
+        make_resource_record("worker-1/eth0.rx0", "nic_rx", "worker-1", 0.02),
+        make_resource_record("web.1/workers", "workers", "worker-1", 0.3, servers=4),
+        make_resource_record("switch/outside", "switch", "outside", 0.0),
     ]
     return RunRecord(
         seed=1,
@@ -131,14 +151,24 @@ def record(
         simulated_ps=16 * S,
         visits=5000,
         slice_ps=S // 4,
-        workloads={"users": users(replication, errors, count)},
-        stations={s.name: s for s in stations},
+        workloads={"users": _make_users(replication, errors, count)},
+        stations={resource.name: resource for resource in resources},
         conntrack_peak={"worker-1": 40 + replication},
     )
 
 
-def result(*expect: str, errors: int = 0, replications: int = 3, wall_s: float = 1.5) -> Result:
-    """The result of the small scenario."""
-    small = scenario(*expect)
-    records = [record(k, errors) for k in range(replications)]
-    return Result.wrap(build_result(build_model(small), records, "reference", wall_s))
+def make_result_from(
+    records: Sequence[RunRecord], *thresholds: str, baseline: Result | None = None
+) -> Result:
+    """Return the result of the small scenario for the given runs."""
+    model = build_model(make_scenario(*thresholds))
+    return Result.wrap(build_result(model, records, "reference", 1.0, baseline=baseline))
+
+
+def make_result(
+    *thresholds: str, errors: int = 0, replications: int = 3, wall_s: float = 1.5
+) -> Result:
+    """Return the result of the small scenario, with `errors` timeouts in each run."""
+    records = [make_run_record(number, errors) for number in range(replications)]
+    model = build_model(make_scenario(*thresholds))
+    return Result.wrap(build_result(model, records, "reference", wall_s))

@@ -1,4 +1,4 @@
-"""The shipped scenarios of fabrics against arithmetic."""
+"""The shipped scenarios with racks and sites, compared with calculations by hand."""
 
 from __future__ import annotations
 
@@ -6,57 +6,13 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from tests.helpers import ROOT
+from tests.scenarios.shipped_runs import run_variant
 
+#: The bits that a response of 256 KiB takes on the wire: 1,538 bytes for each 1,398 of payload.
+RESPONSE_WIRE_BITS = 262_144 * 8 * 1538 / 1398
+UPLINKS_BPS = 2 * 10e9
 
-def test_uplinks_of_the_rack_of_answers_are_half_full_and_then_a_copy_comes() -> None:
-    """4,500 answers a second of 256 KiB all cross, since web and db stand in different racks:
-    4500 x 262144 x 8 = 9.44 Gbit/s of payload, times 1538 / 1398 on the wire, over two uplinks of 10 Gbit/s: 51.9 %."""
-    scenario = netsim.load(
-        ROOT / "scenarios" / "leaf-spine.yaml", {"duration": "3s", "load.copy.start": "2999ms"}
-    )
-    data = netsim.run(scenario, runs=2)
-    expected = 4500 * 262_144 * 8 * 1538 / 1398 / 20e9
-    for k in (1, 2):
-        use = data.stations_all[f"switch/b.up{k}"]["utilisation"]["value"]
-        assert use == pytest.approx(expected, rel=0.06)
-    down = [data.stations_all[f"switch/a.down{k}"]["utilisation"]["value"] for k in (1, 2)]
-    assert sum(down) == pytest.approx(2 * expected, rel=0.05)
-
-
-def test_beyond_the_knee_the_uplinks_are_full() -> None:
-    """The two uplinks carry 20 Gbit/s x 1398 / 1538 / 256 KiB = 8,669 answers a second at the most."""
-    given = {
-        "duration": "1s",
-        "load.copy.start": "999ms",
-        "load.users.rate": "{poisson: 9500/s}",
-    }
-    result = netsim.run(netsim.load(ROOT / "scenarios" / "leaf-spine.yaml", given), runs=1)
-    assert result.data["bottleneck"]["station"].startswith(("switch/b.up", "switch/a.down"))
-    done = result.data["workloads"]["users"]["throughput_per_s"]["value"]
-    assert 0.93 * 8_669 < done < 1.01 * 8_669
-
-
-def test_calls_over_the_wan_take_its_round_trip_longer() -> None:
-    """Entry, web and db on two sites: a request crosses the WAN not at all, once or twice there and back, 30 ms each.
-    Half cross at least once, and over 1 in 100 twice; who waits for a worker on one site is among its slowest, so the p99 differs
-    by a little less."""
-    scenario = netsim.load(
-        ROOT / "scenarios" / "two-sites.yaml", {"faults": "[]", "duration": "10s"}
-    )
-    far = netsim.run(scenario, runs=1).data["workloads"]["users"]["latency_s"]
-    near = netsim.run(
-        netsim.load(
-            ROOT / "scenarios" / "two-sites.yaml",
-            {"faults": "[]", "duration": "10s", "fabric.wan.latency": "1us"},
-        ),
-        runs=1,
-    ).data["workloads"]["users"]["latency_s"]
-    assert far["p50"]["value"] - near["p50"]["value"] == pytest.approx(0.030, abs=0.001)
-    assert far["p99"]["value"] - near["p99"]["value"] == pytest.approx(0.060, abs=0.003)
-
-
-PARTED = """netsim: 1
+TWO_RACKS = """netsim: 1
 duration: 8s
 warmup: 1s
 runs: 1
@@ -65,32 +21,77 @@ fabric: {leaf_spine: {spines: 2}}
 outside: {load_balancer: {nodes: [m-1], healthcheck: none}}
 networks: {shop: {}}
 services:
-  web: {networks: [shop], ports: ["80:80"], placement: {constraints: [node.hostname == m-1]}, work: {workers: 64}, calls: [{to: db, connection: new, timeout: 200ms}]}
+  web:
+    networks: [shop]
+    ports: ["80:80"]
+    placement: {constraints: [node.hostname == m-1]}
+    work: {workers: 64}
+    calls: [{to: db, connection: new, timeout: 200ms}]
   db: {replicas: 2, networks: [shop], placement: {constraints: [node.hostname == %s]}}
 load: {users: {from: outside, to: "web:80", rate: {constant: 50/s}, timeout: 1s}}
 faults: [{at: 2s, %s, for: 2s}]
 """
-SIDES = "partition: [[m-1, m-3, m-5], [m-2, m-4, m-6]]"
+RACK_PARTITION = "partition: [[m-1, m-3, m-5], [m-2, m-4, m-6]]"
+
+
+def test_responses_between_racks_fill_half_of_each_uplink() -> None:
+    expected = 4500 * RESPONSE_WIRE_BITS / UPLINKS_BPS  # 51.9%
+
+    result = run_variant("leaf-spine", {"duration": "3s", "load.copy.start": "2999ms"}, runs=2)
+
+    up, down = (
+        [result.all_resources[f"switch/{link}{spine}"].utilization.value for spine in (1, 2)]
+        for link in ("b.up", "a.down")
+    )
+    assert up == pytest.approx([expected, expected], rel=0.06)
+    assert sum(down) == pytest.approx(2 * expected, rel=0.05)
+
+
+def test_uplinks_cap_the_throughput_under_overload() -> None:
+    max_rps = UPLINKS_BPS / RESPONSE_WIRE_BITS  # 8,669 req/s
+    overload = {
+        "duration": "1s",
+        "load.copy.start": "999ms",
+        "load.users.rate": "{poisson: 9500/s}",
+    }
+
+    result = run_variant("leaf-spine", overload)
+
+    assert result.bottleneck.resource.startswith(("switch/b.up", "switch/a.down"))
+    assert 0.93 * max_rps < result.workload_metrics["users"].throughput_per_s.value < 1.01 * max_rps
+
+
+def test_each_wan_crossing_adds_its_round_trip_to_the_latency() -> None:
+    """Half of the requests cross the 30 ms WAN at least once, and more than 1% cross it twice."""
+    steady = {"faults": "[]", "duration": "10s"}
+
+    far, near = (
+        run_variant("two-sites", overrides).workload_metrics["users"].latency_s
+        for overrides in (steady, steady | {"fabric.wan.latency": "1us"})
+    )
+
+    assert far["p50"].value - near["p50"].value == pytest.approx(0.030, abs=0.001)
+    assert far["p99"].value - near["p99"].value == pytest.approx(0.060, abs=0.003)
 
 
 @pytest.mark.parametrize(
-    ("db", "fault", "fails"),
+    ("db_node", "fault", "is_cut_off"),
     [
-        ("m-2", SIDES, True),
-        ("m-3", SIDES, False),
+        ("m-2", RACK_PARTITION, True),
+        ("m-3", RACK_PARTITION, False),
         ("m-2", "switch_down: b", True),
         ("m-3", "switch_down: b", False),
         ("m-3", "switch_down: true", True),
     ],
 )
-def test_racks_that_do_not_reach_each_other(db: str, fault: str, fails: bool) -> None:
-    """web in rack a calls db there or in rack b, while the racks are apart, the leaf of b is down, or all switches are."""
-    result = netsim.run(loads(PARTED % (db, fault)))
-    rows = {row.t_s: row for row in result.series_rows}
-    during = [row for at, row in rows.items() if 2.05 < at < 3.7]
-    around = [row for at, row in rows.items() if at < 1.7 or 5.5 < at < 7.7]
-    assert during
-    assert around
-    assert all(row.completed_per_s == 0 for row in during) is fails
-    assert all(row.failed_per_s == 0 for row in around)
-    assert (result.data["workloads"]["users"]["failed"] > 0) is fails
+def test_calls_fail_only_while_a_fault_separates_caller_and_callee(
+    db_node: str, fault: str, *, is_cut_off: bool
+) -> None:
+    """The caller is in rack a, as is m-3. m-2 is in rack b."""
+    result = netsim.run(loads(TWO_RACKS % (db_node, fault)))
+
+    during = [row.completed_per_s for row in result.series if 2.05 < row.t_s < 3.7]
+    around = [row.failed_per_s for row in result.series if row.t_s < 1.7 or 5.5 < row.t_s < 7.7]
+    assert (max(during) == 0) is is_cut_off
+    assert max(around) == 0
+    assert (result.workload_metrics["users"].failed > 0) is is_cut_off

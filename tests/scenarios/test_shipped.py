@@ -1,160 +1,127 @@
-"""Every shipped scenario: short, commented, and its recorded result is of today and meets its expectations."""
+"""Checks of every shipped scenario, including its regression baseline."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
-from pathlib import Path
+import re
 
 import pytest
 
 import netsim
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
-from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import simulate
 from tests.helpers import ROOT, S
-from tests.scenarios.runs import once
-from tools.record_reports import counts
+from tests.scenarios.shipped_runs import get_first_run, load_shipped
+from tools.record_baselines import (
+    EXCEEDED_LIMIT_BY_SCENARIO,
+    FIRST_RUN_DIRECTORY,
+    SCENARIOS_WITH_STATISTICS,
+    STATISTICS_DIRECTORY,
+    extract_counts,
+    extract_statistics,
+    simulate_shipped,
+)
 
-ALL = sorted((ROOT / "scenarios").glob("*.yaml"))
-#: What these show is that they cannot work.
-REFUSED = {"address-exhaustion": "addresses", "mtu-blackhole": "mtu"}
-SHIPPED = [path for path in ALL if path.stem not in REFUSED]
+TEXT_BY_NAME = {
+    path.stem: path.read_text(encoding="utf-8") for path in sorted(ROOT.glob("scenarios/*.yaml"))
+}
+RUNNABLE = [name for name in TEXT_BY_NAME if name not in EXCEEDED_LIMIT_BY_SCENARIO]
+WITH_LOAD = [name for name in RUNNABLE if "\nload:" in TEXT_BY_NAME[name]]
 
 
-@pytest.mark.parametrize("path", ALL, ids=lambda p: p.stem)
-def test_is_short_and_says_what_it_shows(path: Path) -> None:
-    lines = path.read_text(encoding="utf-8").splitlines()
-    assert len(lines) < 60
-    assert lines[0].startswith("# ")
+def list_exceeded_limits(scenario: netsim.Scenario) -> set[str]:
+    """Return the IDs of the hard limits that a scenario exceeds."""
+    limits = check_limits(build_model(scenario, audit=True))
+    return {limit.id for limit in limits if limit.status == "exceeded"}
 
 
-@pytest.mark.parametrize("name", list(REFUSED))
-def test_is_refused_for_its_limit_and_works_with_the_remedy(name: str) -> None:
-    path = ROOT / "scenarios" / f"{name}.yaml"
-    found = check_limits(build_model(netsim.load(path), audit=True))
-    assert {limit.id for limit in found if limit.status == "exceeded"} == {REFUSED[name]}
+def load_shortened(name: str) -> netsim.Scenario:
+    """Load a scenario with a duration just long enough for more than 100 requests."""
+    scenario = load_shipped(name)
+    if name == "idle-900s":  # Its clients send a request only every few minutes.
+        return scenario
+    has_bulk = any(load.bulk is not None for load in scenario.load.values())
+    max_ps = S if has_bulk and name != "saturated-uplink" else 4 * S
+    duration_ps = min(max_ps, scenario.duration)
+    return scenario.model_copy(update={"duration": duration_ps, "warmup": duration_ps // 4})
+
+
+@pytest.mark.parametrize("name", RUNNABLE)
+def test_first_run_matches_its_baseline(name: str) -> None:
+    """After an intended change of the model, run `python -m tools.record_baselines`."""
+    baseline = json.loads((FIRST_RUN_DIRECTORY / f"{name}.json").read_text(encoding="utf-8"))
+
+    assert extract_counts(get_first_run(name)) == baseline
+
+
+@pytest.mark.parametrize("name", SCENARIOS_WITH_STATISTICS)
+def test_confidence_intervals_match_their_baseline(name: str) -> None:
+    baseline = json.loads((STATISTICS_DIRECTORY / f"{name}.json").read_text(encoding="utf-8"))
+
+    statistics = extract_statistics(simulate_shipped(name))
+
+    # The t quantiles of different SciPy releases differ by about 1e-8.
+    assert {key: statistics.get(key) for key in baseline} == pytest.approx(baseline, rel=1e-7)
+
+
+@pytest.mark.parametrize("name", WITH_LOAD)
+def test_every_packet_and_request_is_accounted_for(name: str) -> None:
+    scenario = load_shortened(name)
+
+    record = simulate(scenario, build_model(scenario), 7, 3)
+
+    for resource in record.stations.values():
+        assert resource.arrived == resource.served + resource.dropped + resource.inside
+    for workload_name, workload in record.workloads.items():
+        assert workload.fates.sum() > 100 or scenario.load[workload_name].bulk is not None
+        assert workload.fates[:, -1].sum() == 0  # Every request ends once arrivals stop.
+
+
+@pytest.mark.parametrize(("name", "limit"), EXCEEDED_LIMIT_BY_SCENARIO.items())
+def test_scenario_that_demonstrates_a_limit_is_refused(name: str, limit: str) -> None:
+    assert list_exceeded_limits(load_shipped(name)) == {limit}
     with pytest.raises(netsim.ModelError):
-        build_model(netsim.load(path))
-    line = next(line for line in path.read_text().splitlines() if "--set" in line)
-    remedy = dict(
-        word.partition("=")[::2]
-        for word in line.replace("`", " ").replace(".\n", " ").split()
-        if "=" in word
-    )
-    remedy = {key: value.rstrip(".") for key, value in remedy.items()}
-    again = check_limits(build_model(netsim.load(path, remedy), audit=True))
-    assert not [limit for limit in again if limit.status == "exceeded"]
-    build_model(netsim.load(path, remedy))
+        build_model(load_shipped(name))
 
 
-def test_in_a_black_hole_small_packets_pass_and_large_ones_do_not(tmp_path: Path) -> None:
-    scenario = netsim.load(ROOT / "scenarios" / "mtu-blackhole.yaml")
+@pytest.mark.parametrize("name", EXCEEDED_LIMIT_BY_SCENARIO)
+def test_fix_in_the_comment_of_a_refused_scenario_works(name: str) -> None:
+    settings = re.findall(r"--set ([\w.-]+)=([^\s`]+)", TEXT_BY_NAME[name])
+
+    fixed = load_shipped(name, {path: value.rstrip(".,") for path, value in settings})
+
+    assert list_exceeded_limits(fixed) == set()
+    build_model(fixed)
+
+
+def test_mtu_black_hole_drops_large_requests_and_passes_small_ones() -> None:
+    scenario = load_shipped("mtu-blackhole")
     scenario.tolerate()
+
     result = netsim.run(scenario)
-    found = result.to_dict()
-    small, large = found["workloads"]["status"], found["workloads"]["upload"]
-    assert small["errors"] == {}
-    assert set(large["errors"]) == {"mtu"}
-    # Three of seven entries are managers. Entries are taken in turn; whether one is a small or a large request's is
-    # chance: five standard deviations of that, one false alarm in a million.
-    share = large["errors"]["mtu"] / large["sent"]
-    assert abs(share - 3 / 7) < 5 * (3 / 7 * 4 / 7 / large["sent"]) ** 0.5
-    drops = {name for name, station in found["stations"].items() if station["drops"]}
-    assert drops
-    assert all(name.startswith("worker-") and ".rx" in name for name in drops)
-    assert [limit["id"] for limit in found["limits"] if limit["status"] == "exceeded"] == ["mtu"]
-    result.save(tmp_path)
-    assert "larger than the path takes" in (tmp_path / "report.html").read_text(encoding="utf-8")
+
+    small, large = result.workload_metrics["status"], result.workload_metrics["upload"]
+    assert small.errors == {}
+    assert set(large.errors) == {"mtu"}
+    # Requests fail if they enter at one of the 3 managers among the 7 nodes.
+    deviation = (3 / 7 * 4 / 7 / large.sent) ** 0.5
+    assert large.failed / large.sent == pytest.approx(3 / 7, abs=5 * deviation)
+    dropping = [row for row in result.resource_metrics.values() if row.drops]
+    assert {(row.node.partition("-")[0], row.kind) for row in dropping} == {("worker", "nic_rx")}
+    assert [limit.id for limit in result.limits if limit.status == "exceeded"] == ["mtu"]
 
 
-def short(path: Path) -> dict[str, int]:
-    """A few seconds; less where transfers send as fast as they can, unless their line is slow; all of it where clients hardly ask."""
-    if path.stem == "idle-900s":
-        return {}
-    scenario = netsim.load(path)
-    fast = (
-        any(load.bulk is not None for load in scenario.load.values())
-        and path.stem != "saturated-uplink"
-    )
-    least = S if fast else 4 * S
-    return {
-        "duration": min(least, scenario.duration),
-        "warmup": min(S, scenario.duration // 4, least // 4),
-    }
+def test_quickstart_is_small_enough_to_finish_in_seconds() -> None:
+    scenario = load_shipped("quickstart")
+
+    run_s = (scenario.duration + scenario.warmup_ps) / S
+
+    assert scenario.load["users"].rate.points[0][1] * run_s * scenario.runs <= 40_000
 
 
-LOADED = [path for path in SHIPPED if netsim.load(path).load]
+def test_quickstart_is_about_70_percent_utilized_without_failures() -> None:
+    result = get_first_run("quickstart")
 
-
-@pytest.mark.parametrize("path", LOADED, ids=lambda p: p.stem)
-def test_nothing_is_lost(path: Path) -> None:
-    scenario = netsim.load(path).model_copy(update=short(path))
-    record: RunRecord = simulate(scenario, build_model(scenario), 7, 3)
-    for station in record.stations.values():
-        assert station.arrived == station.served + station.dropped + station.inside
-    for name, workload in record.workloads.items():
-        assert workload.fates.sum() > 100 or scenario.load[name].bulk is not None
-        assert workload.fates[:, -1].sum() == 0  # everything ends once arrivals stop
-
-
-def test_quickstart_offers_at_most_40000_requests_and_is_about_70_percent_busy() -> None:
-    scenario = netsim.load(ROOT / "scenarios" / "quickstart.yaml")
-    arrivals = scenario.load["users"].rate
-    assert arrivals is not None
-    assert scenario.warmup is not None
-    seconds = (scenario.duration + scenario.warmup) / S
-    assert arrivals.points[0][1] * seconds * scenario.runs <= 40_000
-    found = netsim.run(scenario, runs=2).to_dict()
-    assert 0.6 < found["bottleneck"]["utilisation"]["value"] < 0.8
-    assert found["workloads"]["users"]["failed"] == 0
-
-
-def differences(found: object, recorded: object, path: str = "") -> Iterator[str]:
-    """Where two results are not the same. Ends of intervals hang on the quantiles of SciPy, whose releases differ by 1e-8."""
-    if isinstance(found, dict) and isinstance(recorded, dict) and found.keys() == recorded.keys():
-        for key, value in found.items():
-            yield from differences(value, recorded[key], f"{path}.{key}")
-    elif isinstance(found, list) and isinstance(recorded, list) and len(found) == len(recorded):
-        for k, value in enumerate(found):
-            yield from differences(value, recorded[k], f"{path}[{k}]")
-    elif (
-        not (isinstance(found, float) and found == pytest.approx(recorded, rel=1e-7))
-        and found != recorded
-    ):
-        yield f"{path}: {found!r}, recorded {recorded!r}"
-
-
-@pytest.mark.parametrize("name", ["nat-egress", "vlan-macvlan", "failover-only"])
-def test_recorded_result_is_what_the_code_gives(name: str) -> None:
-    """All numbers but the wall time; versions of libraries may differ too."""
-    recorded = json.loads((ROOT / "reports" / name / "result.json").read_text(encoding="utf-8"))
-    level = recorded["manifest"]["command"]["advice"]
-    found = json.loads(
-        json.dumps(netsim.run(ROOT / "scenarios" / f"{name}.yaml", advice=level).to_dict())
-    )
-    for result in (recorded, found):
-        assert result["manifest"]["command"].pop("file").endswith(f"scenarios/{name}.yaml")
-        result["manifest"].pop("wall_s")
-        result["manifest"].pop("versions")
-    assert list(differences(found, recorded)) == []
-
-
-@pytest.mark.parametrize("path", SHIPPED, ids=lambda p: p.stem)
-def test_first_replication_is_as_recorded(path: Path) -> None:
-    """Where a change of the model is meant, ``python -m tools.record_reports`` records all results again."""
-    recorded = json.loads(
-        (ROOT / "tests/data/baselines" / f"{path.stem}.json").read_text(encoding="utf-8")
-    )
-    assert json.loads(json.dumps(counts(once(path.stem)))) == recorded
-
-
-@pytest.mark.parametrize("path", SHIPPED, ids=lambda p: p.stem)
-def test_has_a_recorded_result_of_this_file_that_meets_its_expectations(path: Path) -> None:
-    folder = ROOT / "reports" / path.stem
-    recorded = json.loads((folder / "result.json").read_text(encoding="utf-8"))
-    assert recorded["scenario"] == {"name": path.stem, "sha256": netsim.load(path).sha256}
-    assert {expectation["status"] for expectation in recorded["expectations"]} == {"pass"}
-    assert (folder / "result.json").stat().st_size <= 200_000
-    assert (folder / "latency.svg").read_text(encoding="utf-8").startswith("<svg")
+    assert 0.6 < result.bottleneck.utilization.value < 0.8
+    assert result.workload_metrics["users"].failed == 0

@@ -1,17 +1,20 @@
-"""The web shop against arithmetic: who is asked how often, how busy that makes them, and how long its queue is."""
+"""The web-shop scenario's call rates and worker usage, compared with calculations by hand."""
 
 from __future__ import annotations
 
+from collections import Counter
+
 import pytest
 
-import netsim
 from netsim.network.build import build_model
+from netsim.results.records.run_record import RunRecord
 from netsim.scenario.call_graph import count_requests_by_endpoint
 from netsim.simulation.dataplane.engine import simulate
-from tests.helpers import ROOT
+from tests.scenarios.shipped_runs import load_shipped
 
-#: By the shares that stand in the file.
-WANTED = {
+LOAD_RPS = 300
+#: The requests that each service receives per user request, from the shares in the scenario.
+CALLS_PER_REQUEST = {
     "proxy": 1,
     "web": 1,
     "cache": 0.7,
@@ -20,50 +23,62 @@ WANTED = {
     "packer": 0.05,
     "mailer": 0.05,
 }
+#: The seconds for which the workers of the background services are busy per user request.
+BUSY_PER_REQUEST_S = {"packer": 0.05 * 0.2, "mailer": 0.05 * 0.305}
+#: The CPU time of all services per user request.
+CPU_PER_REQUEST_MS = (
+    0.2 + 0.7 * 4 + 0.25 * 12 + 0.05 * 8 + 0.7 * 0.05 + 0.62 + 0.05 * 0.1 + 0.05 * 5
+)
 
 
-def test_rates_and_use_are_those_of_arithmetic() -> None:
-    scenario = netsim.load(ROOT / "scenarios" / "web-shop.yaml", {"duration": "60s"})
-    assert count_requests_by_endpoint(scenario, "proxy:80") == pytest.approx(WANTED)
-    record = simulate(scenario, build_model(scenario), 1, 0)
-    sent = int(record.workloads["users"].fates.sum())
-    routes = {
-        name: int(found.fates.sum()) / sent
-        for name, found in record.workloads["users"].routes.items()
-    }
+def simulate_shop(duration: str) -> RunRecord:
+    """Return one run of the web shop."""
+    scenario = load_shipped("web-shop", {"duration": duration})
+    return simulate(scenario, build_model(scenario), 1, 0)
+
+
+def measure_per_request(
+    record: RunRecord, requests: int
+) -> tuple[dict[str, float], dict[str, float]]:
+    """Return the measured counterparts of `CALLS_PER_REQUEST` and `BUSY_PER_REQUEST_S`."""
+    calls, busy_s = Counter(), Counter()
+    for name, pool in record.stations.items():
+        if pool.kind == "workers":
+            service = name.rpartition(".")[0]
+            calls[service] += pool.waits / requests
+            busy_s[service] += pool.busy_ps / 1e12 / requests
+    return dict(calls), {service: busy_s[service] for service in BUSY_PER_REQUEST_S}
+
+
+def test_call_graph_predicts_the_calls_per_request() -> None:
+    predicted = count_requests_by_endpoint(load_shipped("web-shop"), "proxy:80")
+
+    assert predicted == pytest.approx(CALLS_PER_REQUEST)
+
+
+def test_one_minute_matches_the_calculation_within_sampling_noise() -> None:
+    """The rarest calls happen about 900 times, which gives a standard deviation of 3%."""
+    record = simulate_shop("60s")
+
+    users = record.workloads["users"]
+    sent = int(users.fates.sum())
+    calls, busy_s = measure_per_request(record, sent)
+    routes = {name: int(route.fates.sum()) / sent for name, route in users.routes.items()}
     assert routes == pytest.approx({"/": 0.7, "/search": 0.25, "/order": 0.05}, rel=0.1)
-    asked = dict.fromkeys(WANTED, 0.0)
-    busy = dict(asked)
-    for name, station in record.stations.items():
-        if station.kind == "workers":
-            asked[name.rpartition(".")[0]] += station.waits / sent
-            busy[name.rpartition(".")[0]] += station.busy_ps / scenario.duration
-    # Draws: the rarest are some 900, whose spread is 3 %.
-    assert asked == pytest.approx(WANTED, rel=0.1)
-    assert asked["db"] == pytest.approx(WANTED["db"], rel=0.04)
-    assert busy["packer"] == pytest.approx(sent / 60 * 0.05 * 0.2, rel=0.12)
-    assert busy["mailer"] == pytest.approx(sent / 60 * 0.05 * 0.305, rel=0.12)
+    assert calls == pytest.approx(CALLS_PER_REQUEST, rel=0.1)
+    assert calls["db"] == pytest.approx(CALLS_PER_REQUEST["db"], rel=0.04)
+    assert busy_s == pytest.approx(BUSY_PER_REQUEST_S, rel=0.12)
 
 
 @pytest.mark.slow
-def test_arithmetic_within_two_percent() -> None:
-    """In half an hour the rarest are 27,000, whose spread is 0.6 %."""
-    scenario = netsim.load(ROOT / "scenarios" / "web-shop.yaml", {"duration": "30m"})
-    record = simulate(scenario, build_model(scenario), 1, 0)
-    asked = dict.fromkeys(WANTED, 0.0)
-    busy = dict(asked)
-    for name, station in record.stations.items():
-        if station.kind == "workers":
-            asked[name.rpartition(".")[0]] += station.waits / 1800
-            busy[name.rpartition(".")[0]] += station.busy_ps / scenario.duration
-    assert asked == pytest.approx({name: 300 * share for name, share in WANTED.items()}, rel=0.02)
-    assert busy["packer"] == pytest.approx(300 * 0.05 * 0.2, rel=0.02)
-    assert busy["mailer"] == pytest.approx(300 * 0.05 * 0.305, rel=0.02)
-    cores = (
-        sum(one.busy_ps for one in record.stations.values() if one.kind == "cpu")
-        / scenario.duration
-    )
-    own = (
-        0.2 + 0.7 * 4 + 0.25 * 12 + 0.05 * 8 + 0.7 * 0.05 + 0.62 * 1 + 0.05 * 0.1 + 0.05 * 5
-    )  # ms a request
-    assert 300 * own / 1000 < cores < 300 * (own + 1.5) / 1000  # and what its packets cost
+def test_half_an_hour_matches_the_calculation_within_two_percent() -> None:
+    """The rarest calls happen 27,000 times, which gives a standard deviation of 0.6%."""
+    record, requests = simulate_shop("30m"), LOAD_RPS * 1800
+
+    calls, busy_s = measure_per_request(record, requests)
+    cpu_ms = sum(cpu.busy_ps for cpu in record.stations.values() if cpu.kind == "cpu") / 1e9
+
+    assert calls == pytest.approx(CALLS_PER_REQUEST, rel=0.02)
+    assert busy_s == pytest.approx(BUSY_PER_REQUEST_S, rel=0.02)
+    # Packet processing adds less than 1.5 ms.
+    assert CPU_PER_REQUEST_MS < cpu_ms / requests < CPU_PER_REQUEST_MS + 1.5

@@ -131,8 +131,8 @@ def scenario(text: str, folder: Path) -> Verdict:
     told = {}
     for engine in ("fast", *plain) + (() if unfit else ("flow",)):
         result = run(parsed, seed=7, runs=1, engine=engine, advice="none")
-        told[engine] = result.data
-        for wrong in impossible(result.data):
+        told[engine] = result.to_dict()
+        for wrong in impossible(result.to_dict()):
             raise Impossible(f"{engine}: {wrong}")
         if len(text) % SHOWN_EACH == 0:
             _shown(result)
@@ -232,9 +232,9 @@ def impossible(data: Mapping[str, Any]) -> Iterator[str]:
             yield f"a negative number: {name}"
         if not 0 <= (numbers["error_rate"]["value"] or 0.0) <= 1 + 1e-9:
             yield f"a share of errors beyond 1: {name}"
-    for name, station in data["stations"].items():
-        if not 0 <= (station["utilisation"]["value"] or 0.0) <= 1 + 1e-6 or station["drops"] < 0:
-            yield f"a station is used more than all the time: {name} {station['utilisation']['value']}"
+    for name, station in data["resources"].items():
+        if not 0 <= (station["utilization"]["value"] or 0.0) <= 1 + 1e-6 or station["drops"] < 0:
+            yield f"a station is used more than all the time: {name} {station['utilization']['value']}"
 
 
 def _not_finite(data: Any, path: str) -> Iterator[str]:
@@ -254,7 +254,8 @@ def _not_finite(data: Any, path: str) -> Iterator[str]:
 def _numbers(data: Mapping[str, Any]) -> dict[str, Any]:
     """What compiled and plain code have to agree on."""
     return {
-        key: data.get(key) for key in ("workloads", "stations", "failovers", "timeline", "services")
+        key: data.get(key)
+        for key in ("workloads", "resources", "failovers", "timeline", "services")
     }
 
 

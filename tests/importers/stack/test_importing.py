@@ -119,10 +119,10 @@ def test_json_output_has_services_findings_and_assumptions(
 
 def test_stack_file_run_gives_capacity_range_and_key_assumption(shop: Path) -> None:
     result = netsim.run(netsim.load(shop, {"duration": "5s"}), runs=1, advice="quick")
-    response = result.to_dict()["answer"]
+    response = result.to_dict()["summary"]
     assert response["range_per_s"]["low"] < response["range_per_s"]["high"]
     # Two tasks with one CPU each sustain 2 / 50 ms = 40 req/s at the high end.
-    first = response["guesses"][0]
+    first = response["assumptions"][0]
     assert first["path"] == "services.shop.work.cpu.exponential.mean"
     assert 4 < first["at_low_per_s"] / first["at_high_per_s"] < 60
     assert first["at_high_per_s"] == pytest.approx(40, rel=0.3)

@@ -30,7 +30,7 @@ def test_the_need_of_a_card_is_what_a_run_sends() -> None:
         if limit.id == "card.baseline"
     )
     result = netsim.run(scenario)
-    sent = max(row["sustained"]["value"] for row in result.data["credit"]) * 256
+    sent = max(row["baseline_ratio"]["value"] for row in result.to_dict()["burst_credit"]) * 256
     assert counted.used == pytest.approx(
         sent, rel=0.04
     )  # 9,000 Poisson arrivals: 1 % of standard deviation

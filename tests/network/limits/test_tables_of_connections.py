@@ -114,6 +114,6 @@ def test_few_kept_connections_meet_the_first_tasks_of_every_entry(
     assert (limit is None) == (met is None)
     if limit is not None:
         assert (limit.used, limit.most, limit.status) == (4, met, "risk")
-    stations = netsim.run(loads(text)).stations_all
-    used = [stations[f"web.{k}/workers"]["utilisation"]["value"] for k in range(1, 5)]
+    stations = netsim.run(loads(text)).all_resources
+    used = [stations[f"web.{k}/workers"].utilization.value for k in range(1, 5)]
     assert sum(use > 0 for use in used) == (met or 4)

@@ -35,7 +35,7 @@ def test_full_packets_of_an_overlay_do_not_get_through_and_nobody_is_told() -> N
     assert lines[1] == "  help: set networks.shop.mtu: 1400"
     scenario = loads(TEXT.format(mtu=1450, network="", door=", mtu: 1400"))
     scenario.tolerate()
-    users = netsim.run(scenario).data["workloads"]["users"]
+    users = netsim.run(scenario).to_dict()["workloads"]["users"]
     assert users["completed"] == 0
     assert users["failed"] > 0
 
@@ -51,4 +51,4 @@ def test_the_network_that_the_help_names_fits(mtu: int) -> None:
     }
     assert limits["shop"].used == min(mtu, 1500)
     assert limits["shop"].status == "ok"
-    assert netsim.run(scenario).data["workloads"]["users"]["failed"] == 0
+    assert netsim.run(scenario).to_dict()["workloads"]["users"]["failed"] == 0

@@ -77,13 +77,13 @@ def test_guests_share_the_bytes_of_their_card(tmp_path: Path) -> None:
     """What the entry sends out, and half of the answers that cross to it from the other nodes, pass the card of a."""
     result = netsim.run(scenario_from(TEXT, tmp_path))
     wire = 65_536 * 1538 / 1448 * 8  # to the outside, without an overlay
-    use = result.stations_all["a/eth0.tx"]["utilisation"]["value"]
+    use = result.all_resources["a/eth0.tx"].utilization.value
     assert 100 * wire / 1e9 < use < 100 * wire / 1e9 * 1.01  # and what is asked of m-3 and m-4
-    inside = result.stations_all["switch/a"]["utilisation"]["value"]
+    inside = result.all_resources["switch/a"].utilization.value
     assert 0.9 < inside / (100 * 65_536 * 1538 / 1398 * 8 / 2 / 1e9) < 1.15
-    rows = {row["name"]: row for row in result.data["places"]}
+    rows = {row["name"]: row for row in result.to_dict()["failure_domains"]}
     assert rows["a"]["nodes"] == ["m-1", "m-2"]
     assert rows["a"]["tasks"] == 3
     assert rows["b"]["tasks"] == 1
-    assert rows["a"]["link"]["station"] == "a/eth0.tx"
-    assert rows["a"]["link"]["value"] == use
+    assert rows["a"]["link"] == "a/eth0.tx"
+    assert rows["a"]["link_utilization"]["value"] == use

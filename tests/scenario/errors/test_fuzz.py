@@ -13,12 +13,13 @@ from typing import Any
 
 import pytest
 
+import netsim
+from tests.results.fake_results import make_result
 from tools.fuzz import judging
 from tools.fuzz.judging import Verdict, impossible, judge
 from tools.fuzz.shrinking import shrunk
 
 ROOT = Path(__file__).parents[3]
-RESULT = json.loads((ROOT / "reports/quickstart/result.json").read_text("utf-8"))
 
 
 def planted(text: str, folder: Path) -> Verdict:
@@ -66,8 +67,9 @@ def test_who_waits_for_ever_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
     ],
 )
 def test_impossible_results_are_told(path: tuple[str, ...], value: Any, told: str) -> None:
-    assert not list(impossible(RESULT))
-    broken = copy.deepcopy(RESULT)
+    result = make_result().to_dict()
+    assert not list(impossible(result))
+    broken = copy.deepcopy(result)
     place = broken
     for key in path[:-1]:
         place = place[key]
@@ -81,12 +83,13 @@ def test_what_a_fault_does_not_need_is_taken_away() -> None:
 
 
 @pytest.mark.slow
-def test_the_first_150_find_nothing() -> None:
+def test_the_first_150_find_nothing(tmp_path: Path) -> None:
+    (tmp_path / "result.json").write_text(make_result().to_json())
     stacks = sorted((ROOT / "tests/data/stack/files").glob("*.yml"))
     files = [
         *sorted((ROOT / "scenarios").glob("*.yaml")),
         *stacks,
-        ROOT / "reports/quickstart/result.json",
+        tmp_path / "result.json",
     ]
     command = [
         sys.executable,
@@ -106,7 +109,7 @@ def test_the_first_150_find_nothing() -> None:
 
 def test_a_result_that_tells_means_alone_is_shown() -> None:
     """Found by the search: what others write may leave out one number per replication, as the schema allows."""
-    text = (ROOT / "reports/failover-only/result.json").read_text("utf-8")
+    text = netsim.run(ROOT / "scenarios/failover-only.yaml", runs=2).to_json()
     found = json.loads(text)
     for row in found["failovers"]:
         for number in row.values():
@@ -117,7 +120,7 @@ def test_a_result_that_tells_means_alone_is_shown() -> None:
 
 def test_a_job_of_which_a_part_is_missing_is_refused() -> None:
     """Found by the search."""
-    found = json.loads((ROOT / "reports/batch-job/result.json").read_text("utf-8"))
+    found = netsim.run(ROOT / "scenarios/batch-job.yaml", runs=1).to_dict()
     assert judge("result", json.dumps(found), ROOT).end == "answered"
     del found["services"]["job"]["failed"]
     assert judge("result", json.dumps(found), ROOT).end == "refused"

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.results.scenario_summary import assumptions
+from netsim.results.assumptions import list_assumptions
 from netsim.simulation.controlplane.managers.store import State
 from netsim.simulation.controlplane.swarm import Swarm
 from tests.helpers import S
@@ -114,6 +114,10 @@ faults: [{at: 2s, kill_daemon: w-1, for: 3s}]
 def test_a_result_says_that_a_swarm_refuses_it() -> None:
     for live in (True, False):
         found = world("{at: 1s, kill_daemon: worker-1, for: 2s}", live)
-        said = [text for text in assumptions(found.scenario, found.model) if "live-restore" in text]
+        said = [
+            item
+            for item in list_assumptions(found.model, "swarm")
+            if item.code == "modeling.live_restore"
+        ]
         assert len(said) == live
-        assert all("dockerd of worker keeps" in text for text in said)
+        assert all(item.params["groups"] == ("worker",) for item in said)

@@ -316,7 +316,7 @@ services:
     update_config: {failure_action: rollback}
 operations: [{at: 2s, update: {api: {image: {name: "api:2", startup_time: 40s, shutdown_time: 1s}}}}]
 """
-    timeline = netsim.run(loads(text), runs=1).data["timeline"]
+    timeline = netsim.run(loads(text), runs=1).to_dict()["timeline"]
     assert "update failed, rolls back" in {line["what"] for line in timeline}
     assert "rollback completed" in {line["what"] for line in timeline}
     (stopped,) = {line["who"] for line in timeline if line["what"] in ("shutdown", "failed")}
@@ -333,5 +333,5 @@ def test_under_load_the_requests_are_counted_that_it_cost() -> None:
     (row,) = result.to_dict()["failovers"]
     assert row["outcome"] is None
     assert row["cause"]["code"] == "run_ended"
-    assert row["lost"] == pytest.approx(600, abs=5)
+    assert row["failed_requests"] == pytest.approx(600, abs=5)
     assert row["failed"] == pytest.approx(1200, abs=10)

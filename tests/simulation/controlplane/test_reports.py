@@ -38,7 +38,7 @@ def test_an_expectation_on_what_never_ends_fails_and_says_why() -> None:
     name = "full-cluster-start-first"
     text = scenario(name) + "thresholds: [failover.replaced < 60s]\n"
     result = netsim.run(loads(text), runs=1, advice="none").to_dict()
-    (found,) = result["expectations"]
+    (found,) = result["thresholds"]
     assert found["status"] == "fail"
     assert REPORTS[name]["ends"][0][1] in str(result["failovers"][0]["cause"])
 

@@ -103,7 +103,7 @@ faults: [{at: 10s, steal: node-1, share: SHARE, for: 5s}]
     result = netsim.run(loads(text.replace("SHARE", share)), advice="none")
     rows = result.timeseries[result.timeseries["t_s"] >= 18]
     assert not rows["failed_per_s"].any()
-    assert 37 <= result.data["workloads"]["users"]["failed"] <= 83
+    assert 37 <= result.to_dict()["workloads"]["users"]["failed"] <= 83
 
 
 def test_requests_go_elsewhere_when_the_machine_is_taken_for_dead() -> None:
@@ -120,10 +120,9 @@ def test_requests_go_elsewhere_when_the_machine_is_taken_for_dead() -> None:
     result = netsim.run(loads(text), advice="none", runs=1)
     rows = result.timeseries[result.timeseries["t_s"] >= 20]
     assert not rows["failed_per_s"].any()
-    assert 50 <= result.data["workloads"]["users"]["failed"] <= 250
+    assert 50 <= result.to_dict()["workloads"]["users"]["failed"] <= 250
     assert any(
-        line.startswith("A machine from which 99% of its")
-        for line in result.data["setup"]["assumptions"]
+        line["code"] == "modeling.standstill" for line in result.to_dict()["setup"]["assumptions"]
     )
 
 

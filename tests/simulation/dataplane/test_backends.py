@@ -63,7 +63,7 @@ def test_open_connections_outlive_weight_0_and_end_with_rst_when_the_row_goes(
     assert fates[2] == 2
     assert fates[0] == 797
     assert served(gone, "web.1") == pytest.approx(100, abs=3)
-    assert "no IPVS entry" in gone.warnings[0]
+    assert gone.warnings[0].code == "run_warning.ipvs_backend_removed"
 
 
 def test_without_anybody_new_connections_are_refused(tmp_path: Path) -> None:

@@ -166,5 +166,5 @@ nodes: {m: {role: manager, cores: 4}}
 services: {web: {ports: ["80:80"], work: {cpu: 1ms}, resources: {limits: {cpus: 2}}}}
 load: {users: {from: outside, to: "web:80", rate: 20000/s}}
 """
-    found = netsim.run(loads(text), runs=1, advice="none").data["workloads"]["users"]
+    found = netsim.run(loads(text), runs=1, advice="none").to_dict()["workloads"]["users"]
     assert found["throughput_per_s"]["value"] == pytest.approx(2000, rel=0.1)

@@ -113,7 +113,7 @@ def test_every_third_connection_goes_to_the_newest_and_the_others_to_the_oldest(
     told = [
         text
         for text in fast["manifest"]["warnings"]
-        if text.startswith(f"the scheduler {name} is not compiled")
+        if text["code"] == "run_warning.scheduler_interpreted"
     ]
     assert bool(told) is (name == "python")
 
@@ -122,7 +122,9 @@ def test_one_that_fails_says_what_it_raised(found: dict[tuple[str, str], dict[st
     broken = found["broken", "fast"]
     assert broken["workloads"]["users"]["completed"] == 0
     told = [
-        text for text in broken["manifest"]["warnings"] if "failed, and nobody was chosen" in text
+        text
+        for text in broken["manifest"]["warnings"]
+        if text["code"] == "run_warning.scheduler_failed"
     ]
     assert len(told) == 1
-    assert "LookupError: nothing for [" in told[0]
+    assert told[0]["params"]["exception"] == "LookupError"

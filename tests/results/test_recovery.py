@@ -1,0 +1,167 @@
+"""Recovery outcomes over several runs, thresholds on missed milestones, and failed requests."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+import netsim
+from netsim.core.cause import Cause
+from netsim.core.messages import Message
+from netsim.report.messages import render
+from netsim.results.metrics.recovery import classify_recovery, count_failed_requests
+from netsim.results.records.run_record import (
+    FAILOVER_MILESTONES,
+    RecoveryOutcome,
+    RequestOutcome,
+    RunRecord,
+)
+from tests.helpers import ROOT
+from tests.results.fake_results import (
+    IN_FLIGHT,
+    S,
+    make_result_from,
+    make_run_record,
+    make_workload_record,
+)
+
+NO_NODE = Cause(code="no_suitable_node", where="db", message=Message(code="a.a", text="no node"))
+NO_QUORUM = Cause(code="no_majority", where="managers", message=Message(code="a.b", text="quorum"))
+RECOVERED = RecoveryOutcome("recovered")
+MISSED = frozenset({"replaced_s", "recovered_s"})
+PINNED = RecoveryOutcome("not_recovered", NO_NODE, MISSED)
+PINNED_FOREVER = replace(PINNED, stands=True)
+LEADERLESS = replace(PINNED, cause=NO_QUORUM)
+UNEXPLAINED = replace(PINNED, cause=None)
+
+
+def make_crash_run(outcome: RecoveryOutcome, replication: int = 0) -> RunRecord:
+    """Return a run of 10 s in which a node crashes at 4 s. A recovery takes 2.2 s."""
+    event = dict.fromkeys(FAILOVER_MILESTONES) | {"fault": "crash worker-4", "at_s": 4.0}
+    if outcome is RECOVERED:
+        event |= {"replaced_s": 2.0, "recovered_s": 2.2}
+    return replace(make_run_record(replication), failovers=[event], outcomes=[outcome], views=[{}])
+
+
+def make_crash_result(outcomes: list[RecoveryOutcome], *thresholds: str) -> netsim.Result:
+    """Return a result with one crash run for each outcome."""
+    records = [make_crash_run(outcome, number) for number, outcome in enumerate(outcomes)]
+    return make_result_from(records, *thresholds)
+
+
+def make_loaded_crash_run(outcomes: list[int]) -> RunRecord:
+    """Return a recovering crash run with 100 req/s, each of which ends after 50 ms."""
+    duration_ps = len(outcomes) * S // 100
+    users = make_workload_record(
+        range(0, duration_ps, S // 100),
+        [S // 20] * len(outcomes),
+        outcomes,
+        duration_ps=duration_ps,
+    )
+    return replace(make_crash_run(RECOVERED), duration_ps=duration_ps, workloads={"users": users})
+
+
+@pytest.mark.parametrize(
+    ("outcomes", "threshold", "cause", "failing_runs"),
+    [
+        ([PINNED] * 2, "failover.replaced < 5s", NO_NODE.message, 2),
+        ([PINNED], "failover.recovery_time < 6s", NO_NODE.message, 1),
+        ([PINNED_FOREVER] * 2, "failover.replaced < 7s", NO_NODE.message, 2),
+        ([UNEXPLAINED] * 2, "failover.replaced < 5s", None, 2),
+        ([PINNED, RECOVERED, RECOVERED], "failover.replaced < 5s", NO_NODE.message, 1),
+        ([PINNED, PINNED, RECOVERED], "failover.replaced.p50 < 5s", NO_NODE.message, 2),
+    ],
+)
+def test_threshold_fails_if_its_milestone_cannot_be_reached_in_time(
+    outcomes: list[RecoveryOutcome], threshold: str, cause: Message | None, failing_runs: int
+) -> None:
+    (verdict,) = make_crash_result(outcomes, threshold).thresholds
+
+    assert (verdict.status, verdict.reason.code) == ("fail", "threshold_reason.never_reached")
+    assert verdict.reason.params["cause"] == cause
+    assert verdict.reason.params["count"] == failing_runs
+
+
+def test_threshold_is_inconclusive_if_the_run_ended_before_its_limit() -> None:
+    (verdict,) = make_crash_result([PINNED] * 2, "failover.replaced < 7s").thresholds
+
+    assert verdict.status == "inconclusive"
+    assert verdict.reason.params == {"event": "crash worker-4", "observed_s": 6, "needed_s": 11}
+
+
+@pytest.mark.parametrize(
+    ("outcomes", "threshold"),
+    [
+        ([PINNED, RECOVERED, RECOVERED], "failover.replaced.p50 < 5s"),
+        ([RECOVERED] * 3, "failover.replaced < 5s"),
+        ([RECOVERED] * 3, "failover.recovery_time < 5s"),
+    ],
+)
+def test_threshold_passes_if_enough_runs_reach_the_milestone(
+    outcomes: list[RecoveryOutcome], threshold: str
+) -> None:
+    assert make_crash_result(outcomes, threshold).status == "pass"
+
+
+def test_cause_shared_by_all_runs_is_reported_unchanged() -> None:
+    (failover,) = make_crash_result([PINNED, PINNED]).failovers
+
+    assert (failover.outcome, failover.cause) == ("not_recovered", NO_NODE)
+
+
+def test_recovery_without_failures_has_no_cause() -> None:
+    (failover,) = make_crash_result([RECOVERED, RECOVERED]).failovers
+
+    assert (failover.outcome, failover.cause, failover.failed_requests) == ("recovered", None, 0)
+
+
+def test_most_frequent_cause_is_reported_with_the_counts_of_the_others() -> None:
+    (failover,) = make_crash_result([LEADERLESS, PINNED, RECOVERED, PINNED]).failovers
+
+    assert failover.outcome == "not_recovered"
+    assert (failover.cause.code, failover.cause.where) == ("no_suitable_node", "db")
+    params = failover.cause.message.params
+    assert (params["count"], params["runs"], params["others"]) == (2, 4, ((NO_QUORUM.message, 1),))
+    assert "quorum" in render(failover.cause.message)
+
+
+@pytest.mark.parametrize(("outage", "expected"), [(range(400, 600), 0.9 * 200), (range(0), 0)])
+def test_failed_requests_exclude_the_usual_error_rate(outage: range, expected: float) -> None:
+    outcomes = [RequestOutcome.TIMEOUT * (n % 10 == 0 or n in outage) for n in range(1000)]
+
+    assert count_failed_requests(make_loaded_crash_run(outcomes), 0) == pytest.approx(
+        expected, abs=2
+    )
+
+
+def test_hung_requests_count_as_failed_but_do_not_prevent_recovery() -> None:
+    record = make_loaded_crash_run([IN_FLIGHT * (400 <= n < 600) for n in range(3000)])
+
+    assert count_failed_requests(record, 0) == 200
+    assert classify_recovery(record, 0).state == "recovered"
+
+
+def test_requests_in_a_growing_queue_do_not_count_as_failed() -> None:
+    record = make_loaded_crash_run([IN_FLIGHT * (n >= 400) for n in range(3000)])
+
+    assert count_failed_requests(record, 0) == 0
+
+
+def test_recovery_is_degraded_if_requests_keep_failing() -> None:
+    record = make_loaded_crash_run([RequestOutcome.TIMEOUT * (n >= 400) for n in range(1000)])
+
+    outcome = classify_recovery(record, 0)
+
+    assert (outcome.state, outcome.cause.code) == ("degraded", "unserved")
+
+
+def test_every_surviving_node_removes_the_tasks_of_a_crashed_node() -> None:
+    scenario = netsim.load(ROOT / "scenarios" / "failover-only.yaml")
+
+    (crash,) = netsim.run(scenario, runs=2).failovers
+
+    times_s = list(crash.removed_by_node_s.values())
+    assert set(crash.removed_by_node_s) == set(scenario.node_names()) - {crash.target}
+    assert times_s == sorted(times_s)
+    assert times_s[-1] == pytest.approx(crash.gossip_removed_s.samples[0])

@@ -1,0 +1,117 @@
+"""The metrics of resources and nodes, and the bottleneck."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+from tests.results.fake_results import (
+    make_resource_record,
+    make_result,
+    make_result_from,
+    make_run_record,
+)
+
+BONDED_NIC = """netsim: 1
+duration: 1s
+warmup: 0s
+runs: 3
+nodes: {m: {role: manager, nic: {bond: {links: 2}}}}
+services: {web: {ports: ['8080:80'], work: {cpu: 10us}}}
+load:
+  users:
+    {from: outside, to: 'web:8080', rate: {constant: 50/s}, request_size: 600B, response_size: 20KiB}
+"""
+
+
+def test_bottleneck_is_all_cpus_of_a_node_although_one_cpu_is_busier() -> None:
+    result = make_result()
+
+    assert next(iter(result.resource_metrics)) == "worker-1/cpu0"
+    assert result.bottleneck.resource == "worker-1/cpu"
+    assert result.resource_metrics["worker-1/cpu"].kind == "node_cpu"
+    assert result.bottleneck.utilization.value == pytest.approx(0.51)
+    assert result.node_metrics["worker-1"].cpu == result.bottleneck.utilization
+
+
+def test_headroom_and_its_interval_follow_from_the_utilization() -> None:
+    bottleneck = make_result().bottleneck
+
+    assert bottleneck.headroom.value == pytest.approx(1 / 0.51 - 1)
+    assert bottleneck.headroom.low == pytest.approx(1 / bottleneck.utilization.high - 1)
+    assert bottleneck.headroom.high == pytest.approx(1 / bottleneck.utilization.low - 1)
+
+
+def test_bottleneck_points_to_the_scenario_line_that_sizes_it() -> None:
+    assert make_result().bottleneck.line == 7
+
+
+def test_idle_resources_are_no_bottleneck() -> None:
+    idle = {"a/eth0.tx": make_resource_record("a/eth0.tx", "nic_tx", "a", 0.0)}
+
+    result = make_result_from([replace(make_run_record(), stations=idle)])
+
+    assert result.bottleneck.resource is None
+
+
+@pytest.mark.parametrize("runs", [1, 2])
+def test_runs_without_resources_give_an_empty_table(runs: int) -> None:
+    result = make_result_from([replace(make_run_record(), stations={})] * runs)
+
+    assert len(result.all_resources) == 0
+    assert result.bottleneck.resource is None
+
+
+def test_resource_that_exists_in_one_run_counts_as_idle_in_the_other() -> None:
+    second = make_run_record(1)
+    replacement = make_resource_record("web.3/workers", "workers", "worker-2", 0.4)
+    second = replace(second, stations={**second.stations, replacement.name: replacement})
+
+    resource = make_result_from([make_run_record(0), second]).all_resources["web.3/workers"]
+
+    assert (resource.kind, resource.node) == ("workers", "worker-2")
+    assert resource.utilization.value == pytest.approx(0.2)
+
+
+def test_nodes_have_task_counts_nic_utilization_and_the_highest_conntrack_peak() -> None:
+    nodes = make_result().node_metrics
+
+    tasks = [(name, node.tasks) for name, node in nodes.items()]
+    assert tasks == [("manager-1", 0), ("worker-1", 1), ("worker-2", 1)]
+    assert nodes["worker-1"].conntrack_peak == 42
+    assert nodes["worker-1"].nic_tx.value == pytest.approx(0.1)
+    assert nodes["worker-1"].nic_rx.value == pytest.approx(0.05)
+
+
+def test_resource_has_waits_utilization_and_the_drops_of_all_runs() -> None:
+    pool = make_result().resource_metrics["web.1/workers"]
+
+    assert pool.wait_s["mean"].value == pytest.approx(0.001)
+    assert pool.wait_s["p99"].value == pytest.approx(0.001, rel=0.01)
+    assert pool.utilization.value == pytest.approx(0.3)
+    assert pool.drops == 6
+
+
+def test_resources_with_too_few_waits_share_one_null_reason() -> None:
+    records = [make_run_record(run) for run in range(3)]
+    for record in records:
+        for resource in record.stations.values():
+            resource.waits = 7
+
+    explanation = make_result_from(records).null_reasons["resources.*.wait_s.p99"]
+
+    ((reason, count),) = explanation.params["groups"]
+    assert reason.params["reason"].code == "estimate.few_waits"
+    assert count == 8
+
+
+def test_samples_of_a_bonded_nic_are_those_of_its_busiest_link() -> None:
+    result = netsim.run(loads(BONDED_NIC))
+
+    for direction in ("nic_tx", "nic_rx"):
+        samples = result.samples[f"nodes.m-1.{direction}"]
+        mean = getattr(result.node_metrics["m-1"], direction).value
+        assert sum(samples) / 3 == pytest.approx(mean, rel=1e-5)
