@@ -46,7 +46,6 @@ def test_run_report_and_again_the_same(file: Path, tmp_path: Path) -> None:
     assert a["nodes"]["worker-1"]["cpu"]["value"] == pytest.approx(
         0.05, rel=0.3
     )  # 50/s, 2 ms, 2 cores
-    assert (tmp_path / "a" / "latency.svg").exists()
 
 
 def test_from_python(file: Path) -> None:

@@ -205,12 +205,11 @@ def _shown(value: Any) -> None:
     """All texts and pages of a result."""
     from netsim.report.ci.annotations import render_sarif
     from netsim.report.ci.junit import render_junit
-    from netsim.report.html.pages import render
-    from netsim.report.html.svg import latency_svg
+    from netsim.report.html.run_page import render_run as render
     from netsim.report.text.markdown import render_run_markdown
     from netsim.report.text.terminal import render_run
 
-    for show in (render_run, render, latency_svg, render_run_markdown, render_sarif, render_junit):
+    for show in (render_run, render, render_run_markdown, render_sarif, render_junit):
         show(value)
 
 

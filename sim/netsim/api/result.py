@@ -62,17 +62,25 @@ class Result(ResultData):
         """Return one of the report's charts as a Plotly figure.
 
         Args:
-            name: The name of the chart, such as "latency" or "throughput".
-        """
-        from netsim.report.html.figures import figure
+            name: "curve" (latency by load), "throughput", "errors" or "latency" (over time),
+                "failover", "node_failure", "attribution" (latency by component), "network"
+                (latency by network layer), "distribution", "resources" or "heatmap".
 
-        return figure(self, name).figure()
+        Returns:
+            The figure. It has no traces if the result has no data for it.
+
+        Raises:
+            ValueError: There is no chart with that name.
+        """
+        from netsim.report.html.run_charts import build_figure
+
+        return build_figure(self, name)
 
     def _repr_html_(self) -> str:
         """Render the result in a Jupyter notebook."""
-        from netsim.report.html.notebook import html
+        from netsim.report.html.notebook import render_notebook
 
-        return html(self)
+        return render_notebook(self)
 
 
 def load_result(path: str | os.PathLike[str]) -> Result:

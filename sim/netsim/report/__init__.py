@@ -1,10 +1,11 @@
-"""From a result to ``report.html``, one file that needs no network. No module here sees an engine.
+"""Turns typed results into text for people and for CI systems. No other package words a result.
 
-1. `pages.render` asks `content` for all that the page shows, in words and tables.
-2. `content` collects it from one module for each part: `answer` (the first screen), `curve`, `latencies`, `request_path`, `busy`, `overtime`,
-   `topology`, `infrastructure`, `limits`. What is to be drawn is a `chart.Chart`: what to read in it, and its numbers. `glossary` has the words.
-3. `figures` and ``figures_*`` make a `drawing` of the same numbers, in the look of `style` and `palette`.
-4. `pages` puts words, drawings and Plotly's script into a template of ``templates/``; `svg` draws the one picture that needs no script.
+Read the parts in this order:
 
-`comparisons` and `verifications` are the pages of ``netsim compare`` and ``netsim verify``. `recorded` renews the results of the shipped scenarios.
+1. `messages` is the catalog with the English wording of every `Message`.
+2. `presentation` words the result of a run once, for all output formats. `hostnames` replaces
+   netsim's node names with the user's own.
+3. `text` renders the terminal output and Markdown, `ci` renders JUnit XML, SARIF and GitHub
+   annotations, and `html` renders the dashboards from the files in `templates`.
+4. `save` writes all files of a run.
 """

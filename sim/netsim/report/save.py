@@ -50,7 +50,7 @@ def save_result(result: Result, directory: str | os.PathLike[str]) -> list[str]:
     """Write all files of a result. `netsim.Result.save` documents the details."""
     # The renderers are slow to import, and most callers of this module only need JSON.
     from netsim.report.ci.junit import render_junit
-    from netsim.report.html.pages import render as render_run
+    from netsim.report.html.run_page import render_run
 
     texts = {
         RESULT_FILE: result_to_json(result),

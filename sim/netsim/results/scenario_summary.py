@@ -18,7 +18,14 @@ from netsim.results.schema.setup import (
     WorkloadSetup,
 )
 from netsim.results.schema.workloads import WorkloadMetrics
-from netsim.scenario.call_graph import format_target, iter_calls, list_route_handlers
+from netsim.scenario.call_graph import (
+    format_target,
+    iter_calls,
+    list_broker_queues,
+    list_consumers,
+    list_route_handlers,
+    resolve_endpoint,
+)
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import Distribution
@@ -54,7 +61,11 @@ def describe_setup(model: Model, engine: str, workloads: Mapping[str, WorkloadMe
         services=[_describe_service(model, name) for name in scenario.services],
         networks=[_describe_network(model, name) for name in model.networks],
         loads=[
-            WorkloadSetup(name=name, description=_describe_workload(load))
+            WorkloadSetup(
+                name=name,
+                service=resolve_endpoint(scenario, load.to, load.from_),
+                description=_describe_workload(load),
+            )
             for name, load in scenario.load.items()
         ],
         fabric=describe_fabric(model),
@@ -121,7 +132,18 @@ def _describe_service(model: Model, name: str) -> ServiceSetup:
         cpu=message("setup.by_route", routes=cpu),
         wait=message("setup.by_route", routes=wait),
         calls=list(dict.fromkeys(calls)),
+        callees=list(dict.fromkeys(_list_callees(model.scenario, name))),
     )
+
+
+def _list_callees(scenario: Scenario, service: str) -> Iterator[str]:
+    for _, call in iter_calls(scenario.services[service]):
+        if call.publish is not None:
+            yield scenario.queues[call.publish].at
+        else:
+            yield resolve_endpoint(scenario, call.to)
+    for queue in list_broker_queues(scenario, service):
+        yield from list_consumers(scenario, queue)
 
 
 def _describe_workload(load: WorkloadSpec) -> Message:

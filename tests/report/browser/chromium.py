@@ -1,8 +1,9 @@
-"""A headless Chromium over its debugging pipe: pages as a reader sees them, without any driver to install."""
+"""Controls headless Chromium through the DevTools protocol on a pipe, so no driver is needed."""
 
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
 import os
 import select
@@ -14,9 +15,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-CHROMIUM = (
+CHROMIUM_PATH = (
     shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 )
+_TIMEOUT_S = 60
 _FLAGS = [
     "--headless=new",
     "--no-sandbox",
@@ -32,128 +34,110 @@ _FLAGS = [
 ]
 
 
-class Browser:
-    """One page. ``events``: what the browser told, ``{method, params}``, in order."""
+class ChromiumTab:
+    """A browser tab that shows HTML documents, which it stores in `folder`."""
 
-    def __init__(self, to: int, of: int) -> None:
-        self._to, self._of, self._buffer, self._number = to, of, b"", 0
-        self.events: list[dict[str, Any]] = []
-        self._session: str | None = None
-        target = self.call("Target.createTarget", url="about:blank")["targetId"]
-        self._session = self.call("Target.attachToTarget", targetId=target, flatten=True)[
-            "sessionId"
-        ]
+    def __init__(self, command_fd: int, response_fd: int, folder: Path) -> None:
+        self._command_fd, self._response_fd, self._folder = command_fd, response_fd, folder
+        self._buffer = b""
+        self._ids = itertools.count(1)
+        self._events: list[dict[str, Any]] = []
+        self._session: dict[str, str] = {}
+        target = self.send_command("Target.createTarget", url="about:blank")
+        self._session = self.send_command("Target.attachToTarget", **target, flatten=True)
         for domain in ("Page", "Runtime", "Log", "Network"):
-            self.call(f"{domain}.enable")
+            self.send_command(f"{domain}.enable")
 
-    def call(self, method: str, **params: Any) -> dict[str, Any]:
-        """The browser's answer to a command of its debugging protocol."""
-        self._number += 1
-        message: dict[str, Any] = {"id": self._number, "method": method, "params": params}
-        if self._session:
-            message["sessionId"] = self._session
-        data = json.dumps(message).encode() + b"\0"
-        while data:
-            data = data[os.write(self._to, data) :]
-        while True:
-            found = self._next(60)
-            if found.get("id") == self._number:
-                assert "error" not in found, f"{method}: {found['error']}"
-                return dict(found["result"])
-            self.events.append(found)
+    def send_command(self, method: str, **params: Any) -> dict[str, Any]:
+        """Send a DevTools command and return its result. Events are collected meanwhile."""
+        command_id = next(self._ids)
+        command = {"id": command_id, "method": method, "params": params, **self._session}
+        unsent = json.dumps(command).encode() + b"\0"
+        while unsent:
+            unsent = unsent[os.write(self._command_fd, unsent) :]
+        while (message := self._read_message()).get("id") != command_id:
+            self._events.append(message)
+        assert "error" not in message, f"{method}: {message['error']}"
+        return dict(message["result"])
 
-    def _next(self, seconds: float) -> dict[str, Any]:
-        end = time.monotonic() + seconds
+    def _read_message(self) -> dict[str, Any]:
         while b"\0" not in self._buffer:
-            ready, _, _ = select.select([self._of], [], [], max(0.0, end - time.monotonic()))
-            assert ready, f"the browser said nothing for {seconds} s"
-            read = os.read(self._of, 1 << 16)
-            assert read, "the browser has gone"
-            self._buffer += read
+            ready, _, _ = select.select([self._response_fd], [], [], _TIMEOUT_S)
+            assert ready, f"Chromium did not respond within {_TIMEOUT_S} s"
+            chunk = os.read(self._response_fd, 1 << 16)
+            assert chunk, "Chromium exited"
+            self._buffer += chunk
         message, _, self._buffer = self._buffer.partition(b"\0")
         return dict(json.loads(message))
 
-    def value(self, script: str) -> Any:
-        """What a JavaScript expression gives; promises are waited for."""
-        found = self.call(
+    def evaluate(self, script: str) -> Any:
+        """Return the value of a JavaScript expression, awaiting it if it is a promise."""
+        response = self.send_command(
             "Runtime.evaluate", expression=script, returnByValue=True, awaitPromise=True
         )
-        assert "exceptionDetails" not in found, found["exceptionDetails"]
-        return found["result"].get("value")
+        assert "exceptionDetails" not in response, response["exceptionDetails"]
+        return response["result"].get("value")
 
-    def show(self, page: Path, width: int, dark: bool = False, height: int = 900) -> float:
-        """Open a page; returns after how many seconds all of its figures were drawn."""
-        self.events.clear()
-        self.call(
+    def open(self, document: str, size_px: tuple[int, int], color_scheme: str = "light") -> None:
+        """Show a report at a (width, height), and wait until all its charts are drawn."""
+        path = self._folder / f"page-{next(self._ids)}.html"
+        path.write_text(document, encoding="utf-8")
+        self.send_command(
             "Emulation.setDeviceMetricsOverride",
-            width=width,
-            height=height,
+            width=size_px[0],
+            height=size_px[1],
             deviceScaleFactor=1,
             mobile=False,
         )
-        scheme = {"name": "prefers-color-scheme", "value": "dark" if dark else "light"}
-        self.call("Emulation.setEmulatedMedia", features=[scheme])
-        self.value(
-            "void document.documentElement.classList.remove('drawn')"
-        )  # the last page's, at the same address
-        begun = time.monotonic()
-        self.call("Page.navigate", url=page.as_uri())
-        drawn = f"location.href === {json.dumps(page.as_uri())} && !!document.querySelector('html.drawn')"
-        while not self.value(drawn):
-            assert time.monotonic() - begun < 60, "the page was not drawn in 60 s"
-            time.sleep(0.02)
-        return time.monotonic() - begun
+        feature = {"name": "prefers-color-scheme", "value": color_scheme}
+        self.send_command("Emulation.setEmulatedMedia", features=[feature])
+        self._events.clear()
+        self.send_command("Page.navigate", url=path.as_uri())
+        is_drawn = f"location.href === {path.as_uri()!r} && !!document.querySelector('html.drawn')"
+        deadline = time.monotonic() + _TIMEOUT_S
+        while not self.evaluate(is_drawn):
+            assert time.monotonic() < deadline, f"not drawn: {self.list_console_problems()}"
+            time.sleep(0.05)
 
-    def complaints(self) -> list[str]:
-        """Errors and warnings of the console, and what the page tried to load besides itself."""
-        told = []
-        for event in self.events:
+    def list_console_problems(self) -> list[str]:
+        """Return the page's exceptions, console errors and warnings, and network requests."""
+        problems = []
+        for event in self._events:
             method, params = event.get("method"), event.get("params", {})
             if method == "Runtime.exceptionThrown":
-                told.append(str(params["exceptionDetails"]))
+                problems.append(str(params["exceptionDetails"]))
             elif method == "Log.entryAdded" and params["entry"]["level"] in ("error", "warning"):
-                told.append(str(params["entry"]))
-            elif method == "Runtime.consoleAPICalled" and params["type"] in (
-                "error",
-                "warning",
-                "assert",
-            ):
-                told.append(str(params["args"]))
+                problems.append(str(params["entry"]))
+            elif method == "Runtime.consoleAPICalled" and params["type"] in ("error", "warning"):
+                problems.append(str(params["args"]))
             elif method == "Network.requestWillBeSent":
                 url = params["request"]["url"]
                 if not url.startswith(("file:", "data:", "blob:", "about:")):
-                    told.append(f"asked for {url}")
-        return told
+                    problems.append(f"requested {url}")
+        return problems
 
 
 @contextlib.contextmanager
-def browser(profile: Path) -> Iterator[Browser]:
-    """A Chromium that ends with the block."""
-    to_read, to_write = os.pipe()
-    of_read, of_write = os.pipe()
-    # It reads commands from descriptor 3 and writes to 4; dash takes descriptors of one digit only.
-    command = [
-        "bash",
-        "-c",
-        f'exec "$0" "$@" 3<&{to_read} 4>&{of_write}',
-        str(CHROMIUM),
-        *_FLAGS,
-        f"--user-data-dir={profile}",
-    ]
+def launch_chromium(folder: Path) -> Iterator[ChromiumTab]:
+    """Run Chromium for the duration of a `with` block, with its profile and pages in `folder`."""
+    command_read_fd, command_write_fd = os.pipe()
+    response_read_fd, response_write_fd = os.pipe()
+    # Chromium uses descriptors 3 and 4. dash cannot redirect descriptors above 9, so use bash.
+    redirect = f'exec "$0" "$@" 3<&{command_read_fd} 4>&{response_write_fd}'
     process = subprocess.Popen(
-        command,
-        pass_fds=(to_read, of_write),
+        ["bash", "-c", redirect, str(CHROMIUM_PATH), *_FLAGS, f"--user-data-dir={folder}/profile"],
+        pass_fds=(command_read_fd, response_write_fd),
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,
         start_new_session=True,
     )
-    os.close(to_read)
-    os.close(of_write)
+    os.close(command_read_fd)
+    os.close(response_write_fd)
     try:
-        yield Browser(to_write, of_read)
+        yield ChromiumTab(command_write_fd, response_read_fd, folder)
     finally:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
         process.wait(20)
-        os.close(to_write)
-        os.close(of_read)
+        os.close(command_write_fd)
+        os.close(response_read_fd)

@@ -1,11 +1,65 @@
-"""The HTML report of a plan."""
+"""The report of `netsim plan`: the answer, and each threshold at the points that were searched."""
 
-from html import escape
-from typing import Any
+from __future__ import annotations
 
-from netsim.report.text.plan import render_plan_text
+from typing import TYPE_CHECKING
+
+from netsim.analysis.plan.result import PlanData
+from netsim.core.formatting import format_quantity
+from netsim.report.html import charts
+from netsim.report.html.page import render_page
+from netsim.report.text import plan as wording
+
+if TYPE_CHECKING:
+    from plotly.graph_objects import Figure
+
+_AXIS_TITLES = {"/s": "Load (req/s)", "users": "Concurrent users", "nodes": "Nodes"}
 
 
-def render_plan(result: Any) -> str:
-    """Return the page."""
-    return f"<html><pre>{escape(render_plan_text(result))}</pre></html>"
+def render_plan(plan: PlanData) -> str:
+    """Return the report of a plan as a self-contained HTML document."""
+    figures = {
+        text: build_threshold_chart(plan, index) for index, text in enumerate(plan.thresholds)
+    }
+    return render_page("plan.html.j2", figures, plan=plan, wording=wording)
+
+
+def build_threshold_chart(plan: PlanData, threshold_index: int) -> Figure:
+    """Plot a threshold's metric against the load or node count, with its limit and the answer.
+
+    The figure is empty if the metric is zero or unknown at every point.
+    """
+    readings = [
+        (point.at, point.thresholds[threshold_index])
+        for point in plan.points
+        if point.at is not None and point.thresholds
+    ]
+    values = [reading.value for _, reading in readings]
+    if not any(values):
+        return charts.create_figure()
+    limit, unit = readings[0][1].limit, readings[0][1].unit
+    figure = charts.create_figure(
+        300,
+        xaxis=charts.build_axis("", _AXIS_TITLES[plan.summary.unit]) | {"rangemode": "normal"},
+        yaxis=charts.build_axis(unit, values=values if all(values) else ()),
+        showlegend=True,
+    )
+    for status, color in charts.STATUS_COLORS.items():
+        if matching := [(at, reading) for at, reading in readings if reading.status == status]:
+            figure.add_scatter(
+                name=status.capitalize(),
+                x=[at for at, _ in matching],
+                y=[reading.value for _, reading in matching],
+                mode="markers",
+                marker={"color": color, "symbol": charts.STATUS_SYMBOLS[status], "size": 10},
+                error_y=charts.build_error_bars(
+                    (reading.value, reading.low, reading.high) for _, reading in matching
+                ),
+            )
+    charts.add_threshold_line(figure, limit, f"Threshold: {format_quantity(limit, unit)}")
+    if (answer := plan.summary.value) is not None:
+        label = (
+            f"{'Max' if plan.question.max_load else 'Min'} {wording.format_amount(plan, answer)}"
+        )
+        charts.add_marker_line(figure, answer, label, charts.BLUE)
+    return figure

@@ -1,5 +1,80 @@
-"""The HTML report of a run."""
+"""The report of `netsim run`: a dashboard whose first screen answers the main questions."""
 
-from netsim.report.html.pages import render
+from __future__ import annotations
 
-render_run = render
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from netsim.report.hostnames import with_hostnames
+from netsim.report.html import run_charts, utilization
+from netsim.report.html.network_layers import group_hops_by_node
+from netsim.report.html.page import encode_csv_uri, render_page
+from netsim.report.html.service_map import lay_out_service_map
+from netsim.report.html.tiles import list_run_tiles
+from netsim.report.presentation import present
+from netsim.report.text.run_sections import list_service_tables
+from netsim.results.result import Result
+
+if TYPE_CHECKING:
+    from plotly.graph_objects import Figure
+
+#: The load counts as varying if one part of the run has this many times the requests of another.
+_VARYING_LOAD_RATIO = 1.5
+_LOAD_PARTS = 5
+
+
+def render_run(result: Result) -> str:
+    """Return the report of a run as a self-contained HTML document.
+
+    Equal results give equal documents.
+    """
+    view = present(result)
+    result = with_hostnames(result)
+    if not any(path.startswith("fabric") for path in result.inputs):
+        # The single switch is netsim's default, not a risk in the user's network.
+        findings = [row for row in view.findings if row.code != "single-point.switch"]
+        view = view._replace(findings=findings)
+    node_rows = [
+        (name, metrics.cpu.value, metrics.nic_tx.value, metrics.nic_rx.value, metrics.tasks)
+        for name, metrics in result.node_metrics.items()
+    ]
+    return render_page(
+        "run/page.html.j2",
+        dict(_build_figures(result)),
+        result=result,
+        view=view,
+        tiles=list(list_run_tiles(result, view)),
+        charted_workloads=list(run_charts.select_workloads(result)),
+        services=utilization.list_services(result),
+        service_map=lay_out_service_map(result.setup),
+        service_tables=list(list_service_tables(result)),
+        links=utilization.list_busy_links(result),
+        nodes=utilization.list_nodes(result),
+        nodes_csv_uri=encode_csv_uri(node_rows, ("node", "cpu", "nic_tx", "nic_rx", "tasks")),
+        group_hops_by_node=group_hops_by_node,
+    )
+
+
+def _build_figures(result: Result) -> Iterator[tuple[str, Figure]]:
+    """Yield the figures by the names that the templates use."""
+    names = ["curve", "node_failure", "failover", "distribution", "resources", "heatmap"]
+    if has_changes_over_time(result):
+        names += ["throughput", "errors", "latency"]
+    for name in names:
+        yield name, run_charts.FIGURE_BUILDERS[name](result)
+    for name, workload in run_charts.select_workloads(result).items():
+        yield f"attribution/{name}", run_charts.build_latency_breakdown(workload)
+        yield f"network/{name}", run_charts.build_network_breakdown(workload)
+
+
+def has_changes_over_time(result: Result) -> bool:
+    """Return whether charts over time would show more than a steady state."""
+    is_overloaded = result.summary.load_status == "overloaded"
+    has_errors = any(workload.failed for workload in result.workload_metrics.values())
+    if result.failovers or result.services or is_overloaded or has_errors:
+        return True
+    started_by_part = [0.0] * _LOAD_PARTS
+    for row in result.series:
+        part = int(_LOAD_PARTS * row.t_s / result.setup.duration_s)
+        started_by_part[min(part, _LOAD_PARTS - 1)] += row.started_per_s
+    return max(started_by_part) > _VARYING_LOAD_RATIO * min(started_by_part)

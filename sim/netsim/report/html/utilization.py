@@ -1,166 +1,113 @@
-"""Where it is busy, as plain numbers: nodes by resource, and the busiest place of each kind."""
+"""The rows of the report's utilization tables: services, nodes, links and the busiest resources."""
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from typing import NamedTuple
 
-from netsim.core.old_formatting import quantity, with_interval
+from netsim.core.formatting import format_percent
 from netsim.network.model.resource_labels import resource_label
-from netsim.report.html.chart import Chart
 from netsim.report.messages import render
 from netsim.results.result import Result
+from netsim.results.schema.resources import NodeMetrics, ResourceMetrics
+from netsim.results.schema.setup import NodeGroupSetup, ServiceSetup
+from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
-RESOURCES = (("cpu", "cores"), ("nic_tx", "sending"), ("nic_rx", "receiving"))
-#: More columns than this and the nodes of a group are drawn together, the busiest for all.
-MAX_COLUMNS = 60
-MAX_PLACES = 10
-#: Places that are less busy are not told one by one.
-IDLE = 0.01
-
-
-class Column(NamedTuple):
-    """One node of the heatmap, or several of a group: the greatest utilisation of each resource (0 to 1)."""
-
-    label: str
-    nodes: int
-    shares: tuple[float | None, ...]
+MAX_BUSIEST_RESOURCES = 8
+#: Resources with a lower utilization count as idle.
+MIN_UTILIZATION = 0.01
 
 
-class Place(NamedTuple):
-    """The busiest of ``alike`` places: a service's tasks, or one resource of a group's nodes. Shares are 0 to 1."""
+class ServiceRow(NamedTuple):
+    """A service, the nodes that run its tasks, and the worker pool of its busiest task.
 
-    words: str
-    alike: int
-    utilisation: float
-    low: float
-    high: float
-    wait: str
-    drops: int
+    `nodes` is empty if no request reaches the service. `workers` is None in that case, and if the
+    number of concurrent requests is unlimited.
+    """
 
-
-def group_names(result: Result) -> dict[str, str]:
-    """The name of each node's group in ``setup``: nodes are called like their group, with ``-N`` if it has several. A node without one stands for itself."""
-    groups = {group["group"] for group in result.data.get("setup", {}).get("nodes", [])}
-    stems = ((node, node.rpartition("-")[0]) for node in result.data["nodes"])
-    return {node: stem if stem in groups and node not in groups else node for node, stem in stems}
+    setup: ServiceSetup
+    nodes: list[str]
+    workers: ResourceMetrics | None
 
 
-def places(result: Result, most: int = MAX_PLACES) -> list[Place]:
-    """The busiest place of each kind, service and group of nodes. Single cores are left out: their node stands for them."""
-    groups, stations = group_names(result), result.stations_all
-    alike: dict[tuple[str, str], list[int]] = defaultdict(list)
-    for row, (name, kind, node, use) in enumerate(
-        stations.each("station", "kind", "node", "utilisation")
-    ):
-        if kind != "cpu" and use is not None:
-            alike[
-                kind, render(resource_label(name)) if kind == "workers" else groups.get(node, node)
-            ].append(row)
-    busiest = [_busiest_of(result, rows) for rows in alike.values()]
-    busiest.sort(key=lambda place: (-place.utilisation, place.words))
-    return [place for place in busiest[:most] if place.utilisation >= IDLE] or busiest[:1]
+class NodeRow(NamedTuple):
+    """A node with its hardware, its metrics and the number of tasks of each service."""
+
+    name: str
+    group: NodeGroupSetup
+    metrics: NodeMetrics
+    tasks: Counter[str]
 
 
-def _busiest_of(result: Result, rows: list[int]) -> Place:
-    columns = result.stations_all.columns
-    name = columns["station"][max(rows, key=columns["utilisation"].__getitem__)]
-    station = result.stations_all[name]
-    use = station["utilisation"]
-    low, high = (use["value"] if use[end] is None else use[end] for end in ("low", "high"))
-    drops = sum(map(columns["drops"].__getitem__, rows))
-    wait = with_interval(station["wait_s"]["mean"], "s")
-    return Place(render(resource_label(name)), len(rows), use["value"], low, high, wait, drops)
+def format_utilization(fraction: float) -> str:
+    """Format a utilization as a whole percentage, or as `<1%` if it is nearly idle."""
+    return "<1%" if 0 < fraction < MIN_UTILIZATION else format_percent(round(fraction, 2))
 
 
-def busiest_node(result: Result) -> str:
-    """The node whose cores are busiest; empty without nodes."""
-    nodes = result.data["nodes"]
-    return max(nodes, key=lambda name: nodes[name]["cpu"]["value"] or 0.0, default="")
+def format_resource_label(name: str) -> str:
+    """Return the readable label of a resource, such as `CPU on worker-1` for `worker-1/cpu`."""
+    label = render(resource_label(name))
+    return label[:1].upper() + label[1:]
 
 
-def node_rows(
-    result: Result,
-) -> list[tuple[str, float | None, float | None, float | None, int, int]]:
-    """(node, cores, sending, receiving (%), tasks, peak of conntrack entries), in the order of the scenario."""
-    rows = []
-    for name, numbers in result.data["nodes"].items():
-        cores, sending, receiving = (_percent(numbers[key]["value"]) for key, _ in RESOURCES)
-        rows.append((name, cores, sending, receiving, numbers["tasks"], numbers["conntrack_peak"]))
+def list_services(result: Result) -> dict[str, ServiceRow]:
+    """Return the row of each service by name, in the order of the scenario."""
+    pools = _group_worker_pools(result)
+    rows = {}
+    for service in result.setup.services:
+        node_by_pool = pools[service.name]
+        is_limited = node_by_pool and service.workers < UNLIMITED_WORKERS
+        busiest = result.all_resources[next(iter(node_by_pool))] if is_limited else None
+        rows[service.name] = ServiceRow(
+            service, list(dict.fromkeys(node_by_pool.values())), busiest
+        )
     return rows
 
 
-def _percent(share: float | None) -> float | None:
-    return None if share is None else share * 100
-
-
-def heatmap(result: Result, most: int = MAX_COLUMNS) -> list[Column]:
-    """At most about ``most`` columns: nodes of one group, busiest first, share a column where there are too many."""
-    nodes = result.data["nodes"]
-    values = {
-        name: tuple(numbers[key]["value"] for key, _ in RESOURCES)
-        for name, numbers in nodes.items()
-    }
-    if len(nodes) <= most:
-        return [Column(name, 1, shares) for name, shares in values.items()]
-    size = -(-len(nodes) // most)
-    groups: dict[str, list[str]] = {}
-    for name, group in group_names(result).items():
-        groups.setdefault(group, []).append(name)
-    columns = []
-    for group_name, members in groups.items():
-        members.sort(key=lambda name: -max((x for x in values[name] if x is not None), default=0.0))
-        for k in range(0, len(members), size):
-            some = members[k : k + size]
-            shares = tuple(
-                max((x for x in column if x is not None), default=None)
-                for column in zip(*(values[name] for name in some), strict=True)
-            )
-            columns.append(
-                Column(f"{group_name}, rank {k + 1} to {k + len(some)}", len(some), shares)
-            )
-    return columns
-
-
-def heatmap_chart(result: Result) -> Chart:
-    """Nodes by resource."""
-    columns = (
-        "node",
-        "cores (%)",
-        "link, sending (%)",
-        "link, receiving (%)",
-        "tasks",
-        "tracked connections, peak",
-    )
-    rows = node_rows(result)
-    shares = [(row[1], row[0]) for row in rows if row[1] is not None]
-    title = "Every node: cores and link"
-    if not shares:
-        return Chart(title, "No node was measured.", columns, rows)
-    busiest, least = (pick(shares, key=lambda one: one[0]) for pick in (max, min))
-    reading = f"The busiest cores are those of {busiest[1]} ({busiest[0]:.3g} %), the idlest of {least[1]} ({least[0]:.3g} %)."
-    together = max(column.nodes for column in heatmap(result))
-    if together > 1:
-        reading += f" Each column stands for up to {together} nodes of a group and shows the busiest of them."
-    return Chart(title, reading, columns, rows)
-
-
-def places_chart(result: Result) -> Chart:
-    """The busiest place of each kind."""
-    shown = places(result)
+def list_nodes(result: Result) -> list[NodeRow]:
+    """Return the row of each node, from the highest CPU utilization to the lowest."""
+    tasks_by_node: dict[str, Counter[str]] = defaultdict(Counter)
+    for service, node_by_pool in _group_worker_pools(result).items():
+        for node in node_by_pool.values():
+            tasks_by_node[node][service] += 1
+    # A result lists the nodes group by group.
+    groups = (group for group in result.setup.nodes for _ in range(group.count))
     rows = [
-        (p.words, p.alike, p.utilisation * 100, p.low * 100, p.high * 100, p.wait, p.drops)
-        for p in shown
+        NodeRow(name, group, metrics, tasks_by_node[name])
+        for (name, metrics), group in zip(result.node_metrics.items(), groups, strict=False)
     ]
-    columns = ("place", "busiest of", "busy (%)", "95 % from", "95 % to", "mean wait", "drops")
-    title = "The busiest places"
-    if not shown:
-        return Chart(title, "Nothing was busy.", columns, rows)
-    dropped = sum(place.drops for place in shown)
-    reading = f"The busiest place: {shown[0].words}, {quantity(shown[0].utilisation, 'share')} of the time."
-    return Chart(
-        title,
-        reading + (f" {dropped:,} packets or requests were dropped there." if dropped else ""),
-        columns,
-        rows,
-    )
+    return sorted(rows, key=lambda row: -round(row.metrics.cpu.value or 0.0, 3))
+
+
+def _group_worker_pools(result: Result) -> dict[str, dict[str, str]]:
+    """Return, for each service or container, the node of each worker pool, busiest pool first."""
+    services = {service.name for service in result.setup.services}
+    pools: dict[str, dict[str, str]] = defaultdict(dict)
+    for name, kind, node in result.all_resources.iter_rows("resource", "kind", "node"):
+        if kind == "workers":
+            task = name.removesuffix("/workers")
+            service = task.rpartition(".")[0]
+            pools[service if service in services else task][name] = node
+    return pools
+
+
+def list_busiest_resources(result: Result) -> dict[str, float]:
+    """Return the utilization of the busiest resources by label, without idle ones.
+
+    Single CPUs are left out, because their node's total represents them.
+    """
+    utilizations: dict[str, float] = {}
+    for name, resource in result.resource_metrics.items():
+        if resource.kind != "cpu" and (value := resource.utilization.value or 0) >= MIN_UTILIZATION:
+            utilizations.setdefault(format_resource_label(name), value)
+    return dict(list(utilizations.items())[:MAX_BUSIEST_RESOURCES])
+
+
+def list_busy_links(result: Result) -> dict[str, ResourceMetrics]:
+    """Return the NIC queues and switch ports that are not idle or that dropped packets."""
+    return {
+        name: resource
+        for name, resource in result.resource_metrics.items()
+        if resource.kind in ("nic_tx", "nic_rx", "switch")
+        and (resource.drops or (resource.utilization.value or 0) >= MIN_UTILIZATION)
+    }

@@ -1,11 +1,29 @@
-"""The HTML report of a verification."""
+"""The report of `netsim verify`: the predictions next to the measurements, with their errors."""
 
-from html import escape
-from typing import Any
+from __future__ import annotations
 
-from netsim.report.text.verify import render_verification_text
+from netsim.analysis.verify import VerificationData, VerifiedMetric
+from netsim.core.stats.intervals import Estimate
+from netsim.report.html import charts
+from netsim.report.html.page import render_page
+from netsim.report.text import verify as wording
 
 
-def render_verification(result: Any) -> str:
-    """Return the page."""
-    return f"<html><pre>{escape(render_verification_text(result))}</pre></html>"
+def render_verification(verification: VerificationData) -> str:
+    """Return the report of a verification as a self-contained HTML document."""
+    tolerance = verification.tolerance
+    judged = [row for row in verification.rows if row.judged]
+    figure = charts.build_deviation_chart(
+        {wording.label_metric(row): _estimate_error(row) for row in judged},
+        [charts.RED if row.is_mismatch(tolerance) else charts.GREEN for row in judged],
+    )
+    charts.shade_interval(figure, -tolerance, tolerance, charts.GREEN)
+    return render_page(
+        "verify.html.j2", {"errors": figure}, verification=verification, wording=wording
+    )
+
+
+def _estimate_error(row: VerifiedMetric) -> Estimate:
+    """Return the relative error of a prediction, with its confidence interval if it has one."""
+    bounds = row.model_95 if row.model_95 and row.measured else ()
+    return Estimate(row.error, *(bound / row.measured - 1 for bound in bounds))

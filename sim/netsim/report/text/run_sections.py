@@ -117,7 +117,7 @@ def build_sections(result: Result, view: RunView, *, verbose: bool) -> list[Text
         TextSection(
             "Workloads", "including faults and operations" if has_events else "", workloads
         ),
-        TextSection("Jobs, autoscaling and queues", "per run", list(_list_services(result))),
+        TextSection("Jobs, autoscaling and queues", "per run", list(list_service_tables(result))),
         *([_build_events_section(view.events, limit)] if view.events else []),
         TextSection(
             "Recovery timeline",
@@ -210,7 +210,8 @@ def _list_workloads(result: Result, limit: int | None) -> Iterator[Block]:
             yield f'No p99 for "{name}": {render(reason)}.'
 
 
-def _list_services(result: Result) -> Iterator[Block]:
+def list_service_tables(result: Result) -> Iterator[Block]:
+    """Yield a table each for the jobs, autoscaled services and queues that a result has."""
     jobs, scaled = [], []
     for name, service in result.services.items():
         if isinstance(service, JobMetrics):

@@ -49,6 +49,8 @@ class ServiceSetup(ResultModel):
     """The time per request spent waiting without using the CPU, for each route."""
     calls: list[Message]
     """The calls that the service makes to other services and queues."""
+    callees: list[str] = []
+    """The services that it calls. A broker lists the consumers of its queues."""
 
 
 class NetworkSetup(ResultModel):
@@ -71,6 +73,8 @@ class WorkloadSetup(ResultModel):
 
     name: str
     """The name of the workload."""
+    service: str = ""
+    """The service or container that receives the requests."""
     description: Message
     """Its source, target, rate and connection settings."""
 

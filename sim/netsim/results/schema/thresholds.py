@@ -16,6 +16,8 @@ class ThresholdResult(ResultModel):
 
     text: str
     """The threshold as written in the scenario."""
+    metric: str = ""
+    """The path of the metric, such as `users.latency.p99`. It can contain wildcards."""
     value: RoundedFloat | None
     """The measured value, in `unit`. Null if it is unknown."""
     low: RoundedFloat | None

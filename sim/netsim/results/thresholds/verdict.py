@@ -61,6 +61,7 @@ def build_verdict(
     uses_quantile = threshold.kind == "failover" or threshold.metric == "outage"
     return ThresholdResult(
         text=threshold.text,
+        metric=threshold.path,
         value=round_for_output(estimate.value),
         low=round_for_output(estimate.low),
         high=round_for_output(estimate.high),

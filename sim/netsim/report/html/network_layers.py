@@ -1,0 +1,112 @@
+"""Grouping of the simulator's stages into the layers that an operator knows, such as VXLAN."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from itertools import groupby
+from typing import NamedTuple
+
+from netsim.core.stats.intervals import Estimate
+from netsim.report.html.charts import BLUE, GRAY, GREEN, ORANGE, PINK, PURPLE, TEAL
+from netsim.results.schema.setup import PathStage
+
+
+class NetworkLayer(NamedTuple):
+    """A part of the network stack, with its color in all diagrams."""
+
+    label: str
+    color: str = GRAY
+
+
+class PathHop(NamedTuple):
+    """Consecutive stages of a packet's path that belong to one layer on one node."""
+
+    layer: NetworkLayer
+    stages: list[str]
+    duration_s: float
+
+
+#: The layer of each stage, by the part of the stage's name before the first dot.
+_LAYERS = {
+    prefix: layer
+    for layer, prefixes in {
+        NetworkLayer("NIC", BLUE): "nic irq lro rps gso vhost queue:nic_tx queue:nic_rx",
+        NetworkLayer("Switch"): "switch wire queue:switch",
+        NetworkLayer("VXLAN", PURPLE): "vxlan",
+        NetworkLayer("Geneve", PURPLE): "geneve",
+        NetworkLayer("Bridge", TEAL): "bridge veth",
+        NetworkLayer("macvlan", TEAL): "macvlan",
+        NetworkLayer("ipvlan", TEAL): "ipvlan",
+        NetworkLayer("VLAN", TEAL): "vlan",
+        NetworkLayer("NAT", ORANGE): "nat conntrack",
+        NetworkLayer("docker-proxy", ORANGE): "proxy",
+        NetworkLayer("IPVS", PINK): "ipvs",
+        NetworkLayer("IPsec", GREEN): "esp",
+        NetworkLayer("TLS", GREEN): "tls",
+        NetworkLayer("DNS", GREEN): "dns",
+        NetworkLayer("TCP/IP"): "tcp udp ip",
+        NetworkLayer("CPU wake-up"): "core",
+    }.items()
+    for prefix in prefixes.split()
+}
+#: The parts of a request's latency that are not spent in the cluster's network.
+_OTHER_COMPONENTS = {
+    "app.work": "Application CPU time",
+    "app.wait": "Application I/O wait",
+    "outside": "Client network",
+    "queue:cpu": "Waiting for CPU",
+    "queue:workers": "Waiting for a worker",
+    "queue:connection": "Waiting for a connection",
+    "other": "Other",
+}
+LAYER_COLORS = dict(_LAYERS.values())
+
+
+def find_layer(stage: str) -> NetworkLayer:
+    """Return the layer of a stage. A stage that a plug-in defines is a layer of its own."""
+    return _LAYERS.get(stage.partition(".")[0], NetworkLayer(_OTHER_COMPONENTS.get(stage, stage)))
+
+
+def sum_by_component(seconds_by_stage: Mapping[str, Estimate]) -> dict[str, float]:
+    """Return the seconds in the application, in queues and in the network, largest first."""
+    return _sum_by_label(
+        (_OTHER_COMPONENTS.get(stage, "Swarm network"), seconds)
+        for stage, seconds in seconds_by_stage.items()
+    )
+
+
+def sum_by_layer(seconds_by_stage: Mapping[str, Estimate]) -> dict[str, float]:
+    """Return the seconds in each layer of the cluster's network, largest first."""
+    return _sum_by_label(
+        (find_layer(stage).label, seconds)
+        for stage, seconds in seconds_by_stage.items()
+        if stage not in _OTHER_COMPONENTS
+    )
+
+
+def _sum_by_label(labeled_seconds: Iterable[tuple[str, Estimate]]) -> dict[str, float]:
+    totals_s: dict[str, float] = defaultdict(float)
+    for label, seconds in labeled_seconds:
+        if seconds.value:
+            totals_s[label] += seconds.value
+    return dict(sorted(totals_s.items(), key=lambda item: -item[1]))
+
+
+def group_hops_by_node(stages: Iterable[PathStage]) -> list[tuple[str, list[PathHop]]]:
+    """Return the nodes that a packet crosses, in order, each with its hops."""
+    return [
+        (
+            node,
+            [
+                _merge_stages(layer, list(in_layer))
+                for layer, in_layer in groupby(on_node, lambda stage: find_layer(stage.stage))
+            ],
+        )
+        for node, on_node in groupby(stages, lambda stage: stage.node)
+    ]
+
+
+def _merge_stages(layer: NetworkLayer, stages: list[PathStage]) -> PathHop:
+    duration_s = sum(stage.duration_ns for stage in stages) / 1e9
+    return PathHop(layer, [stage.stage for stage in stages], duration_s)

@@ -1,0 +1,82 @@
+"""Rendering of the Jinja templates in `report/templates`, which escape all text by default."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import jinja2
+from markupsafe import Markup
+
+from netsim.core.cache_dir import get_cache_dir
+from netsim.report import messages
+from netsim.report.html.charts import list_data_points
+from netsim.report.html.utilization import format_resource_label, format_utilization
+from netsim.results.io import format_csv
+from netsim.results.versions import get_versions
+
+if TYPE_CHECKING:
+    from plotly.graph_objects import Figure
+
+_CSV_DIGITS = 6
+
+
+def render_page(template: str, charts: Mapping[str, Figure], **context: object) -> str:
+    """Render a complete page, with Plotly's script embedded.
+
+    Args:
+        template: The file name of a template that extends `base.html.j2`.
+        charts: The figures by the name that the template uses. Empty figures are left out.
+        **context: The other variables of the template.
+
+    Returns:
+        The HTML document.
+    """
+    from plotly.offline import get_plotlyjs
+
+    return load_template(template).render(
+        context,
+        charts={name: figure for name, figure in charts.items() if figure.data},
+        version=get_versions()["netsim"],
+        plotly_js=Markup(get_plotlyjs().replace("</script", "<\\/script")),
+    )
+
+
+def load_template(name: str) -> jinja2.Template:
+    """Return the template with the given file name."""
+    return _create_environment().get_template(name)
+
+
+def encode_csv_uri(rows: Iterable[Sequence[object]], columns: Sequence[str]) -> str:
+    """Return a table as a `data:` URI, so that a page can offer it as a CSV download."""
+    text = format_csv(columns, rows, _CSV_DIGITS)
+    return f"data:text/csv;base64,{base64.b64encode(text.encode()).decode()}"
+
+
+@cache
+def _create_environment() -> jinja2.Environment:
+    # Jinja's bytecode cache notices changed templates, but not changes to the options below.
+    options = Path(__file__).read_bytes() + jinja2.__version__.encode()
+    folder = get_cache_dir(f"pages-{hashlib.blake2b(options, digest_size=8).hexdigest()}")
+    environment = jinja2.Environment(
+        loader=jinja2.PackageLoader("netsim.report"),
+        autoescape=True,
+        undefined=jinja2.StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+        bytecode_cache=jinja2.FileSystemBytecodeCache(folder) if folder else None,
+    )
+    environment.filters.update(
+        messages.FILTERS,
+        message=messages.render,
+        resource_label=format_resource_label,
+        utilization=format_utilization,
+        upper_first=lambda text: text[:1].upper() + text[1:],
+        csv_uri=encode_csv_uri,
+        data_points=list_data_points,
+    )
+    return environment

@@ -1,0 +1,328 @@
+"""The Plotly figures of a run. A figure has no traces if the result has no data for it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from functools import partial
+from itertools import accumulate, cycle
+from math import isqrt
+from typing import TYPE_CHECKING
+
+from netsim.core.formatting import format_duration, format_rps
+from netsim.report.hostnames import with_hostnames
+from netsim.report.html import charts
+from netsim.report.html.network_layers import LAYER_COLORS, sum_by_component, sum_by_layer
+from netsim.report.html.tiles import find_threshold, rank_workloads
+from netsim.report.html.utilization import list_busiest_resources
+from netsim.report.text.run_sections import MILESTONES
+from netsim.results.result import Result
+from netsim.results.schema.summary import Summary
+from netsim.results.schema.workloads import WorkloadMetrics
+
+if TYPE_CHECKING:
+    from plotly.graph_objects import Figure
+
+#: More series than this cannot be told apart in one chart.
+MAX_SERIES = 4
+MAX_EVENT_MARKERS = 12
+
+_ERROR_LABELS = {
+    "refused": "Connection refused",
+    "reset": "Connection reset",
+    "timeout": "Timeout",
+    "dns": "DNS lookup failed",
+    "no_backend": "No backend available",
+    "backlog_full": "Listen backlog full",
+    "conntrack_full": "Conntrack table full",
+    "snat_exhausted": "SNAT ports exhausted",
+    "ports_exhausted": "Client ports exhausted",
+    "mtu": "Packet exceeds the MTU",
+    "addresses": "No free IP address",
+    "buffer_full": "Socket buffer full",
+    "ring_full": "NIC receive ring full",
+    "queue_full": "NIC or switch queue full",
+    "rejected": "Message queue full",
+}
+_ERROR_COLORS = (charts.RED, charts.ORANGE, charts.PINK, charts.PURPLE, charts.GRAY)
+
+
+def get_error_label(error: str) -> str:
+    """Return the readable name of an error code, such as `conntrack_full`."""
+    return _ERROR_LABELS.get(error, error)
+
+
+def select_workloads(result: Result) -> dict[str, WorkloadMetrics]:
+    """Return the most important workloads by name, as many as one chart can show."""
+    return dict(list(rank_workloads(result).items())[:MAX_SERIES])
+
+
+def build_load_curve(result: Result) -> Figure:
+    """Plot latency against load, and mark the threshold, the current load and the maximum."""
+    summary = result.summary
+    points = [point for point in summary.curve if point.p50_s]
+    if len(points) < 2:
+        return charts.create_figure()
+    loads_rps = [point.load_rps for point in points]
+    p50_s, p99_s = [point.p50_s for point in points], [point.p99_s for point in points]
+    figure = charts.create_figure(
+        260,
+        xaxis=charts.build_axis("/s", "Load (req/s)", loads_rps),
+        yaxis=charts.build_axis("s", values=[*p50_s, *p99_s]),
+        showlegend=False,
+        hovermode="x unified",
+        margin_r=36,
+    )
+    for name, values_s, color in (("p99", p99_s, charts.BLUE), ("p50", p50_s, charts.TEAL)):
+        figure.add_scatter(
+            name=name,
+            x=loads_rps,
+            y=values_s,
+            mode="lines+markers+text",
+            line={"color": color, "width": 2.5},
+            text=[""] * (len(points) - 1) + [f" {name}"],
+            textposition="middle right",
+            textfont={"color": color, "weight": 600},
+            cliponaxis=False,
+            hovertemplate="%{y}",
+        )
+    if threshold := find_threshold(result, f"{summary.workload}.latency.p99"):
+        label = f"p99 threshold: {format_duration(threshold.limit)}"
+        charts.add_threshold_line(figure, threshold.limit, label)
+    _mark_current_and_max_load(figure, summary)
+    return figure
+
+
+def _mark_current_and_max_load(figure: Figure, summary: Summary) -> None:
+    markers = []
+    if summary.load_rps:
+        label = "Assumed" if summary.is_load_assumed else "Current"
+        markers.append((summary.load_rps, label, charts.GRAY))
+    if summary.capacity and (maximum := summary.capacity.rps).value:
+        markers.append((maximum.value, "Max", charts.ORANGE))
+        if maximum.low and maximum.high:
+            charts.shade_interval(figure, maximum.low, maximum.high, charts.ORANGE)
+    # The labels point away from each other, so that they cannot overlap.
+    anchors = ("right", "left") if len(markers) == 2 else ("center",)
+    for (load_rps, label, color), anchor in zip(sorted(markers), anchors, strict=False):
+        charts.add_marker_line(figure, load_rps, f"{label}\n{format_rps(load_rps)}", color, anchor)
+
+
+def build_request_rates(result: Result) -> Figure:
+    """Plot the successful and failed requests per second of all workloads over time."""
+    rates = [(row.t_s, row.completed_per_s, row.failed_per_s) for row in result.series]
+    return _add_request_rates(_create_time_figure(result, "/s", "req/s"), rates)
+
+
+def build_node_failure_rates(result: Result) -> Figure:
+    """Plot the successful and failed requests per second around the simulated node failure."""
+    figure = charts.create_figure(
+        xaxis=charts.build_axis("s", "Time"),
+        yaxis=charts.build_axis("/s", "req/s"),
+        hovermode="x unified",
+    )
+    if failure := result.summary.node_failure:
+        rates = [(row.t_s, row.completed_per_s, row.failed_per_s) for row in failure.series]
+        _add_request_rates(figure, rates)
+        charts.add_marker_line(figure, failure.at_s, f"{failure.node} crashes", anchor="left")
+        if failure.replaced_s:
+            charts.add_marker_line(figure, failure.at_s + failure.replaced_s, "Tasks replaced")
+    return figure
+
+
+def _add_request_rates(figure: Figure, rates: list[tuple[float, float, float]]) -> Figure:
+    """Add stacked areas for rows of (time, successful req/s, failed req/s)."""
+    successful = _sum_by_time((t_s, completed_per_s) for t_s, completed_per_s, _ in rates)
+    failed = _sum_by_time((t_s, failed_per_s) for t_s, _, failed_per_s in rates)
+    _add_area(figure, "Successful", successful, charts.GREEN)
+    _add_area(figure, "Failed", failed, charts.RED)
+    return figure
+
+
+def _sum_by_time(rates: Iterable[tuple[float, float]]) -> dict[float, float]:
+    totals: dict[float, float] = defaultdict(float)
+    for t_s, rate in rates:
+        totals[t_s] += rate
+    return totals
+
+
+def _add_area(figure: Figure, name: str, rate_by_time: Mapping[float, float], color: str) -> None:
+    if any(rate_by_time.values()):
+        figure.add_scatter(
+            name=charts.escape_label(name),
+            x=list(rate_by_time),
+            y=list(rate_by_time.values()),
+            stackgroup="requests",
+            line={"color": color, "width": 1},
+            showlegend=True,
+        )
+
+
+def build_error_rates(result: Result) -> Figure:
+    """Plot the failed requests per second of all workloads over time, by error."""
+    rates_by_error = defaultdict(list)
+    for workload in result.workload_metrics.values():
+        slice_s = workload.errors_over_time.slice_s
+        for error, counts in workload.errors_over_time.counts.items():
+            rates_by_error[error] += [
+                (index * slice_s, count / (slice_s * result.manifest.runs))
+                for index, count in enumerate(counts)
+            ]
+    figure = _create_time_figure(result, "/s", "req/s")
+    for (error, rates), color in zip(rates_by_error.items(), cycle(_ERROR_COLORS)):
+        _add_area(figure, get_error_label(error), _sum_by_time(rates), color)
+    return figure
+
+
+def build_latency_over_time(result: Result) -> Figure:
+    """Plot the latency of the requests that started in each time slice."""
+    latencies_s = [value for row in result.series for value in (row.p50_s, row.p99_s)]
+    figure = _create_time_figure(result, "s", values=latencies_s)
+    for name, color in zip(select_workloads(result), charts.SERIES_COLORS, strict=False):
+        rows = [row for row in result.series if row.workload == name]
+        for percentile, values_s, dash in (
+            ("p99", [row.p99_s for row in rows], "solid"),
+            ("p50", [row.p50_s for row in rows], "2px,3px"),
+        ):
+            if any(values_s):
+                figure.add_scatter(
+                    name=charts.escape_label(f"{name} {percentile}"),
+                    x=[row.t_s for row in rows],
+                    y=values_s,
+                    mode="lines",
+                    line={"color": color, "dash": dash, "width": 1.8},
+                )
+    return figure
+
+
+def _create_time_figure(
+    result: Result, unit: str, title: str = "", values: Iterable[float | None] = ()
+) -> Figure:
+    """Create a figure over the measured period, with a numbered line at each fault or operation."""
+    figure = charts.create_figure(
+        xaxis=charts.build_axis("s", "Time")
+        | {"range": [0, result.setup.duration_s], "tickformat": ",~g"},
+        yaxis=charts.build_axis(unit, title, values) | {"fixedrange": True},
+        hovermode="x unified",
+        dragmode="zoom",
+        meta="time",  # The page's script zooms all charts with this mark together.
+    )
+    events = result.failovers[:MAX_EVENT_MARKERS]
+    for number, event in enumerate(events, 1):
+        label = event.fault if len(events) == 1 else f"#{number}"
+        charts.add_marker_line(figure, event.at_s, label)
+    return figure
+
+
+def build_recovery_times(result: Result) -> Figure:
+    """Plot the time from each fault or operation to each step of the recovery."""
+    series = {}
+    for number, event in enumerate(result.failovers[:MAX_SERIES], 1):
+        delays = ((label, getattr(event, field)) for field, label in MILESTONES.items())
+        reached = sorted((delay.value, label) for label, delay in delays if delay and delay.value)
+        series[f"#{number} {event.fault}"] = {label: delay_s for delay_s, label in reached}
+    return charts.build_bar_chart(series, "s")
+
+
+def build_latency_breakdown(workload: WorkloadMetrics) -> Figure:
+    """Plot a waterfall of the components of a workload's latency percentiles."""
+    series = {name: sum_by_component(stages) for name, stages in workload.attribution.items()}
+    figure = charts.build_bar_chart(series, "s", is_waterfall=True)
+    return figure.update_layout(colorway=(charts.TEAL, charts.BLUE))
+
+
+def build_network_breakdown(workload: WorkloadMetrics) -> Figure:
+    """Plot the time that a workload's median request spends in each network layer."""
+    layers_s = sum_by_layer(workload.attribution.get("p50", {}))
+    colors = [LAYER_COLORS.get(label, charts.GRAY) for label in layers_s]
+    return charts.build_bar_chart({"p50": layers_s}, "s").update_traces(marker_color=colors)
+
+
+def build_latency_distribution(workloads: Mapping[str, WorkloadMetrics]) -> Figure:
+    """Plot the fraction of requests that are slower than each latency, with a line per label."""
+    histograms = {name: workload.latency_histogram for name, workload in workloads.items()}
+    edges_s = [edge for histogram in histograms.values() for edge in histogram.high_s]
+    figure = charts.create_figure(
+        xaxis=charts.build_axis("s", "Latency", edges_s),
+        yaxis=charts.build_axis("share", "Slower requests") | {"type": "log", "dtick": 1},
+    )
+    for name, histogram in histograms.items():
+        if len(histogram.counts) > 1:
+            total = sum(histogram.counts)
+            faster_counts = accumulate(histogram.counts[:-1], initial=0)
+            figure.add_scatter(
+                name=charts.escape_label(name),
+                x=histogram.low_s,
+                y=[1 - faster / total for faster in faster_counts],
+                mode="lines",
+                hovertemplate="%{y} take longer than %{x}",
+            )
+    return figure
+
+
+def build_resource_utilization(result: Result) -> Figure:
+    """Plot the utilization of the busiest resources."""
+    return charts.build_bar_chart({"Utilization": list_busiest_resources(result)}, "share")
+
+
+def build_node_heatmap(result: Result) -> Figure:
+    """Plot a grid with one cell per node, colored by CPU utilization."""
+    nodes = list(result.node_metrics.items())
+    columns = 2 * isqrt(len(nodes)) + 1
+    figure = charts.create_figure(
+        220, xaxis_visible=False, yaxis={"visible": False, "autorange": "reversed"}
+    )
+    return figure.add_heatmap(
+        name="CPU",
+        x=[index % columns for index in range(len(nodes))],
+        y=[index // columns for index in range(len(nodes))],
+        z=[metrics.cpu.value for _, metrics in nodes],
+        text=[charts.escape_label(name) for name, _ in nodes],
+        zmin=0,
+        zmax=1,
+        xgap=2,
+        ygap=2,
+        colorscale=charts.HEATMAP_COLORS,
+        colorbar={"thickness": 10, "tickformat": ".0%", "outlinewidth": 0},
+        hoverongaps=False,
+        hovertemplate="%{text}: %{z:.0%}<extra></extra>",
+    )
+
+
+def _build_for_main_workload(build: Callable[[WorkloadMetrics], Figure], result: Result) -> Figure:
+    workload = next(iter(rank_workloads(result).values()), None)
+    return build(workload) if workload else charts.create_figure()
+
+
+#: The figures that `Result.figure` offers, by name.
+FIGURE_BUILDERS: dict[str, Callable[[Result], Figure]] = {
+    "curve": build_load_curve,
+    "throughput": build_request_rates,
+    "errors": build_error_rates,
+    "latency": build_latency_over_time,
+    "failover": build_recovery_times,
+    "node_failure": build_node_failure_rates,
+    "attribution": partial(_build_for_main_workload, build_latency_breakdown),
+    "network": partial(_build_for_main_workload, build_network_breakdown),
+    "distribution": lambda result: build_latency_distribution(select_workloads(result)),
+    "resources": build_resource_utilization,
+    "heatmap": build_node_heatmap,
+}
+
+
+def build_figure(result: Result, name: str) -> Figure:
+    """Build one figure of a run.
+
+    Args:
+        result: The result of the run.
+        name: A key of `FIGURE_BUILDERS`.
+
+    Returns:
+        The figure. It has no traces if the result has no data for it.
+
+    Raises:
+        ValueError: There is no figure with that name.
+    """
+    if name not in FIGURE_BUILDERS:
+        raise ValueError(f"unknown figure {name!r}: choose one of {', '.join(FIGURE_BUILDERS)}")
+    return FIGURE_BUILDERS[name](with_hostnames(result))

@@ -1,0 +1,67 @@
+"""The layout of the service map: workloads on the left, and each service right of its callers."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import NamedTuple
+
+from netsim.results.schema.setup import Setup
+
+
+class MapBox(NamedTuple):
+    """A workload or service on the map. The column and row are in grid cells."""
+
+    name: str
+    is_workload: bool
+    column: int
+    row: float
+
+
+class ServiceMap(NamedTuple):
+    """The boxes of the map, the calls as (caller, callee) pairs, and the size of the grid."""
+
+    boxes: list[MapBox]
+    calls: list[tuple[MapBox, MapBox]]
+    column_count: int
+    row_count: int
+
+
+#: The identity of a box: its name and whether it is a workload, since the names can coincide.
+_BoxKey = tuple[str, bool]
+
+
+def lay_out_service_map(setup: Setup) -> ServiceMap:
+    """Place the workloads and services of a scenario on a grid, centering each column."""
+    callees = {(load.name, True): [load.service] for load in setup.loads}
+    callees |= {(service.name, False): service.callees for service in setup.services}
+    graph = {
+        caller: [(name, False) for name in names if (name, False) in callees]
+        for caller, names in callees.items()
+    }
+    columns = _assign_columns(graph)
+    row_count = max(map(len, columns.values()), default=0)
+    boxes = {
+        key: MapBox(*key, column, row + (row_count - len(keys)) / 2)
+        for column, keys in columns.items()
+        for row, key in enumerate(keys)
+    }
+    calls = [(boxes[caller], boxes[callee]) for caller in graph for callee in graph[caller]]
+    return ServiceMap(list(boxes.values()), calls, len(columns), row_count)
+
+
+def _assign_columns(graph: dict[_BoxKey, list[_BoxKey]]) -> dict[int, list[_BoxKey]]:
+    """Group the boxes by the longest chain of calls that leads to them, ignoring cycles."""
+    depths: dict[_BoxKey, int] = {}
+
+    def visit(key: _BoxKey, callers: tuple[_BoxKey, ...]) -> None:
+        if key not in callers and depths.get(key, -1) < len(callers):
+            depths[key] = len(callers)
+            for callee in graph[key]:
+                visit(callee, (*callers, key))
+
+    for key in graph:
+        visit(key, ())
+    columns = defaultdict(list)
+    for key, depth in depths.items():
+        columns[depth].append(key)
+    return columns

@@ -1,0 +1,103 @@
+"""The stat tiles at the top of a run's report."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from fnmatch import fnmatchcase
+from typing import NamedTuple
+
+from netsim.core.formatting import (
+    format_bit_rate,
+    format_count,
+    format_duration,
+    format_number,
+    format_percent,
+    format_quantity,
+)
+from netsim.report.presentation.recommendations import HOURS_PER_MONTH
+from netsim.report.presentation.view import EventsView, RunView
+from netsim.results.result import Result
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.schema.workloads import WorkloadMetrics
+
+_MAX_LOAD_TONES = {"near_capacity": "warning", "overloaded": "bad", "failing": "bad"}
+
+
+class StatTile(NamedTuple):
+    """A headline number. `tone` is a threshold status or a `Tone`, and colors the value."""
+
+    label: str
+    value: str
+    detail: str = ""
+    tone: str = ""
+
+
+def rank_workloads(result: Result) -> dict[str, WorkloadMetrics]:
+    """Return the workloads by name: the main one first, then by their number of requests."""
+    ranked = sorted(
+        result.workload_metrics.items(),
+        key=lambda item: (item[0] != result.summary.workload, -item[1].sent),
+    )
+    return dict(ranked)
+
+
+def find_threshold(result: Result, metric: str) -> ThresholdResult | None:
+    """Return the first absolute threshold on a metric such as `users.latency.p99`, if any."""
+    matching = (each for each in result.thresholds if fnmatchcase(metric, each.metric))
+    return next((each for each in matching if not each.relative), None)
+
+
+def list_run_tiles(result: Result, view: RunView) -> Iterator[StatTile]:
+    """Yield the tiles that apply to a result: max load, latency, errors, failures and cost."""
+    summary = result.summary
+    if view.max_load and summary.capacity:
+        tone = "" if summary.is_load_assumed else _MAX_LOAD_TONES.get(summary.load_status, "")
+        yield StatTile(*view.max_load, tone)
+    elif view.max_load and view.current_load:
+        detail = f"Max load {view.max_load.value} {view.max_load.detail}"
+        yield StatTile(view.current_load.label, view.current_load.value, detail)
+    if main_workload := next(iter(rank_workloads(result)), None):
+        yield from _list_workload_tiles(result, main_workload)
+    if view.events:
+        yield _build_event_tile(result, view.events)
+    if result.price_per_h is not None:
+        cost = format_number(result.price_per_h * HOURS_PER_MONTH)
+        yield StatTile("Cost per month", cost, format_count(len(result.node_metrics), "node"))
+
+
+def _list_workload_tiles(result: Result, name: str) -> Iterator[StatTile]:
+    workload = result.workload_metrics[name]
+
+    def build_tile(label: str, metric: str, value: str, detail: str) -> StatTile:
+        label += f" ({name})" if len(result.workload_metrics) > 1 else ""
+        threshold = find_threshold(result, f"{name}.{metric}")
+        if threshold is None:
+            return StatTile(label, value, detail)
+        limit = format_quantity(threshold.limit, threshold.unit)
+        return StatTile(label, value, f"threshold {limit}", threshold.status)
+
+    if workload.speed_bps and workload.transfer_time_s:
+        time_s = workload.transfer_time_s.value
+        detail = f"finished in {format_duration(time_s)}" if time_s else "not finished at the end"
+        yield build_tile(
+            "Transfer speed", "speed", format_bit_rate(workload.speed_bps.value), detail
+        )
+        return
+    p50_s, p99_s = (workload.latency_s[percentile].value for percentile in ("p50", "p99"))
+    if p99_s is not None:
+        median = f"p50 {format_duration(p50_s)}"
+        yield build_tile("p99 latency", "latency.p99", format_duration(p99_s), median)
+    if workload.failed or result.price_per_h is None:
+        detail = "including faults and operations" if result.failovers else "with all nodes up"
+        yield build_tile("Error rate", "errors", format_percent(workload.error_rate.value), detail)
+
+
+def _build_event_tile(result: Result, events: EventsView) -> StatTile:
+    worst = events.rows[0]
+    if not result.workload_metrics:
+        return StatTile(worst.event, worst.result, tone=worst.tone)
+    label = f"Errors after {worst.event if result.failovers else 'a node failure'}"
+    if worst.failed_requests == "0":
+        return StatTile(label, "none", worst.result, worst.tone)
+    detail = f"failed requests: {worst.failed_requests}"
+    return StatTile(label, worst.errors_for, detail, "bad" if worst.tone == "bad" else "warning")

@@ -1,0 +1,63 @@
+"use strict";
+
+const charts = [...document.querySelectorAll(".chart")];
+const textColor = () => getComputedStyle(document.body).getPropertyValue("--muted").trim();
+const resizer = new ResizeObserver((entries) => {
+  for (const { target } of entries) {
+    if (target.offsetWidth) Plotly.relayout(target, size(target));
+  }
+});
+
+function size(chart) {
+  return { width: chart.offsetWidth, height: chart.offsetHeight };
+}
+
+function drawChart(chart) {
+  const { data, layout } = JSON.parse(chart.dataset.figure);
+  layout.font.color = textColor();
+  // On a touch screen, dragging over a chart must scroll the page.
+  if (matchMedia("(pointer: coarse)").matches) layout.dragmode = false;
+  Plotly.newPlot(chart, data, { ...layout, ...size(chart) }, { displayModeBar: false });
+  resizer.observe(chart);
+  if (layout.meta === "time") chart.on("plotly_relayout", (change) => shareZoom(chart, change));
+}
+
+// Zooming into one time series shows the same interval in all the others.
+function shareZoom(source, change) {
+  if (!("xaxis.range[0]" in change || "xaxis.autorange" in change)) return;
+  for (const chart of charts) {
+    if (chart !== source && chart.layout?.meta === "time") {
+      Plotly.relayout(chart, { "xaxis.range": [...source.layout.xaxis.range] });
+    }
+  }
+}
+
+// Charts in view are drawn before the load event, so that screenshots include them. The others
+// are drawn one per task, which keeps the page responsive.
+async function drawCharts() {
+  for (const chart of charts) {
+    if (chart.getBoundingClientRect().top > innerHeight) await new Promise((r) => setTimeout(r));
+    drawChart(chart);
+  }
+  document.documentElement.classList.add("drawn");
+}
+
+async function copyText(button) {
+  const label = button.textContent;
+  try {
+    await navigator.clipboard.writeText(button.dataset.copy);
+    button.textContent = "Copied";
+    setTimeout(() => (button.textContent = label), 1500);
+  } catch {
+    // Browsers deny clipboard access on plain HTTP and in some sandboxed CI viewers.
+    prompt("Copy this text:", button.dataset.copy);
+  }
+}
+
+for (const button of document.querySelectorAll("[data-copy]")) {
+  button.addEventListener("click", () => copyText(button));
+}
+matchMedia("screen and (prefers-color-scheme: dark)").addEventListener("change", () => {
+  for (const chart of charts) Plotly.relayout(chart, { "font.color": textColor() });
+});
+drawCharts();

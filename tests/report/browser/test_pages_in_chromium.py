@@ -1,0 +1,137 @@
+"""The HTML reports in a real browser without a network: layout, scripts and interaction."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from netsim.report.html.run_page import render_run
+from netsim.report.presentation import present
+from tests.report.browser.chromium import CHROMIUM_PATH, ChromiumTab, launch_chromium
+from tests.report.hostile_results import make_hostile
+from tests.report.html.sample_pages import ANALYSIS_PAGES
+from tests.report.simulated_results import QUICK_KINDS, simulate
+
+pytestmark = pytest.mark.skipif(CHROMIUM_PATH is None, reason="Chromium is not installed")
+
+DESKTOP_SIZE, PHONE_SIZE = (1280, 720), (390, 664)
+
+LIST_LAYOUT_PROBLEMS = """
+(() => {
+  const problems = [];
+  if (document.documentElement.scrollWidth > innerWidth) problems.push("horizontal overflow");
+  for (const chart of document.querySelectorAll(".chart")) {
+    const frame = chart.getBoundingClientRect();
+    if (!chart.querySelector(".main-svg")) problems.push(`not drawn: ${chart.ariaLabel}`);
+    for (const label of chart.querySelectorAll(".main-svg text")) {
+      const box = label.getBoundingClientRect();
+      const overhang = Math.max(frame.left - box.left, box.right - frame.right);
+      if (box.width && overhang > 1)
+        problems.push(`clipped in ${chart.ariaLabel}: ${label.textContent}`);
+    }
+  }
+  return problems;
+})()
+"""
+
+
+@pytest.fixture(scope="module")
+def tab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ChromiumTab]:
+    with launch_chromium(tmp_path_factory.mktemp("chromium")) as opened:
+        yield opened
+
+
+def measure_bottom_px(tab: ChromiumTab, selector: str) -> float:
+    return float(
+        tab.evaluate(f"document.querySelector({selector!r}).getBoundingClientRect().bottom")
+    )
+
+
+def test_summary_fits_a_desktop_screen(tab: ChromiumTab) -> None:
+    tab.open(render_run(simulate("steady")), DESKTOP_SIZE)
+
+    assert measure_bottom_px(tab, "#summary") <= DESKTOP_SIZE[1]
+    assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
+    assert tab.list_console_problems() == []
+
+
+def test_verdict_and_tiles_fit_a_phone_screen(tab: ChromiumTab) -> None:
+    tab.open(render_run(simulate("steady")), PHONE_SIZE)
+
+    assert measure_bottom_px(tab, ".tiles") <= PHONE_SIZE[1]
+    assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("size", [DESKTOP_SIZE, PHONE_SIZE])
+@pytest.mark.parametrize("name", [*QUICK_KINDS, "large", *ANALYSIS_PAGES])
+def test_page_has_no_layout_or_script_problems(
+    tab: ChromiumTab, name: str, size: tuple[int, int]
+) -> None:
+    tab.open(ANALYSIS_PAGES[name]() if name in ANALYSIS_PAGES else render_run(simulate(name)), size)
+
+    assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
+    assert tab.list_console_problems() == []
+
+
+@pytest.mark.slow
+def test_copy_button_writes_the_command_to_the_clipboard(tab: ChromiumTab) -> None:
+    tab.open(render_run(simulate("steady")), DESKTOP_SIZE)
+
+    copied = tab.evaluate(
+        """new Promise(resolve => {
+          navigator.clipboard.writeText = resolve;
+          document.querySelector(".recommendations button").click();
+        })"""
+    )
+
+    assert copied == present(simulate("steady")).recommendations[0].command
+
+
+@pytest.mark.slow
+def test_zooming_one_time_series_zooms_all_of_them(tab: ChromiumTab) -> None:
+    tab.open(render_run(simulate("fault")), DESKTOP_SIZE)
+
+    ranges = tab.evaluate(
+        """(async () => {
+          const series = charts.filter(chart => chart.layout.meta === "time");
+          await Plotly.relayout(series[0], {"xaxis.range[0]": 2, "xaxis.range[1]": 4});
+          return series.map(chart => chart.layout.xaxis.range);
+        })()"""
+    )
+
+    assert ranges == [[2, 4]] * 3
+
+
+@pytest.mark.slow
+def test_dark_mode_has_light_chart_labels_on_a_dark_page(tab: ChromiumTab) -> None:
+    tab.open(render_run(simulate("steady")), DESKTOP_SIZE, color_scheme="dark")
+
+    background, label = tab.evaluate(
+        """[
+          getComputedStyle(document.body).backgroundColor,
+          document.querySelector(".xtick text").style.fill,
+        ].map(color => color.match(/\\d+/g).map(Number))"""
+    )
+
+    assert sum(label) - sum(background) > 400
+
+
+@pytest.mark.slow
+def test_report_prints_on_a_few_pages(tab: ChromiumTab) -> None:
+    tab.open(render_run(simulate("steady")), DESKTOP_SIZE)
+
+    pdf = base64.b64decode(tab.send_command("Page.printToPDF")["data"])
+
+    assert 2 <= pdf.count(b"/Type /Page\n") <= 10
+
+
+@pytest.mark.slow
+def test_markup_in_a_result_creates_no_elements(tab: ChromiumTab, tmp_path: Path) -> None:
+    tab.open(render_run(make_hostile(simulate("fault"), tmp_path)), DESKTOP_SIZE)
+
+    assert tab.evaluate("document.querySelectorAll('img, [onerror], a[href^=http]').length") == 0
+    assert tab.list_console_problems() == []

@@ -1,0 +1,166 @@
+"""The numbers in the charts and diagrams of a run."""
+
+from __future__ import annotations
+
+import pytest
+
+from netsim.core.stats.intervals import Estimate
+from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
+from netsim.report.html import charts
+from netsim.report.html.network_layers import (
+    LAYER_COLORS,
+    find_layer,
+    group_hops_by_node,
+    sum_by_component,
+    sum_by_layer,
+)
+from netsim.report.html.run_charts import FIGURE_BUILDERS, build_figure, get_error_label
+from netsim.report.html.service_map import lay_out_service_map
+from netsim.report.html.utilization import format_utilization, list_nodes, list_services
+from netsim.results.records.run_record import REQUEST_OUTCOMES
+from netsim.results.schema.setup import PathStage
+from tests.report.simulated_results import simulate
+
+
+@pytest.mark.parametrize("name", FIGURE_BUILDERS)
+def test_every_figure_has_data_for_some_result(name: str) -> None:
+    kinds = ("steady", "fault", "no_load")
+
+    assert any(build_figure(simulate(kind), name).data for kind in kinds)
+
+
+def test_unknown_figure_name_is_rejected_with_the_choices() -> None:
+    with pytest.raises(ValueError, match="curve"):
+        build_figure(simulate("steady"), "pie")
+
+
+def test_load_curve_is_in_requests_per_second_and_marks_threshold_load_and_maximum() -> None:
+    summary = simulate("steady").summary
+    assert summary.capacity is not None
+
+    figure = build_figure(simulate("steady"), "curve")
+
+    lines = [shape for shape in figure.layout.shapes if shape.type == "line"]
+    assert list(figure.data[0].x) == [point.load_rps for point in summary.curve]
+    assert list(figure.data[0].y) == [point.p99_s for point in summary.curve]
+    assert [line.y0 for line in lines if line.xref == "paper"] == [0.3]
+    assert {line.x0 for line in lines if line.yref == "paper"} == {250, summary.capacity.rps.value}
+
+
+def test_error_rates_add_up_to_the_failed_requests() -> None:
+    result = simulate("fault")
+    users = result.workload_metrics["users"]
+
+    total_per_s = sum(sum(trace.y) for trace in build_figure(result, "errors").data)
+
+    failed = total_per_s * users.errors_over_time.slice_s * result.manifest.runs
+    assert failed == pytest.approx(users.failed)
+
+
+def test_latency_waterfall_ends_at_the_percentile() -> None:
+    result = simulate("steady")
+
+    for trace in build_figure(result, "attribution").data:
+        percentile_s = result.workload_metrics["users"].latency_s[trace.name].value
+        assert trace.base[-1] + trace.x[-1] == pytest.approx(percentile_s)
+
+
+def test_latency_distribution_falls_from_all_requests_to_the_slowest_bin() -> None:
+    users = simulate("steady").workload_metrics["users"]
+
+    (trace,) = build_figure(simulate("steady"), "distribution").data
+
+    assert trace.y[0] == 1
+    assert trace.y[-1] == pytest.approx(users.latency_histogram.counts[-1] / users.completed)
+
+
+def test_recovery_timeline_is_in_chronological_order() -> None:
+    result = simulate("no_load")
+
+    (trace,) = build_figure(result, "failover").data
+
+    assert list(trace.x) == sorted(trace.x)
+    assert result.failovers[0].node_down_s.value in trace.x
+
+
+@pytest.mark.parametrize(("values", "is_logarithmic"), [([0, 1, 20], False), ([1, None, 99], True)])
+def test_axis_is_logarithmic_only_for_a_wide_range(
+    values: list[float | None], *, is_logarithmic: bool
+) -> None:
+    assert (charts.build_axis("s", values=values).get("type") == "log") == is_logarithmic
+
+
+def test_chart_labels_are_escaped_for_plotly_but_not_in_the_csv() -> None:
+    figure = charts.build_bar_chart({"<i>": {"<b>": 1.0}}, "s")
+
+    assert figure.data[0].y == ("&lt;b&gt;",)
+    assert list(charts.list_data_points(figure)) == [["<i>", 1.0, "<b>"]]
+
+
+def test_every_built_in_stage_belongs_to_a_layer() -> None:
+    assert {find_layer(stage).label for stage in STAGE_DESCRIPTIONS} <= set(LAYER_COLORS)
+
+
+def test_every_error_has_a_label() -> None:
+    assert [error for error in REQUEST_OUTCOMES[1:] if get_error_label(error) == error] == []
+
+
+def test_network_layers_add_up_to_the_network_component() -> None:
+    seconds = {"app.work": 8.0, "vxlan.encap": 1.0, "vxlan.decap": 2.0, "veth": 4.0, "ipvs.hit": 0}
+    stages = {stage: Estimate(value) for stage, value in seconds.items()}
+
+    assert list(sum_by_layer(stages).items()) == [("Bridge", 4.0), ("VXLAN", 3.0)]
+    assert list(sum_by_component(stages).values()) == [8.0, 7.0]
+
+
+def test_consecutive_stages_of_one_layer_on_one_node_form_a_hop() -> None:
+    route = [("veth", "a"), ("bridge", "a"), ("nic.tx", "a"), ("nic.rx", "b")]
+
+    nodes = dict(group_hops_by_node(PathStage(stage, node, "-", 500.0) for stage, node in route))
+
+    assert [hop.stages for hop in nodes["a"]] == [["veth", "bridge"], ["nic.tx"]]
+    assert nodes["a"][0].duration_s == pytest.approx(1e-6)
+    assert [hop.stages for hop in nodes["b"]] == [["nic.rx"]]
+
+
+@pytest.mark.parametrize(
+    ("callees", "columns"),
+    [
+        ({"web": ["db", "api"], "api": ["db"], "db": []}, {"web": 1, "api": 2, "db": 3}),
+        ({"web": ["api"], "api": ["web", "api"]}, {"web": 1, "api": 2}),
+        ({"web": ["elsewhere"], "cron": []}, {"web": 1, "cron": 0}),
+    ],
+    ids=["longest chain", "cycle", "unconnected"],
+)
+def test_service_map_places_each_service_right_of_its_callers(
+    callees: dict[str, list[str]], columns: dict[str, int]
+) -> None:
+    setup = simulate("steady").setup
+    services = [
+        setup.services[0].model_copy(update={"name": name, "callees": names})
+        for name, names in callees.items()
+    ]
+
+    layout = lay_out_service_map(setup.model_copy(update={"services": services}))
+
+    assert {box.name: box.column for box in layout.boxes if not box.is_workload} == columns
+
+
+def test_service_row_shows_workers_only_if_they_are_limited() -> None:
+    services = list_services(simulate("steady"))
+
+    assert services["web"].workers is not None
+    assert services["db"].workers is None
+    assert services["db"].nodes == ["manager"]
+
+
+def test_nodes_are_listed_busiest_first_with_their_group_and_tasks() -> None:
+    rows = list_nodes(simulate("steady"))
+
+    assert [row.group.group for row in rows] == ["worker", "worker", "worker", "manager"]
+    assert rows[-1].tasks == {"db": 1}
+
+
+@pytest.mark.parametrize(("fraction", "text"), [(0, "0%"), (0.000865, "<1%"), (0.706, "71%")])
+def test_utilization_is_a_whole_percentage(fraction: float, text: str) -> None:
+    assert format_utilization(fraction) == text

@@ -1,0 +1,62 @@
+"""Small simulated results of every kind that a report must handle. Each is simulated once."""
+
+from __future__ import annotations
+
+from functools import cache
+
+from netsim.analysis.run import run
+from netsim.results.result import Result
+from netsim.scenario import loads
+
+_CLUSTER = """
+netsim: 1
+name: shop
+duration: 6s
+warmup: 1s
+runs: 2
+nodes:
+  manager: {role: manager, cpus: 2, price: 0.05/h}
+  worker: {count: 3, cpus: 1, price: 0.1/h}
+networks: {shop: {driver: overlay}}
+services:
+  web:
+    replicas: 3
+    networks: [shop]
+    ports: ["80:80"]
+    placement: {constraints: [node.role == worker]}
+    work: {cpu: {exponential: {mean: 8ms}}, workers: 4}
+    calls: [{to: db}]
+  db:
+    networks: [shop]
+    placement: {constraints: [node.role == manager]}
+    work: {cpu: 1ms}
+"""
+_LOAD = 'load: {users: {from: outside, to: "web:80", rate: {poisson: 250/s}, timeout: 1s}}\n'
+_THRESHOLDS = "thresholds: [users.latency.p99 < 300ms, users.errors < 1%]\n"
+_CRASH = "faults: [{at: 2s, crash: worker-1}]\n"
+
+#: The scenario and the advice level of each kind of result.
+_SCENARIOS = {
+    "steady": (_CLUSTER + _LOAD + _THRESHOLDS, "quick"),
+    "fault": (_CLUSTER + _LOAD + _THRESHOLDS + _CRASH, "none"),
+    "no_advice": (_CLUSTER + _LOAD, "none"),
+    "no_load": (_CLUSTER.replace("duration: 6s", "duration: 40s") + _CRASH, "none"),
+    "no_responses": (_CLUSTER.replace("cpu: 1ms", "wait: 1h") + _LOAD, "quick"),
+    "bulk": (_CLUSTER + "load: {backup: {from: web, to: db, bulk: 2MiB}}\n", "none"),
+    "udp": (
+        _CLUSTER + "load: {metrics: {from: web, to: db, protocol: udp, rate: {poisson: 99/s}}}\n",
+        "none",
+    ),
+    "large": (
+        _CLUSTER.replace("count: 3", "count: 999").replace("runs: 2", "runs: 1") + _LOAD,
+        "none",
+    ),
+}
+QUICK_KINDS = [kind for kind in _SCENARIOS if kind != "large"]
+
+
+@cache
+def simulate(kind: str) -> Result:
+    """Return the result of one of `QUICK_KINDS`, or of "large", which has 1,000 nodes."""
+    text, advice = _SCENARIOS[kind]
+    return run(loads(text, "shop.yaml"), advice=advice)
