@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from functools import cache
 
+from netsim.analysis.loading import loads
 from netsim.analysis.run import run
 from netsim.results.result import Result
-from netsim.scenario import loads
 
 _CLUSTER = """
 netsim: 1
